@@ -1,4 +1,4 @@
-import { findAgreedBlock } from '../src/protocols/ethereum/nodes/agreement.ts';
+import { findHighestAgreedBlock } from '../src/protocols/ethereum/nodes/agreement.ts';
 import type { ChainNode } from '../src/protocols/ethereum/nodes/chain-node.ts';
 import type { BenchResult } from './result.ts';
 
@@ -29,7 +29,7 @@ export async function run(): Promise<BenchResult> {
     const getForkHeight = (n: number) => HEIGHT - DIFFERING + (n === 0 ? offset : 1 + offset + n * 97);
     const validators = Array.from({ length: VALIDATORS }, (_, n) => createMockNode(`v${n}`, n + 1, getForkHeight(n)));
     const monitor = createMockNode('monitor', 0, Number.POSITIVE_INFINITY);
-    const evidence = await findAgreedBlock(0, HEIGHT, { monitor, validators, rule: 'all', clock });
+    const evidence = await findHighestAgreedBlock(0, HEIGHT, { monitor, validators, rule: 'all', clock });
     if (evidence.end.number !== getForkHeight(0) - 1)
       throw new Error(`agreed on ${evidence.end.number}, not ${getForkHeight(0) - 1}`);
     rounds.push(evidence.rounds);

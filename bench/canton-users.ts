@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import type { Artifact } from '../src/core/sets/receipts.ts';
 import { createGuardedHttp } from '../src/io/http.ts';
-import { allowOrigins } from '../src/io/http-guard.ts';
+import { createOriginAllowlist } from '../src/io/http-guard.ts';
 import { captureUsers } from '../src/protocols/canton-users/capture.ts';
 import type { BenchResult } from './result.ts';
 
@@ -41,7 +41,7 @@ async function captureDocument(origin: string): Promise<number> {
   await captureUsers(
     { ledgerApi: origin, auth: undefined },
     {
-      http: (urls, settings) => createGuardedHttp(allowOrigins(urls), settings),
+      http: (urls, settings) => createGuardedHttp(createOriginAllowlist(urls), settings),
       secret: async () => '',
       now: () => new Date(),
       signal: new AbortController().signal,

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { buildSync } from 'esbuild';
-import { bundleStep } from '../lib/bundle-step.ts';
+import { ensureStepBundleFolder } from '../lib/bundle-step.ts';
 import type { BenchResult } from './result.ts';
 
 /** The step with the largest bundle, so its import time bounds that of the others. */
@@ -16,7 +16,7 @@ const ROUNDS = 21;
 export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-cold-import-'));
   try {
-    const ours = join(bundleStep(STEP, join(folder, 'ours')), 'index.mjs');
+    const ours = join(ensureStepBundleFolder(STEP, join(folder, 'ours')), 'index.mjs');
     const peer = bundleBareS3Client(join(folder, 'peer/index.mjs'));
     // Interleaved, so that other load on the machine affects both equally.
     const rounds = Array.from({ length: ROUNDS }, () => ({

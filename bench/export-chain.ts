@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { createGuardedHttp } from '../src/io/http.ts';
-import { allowOrigins } from '../src/io/http-guard.ts';
+import { createOriginAllowlist } from '../src/io/http-guard.ts';
 import { noEncryption } from '../src/io/no-encryption.ts';
 import { createFolderVault } from '../src/local/folder-vault.ts';
 import { createKeccak256 } from '../src/protocols/ethereum/blocks/keccak.ts';
@@ -71,7 +71,7 @@ async function measureRates(chain: ToyChain, folder: string): Promise<Rates> {
   try {
     const [port] = (await once(worker, 'message')) as [number];
     const url = `http://127.0.0.1:${port}/`;
-    const http = createGuardedHttp(allowOrigins([url]), { keepAlive: true, maxBytes: 32 * 1024 * 1024 });
+    const http = createGuardedHttp(createOriginAllowlist([url]), { keepAlive: true, maxBytes: 32 * 1024 * 1024 });
     const retryOptions = { pause: async () => {}, random: Math.random };
     const node = openChainNode({ name: 'server', url, client: 'geth', http, ...retryOptions });
     const rounds: Rates[] = [];

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { generateAgeIdentity } from '../src/io/age.ts';
-import { createKeyFile } from '../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../src/local/key-file-signer.ts';
 import { makeNetwork } from '../test/fakes/multichain/network.ts';
 import { startNode } from '../test/fakes/multichain/node.ts';
 import { readRequestBody, serve } from '../test/support/loopback.ts';
@@ -46,7 +46,7 @@ export async function run(): Promise<BenchResult> {
 async function runBackup(rpc: string): Promise<void> {
   const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-bench-'));
   try {
-    await createKeyFile(join(cwd, 'signing-key.pem'));
+    await generateSigningKeyFile(join(cwd, 'signing-key.pem'));
     const { recipient } = await generateAgeIdentity();
     const node = `{ name: master, protocol: multichain, blockchain: chain-1, rpc: '${rpc}', auth: { password: { env: RPC_PASSWORD } } }`;
     await writeFile(

@@ -8,7 +8,7 @@ import { storeChunks } from '../src/features/backup/capture/chunks.ts';
 import { createAgeEncryption, generateAgeIdentity } from '../src/io/age.ts';
 import { sha256 } from '../src/io/digest.ts';
 import { createFolderVault } from '../src/local/folder-vault.ts';
-import { listArchiveChunks, REQUIRED_ENTRIES } from '../src/protocols/multichain/state/files.ts';
+import { REQUIRED_ENTRIES, splitDataFolderIntoTarChunks } from '../src/protocols/multichain/state/files.ts';
 import { RECORD_PATH, STATE_CONTENT } from '../src/protocols/multichain/state/reading.ts';
 import type { BenchResult } from './result.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
@@ -30,7 +30,7 @@ export async function run(): Promise<BenchResult> {
     const kinds = {
       ours: async () => {
         const vault = createFolderVault(join(folder, 'vault'));
-        const pieces = await listArchiveChunks(data, { path: RECORD_PATH, bytes: Buffer.from('{}') });
+        const pieces = await splitDataFolderIntoTarChunks(data, { path: RECORD_PATH, bytes: Buffer.from('{}') });
         const form = { name: '.tar', content: STATE_CONTENT, earlier: new Map(), recipients: sha256(Buffer.from('')) };
         await storeChunks({ vault, encryption, clock: { now: () => new Date() }, env: {} }, order, pieces, form);
       },

@@ -1,4 +1,4 @@
-import { chooseStates } from '../src/core/restore/choose-states.ts';
+import { chooseConsistentRestoreStates } from '../src/core/restore/choose-states.ts';
 import type { Part, State } from '../src/core/restore/fit.ts';
 import type { Counter } from '../src/core/sets/positions.ts';
 import { canton } from '../src/protocols/canton/canton.ts';
@@ -69,7 +69,7 @@ const TOPOLOGIES: readonly (readonly Part[])[] = [
 export async function run(): Promise<BenchResult> {
   const started = performance.now();
   const fits = TOPOLOGIES.map(
-    (parts) => chooseStates(parts, canton.laws, Object.keys(canton.restore.repairs ?? {})).fits,
+    (parts) => chooseConsistentRestoreStates(parts, canton.laws, Object.keys(canton.restore.repairs ?? {})).fits,
   );
   const ours = (performance.now() - started) / 1000;
   if (fits.join() !== 'true,true,false') throw new Error(`the networks fit: ${fits.join()}`);

@@ -7,7 +7,7 @@ import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '.
 import { dumpDatabase } from '../src/io/postgres/dumps/dump.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../src/io/postgres/servers/server.ts';
 import { createFolderVault } from '../src/local/folder-vault.ts';
-import { openArtifact, storeArtifact } from '../src/vault/artifact.ts';
+import { openDecodedArtifactStream, storeArtifact } from '../src/vault/artifact.ts';
 import { restoreDump } from '../test/support/postgres/restore-dump.ts';
 import type { BenchResult } from './result.ts';
 import { fillDatabase } from './support/large-database.ts';
@@ -26,7 +26,7 @@ export async function run(): Promise<BenchResult> {
     const artifact = await storeDump(server, folder, recipient);
     const vault = createFolderVault(join(folder, 'vault'));
     const ours = async (database: string) => {
-      const dump = openArtifact(vault, artifact, createAgeDecryption(identity));
+      const dump = openDecodedArtifactStream(vault, artifact, createAgeDecryption(identity));
       await restoreDump({ url: server.url('postgres') }, database, artifact.content, dump, {
         environment: process.env,
       });

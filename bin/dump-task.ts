@@ -1,7 +1,7 @@
 import { getExitCode, SIGNAL_CODES } from '../src/cli/exit-codes.ts';
 import { runDumpTask } from '../src/features/backup/aws/dump-task.ts';
 import { Interrupted, type TerminationSignal } from '../src/features/shared/interrupted.ts';
-import { createOutput } from '../src/io/output.ts';
+import { createFlushableOutput } from '../src/io/output.ts';
 
 // ECS stops a task with SIGTERM, and kills it 30 s later.
 const abort = new AbortController();
@@ -9,7 +9,7 @@ for (const signal of Object.keys(SIGNAL_CODES) as TerminationSignal[]) {
   process.on(signal, () => abort.abort(new Interrupted(signal)));
 }
 
-const stdout = createOutput(process.stdout);
+const stdout = createFlushableOutput(process.stdout);
 const result = await runDumpTask({
   env: process.env,
   clock: { now: () => new Date() },

@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { type ExitCode, SIGNAL_CODES } from '../src/cli/exit-codes.ts';
-import { run } from '../src/cli/run.ts';
+import { runCommandLine } from '../src/cli/run.ts';
 import { muteSqliteWarning } from '../src/cli/sqlite-warning.ts';
 import type { TerminationSignal } from '../src/features/shared/interrupted.ts';
 import { enlargeDiskThreadPool } from '../src/io/disk-threads.ts';
-import { createOutput } from '../src/io/output.ts';
+import { createFlushableOutput } from '../src/io/output.ts';
 import { hasProxyVariable } from '../src/io/proxy.ts';
-import { exitImmediately, exitProcess } from '../src/io/stuck-calls.ts';
+import { exitDespiteStuckCalls, exitWithoutWaitingForThreads } from '../src/io/stuck-calls.ts';
 
 const { version, engines } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as {
   readonly version: string;
@@ -14,13 +14,13 @@ const { version, engines } = JSON.parse(readFileSync(new URL('../package.json', 
 };
 
 /** Calls `onTerminate` on the first termination signal. A second signal exits at once, without cleaning up. */
-function onSignal(end: (signal: TerminationSignal) => void): () => void {
+function registerTerminationHandler(onTerminate: (signal: TerminationSignal) => void): () => void {
   let isEnding = false;
   const removers = (Object.keys(SIGNAL_CODES) as TerminationSignal[]).map((signal) => {
     const handler = () => {
-      if (isEnding) exitImmediately(SIGNAL_CODES[signal]);
+      if (isEnding) exitWithoutWaitingForThreads(SIGNAL_CODES[signal]);
       isEnding = true;
-      end(signal);
+      onTerminate(signal);
     };
     process.on(signal, handler);
     return () => process.off(signal, handler);
@@ -31,14 +31,14 @@ function onSignal(end: (signal: TerminationSignal) => void): () => void {
 }
 
 /** The Node.js version is checked first, because an old one would fail later with an unhelpful error. */
-function isNodeTooOld(required: string): boolean {
-  const [major = 0, minor = 0] = required.replace(/^>=/, '').split('.').map(Number);
+function isNodeJsTooOld(minVersion: string): boolean {
+  const [major = 0, minor = 0] = minVersion.replace(/^>=/, '').split('.').map(Number);
   const [ownMajor = 0, ownMinor = 0] = process.versions.node.split('.').map(Number);
   return ownMajor < major || (ownMajor === major && ownMinor < minor);
 }
 
-const stdout = createOutput(process.stdout);
-const stderr = createOutput(process.stderr);
+const stdout = createFlushableOutput(process.stdout);
+const stderr = createFlushableOutput(process.stderr);
 
 /** Exits after all output is written. Lost output turns a success into an external failure. */
 async function flushAndExit(code: ExitCode): Promise<never> {
@@ -48,10 +48,10 @@ async function flushAndExit(code: ExitCode): Promise<never> {
       `not all of the output could be written: ${lost.message}\n  Make room there, or name another place.\n`,
     );
   await stderr.flush();
-  exitProcess(lost !== undefined && code === 0 ? 4 : code);
+  exitDespiteStuckCalls(lost !== undefined && code === 0 ? 4 : code);
 }
 
-if (isNodeTooOld(engines.node)) {
+if (isNodeJsTooOld(engines.node)) {
   stderr.write(`ledgerhold needs Node ${engines.node}; this is ${process.versions.node}.\n`);
   await flushAndExit(2);
 }
@@ -59,7 +59,7 @@ enlargeDiskThreadPool(process.env);
 muteSqliteWarning();
 // Imported only if a proxy is set, because it loads part of the AWS SDK.
 if (hasProxyVariable(process.env)) (await import('../src/aws/proxy-handler.ts')).configureProxyFromEnv(process.env);
-const code = await run(process.argv.slice(2), {
+const code = await runCommandLine(process.argv.slice(2), {
   version,
   cwd: process.cwd(),
   env: process.env,
@@ -67,6 +67,6 @@ const code = await run(process.argv.slice(2), {
   // Progress bars draw on Node's own stream.
   stdout,
   stderr: process.stderr,
-  onSignal,
+  onSignal: registerTerminationHandler,
 });
 await flushAndExit(code);

@@ -8,13 +8,13 @@ import type { RdsDeps } from '../src/aws/snapshots/source.ts';
 type CaptureTrackerDeps = Pick<RdsDeps, 'rds' | 'vault' | 'clock'>;
 
 /** For `start-capture`, which only confirms that earlier captures ended. Dumps are omitted: they are in the vault. */
-export const createPredecessorTrackers = (deps: CaptureTrackerDeps): CaptureTrackers => ({
+export const createIdentitiesAndRdsTrackers = (deps: CaptureTrackerDeps): CaptureTrackers => ({
   identities: createFinishedCaptureTracker(),
   rds: createRdsTracker(deps),
 });
 
 /** The capture operations that follow `start` (poll, finish, attest), for each kind of source. */
 export const createDeployedCaptureTrackers = (deps: CaptureTrackerDeps): CaptureTrackers => ({
-  ...createPredecessorTrackers(deps),
+  ...createIdentitiesAndRdsTrackers(deps),
   dump: createDumpTracker({ ...deps, ecs: new ECSClient() }),
 });

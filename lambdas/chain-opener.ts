@@ -1,5 +1,5 @@
 import { readSecretValue } from '../src/aws/read-secret.ts';
-import { type RpcAddress, readAuth } from '../src/protocols/ethereum/nodes/address.ts';
+import { type RpcAddress, resolveAuthSecrets } from '../src/protocols/ethereum/nodes/address.ts';
 import type { ChainSource } from '../src/protocols/ethereum/nodes/chain-source.ts';
 import { openChainSource } from '../src/protocols/ethereum/nodes/open-chain-source.ts';
 import { type DeployedChain, DeployedChains, type DeployedValue } from './deployed-chain.ts';
@@ -10,12 +10,12 @@ type Rpc = DeployedChain['monitor'];
 export function createChainOpener({ CHAINS }: { readonly CHAINS: string }): (node: string) => Promise<ChainSource> {
   const chains = DeployedChains.parse(JSON.parse(CHAINS));
   const clock = { now: () => new Date() };
-  const resolveValue = async (value: DeployedValue) =>
+  const resolveLiteralOrSecret = async (value: DeployedValue) =>
     typeof value === 'string' ? value : await readSecretValue(value.secretArn);
   const resolveRpcAddress = async (rpc: Rpc): Promise<RpcAddress> => ({
     name: rpc.name,
-    url: await resolveValue('url' in rpc ? rpc.url : rpc),
-    ...(rpc.auth !== undefined && { auth: await readAuth(rpc.auth, resolveValue) }),
+    url: await resolveLiteralOrSecret('url' in rpc ? rpc.url : rpc),
+    ...(rpc.auth !== undefined && { auth: await resolveAuthSecrets(rpc.auth, resolveLiteralOrSecret) }),
   });
   return async (node) => {
     const chain = chains[node];

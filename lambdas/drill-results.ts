@@ -10,7 +10,7 @@ export type DrillStepResult = Pick<DrillRecord['steps'][number], 'outcome' | 'te
 const TRANSIENT_ERRORS = [KmsUnavailable, RdsUnavailable, VaultUnavailable];
 
 /** Maps an error to `failed` if the set is bad, or `unknown` if the set was not checked. Rethrows transient errors. */
-export function toFailedStepResult(error: unknown): DrillStepResult {
+export function toStepResultOrRethrow(error: unknown): DrillStepResult {
   if (!(error instanceof LedgerholdError) || TRANSIENT_ERRORS.some((each) => error instanceof each)) throw error;
   const outcome = error.kind === 'violation' ? 'failed' : 'unknown';
   return { outcome, text: `${error.name}: ${error.message}. ${error.remedy}` };

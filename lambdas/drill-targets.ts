@@ -1,7 +1,7 @@
-import { buildDrillTarget, type DrillNetwork } from '../src/core/drills/copies.ts';
+import { buildIsolatedRestoreTarget, type DrillNetwork } from '../src/core/drills/copies.ts';
 import { formatSetId } from '../src/core/names.ts';
 import type { RdsTarget } from '../src/core/restore/rds.ts';
-import { isReference } from '../src/core/snapshots/janitor.ts';
+import { isSnapshotReferenceKey } from '../src/core/snapshots/janitor.ts';
 import type { Vault } from '../src/core/vault.ts';
 import { sha256 } from '../src/io/digest.ts';
 import { NoSuchSet, readManifest } from '../src/vault/manifests.ts';
@@ -16,11 +16,11 @@ export async function loadDrillTargets(
 ): Promise<RdsTarget[]> {
   const manifest = await readManifest(vault, node, seq);
   if (manifest === undefined) throw new NoSuchSet(formatSetId(node, seq), []);
-  const cited = manifest.value.components.flatMap((each) => each.artifacts.filter(isReference));
+  const cited = manifest.value.components.flatMap((each) => each.artifacts.filter(isSnapshotReferenceKey));
   const artifacts = [...new Map(cited.map((artifact) => [artifact.key, artifact])).values()];
   return Promise.all(
     artifacts.map(async (artifact) =>
-      buildDrillTarget(await readSnapshotReference(vault, artifact), drillNetwork, sha256),
+      buildIsolatedRestoreTarget(await readSnapshotReference(vault, artifact), drillNetwork, sha256),
     ),
   );
 }

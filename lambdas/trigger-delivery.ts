@@ -8,13 +8,13 @@ export interface TriggerDeliveryPorts {
 }
 
 /** Starts a delivery immediately. A failure is only logged, because the next hourly delivery sends the files. */
-export async function triggerDelivery(
+export async function tryStartDeliveryExecution(
   { deliveries, journal }: TriggerDeliveryPorts,
-  name: string,
+  executionName: string,
   logFields: Readonly<Record<string, string>>,
 ): Promise<void> {
   try {
-    await deliveries?.start(name, {});
+    await deliveries?.start(executionName, {});
   } catch (error) {
     journal?.failure('deliveries not started', logFields, error);
   }

@@ -15,18 +15,20 @@ export function acknowledgeWildcards(construct: IConstruct, arns: readonly strin
 
 /** Replaces references to other stacks with imports. CDK does the same later, before cdk-nag sees the ARN. */
 function resolveCrossStackArn(stack: Stack, arn: string): string {
-  const parts = Tokenization.reverseString(arn).mapTokens({ mapToken: (token) => importToken(stack, token) });
+  const parts = Tokenization.reverseString(arn).mapTokens({
+    mapToken: (token) => importIfCrossStackReference(stack, token),
+  });
   return parts.join({ join: (left, right) => `${left ?? ''}${right ?? ''}` });
 }
 
-function importToken(stack: Stack, token: IResolvable): unknown {
+function importIfCrossStackReference(stack: Stack, token: IResolvable): unknown {
   if (!Reference.isReference(token) || Stack.of(token.target) === stack) return Token.asString(token);
   const strong = (stack.node.tryGetContext(DEFAULT_CROSS_STACK_REFERENCES) ?? 'strong') === 'strong';
-  return strong ? Stack.of(token.target).exportValue(token) : publishStackOutput(token);
+  return strong ? Stack.of(token.target).exportValue(token) : referenceThroughStackOutput(token);
 }
 
 /** Creates the stack output that a weak cross-stack reference reads. CDK reuses the output instead of creating its own. */
-function publishStackOutput(reference: Reference): string {
+function referenceThroughStackOutput(reference: Reference): string {
   const producer = Stack.of(reference.target);
   const scope = (producer.node.tryFindChild('Publish') as Construct | undefined) ?? new Construct(producer, 'Publish');
   const id = `Output${JSON.stringify(producer.resolve(reference))}`;
@@ -36,16 +38,16 @@ function publishStackOutput(reference: Reference): string {
   return Fn.getStackOutput(producer.stackName, producer.resolve(output.logicalId) as string, producer.region);
 }
 
-type Resolved =
+type ResolvedArn =
   | string
   | { Ref: string }
   | { 'Fn::GetAtt': [id: string, attribute: string] }
-  | { 'Fn::ImportValue': Resolved }
+  | { 'Fn::ImportValue': ResolvedArn }
   | { 'Fn::GetStackOutput': object }
-  | { 'Fn::Join': [separator: string, Resolved[]] };
+  | { 'Fn::Join': [separator: string, ResolvedArn[]] };
 
 /** Formats an ARN the way cdk-nag does in its findings, with deploy-time values in angle brackets. */
-function formatArnForCdkNag(arn: Resolved): string {
+function formatArnForCdkNag(arn: ResolvedArn): string {
   if (typeof arn === 'string') return arn;
   if ('Ref' in arn) return `<${arn.Ref}>`;
   if ('Fn::ImportValue' in arn) return formatArnForCdkNag(arn['Fn::ImportValue']);

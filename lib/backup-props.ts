@@ -1,19 +1,23 @@
 import { getBackupNodes } from '../src/config/backup-nodes.ts';
 import { getCaptureSources } from '../src/config/capture-sources.ts';
-import { getRegionForNames } from '../src/config/named-region.ts';
-import { groupNodes } from '../src/config/node-groups.ts';
+import { getRegionIfUsedInNames } from '../src/config/named-region.ts';
+import { groupNodesIntoStacks } from '../src/config/node-groups.ts';
 import { explainAwsUnsupported, NotOnAws } from '../src/config/not-on-aws.ts';
 import type { Config } from '../src/config/schema.ts';
 import type { LockPolicy } from '../src/core/object-lock.ts';
 import { chooseDefaultRetention, listSnapshotNodes } from '../src/core/snapshots/budget.ts';
 import { getAlarmListeners } from './alarms/topics.ts';
-import { hasSnapshots } from './alarms/watched-nodes.ts';
+import { hasRdsSnapshotSources } from './alarms/watched-nodes.ts';
 import { getAwsTarget } from './aws-target.ts';
 import { getSecondVaultLocation } from './copies/second-vault-location.ts';
-import { loadEarlierKeys } from './earlier-keys.ts';
+import { loadEarlierKeyFingerprints } from './earlier-keys.ts';
 import type { GroupBackupProps } from './group-backup.ts';
-import { hasMembers } from './members/delivery-stack.ts';
-import { listCaptureRemarks, listMissingAwsRemarks, listQuotaRemarks } from './remarks.ts';
+import { hasMembersWithAwsAccount } from './members/delivery-stack.ts';
+import {
+  listMissingAwsSectionWarnings,
+  listSnapshotQuotaRemarks,
+  listUncapturableComponentWarnings,
+} from './remarks.ts';
 
 /** The props of one group of nodes, without those that come from the first group. */
 export type GroupProps = Omit<GroupBackupProps, 'storage' | 'watch'> & { readonly group: number };
@@ -33,23 +37,23 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
   const retention = config.retention ?? (keep === undefined ? {} : { ...keep, onlyWithSnapshots: true as const });
   const listeners = getAlarmListeners(config);
   const lock = getLockPolicy(config);
-  const groups = groupNodes(config);
-  const snapshots = groups.some(({ captures }) => hasSnapshots(captures));
+  const groups = groupNodesIntoStacks(config);
+  const snapshots = groups.some(({ captures }) => hasRdsSnapshotSources(captures));
   const secondVault = getSecondVaultLocation(config);
   const copiedElsewhere = secondVault !== undefined;
-  const members = hasMembers(config);
-  const earlier = loadEarlierKeys(config);
+  const members = hasMembersWithAwsAccount(config);
+  const earlier = loadEarlierKeyFingerprints(config);
   const networkProps = {
     snapshots,
     secondVault,
     retained: config.aws?.retained,
-    namedRegion: getRegionForNames(config),
+    namedRegion: getRegionIfUsedInNames(config),
     ...(earlier.fingerprints.length > 0 && { earlierKeys: earlier.fingerprints }),
   };
   const networkRemarks = [
     ...earlier.remarks,
-    ...listMissingAwsRemarks(config),
-    ...listQuotaRemarks(config, inRds, keep),
+    ...listMissingAwsSectionWarnings(config),
+    ...listSnapshotQuotaRemarks(config, inRds, keep),
   ];
   const [first, ...others] = groups.map((nodes, index) => {
     const shared = {
@@ -62,7 +66,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
       copiedElsewhere,
       members,
     };
-    const remarks = [...listCaptureRemarks(nodes.captures), ...(index === 0 ? networkRemarks : [])];
+    const remarks = [...listUncapturableComponentWarnings(nodes.captures), ...(index === 0 ? networkRemarks : [])];
     return { ...shared, ...(lock && { lock }), ...nodes, remarks, ...(index === 0 && networkProps) };
   });
   if (first === undefined) throw new RangeError('a network has at least one group of nodes, be it empty');

@@ -7,7 +7,7 @@ import { ChainBackup, type ChainBackupProps } from './chain/backup.ts';
 import { listChainNodes } from './chain/nodes.ts';
 import { DrillStack } from './drills/stack.ts';
 import { GroupBackup } from './group-backup.ts';
-import { DeliveryStack, hasMembers } from './members/delivery-stack.ts';
+import { DeliveryStack, hasMembersWithAwsAccount } from './members/delivery-stack.ts';
 import { NetworkStack } from './network-stack.ts';
 import type { LedgerBackupProps } from './sets/ledger-backup.ts';
 
@@ -39,7 +39,7 @@ export function createBackupStacks(
   const main = new BackupStack(app, config, first);
   const { storage, watch } = main.backup;
   const groups = others.map((props) => new BackupStack(app, config, props, { storage, watch }));
-  const members = hasMembers(config);
+  const members = hasMembersWithAwsAccount(config);
   const chains = listChainNodes(config).map(
     (chain, n) => new ChainStack(app, config, { chain, storage, watch, group: others.length + 2 + n, members }),
   );

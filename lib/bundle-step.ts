@@ -16,7 +16,7 @@ const bundledDirs = new Set<string>();
  * The folder with a step's bundle, `index.mjs`. The first call bundles all steps in about half a second; the published
  * package has them already.
  */
-export function bundleStep(stepName: string, outdir: string = join(ROOT, 'cdk.out/bundles')): string {
+export function ensureStepBundleFolder(stepName: string, outdir: string = join(ROOT, 'cdk.out/bundles')): string {
   if (existsSync(PREBUILT)) return join(PREBUILT, stepName);
   if (!bundledDirs.has(outdir)) {
     const bundler = join(import.meta.dirname, 'bundler.ts');
@@ -27,9 +27,9 @@ export function bundleStep(stepName: string, outdir: string = join(ROOT, 'cdk.ou
 }
 
 /** Copies a step's bundle to `folder` and adds `list` as canonical JSON, so that key order does not affect the asset. */
-export function bundleWithList(stepName: string, list: object, folder: string): string {
+export function copyBundleAndAddListFile(stepName: string, list: object, folder: string): string {
   rmSync(folder, { recursive: true, force: true });
-  cpSync(bundleStep(stepName), folder, { recursive: true });
+  cpSync(ensureStepBundleFolder(stepName), folder, { recursive: true });
   writeFileSync(join(folder, LIST_FILE), toCanonicalBytes(list));
   return folder;
 }

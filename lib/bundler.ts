@@ -69,11 +69,11 @@ const POSTGRES_STEPS: readonly string[] = ['drill-read'];
 
 /** Bundles each of these steps into its own folder in `outdir`, as `index.mjs`. */
 export async function bundleSteps(steps: readonly string[], outdir: string): Promise<void> {
-  const bundle = (some: readonly string[], more: BuildOptions = {}) =>
+  const buildStepBundles = (stepNames: readonly string[], extraOptions: BuildOptions = {}) =>
     build({
       ...ESM_BUNDLE_OPTIONS,
-      ...more,
-      entryPoints: some.map((step) => ({ in: join(ROOT, 'lambdas', step, 'handler.ts'), out: `${step}/index` })),
+      ...extraOptions,
+      entryPoints: stepNames.map((step) => ({ in: join(ROOT, 'lambdas', step, 'handler.ts'), out: `${step}/index` })),
       outdir,
       alias: REPLACED,
       plugins: [treeShakeSdkPlugin, sdkVersionOnlyPlugin],
@@ -82,14 +82,14 @@ export async function bundleSteps(steps: readonly string[], outdir: string): Pro
   const [postgresSteps, others] = [true, false].map((wanted) =>
     steps.filter((step) => POSTGRES_STEPS.includes(step) === wanted),
   );
-  await Promise.all([bundle(others ?? []), bundle(postgresSteps ?? [], COMMON_JS_OPTIONS)]);
+  await Promise.all([buildStepBundles(others ?? []), buildStepBundles(postgresSteps ?? [], COMMON_JS_OPTIONS)]);
 }
 
 /**
  * Bundles the dump task's program into one file, `index.mjs`. It keeps the SDK's full credential chain, because a task
  * gets its credentials from the ECS container endpoint.
  */
-export async function bundleTask(outdir: string): Promise<void> {
+export async function bundleDumpTaskProgram(outdir: string): Promise<void> {
   await build({
     ...ESM_BUNDLE_OPTIONS,
     ...COMMON_JS_OPTIONS,
@@ -104,6 +104,6 @@ export async function bundleTask(outdir: string): Promise<void> {
  */
 if (import.meta.main) {
   const [first = '', ...rest] = process.argv.slice(2);
-  if (first === '--dump-task') await bundleTask(rest[0] ?? '');
+  if (first === '--dump-task') await bundleDumpTaskProgram(rest[0] ?? '');
   else await bundleSteps(rest, first);
 }

@@ -15,7 +15,7 @@ import { listChainNodes } from './chain/nodes.ts';
 import { GroupBackup } from './group-backup.ts';
 import type { MemberApiProps } from './members/api.ts';
 import type { DeliveryProps } from './members/delivery.ts';
-import { hasMembers } from './members/delivery-stack.ts';
+import { hasMembersWithAwsAccount } from './members/delivery-stack.ts';
 import { buildMemberApiProps, getMemberAccounts, listDisabledMembers } from './members/list.ts';
 import { withConciseConstructorErrors, withConfigFile } from './read-config.ts';
 
@@ -52,7 +52,7 @@ export const chainsOf = (file: string): readonly Omit<ChainBackupProps, 'storage
   withConfigFile(file, (config) => {
     const { network, timeZone } = config;
     const groups = buildBackupProps(config).length;
-    const members = hasMembers(config);
+    const members = hasMembersWithAwsAccount(config);
     const aws = getAwsTarget(config);
     return listChainNodes(config).map((chain, n) => ({
       network,
@@ -67,7 +67,7 @@ export const chainsOf = (file: string): readonly Omit<ChainBackupProps, 'storage
 /** The props for deliveries to a config's members. Undefined if no member has an account. Throws like `backupsOf`. */
 export const deliveryOf = (file: string): Pick<DeliveryProps, 'accounts' | 'off' | 'aws'> | undefined =>
   withConfigFile(file, (config) =>
-    hasMembers(config)
+    hasMembersWithAwsAccount(config)
       ? { accounts: getMemberAccounts(config), off: listDisabledMembers(config), aws: getAwsTarget(config) }
       : undefined,
   );

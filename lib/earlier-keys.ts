@@ -6,12 +6,12 @@ import { Sha256 } from '../src/core/names.ts';
 import type { Remark } from './remarks.ts';
 
 /** Reduces the keys in `signing.earlier` to fingerprints, which are small enough for a Lambda's environment. */
-export function loadEarlierKeys({ signing }: Pick<Config, 'signing'>) {
+export function loadEarlierKeyFingerprints({ signing }: Pick<Config, 'signing'>) {
   const fingerprints: Sha256[] = [];
   const remarks: Remark[] = [];
-  for (const entry of signing.earlier ?? []) {
+  for (const fingerprintOrPemOrPath of signing.earlier ?? []) {
     try {
-      fingerprints.push(resolveFingerprint(entry));
+      fingerprints.push(resolveFingerprint(fingerprintOrPemOrPath));
     } catch (error) {
       const text = `a key in \`signing.earlier\` is ignored, so that its sets are kept for ever: ${getErrorMessage(error)}`;
       remarks.push({ id: 'ledgerhold:earlier-key', text, warns: true });
@@ -21,10 +21,12 @@ export function loadEarlierKeys({ signing }: Pick<Config, 'signing'>) {
 }
 
 /** `entry` is a fingerprint, a PEM public key, or the path of a PEM file. */
-function resolveFingerprint(entry: string): Sha256 {
-  const given = Sha256.safeParse(entry);
-  if (given.success) return given.data;
-  const pem = entry.includes('-----BEGIN') ? entry : readFileSync(entry, 'utf8');
+function resolveFingerprint(fingerprintOrPemOrPath: string): Sha256 {
+  const parsed = Sha256.safeParse(fingerprintOrPemOrPath);
+  if (parsed.success) return parsed.data;
+  const pem = fingerprintOrPemOrPath.includes('-----BEGIN')
+    ? fingerprintOrPemOrPath
+    : readFileSync(fingerprintOrPemOrPath, 'utf8');
   // Lines may be indented, as in YAML.
   const key = createPublicKey(pem.replace(/^[ \t]+/gm, ''));
   return Sha256.parse(

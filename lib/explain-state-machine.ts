@@ -1,18 +1,18 @@
 import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import type { AnyStep } from '../src/core/step.ts';
 import { acknowledgeWildcards } from './acknowledge-wildcards.ts';
-import { explainPermissions } from './grants.ts';
+import { recordPermissionReasons } from './grants.ts';
 import type { StepLambda } from './step-lambda.ts';
 
 /** Records the reasons for the permissions that CDK adds to a state machine's role. */
-export function explainStateMachine(
+export function recordStateMachinePermissionReasons(
   stateMachine: StateMachine,
   steps: readonly Pick<StepLambda<AnyStep>, 'lambda'>[],
 ): void {
   const versions = steps.map(({ lambda }) => `${lambda.functionArn}:*`);
   acknowledgeWildcards(stateMachine, versions, 'CDK grants a function and its versions together.');
   acknowledgeWildcards(stateMachine, ['*'], 'X-Ray and log delivery have no narrower resource.');
-  explainPermissions(
+  recordPermissionReasons(
     stateMachine.role,
     {
       because: 'It calls this step. CDK grants a function and its versions together.',

@@ -13,7 +13,7 @@ export interface Grant {
 const granted = new WeakMap<Role, Grant[]>();
 
 /** Adds a permission to a role. All our roles get their permissions here, so that each has a documented reason. */
-export function allow(role: Role, grant: Grant): void {
+export function addRolePermission(role: Role, grant: Grant): void {
   const { because, actions, resources, conditions } = grant;
   if (resources.length === 0) return;
   role.addToPolicy(
@@ -24,10 +24,10 @@ export function allow(role: Role, grant: Grant): void {
     }),
   );
   acknowledgeWildcards(role, resources, because);
-  granted.set(role, [...getGrants(role), grant]);
+  granted.set(role, [...getRecordedGrants(role), grant]);
 }
 
-export const getGrants = (role: Role): readonly Grant[] => granted.get(role) ?? [];
+export const getRecordedGrants = (role: Role): readonly Grant[] => granted.get(role) ?? [];
 
 /** The reason for a policy statement that CDK adds to a role by itself. */
 export interface Explanation {
@@ -39,8 +39,8 @@ export interface Explanation {
 const explained = new WeakMap<IRole, Explanation[]>();
 
 /** Explains statements that CDK itself adds. Call it beside the construct that causes them. */
-export function explainPermissions(role: IRole, ...explanations: readonly Explanation[]): void {
-  explained.set(role, [...getExplanations(role), ...explanations]);
+export function recordPermissionReasons(role: IRole, ...explanations: readonly Explanation[]): void {
+  explained.set(role, [...getRecordedPermissionReasons(role), ...explanations]);
 }
 
-export const getExplanations = (role: IRole): readonly Explanation[] => explained.get(role) ?? [];
+export const getRecordedPermissionReasons = (role: IRole): readonly Explanation[] => explained.get(role) ?? [];

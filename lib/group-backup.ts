@@ -1,6 +1,6 @@
 import { Annotations, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { type AwsTarget, addStackOutput, applyAwsTarget } from './aws-target.ts';
+import { type AwsTarget, addStackOutput, applyTagsAndWarnOfTargetMismatch } from './aws-target.ts';
 import { listCaptureVpcEndpoints } from './private-network.ts';
 import type { Remark } from './remarks.ts';
 import { LedgerBackup, type LedgerBackupProps } from './sets/ledger-backup.ts';
@@ -20,7 +20,7 @@ export class GroupBackup extends LedgerBackup {
       if (warns) Annotations.of(this).addWarningV2(remark, text);
       else Annotations.of(this).addInfoV2(remark, text);
     }
-    applyAwsTarget(this, props.aws);
+    applyTagsAndWarnOfTargetMismatch(this, props.aws);
     const hasDumps = Object.keys(props.fargate ?? {}).length > 0;
     if (props.vpc !== undefined)
       addStackOutput(this, 'Endpoints', listCaptureVpcEndpoints(Stack.of(this).region, hasDumps).join(', '));

@@ -3,7 +3,7 @@ import { type ISecurityGroup, type ISubnet, type IVpc, SecurityGroup, Subnet, Vp
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
 import type { VpcPlacement } from '../src/config/nodes.ts';
-import { allow } from './grants.ts';
+import { addRolePermission } from './grants.ts';
 
 /** The VPC, subnets and security groups of a Lambda. */
 export interface LambdaNetwork {
@@ -50,7 +50,7 @@ export const listChainVpcEndpoints = (region: string, members: boolean): readonl
 /** Lambda uses the function's own role to attach it to a private network. */
 export function allowVpcAttachment(role: Role): void {
   const { partition, region, account } = Stack.of(role);
-  allow(role, {
+  addRolePermission(role, {
     because:
       'Lambda creates and deletes its network interfaces with the function’s rights. Their ids are not known before.',
     actions: [
@@ -61,7 +61,7 @@ export function allowVpcAttachment(role: Role): void {
     ],
     resources: [`arn:${partition}:ec2:${region}:${account}:*/*`],
   });
-  allow(role, {
+  addRolePermission(role, {
     because: 'Lambda checks whether its network interfaces are ready. EC2 describes all of them or none.',
     actions: ['ec2:DescribeNetworkInterfaces', 'ec2:DescribeSubnets'],
     resources: ['*'],

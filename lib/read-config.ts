@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { parseForDeployment } from '../src/config/for-deployment.ts';
+import { parseConfigForCdkDeploy } from '../src/config/for-deployment.ts';
 import { ConfigMissing } from '../src/config/missing.ts';
 import type { Config } from '../src/config/schema.ts';
 import { decodeText } from '../src/core/decode-text.ts';
@@ -8,7 +8,7 @@ import { LedgerholdError } from '../src/core/errors.ts';
 
 /** Reads and parses a config file, and passes it to `make`. Throws like `withConciseErrors`. */
 export const withConfigFile = <T>(file: string, make: (config: Config) => T): T =>
-  withConciseErrors(() => make(parseForDeployment(file, decodeText(readConfigFile(file)))));
+  withConciseErrors(() => make(parseConfigForCdkDeploy(file, decodeText(readConfigFile(file)))));
 
 function readConfigFile(file: string): Uint8Array {
   try {

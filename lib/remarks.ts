@@ -4,7 +4,7 @@ import {
   describeBudgetOverrun,
   describeSnapshotBudget,
   formatRetention,
-  type Keep,
+  type RetentionCounts,
   type SnapshotNode,
 } from '../src/core/snapshots/budget.ts';
 import type { CaptureSources } from '../src/core/snapshots/capture-sources.ts';
@@ -18,7 +18,7 @@ export interface Remark {
 }
 
 /** A warning for each node with components that no Lambda can capture. */
-export const listCaptureRemarks = (captures: CaptureSources): Remark[] =>
+export const listUncapturableComponentWarnings = (captures: CaptureSources): Remark[] =>
   Object.entries(captures).flatMap(([node, components]) => {
     const elsewhere = Object.entries(components).flatMap(([name, source]) =>
       'elsewhere' in source ? [{ name, isDatabase: source.elsewhere.kind === 'postgres' }] : [],
@@ -39,7 +39,7 @@ const DUMP_REMEDY =
 const KEYS_REMEDY = 'Keys need HTTPS addresses, and `{ secretsManager: ARN }` for each secret';
 
 /** A warning if parts of the config need the account and Region in `aws`, and are not deployed without them. */
-export function listMissingAwsRemarks({ aws, secondVault, members = [] }: Config): Remark[] {
+export function listMissingAwsSectionWarnings({ aws, secondVault, members = [] }: Config): Remark[] {
   if (aws !== undefined) return [];
   const { account, endpoint } = secondVault?.s3 ?? {};
   const skipped = [
@@ -52,10 +52,10 @@ export function listMissingAwsRemarks({ aws, secondVault, members = [] }: Config
 }
 
 /** Reports the expected number of snapshots, as a warning if it exceeds the account's quota. */
-export const listQuotaRemarks = (
+export const listSnapshotQuotaRemarks = (
   { retention }: Pick<Config, 'retention'>,
   nodes: readonly SnapshotNode[],
-  keep: Keep | undefined,
+  keep: RetentionCounts | undefined,
 ): Remark[] =>
   computeSnapshotBudgets(nodes, keep).map((budget) => {
     const usesDefault = retention === undefined && keep !== undefined;

@@ -19,7 +19,7 @@ export interface RetainedKeyProps extends Pick<KeyProps, 'keySpec' | 'keyUsage'>
  * A key that outlives its stack, except if the stack's creation fails. Its alias is deleted with the stack, so that the
  * network can be deployed again. Description and tags stay.
  */
-export function createRetainedKey(scope: Construct, id: string, props: RetainedKeyProps): Key {
+export function createOrImportRetainedKey(scope: Construct, id: string, props: RetainedKeyProps): Key {
   const { network, purpose, description, alias = getKeyAlias(network, purpose), existing, ...kind } = props;
   if (existing !== undefined) {
     const imported = Key.fromKeyArn(scope, id, existing);

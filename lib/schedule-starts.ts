@@ -3,7 +3,7 @@ import { Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import type { Construct } from 'constructs';
-import { allow, type Grant } from './grants.ts';
+import { addRolePermission, type Grant } from './grants.ts';
 
 /** Creates a role for EventBridge Scheduler with a single permission. */
 export function createScheduleRole(scope: Construct, grant: Grant): Role {
@@ -12,7 +12,7 @@ export function createScheduleRole(scope: Construct, grant: Grant): Role {
       conditions: { StringEquals: { 'aws:SourceAccount': Stack.of(scope).account } },
     }),
   });
-  allow(role, grant);
+  addRolePermission(role, grant);
   return role;
 }
 

@@ -16,28 +16,29 @@ export type Refs<T> = Ref<T> &
     : { readonly [Field in keyof T]-?: Refs<T[Field]> });
 
 /** Creates typed JSONPath references: `createStateRefs<RunState>().run.node` is `$.run.node`. */
-export const createStateRefs = <State>(): Refs<State> => createRef('$');
+export const createStateRefs = <State>(): Refs<State> => createJsonPathProxy('$');
 
 /** The execution's id, which is the same in every retry. */
-export const executionId: Ref<string> = createRef('$$.Execution.Id');
+export const executionId: Ref<string> = createJsonPathProxy('$$.Execution.Id');
 
 /** The current item of a Map. */
-export const getCurrentItemRef = <Item>(): Ref<Item> => createRef('$$.Map.Item.Value');
+export const getCurrentMapItemRef = <Item>(): Ref<Item> => createJsonPathProxy('$$.Map.Item.Value');
 
 export const getJsonPath = (ref: Ref<unknown>): string => ref[PATH];
 
-export const isEqual = <T extends string>(ref: Ref<T>, value: NoInfer<T>): Condition =>
+export const buildEqualsCondition = <T extends string>(ref: Ref<T>, value: NoInfer<T>): Condition =>
   Condition.stringEquals(getJsonPath(ref), value);
 
-export const isTrue = (ref: Ref<boolean>): Condition => Condition.booleanEquals(getJsonPath(ref), true);
+export const buildIsTrueCondition = (ref: Ref<boolean>): Condition => Condition.booleanEquals(getJsonPath(ref), true);
 
 /** Makes a payload template from references. */
-export const buildPayload = (refs: Readonly<Record<string, Ref<unknown>>>): Record<string, unknown> =>
+export const buildJsonPathPayload = (refs: Readonly<Record<string, Ref<unknown>>>): Record<string, unknown> =>
   Object.fromEntries(Object.entries(refs).map(([field, ref]) => [field, JsonPath.objectAt(getJsonPath(ref))]));
 
 /** Creates a reference to `path`. Reading any field of it gives a reference to the nested path. */
-function createRef<R extends Ref<unknown>>(path: string): R {
+function createJsonPathProxy<R extends Ref<unknown>>(path: string): R {
   return new Proxy({ [PATH]: path } as unknown as R, {
-    get: (target, field) => (typeof field === 'string' ? createRef(`${path}.${field}`) : Reflect.get(target, field)),
+    get: (target, field) =>
+      typeof field === 'string' ? createJsonPathProxy(`${path}.${field}`) : Reflect.get(target, field),
   });
 }

@@ -9,10 +9,10 @@ import { Construct } from 'constructs';
 import type { VpcPlacement } from '../src/config/nodes.ts';
 import type { ErrorClass } from '../src/core/errors.ts';
 import { type AnyStep, type EnvOf, type InputOf, LAMBDA_INACTIVE_ERRORS, toCamelCase } from '../src/core/step.ts';
-import { bundleStep, bundleWithList } from './bundle-step.ts';
-import { allow } from './grants.ts';
+import { copyBundleAndAddListFile, ensureStepBundleFolder } from './bundle-step.ts';
+import { addRolePermission } from './grants.ts';
 import { allowVpcAttachment, importVpcPlacement } from './private-network.ts';
-import { buildPayload, type Ref } from './state-ref.ts';
+import { buildJsonPathPayload, type Ref } from './state-ref.ts';
 
 export interface StepLambdaProps<S extends AnyStep> {
   readonly step: S;
@@ -105,13 +105,13 @@ export class StepLambda<const S extends AnyStep> extends Construct {
     const role = new Role(this, 'Role', { ...named, assumedBy: new ServicePrincipal('lambda.amazonaws.com') });
     this.role = role;
     const logGroup = new LogGroup(this, 'Logs', { retention: RetentionDays.THREE_MONTHS });
-    allow(role, {
+    addRolePermission(role, {
       because: 'It writes its log.',
       actions: ['logs:CreateLogStream', 'logs:PutLogEvents'],
       resources: [logGroup.logGroupArn],
     });
     if (props.vpc !== undefined) allowVpcAttachment(role);
-    allow(role, {
+    addRolePermission(role, {
       because: 'It writes its part of a run’s trace. X-Ray has no narrower resource.',
       actions: ['xray:PutTraceSegments', 'xray:PutTelemetryRecords'],
       resources: ['*'],
@@ -135,9 +135,9 @@ export class StepLambda<const S extends AnyStep> extends Construct {
 
   #buildCode(list: object | undefined): Code {
     if (this.node.tryGetContext(UNBUNDLED) === true) return NO_CODE;
-    if (list === undefined) return Code.fromAsset(bundleStep(this.step.name));
+    if (list === undefined) return Code.fromAsset(ensureStepBundleFolder(this.step.name));
     const folder = join(Stage.of(this)?.outdir ?? 'cdk.out', 'listed', this.node.addr);
-    return Code.fromAsset(bundleWithList(this.step.name, list, folder));
+    return Code.fromAsset(copyBundleAndAddListFile(this.step.name, list, folder));
   }
 
   /** A state that calls this step, and stores its output in the run's state under the step's name. */
@@ -145,7 +145,7 @@ export class StepLambda<const S extends AnyStep> extends Construct {
     const { input, retries = [] } = props;
     const task = new LambdaInvoke(this, id, {
       lambdaFunction: this.lambda,
-      payload: TaskInput.fromObject(buildPayload(input)),
+      payload: TaskInput.fromObject(buildJsonPathPayload(input)),
       payloadResponseOnly: true,
       // CDK's own list would also retry calls that may still be running.
       retryOnServiceExceptions: false,

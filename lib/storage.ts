@@ -7,8 +7,8 @@ import type { Retained } from '../src/config/schema.ts';
 import type { NetworkName } from '../src/core/names.ts';
 import { DEFAULT_LOCK, getLockDays, type LockPolicy } from '../src/core/object-lock.ts';
 import { buildViaServicePattern } from '../src/core/partitions.ts';
-import { allow } from './grants.ts';
-import { createRetainedKey } from './retained-key.ts';
+import { addRolePermission } from './grants.ts';
+import { createOrImportRetainedKey } from './retained-key.ts';
 import { createVaultBucket, importRetainedBucket } from './vault-bucket.ts';
 
 /** Patterns of keys in the network's vault, such as `leases/*`. */
@@ -48,19 +48,19 @@ export class Storage extends Construct {
     this.retained = retained;
     this.namedRegion = namedRegion;
     const { keys } = retained ?? {};
-    this.bucketKey = createRetainedKey(this, 'BucketKey', {
+    this.bucketKey = createOrImportRetainedKey(this, 'BucketKey', {
       network,
       purpose: 'Vault',
       existing: keys?.vault,
       description: 'encrypts all files in the vault. IF IT IS DELETED, EVERY BACKUP IS LOST.',
     });
-    this.envelopeKey = createRetainedKey(this, 'EnvelopeKey', {
+    this.envelopeKey = createOrImportRetainedKey(this, 'EnvelopeKey', {
       network,
       purpose: 'Backups',
       existing: keys?.backups,
       description: 'encrypts dumps and identities in the vault. IF IT IS DELETED, NO SET WITH THESE CAN BE RESTORED.',
     });
-    this.signingKey = createRetainedKey(this, 'SigningKey', {
+    this.signingKey = createOrImportRetainedKey(this, 'SigningKey', {
       network,
       purpose: 'Signing',
       existing: keys?.signing,
@@ -83,7 +83,7 @@ export class Storage extends Construct {
 
   /** Encrypts the secrets with the identities of all nodes. Created when first used. */
   get identitiesKey(): Key {
-    this.#identitiesKey ??= createRetainedKey(this, 'IdentitiesKey', {
+    this.#identitiesKey ??= createOrImportRetainedKey(this, 'IdentitiesKey', {
       network: this.network,
       purpose: 'Identities',
       existing: this.retained?.keys.identities,
@@ -107,19 +107,19 @@ export class Storage extends Construct {
   /** Grants a step read and write-once access. It can neither delete nor overwrite. */
   grant(role: Role, { read = [], writeOnce = [] }: VaultPermissions): void {
     this.#grantListAndGet(role, read);
-    allow(role, {
+    addRolePermission(role, {
       because: `It adds ${writeOnce.join(', ')} to the vault. The bucket refuses to overwrite.`,
       actions: ['s3:PutObject', 's3:AbortMultipartUpload'],
       resources: this.#buildObjectArns(writeOnce),
       conditions: this.#ownAccountCondition,
     });
-    allow(role, {
+    addRolePermission(role, {
       because: 'It locks new objects against deletion. It cannot remove or shorten a lock.',
       actions: ['s3:PutObjectRetention'],
       resources: this.#buildObjectArns(writeOnce.filter((pattern) => getLockDays(pattern, this.lock) !== undefined)),
       conditions: this.#ownAccountCondition,
     });
-    allow(role, {
+    addRolePermission(role, {
       because: 'S3 encrypts and decrypts objects with the bucket’s key, with the rights of the caller.',
       actions: ['kms:Decrypt', 'kms:GenerateDataKey'],
       resources: [this.bucketKey.keyArn],
@@ -130,7 +130,7 @@ export class Storage extends Construct {
   /** Grants a step read-only access. */
   grantRead(role: Role, read: readonly string[]): void {
     this.#grantListAndGet(role, read);
-    allow(role, {
+    addRolePermission(role, {
       because: 'S3 decrypts objects with the bucket’s key, with the rights of the caller.',
       actions: ['kms:Decrypt'],
       resources: [this.bucketKey.keyArn],
@@ -139,13 +139,13 @@ export class Storage extends Construct {
   }
 
   #grantListAndGet(role: Role, read: readonly string[]): void {
-    allow(role, {
+    addRolePermission(role, {
       because: 'Without the right to list, S3 answers 403 for a missing object.',
       actions: ['s3:ListBucket'],
       resources: [this.bucket.bucketArn],
       conditions: this.#ownAccountCondition,
     });
-    allow(role, {
+    addRolePermission(role, {
       because: `It reads ${read.join(', ')} in the vault. Nodes, slots and numbers are known only at run time.`,
       actions: ['s3:GetObject'],
       resources: this.#buildObjectArns(read),
@@ -155,26 +155,30 @@ export class Storage extends Construct {
 
   /** `because` is the documented reason, and should say what the role signs. */
   grantSigning(role: Role, because: string): void {
-    allow(role, { because, actions: ['kms:Sign', 'kms:GetPublicKey'], resources: [this.signingKey.keyArn] });
+    addRolePermission(role, {
+      because,
+      actions: ['kms:Sign', 'kms:GetPublicKey'],
+      resources: [this.signingKey.keyArn],
+    });
   }
 
   /**
    * Lets retention delete artifacts. In the versioned bucket that only hides them, until the lifecycle rule runs.
    */
   grantRemoval(role: Role): void {
-    allow(role, {
+    addRolePermission(role, {
       because: 'It removes artifacts of expired sets and interrupted runs. The bucket refuses to delete receipts.',
       actions: ['s3:DeleteObject'],
       resources: this.#buildObjectArns(['sets/*/runs/*']),
       conditions: this.#ownAccountCondition,
     });
-    allow(role, {
+    addRolePermission(role, {
       because: 'It finds the uploads that interrupted writers left behind.',
       actions: ['s3:ListBucketMultipartUploads'],
       resources: [this.bucket.bucketArn],
       conditions: this.#ownAccountCondition,
     });
-    allow(role, {
+    addRolePermission(role, {
       because: 'It ends these uploads. Writers of all kinds leave them, also those of chains. None is an object yet.',
       actions: ['s3:AbortMultipartUpload'],
       resources: this.#buildObjectArns(['*']),

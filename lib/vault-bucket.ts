@@ -39,13 +39,13 @@ export function createVaultBucket(scope: Construct, { key, prefix, name }: Vault
     lifecycleRules: [{ ...DELETED_VERSION_RULE, abortIncompleteMultipartUploadAfter: Duration.days(7) }],
     serverAccessLogsBucket: createAccessLogBucket(scope) as IBucket,
   });
-  for (const statement of buildProtectionStatements(bucket, prefix)) bucket.addToResourcePolicy(statement);
+  for (const statement of buildDenyOverwriteAndDeleteStatements(bucket, prefix)) bucket.addToResourcePolicy(statement);
   return bucket;
 }
 
 type BucketArns = Pick<IBucket, 'arnForObjects'>;
 
-const buildProtectionStatements = (bucket: BucketArns, prefix: string): readonly PolicyStatement[] => [
+const buildDenyOverwriteAndDeleteStatements = (bucket: BucketArns, prefix: string): readonly PolicyStatement[] => [
   PolicyStatement.fromJson(buildWriteOnceStatement(bucket.arnForObjects('*'))),
   buildDenyRecordDeletion(bucket, prefix),
 ];
@@ -64,7 +64,7 @@ export function importRetainedBucket(
   { key, prefix, name, accessLogs }: RetainedBucketProps,
 ): IBucket {
   const bucket = Bucket.fromBucketAttributes(scope, 'Vault', { bucketName: name, encryptionKey: key });
-  attachBucketPolicy(bucket, buildProtectionStatements(bucket, prefix));
+  attachHttpsOnlyBucketPolicy(bucket, buildDenyOverwriteAndDeleteStatements(bucket, prefix));
   if (accessLogs === undefined) return bucket;
   const logs = Bucket.fromBucketName(scope, 'AccessLogs', accessLogs);
   const { account } = Stack.of(scope);
@@ -74,12 +74,12 @@ export function importRetainedBucket(
     resources: [logs.arnForObjects('*')],
     conditions: { ArnLike: { 'aws:SourceArn': bucket.bucketArn }, StringEquals: { 'aws:SourceAccount': account } },
   });
-  attachBucketPolicy(logs, [delivers]);
+  attachHttpsOnlyBucketPolicy(logs, [delivers]);
   return bucket;
 }
 
 /** Sets `bucket.policy`, so that more statements can be added later, as with a newly created bucket. */
-function attachBucketPolicy(bucket: IBucket, statements: readonly PolicyStatement[]): void {
+function attachHttpsOnlyBucketPolicy(bucket: IBucket, statements: readonly PolicyStatement[]): void {
   bucket.policy = new BucketPolicy(bucket, 'Policy', { bucket });
   bucket.policy.document.addStatements(
     PolicyStatement.fromJson(buildHttpsOnlyStatement(bucket.bucketArn)),

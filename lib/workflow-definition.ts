@@ -8,7 +8,7 @@ import type { StepLambda } from './step-lambda.ts';
  * A state machine's definition as JSON for any runtime: instead of a Lambda's ARN it has the name of the step, such as
  * `${sealManifest}`. Throws `DefinitionRefused` if the two runtimes would not run it alike.
  */
-export function extractDefinition(stateMachine: StateMachine, steps: Steps): AllowedMachine {
+export function extractDefinitionWithStepNames(stateMachine: StateMachine, steps: Steps): AllowedMachine {
   const { definitionString } = stateMachine.node.defaultChild as CfnStateMachine;
   const { 'Fn::Join': join } = Stack.of(stateMachine).resolve(definitionString) as Joined;
   const names = mapStepNamesByLogicalId(steps);

@@ -17,8 +17,15 @@ import type { Construct } from 'constructs';
 import { KmsUnavailable } from '../src/core/kms.ts';
 import { RdsUnavailable } from '../src/core/snapshots/rds.ts';
 import { VaultUnavailable } from '../src/core/vault.ts';
-import { explainStateMachine } from './explain-state-machine.ts';
-import { buildPayload, getCurrentItemRef, getJsonPath, isEqual, type Ref, type Refs } from './state-ref.ts';
+import { recordStateMachinePermissionReasons } from './explain-state-machine.ts';
+import {
+  buildEqualsCondition,
+  buildJsonPathPayload,
+  getCurrentMapItemRef,
+  getJsonPath,
+  type Ref,
+  type Refs,
+} from './state-ref.ts';
 
 /** At most 1 + 2 + 4 = 7 s, after the SDK's own retries. After a longer outage of the vault, the next run continues. */
 export const VAULT_RETRY = {
@@ -48,7 +55,7 @@ export const RDS_RETRY = {
 export interface TracedProps {
   readonly flow: IChainable;
   /** The steps that the state machine calls. */
-  readonly steps: Parameters<typeof explainStateMachine>[1];
+  readonly steps: Parameters<typeof recordStateMachinePermissionReasons>[1];
   readonly timeout: Duration;
   /** Default: CloudFormation chooses one. */
   readonly stateMachineName?: string | undefined;
@@ -68,7 +75,7 @@ export function createTracedStateMachine(scope: Construct, { flow, steps, timeou
     // All events, but without their data.
     logs: { destination: logs, level: LogLevel.ALL, includeExecutionData: false },
   });
-  explainStateMachine(stateMachine, steps);
+  recordStateMachinePermissionReasons(stateMachine, steps);
   return stateMachine;
 }
 
@@ -112,14 +119,14 @@ export function createMapState<Item, const Name extends string>(
 ): MapState {
   return new MapState(scope, id, {
     itemsPath: getJsonPath(items),
-    itemSelector: buildPayload({ ...and, [as]: getCurrentItemRef<Item>() }),
+    itemSelector: buildJsonPathPayload({ ...and, [as]: getCurrentMapItemRef<Item>() }),
     maxConcurrency,
     resultPath: results === undefined ? JsonPath.DISCARD : getJsonPath(results),
   }).itemProcessor(body, { mode: ProcessorMode.INLINE });
 }
 
 /** Returns a function that builds a yes/no Choice state from its two next states. */
-export const createChoice =
+export const createYesNoChoiceBuilder =
   (scope: Construct, question: string, condition: Condition) =>
   (yes: IChainable, no: IChainable): Choice =>
     new Choice(scope, question).when(condition, yes).otherwise(no);
@@ -137,11 +144,11 @@ export interface Failure {
 export function createFailStates(scope: Construct, { Error: error, Cause: cause }: Refs<Failure>): IChainable {
   const asCaught = new Fail(scope, 'Failed', { errorPath: getJsonPath(error), causePath: getJsonPath(cause) });
   const late = new Fail(scope, 'Too late', { error: 'StepTimedOut', cause: 'A step was late: look at the history.' });
-  return createChoice(scope, 'Was it late?', isEqual(error, 'States.Timeout'))(late, asCaught);
+  return createYesNoChoiceBuilder(scope, 'Was it late?', buildEqualsCondition(error, 'States.Timeout'))(late, asCaught);
 }
 
 /** Builds a catcher for all errors, which stores the error at `ref` in the state. */
-export const buildCatchProps = (ref: Ref<Failure>): CatchProps => ({
+export const buildCatchAllProps = (ref: Ref<Failure>): CatchProps => ({
   errors: ['States.ALL'],
   resultPath: getJsonPath(ref),
 });

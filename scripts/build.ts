@@ -3,7 +3,7 @@ import { chmod, copyFile, readdir, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
 import { listStepNames } from '../lib/bundle-step.ts';
-import { bundleSteps, bundleTask } from '../lib/bundler.ts';
+import { bundleDumpTaskProgram, bundleSteps } from '../lib/bundler.ts';
 
 const root = resolve(import.meta.dirname, '..');
 
@@ -87,7 +87,7 @@ async function main(): Promise<void> {
   for (const folder of ['lambdas', 'dump-image', 'types'])
     await rm(join(dist, folder), { recursive: true, force: true });
   await bundleSteps(listStepNames(), join(dist, 'lambdas'));
-  await bundleTask(join(dist, 'dump-image'));
+  await bundleDumpTaskProgram(join(dist, 'dump-image'));
   await copyFile(join(root, 'lib/dump-image/Dockerfile'), join(dist, 'dump-image/Dockerfile'));
   execFileSync(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'tsconfig.cdk.json'], {
     cwd: root,

@@ -10,7 +10,7 @@ import { Delivery } from '../lib/members/delivery.ts';
 import { LedgerBackup } from '../lib/sets/ledger-backup.ts';
 import { Retention } from '../lib/sets/retention.ts';
 import { UNBUNDLED } from '../lib/step-lambda.ts';
-import { extractDefinition } from '../lib/workflow-definition.ts';
+import { extractDefinitionWithStepNames } from '../lib/workflow-definition.ts';
 import { NetworkName } from '../src/core/names.ts';
 
 /** Builds all workflow definitions, by name. They do not depend on the config, so placeholder values suffice. */
@@ -34,13 +34,13 @@ export function buildWorkflowDefinitions() {
   const exported = new ChainWorkflow(stack, 'Chain', chainSteps);
   const drills = new Drills(stack, 'Drills', { storage, watch: backup.watch, nodes: [], everyDays: 30 });
   return {
-    chain: extractDefinition(exported.stateMachine, chainSteps.all),
-    backup: extractDefinition(workflow.stateMachine, steps.all),
-    delivery: extractDefinition(deliveries.workflow.stateMachine, deliveries.all),
-    drill: extractDefinition(drills.workflow.stateMachine, drills.steps.all),
-    'member-delivery': extractDefinition(deliveries.ofMember.stateMachine, deliveries.all),
-    retention: extractDefinition(retention.workflow.stateMachine, retention.steps.all),
-    'second-vault': extractDefinition(second.workflow.stateMachine, second.all),
+    chain: extractDefinitionWithStepNames(exported.stateMachine, chainSteps.all),
+    backup: extractDefinitionWithStepNames(workflow.stateMachine, steps.all),
+    delivery: extractDefinitionWithStepNames(deliveries.workflow.stateMachine, deliveries.all),
+    drill: extractDefinitionWithStepNames(drills.workflow.stateMachine, drills.steps.all),
+    'member-delivery': extractDefinitionWithStepNames(deliveries.ofMember.stateMachine, deliveries.all),
+    retention: extractDefinitionWithStepNames(retention.workflow.stateMachine, retention.steps.all),
+    'second-vault': extractDefinitionWithStepNames(second.workflow.stateMachine, second.all),
   };
 }
 

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { EXIT_CODES, WORST_FIRST } from '../src/cli/exit-codes.ts';
-import { createProgram, defineCommand } from '../src/cli/program.ts';
+import { createProgram, loadAndDefineCommand } from '../src/cli/program.ts';
 
 const nullStream = { write: () => {} };
 
@@ -9,7 +9,7 @@ const nullStream = { write: () => {} };
 export async function renderCliReference(): Promise<string> {
   const perform = () => Promise.reject(new Error('the reference runs nothing'));
   const cli = createProgram({ version: '', streams: { stdout: nullStream, stderr: nullStream }, json: false }, perform);
-  for (const command of cli.commands) await defineCommand(command, perform);
+  for (const command of cli.commands) await loadAndDefineCommand(command, perform);
   return [
     '# The command line',
     '',

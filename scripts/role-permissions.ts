@@ -1,7 +1,7 @@
 import { type App, CfnElement, Stack } from 'aws-cdk-lib';
 import { CfnPolicy, CfnRole, PolicyStatement, Role } from 'aws-cdk-lib/aws-iam';
 import type { IConstruct } from 'constructs';
-import { type Grant, getExplanations, getGrants } from '../lib/grants.ts';
+import { type Grant, getRecordedGrants, getRecordedPermissionReasons } from '../lib/grants.ts';
 
 /** An IAM policy statement from a template. Values known only at deploy time are intrinsic functions. */
 export interface Statement {
@@ -55,8 +55,8 @@ export const shortenConstructPath = (path: string): string =>
 
 function findStatementReason(role: IConstruct, statement: Statement, stack: Stack): string | undefined {
   if (!(role instanceof Role)) return undefined;
-  const given = getGrants(role).find((grant) => isSameJson(stack.resolve(toStatementJson(grant)), statement));
-  const explained = getExplanations(role).find(({ actions }) =>
+  const given = getRecordedGrants(role).find((grant) => isSameJson(stack.resolve(toStatementJson(grant)), statement));
+  const explained = getRecordedPermissionReasons(role).find(({ actions }) =>
     isSameJson([...actions].sort(), [statement.Action].flat().sort()),
   );
   return given?.because ?? explained?.because;

@@ -2,11 +2,11 @@ import { closeSync, fsyncSync, mkdirSync, mkdtempSync, openSync, rmSync, writeFi
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { getLogPath, listLogFiles } from '../../src/features/lightning/log/files.ts';
+import { getLogPath, listNewestSnapshotAndLogs } from '../../src/features/lightning/log/files.ts';
 import { FAST_PRAGMAS, rebuildDatabase } from '../../src/features/lightning/log/rebuild.ts';
 import { encodeRecord, RECORD } from '../../src/features/lightning/log/record.ts';
 import type { Write } from '../../src/features/lightning/ports.ts';
-import { arePragmas, packStatements } from '../../src/features/lightning/statements.ts';
+import { areAllStatementsPragmas, packStatements } from '../../src/features/lightning/statements.ts';
 import { RECORDINGS, recordedWrites } from '../../test/features/lightning/log/recordings.ts';
 import type { BenchResult } from '../result.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from '../support/rounds.ts';
@@ -31,7 +31,7 @@ export async function run(): Promise<BenchResult> {
       const to = join(folder, `${kind}-${round}`);
       return measureSeconds(() =>
         kind === 'ours'
-          ? rebuildDatabase({ folder: log, files: listLogFiles(log), to })
+          ? rebuildDatabase({ folder: log, files: listNewestSnapshotAndLogs(log), to })
           : replayWithBareSqlite(to, writes),
       );
     });
@@ -53,7 +53,7 @@ export async function run(): Promise<BenchResult> {
 
 function encodeWrite({ version, statements }: Write): Buffer {
   const packed = packStatements(statements);
-  return encodeRecord(arePragmas(packed) ? RECORD.pragmas : RECORD.write, version, packed).bytes;
+  return encodeRecord(areAllStatementsPragmas(packed) ? RECORD.pragmas : RECORD.write, version, packed).bytes;
 }
 
 function replayWithBareSqlite(file: string, writes: readonly Write[]): void {

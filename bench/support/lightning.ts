@@ -2,7 +2,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { connectReplica, type Replica } from '../../src/features/lightning/connect.ts';
-import { computePin, generatePrivateKey } from '../../src/features/lightning/identity.ts';
+import { computePublicKeyPin, generatePrivateKey } from '../../src/features/lightning/identity.ts';
 import type { Write } from '../../src/features/lightning/ports.ts';
 import type { ChildTask } from './lightning-child.ts';
 
@@ -14,11 +14,11 @@ export async function startReplica(folder: string, nodes: number, compactAt?: nu
     serve: 'replica',
     folder,
     key,
-    pin: computePin(nodeKey),
+    pin: computePublicKeyPin(nodeKey),
     nodes,
     ...(compactAt !== undefined && { compactAt }),
   });
-  const address = { host: '127.0.0.1', port: child.port, pin: computePin(key), key: nodeKey, lease: 1 };
+  const address = { host: '127.0.0.1', port: child.port, pin: computePublicKeyPin(key), key: nodeKey, lease: 1 };
   return {
     connect: (node: number): Promise<Replica> => connectReplica({ ...address, node: `node-${node}` }),
     [Symbol.asyncDispose]: child[Symbol.asyncDispose],

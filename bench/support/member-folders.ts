@@ -9,8 +9,8 @@ import type { Vault } from '../../src/core/vault.ts';
 import { createFolderVault } from '../../src/local/folder-vault.ts';
 import { createFolderDestination } from '../../src/local/members/folder-destination.ts';
 import { SealedFiles } from '../../src/local/members/sealed-files.ts';
-import { checkMember } from '../../src/vault/members/check.ts';
-import { type DeliverPorts, type DeliveryEnd } from '../../src/vault/members/deliver.ts';
+import { checkDestinationAndRecordResult } from '../../src/vault/members/check.ts';
+import { type DeliverPorts, type DeliveryResult } from '../../src/vault/members/deliver.ts';
 import { readMembers, updateMember } from '../../src/vault/members/members.ts';
 import { deliverOrThrow } from '../../test/support/members/deliver-or-throw.ts';
 import { ToyHistory, unprovenSigner } from '../../test/support/members/toy-deliveries.ts';
@@ -70,13 +70,13 @@ export class MemberFolders {
       const act = (what: Parameters<typeof updateMember>[2]) =>
         updateMember(this.#registry, MemberId.parse(member), what);
       const registered = await act({ what: 'register', destination: { kind: 'folder', path } });
-      await checkMember(this.#registry, registered.value);
+      await checkDestinationAndRecordResult(this.#registry, registered.value);
       await act({ what: 'set', environmentBackupTarget: true });
     }
   }
 
   /** Delivers to these members in the same way as `ledgerhold deliver`. */
-  async deliver(onObject: DeliverPorts['onObject'] = () => {}): Promise<DeliveryEnd[]> {
+  async deliver(onObject: DeliverPorts['onObject'] = () => {}): Promise<DeliveryResult[]> {
     const members = (await readMembers(this.#registry.vault)).members.map(({ value }) => value);
     const selected = members.filter(({ member }) => this.#names.includes(member));
     const signal = AbortSignal.any([]);

@@ -10,7 +10,7 @@ import { createFolderVault } from '../../src/local/folder-vault.ts';
 import { getProtocol } from '../../src/protocols/registry.ts';
 import { appendReceipt, type DeliveredState } from '../../src/vault/members/deliveries.ts';
 import { updateMember } from '../../src/vault/members/members.ts';
-import { verifySinceCheckpoint } from '../../src/vault/verify/checkpoint.ts';
+import { verifyVaultUsingCheckpoints } from '../../src/vault/verify/checkpoint.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../test/fakes/memory-vault.ts';
 import { createMemoryCheckpoints } from '../../test/support/checkpoints.ts';
@@ -46,7 +46,7 @@ export async function run(): Promise<BenchResult> {
         lookupProtocol: getProtocol,
         depth: 'bytes',
       } as const;
-      const report = await verifySinceCheckpoint({ ...options, newest: true }, checkpoints);
+      const report = await verifyVaultUsingCheckpoints({ ...options, newest: true }, checkpoints);
       if (report.status !== 'proven' || report.members.length !== MEMBERS)
         throw new Error(`${report.status}, not proven`);
       const { user, system } = process.cpuUsage(cpu);

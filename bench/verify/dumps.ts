@@ -4,7 +4,7 @@ import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseConnection } from '../../src/io/postgres/connection.ts';
-import { readDumpFile } from '../../src/io/postgres/dumps/dump-file.ts';
+import { readDumpFileSummariesAndFacts } from '../../src/io/postgres/dumps/dump-file.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { openSession } from '../../src/io/postgres/sessions/session.ts';
 import { canton } from '../../src/protocols/canton/canton.ts';
@@ -39,7 +39,12 @@ export async function run(): Promise<BenchResult> {
     await createDump(server, file);
     const pgRestore = (...options: string[]) => execFileSync(join(server.tools, 'pg_restore'), [...options, file]);
     const work = {
-      ours: () => readDumpFile(file, { ...canton.positions, environment: process.env, signal: AbortSignal.any([]) }),
+      ours: () =>
+        readDumpFileSummariesAndFacts(file, {
+          ...canton.positions,
+          environment: process.env,
+          signal: AbortSignal.any([]),
+        }),
       peer: async () => {
         pgRestore('-l');
         await readFileToEnd(file);

@@ -1,12 +1,12 @@
 import type { ChainAgreement } from '../../src/core/chain/chain.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { findExportEnd } from '../../src/vault/chain/find-end.ts';
+import { findAgreedEndAndOrphanedRecords } from '../../src/vault/chain/find-end.ts';
 import { readAgreement } from '../../src/vault/chain/history.ts';
-import { putObservations } from '../../src/vault/chain/observations.ts';
+import { putObservationsIfAny } from '../../src/vault/chain/observations.ts';
 import { requireAgreement } from '../../src/vault/chain/run-records.ts';
-import { putDocument } from '../../src/vault/documents.ts';
+import { putDocumentIfAbsent } from '../../src/vault/documents.ts';
 import { getAgreementKey } from '../../src/vault/layout.ts';
-import { assertLeaseHeld } from '../../src/vault/leases.ts';
+import { assertAndRenewLease } from '../../src/vault/leases.ts';
 import type { ChainPorts } from '../chain-ports.ts';
 import type { agreeEnd } from './contract.ts';
 
@@ -15,22 +15,27 @@ export async function run(
   ports: ChainPorts,
 ): Promise<OutputOf<typeof agreeEnd>> {
   const attempt = { node: run.node, slot: run.slot, fence };
-  await assertLeaseHeld(ports, attempt);
+  await assertAndRenewLease(ports, attempt);
   // A retried call reuses the end block that the first call agreed on.
   const existing = await readAgreement(ports.vault, attempt);
-  if (existing !== undefined) return toOutput(existing.value);
+  if (existing !== undefined) return toAgreeEndOutput(existing.value);
   const { network, node, slot } = run;
-  const { observed, ...found } = await findExportEnd(ports.vault, node, await ports.openChain(node), ports.signal);
+  const { observed, ...found } = await findAgreedEndAndOrphanedRecords(
+    ports.vault,
+    node,
+    await ports.openChain(node),
+    ports.signal,
+  );
   const agreement: ChainAgreement = { format: 'ledgerhold/chain-agreement/1', network, node, slot, fence, ...found };
-  await assertLeaseHeld(ports, attempt);
+  await assertAndRenewLease(ports, attempt);
   // Store the observations first: a retried call returns as soon as it finds the agreement.
-  await putObservations(ports.vault, { network, node, slot, fence }, observed);
+  await putObservationsIfAny(ports.vault, { network, node, slot, fence }, observed);
   // If a concurrent call of this attempt stored its agreement first, that agreement wins.
-  await putDocument(ports.vault, getAgreementKey(attempt), agreement);
-  return toOutput((await requireAgreement(ports.vault, attempt)).value);
+  await putDocumentIfAbsent(ports.vault, getAgreementKey(attempt), agreement);
+  return toAgreeEndOutput((await requireAgreement(ports.vault, attempt)).value);
 }
 
-const toOutput = ({ base, evidence, orphaned }: ChainAgreement): OutputOf<typeof agreeEnd> => ({
+const toAgreeEndOutput = ({ base, evidence, orphaned }: ChainAgreement): OutputOf<typeof agreeEnd> => ({
   start: base === null ? 0 : base.number + 1,
   end: evidence.end.number,
   orphaned: orphaned.length,

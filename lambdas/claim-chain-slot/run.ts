@@ -1,13 +1,13 @@
-import { type ChainTick, findTickSlot } from '../../src/core/chain/settings.ts';
+import { type ChainTick, findSlotDueSinceLastTick } from '../../src/core/chain/settings.ts';
 import { Fence } from '../../src/core/names.ts';
 import { toSlot } from '../../src/core/schedule.ts';
 import { normalizeSlot } from '../../src/core/sets/run.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { HISTORY } from '../../src/vault/chain/history.ts';
-import { findContinuationSlot } from '../../src/vault/chain/newest-history.ts';
+import { findCatchUpSlotIfFileLimitReached } from '../../src/vault/chain/newest-history.ts';
 import { findHeldLease } from '../../src/vault/chain/progress.ts';
-import { readCurrentSettings } from '../../src/vault/chain/settings.ts';
-import { claimVaultFormat } from '../../src/vault/format.ts';
+import { readStoredOrDefaultSettings } from '../../src/vault/chain/settings.ts';
+import { initOrAssertVaultNetwork } from '../../src/vault/format.ts';
 import { claimSlotLease, type LeasePorts } from '../../src/vault/leases.ts';
 import type { claimChainSlot } from './contract.ts';
 
@@ -30,7 +30,7 @@ export async function run(
       : await findDueSlot(start, ports.tick, ports);
   if (due === undefined) return { run: start, outcome: 'not-due', fence: Fence.parse(1), seq: 0 };
   const run = { ...start, slot: due };
-  await claimVaultFormat(ports.vault, run.network);
+  await initOrAssertVaultNetwork(ports.vault, run.network);
   const claimed = await claimSlotLease(ports, HISTORY, holder, run);
   if (claimed.outcome === 'taken') return { run, outcome: 'taken', fence: Fence.parse(claimed.fence), seq: 0 };
   if (claimed.outcome === 'running') return { run, outcome: 'running', fence: claimed.lease.fence, seq: 0 };
@@ -43,15 +43,15 @@ async function findDueSlot(
   tick: ChainTick,
   ports: LeasePorts,
 ) {
-  const settings = await readCurrentSettings(ports.vault, start.node, tick);
+  const settings = await readStoredOrDefaultSettings(ports.vault, start.node, tick);
   const at = new Date(start.slot);
   const due =
-    findTickSlot(settings, tick.timeZone, at) ??
-    (settings.enabled && (await shouldResumeUnfinishedRun(start.node, ports)) ? at : undefined);
+    findSlotDueSinceLastTick(settings, tick.timeZone, at) ??
+    (settings.enabled && (await shouldStartCatchUpRun(start.node, ports)) ? at : undefined);
   return due === undefined ? undefined : toSlot(due);
 }
 
 /** True if the last run stopped at its limit and none is running: the next run is then due immediately. */
-const shouldResumeUnfinishedRun = async (node: string, { vault, clock }: LeasePorts): Promise<boolean> =>
-  (await findContinuationSlot(vault, node)) !== undefined &&
+const shouldStartCatchUpRun = async (node: string, { vault, clock }: LeasePorts): Promise<boolean> =>
+  (await findCatchUpSlotIfFileLimitReached(vault, node)) !== undefined &&
   (await findHeldLease(vault, node, clock.now())) === undefined;

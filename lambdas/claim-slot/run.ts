@@ -1,7 +1,7 @@
 import { Fence, formatSetId } from '../../src/core/names.ts';
 import { normalizeRunRequest } from '../../src/core/sets/run.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { claimVaultFormat } from '../../src/vault/format.ts';
+import { initOrAssertVaultNetwork } from '../../src/vault/format.ts';
 import { claimSlotLease, type LeasePorts } from '../../src/vault/leases.ts';
 import { SETS } from '../../src/vault/manifest-log.ts';
 import type { claimSlot } from './contract.ts';
@@ -11,7 +11,7 @@ export async function run(
   ports: LeasePorts,
 ): Promise<OutputOf<typeof claimSlot>> {
   const run = normalizeRunRequest(requested);
-  await claimVaultFormat(ports.vault, run.network);
+  await initOrAssertVaultNetwork(ports.vault, run.network);
   const claimed = await claimSlotLease(ports, SETS, holder, run);
   if (claimed.outcome === 'taken') return { run, outcome: 'taken', fence: Fence.parse(claimed.fence), set: '' };
   if (claimed.outcome === 'running') return { run, outcome: 'running', fence: claimed.lease.fence, set: '' };

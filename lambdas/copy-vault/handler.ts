@@ -1,5 +1,5 @@
 import { createS3Client } from '../../src/aws/s3/client.ts';
-import { createS3LargeCopy } from '../../src/aws/s3/large-copy.ts';
+import { createS3MultipartCopier } from '../../src/aws/s3/large-copy.ts';
 import { createS3Vault } from '../../src/aws/s3/vault.ts';
 import { serve } from '../serve.ts';
 import { buildVaultOptions, createVaultPorts } from '../vault-ports.ts';
@@ -20,6 +20,6 @@ export const handler = serve(copyVault, run, (env, journal) => {
     prefix: env.SECOND_PREFIX,
     account: env.SECOND_ACCOUNT,
   };
-  const large = createS3LargeCopy(first, second);
+  const large = createS3MultipartCopier(first, second);
   return { vault, clock, journal, large, timeBudgetMs: TIME_BUDGET_MS, second: createS3Vault(second) };
 });

@@ -2,8 +2,8 @@ import { type Instant, toInstant } from '../../src/core/names.ts';
 import type { Clock, Journal } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
-import { copyVault as copyAll, type LargeCopy } from '../../src/vault/copies/copy-vault.ts';
-import { listMissingCopies } from '../../src/vault/copies/missing-copies.ts';
+import { copyMissingVaultObjects as copyAll, type LargeCopy } from '../../src/vault/copies/copy-vault.ts';
+import { listUncopiedSnapshots } from '../../src/vault/copies/missing-copies.ts';
 import type { copyVault } from './contract.ts';
 
 export interface CopyVaultPorts {
@@ -43,16 +43,16 @@ export async function run(
     copied.bytes += size;
     if (copied.objects >= MAX_OBJECTS || clock.now().getTime() >= end) controller.abort(BUDGET_EXHAUSTED);
   };
-  const done = await isCopyComplete(copyAll(vault, second, { signal: controller.signal, onObject, large }));
+  const done = await didCopyFinishWithinBudget(copyAll(vault, second, { signal: controller.signal, onObject, large }));
   journal.note('copied', { done, ...copied });
-  const snapshots = done ? await listMissingCopies(vault, second, MAX_SNAPSHOTS) : [];
+  const snapshots = done ? await listUncopiedSnapshots(vault, second, MAX_SNAPSHOTS) : [];
   return { done, ...copied, snapshots, lookUntil: addMinutes(clock.now(), SNAPSHOT_POLL_MINUTES) };
 }
 
 /** Abort reason for a call that has used up its time or object budget. Not an error. */
 const BUDGET_EXHAUSTED = Symbol('the turn is over');
 
-async function isCopyComplete(copying: Promise<unknown>): Promise<boolean> {
+async function didCopyFinishWithinBudget(copying: Promise<unknown>): Promise<boolean> {
   try {
     await copying;
     return true;

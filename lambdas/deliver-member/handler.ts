@@ -2,10 +2,10 @@ import { KMSClient } from '@aws-sdk/client-kms';
 import { createKmsSigner } from '../../src/aws/kms-signer.ts';
 import { openS3Destination } from '../../src/aws/open.ts';
 import { TURN_SECONDS } from '../../src/core/cost/member-calls.ts';
-import { isOnAws } from '../../src/core/members/destination.ts';
+import { isAwsBucketDestination } from '../../src/core/members/destination.ts';
 import { createRefusingDestination, validateAwsDestination } from '../../src/core/members/destinations-on-aws.ts';
 import { NetworkName } from '../../src/core/names.ts';
-import { readBundledList } from '../bundled-list.ts';
+import { readBundledListFile } from '../bundled-list.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { DeliveryList, deliverMember } from './contract.ts';
@@ -18,7 +18,7 @@ export const handler = serve(deliverMember, run, (env, journal) => {
   const { vault, clock } = createVaultPorts(env);
   const { VAULT_BUCKET: bucket, VAULT_PREFIX: prefix, VAULT_ACCOUNT: account, VAULT_KEY: kmsKey } = env;
   const region = process.env['AWS_REGION'];
-  const { members, off } = readBundledList(import.meta.dirname, DeliveryList);
+  const { members, off } = readBundledListFile(import.meta.dirname, DeliveryList);
   const source = { bucket, prefix, account, kmsKey, region };
   return {
     vault,
@@ -28,7 +28,7 @@ export const handler = serve(deliverMember, run, (env, journal) => {
     network: NetworkName.parse(env.NETWORK),
     by: 'delivery',
     signer: createKmsSigner(new KMSClient(), env.SIGNING_KEY),
-    serves: ({ member, destination }) => isOnAws(destination) && !off.includes(member),
+    serves: ({ member, destination }) => isAwsBucketDestination(destination) && !off.includes(member),
     openDestination: (member) => {
       const destination = validateAwsDestination(member, members);
       if (!('bucket' in destination))

@@ -1,11 +1,11 @@
-import { isCheckDue, isDeliveryDue, type Member, MemberActRefused } from '../../src/core/members/members.ts';
+import { isDeliveryDue, isDestinationCheckDue, type Member, MemberActRefused } from '../../src/core/members/members.ts';
 import type { Journal } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { checkOrDegrade } from '../../src/vault/members/check.ts';
-import { type DeliverPorts, deliverAll } from '../../src/vault/members/deliver.ts';
+import { checkMemberOrMarkDegraded } from '../../src/vault/members/check.ts';
+import { type DeliverPorts, deliverToMembers } from '../../src/vault/members/deliver.ts';
 import { isDamageError } from '../../src/vault/members/deliverables.ts';
 import { readMember, wasChangedByOthers } from '../../src/vault/members/members.ts';
-import { readBackMember } from '../../src/vault/members/read-back-member.ts';
+import { readBackAndVerifyMemberFiles } from '../../src/vault/members/read-back-member.ts';
 import { readChainHeads, readMemberSummary } from '../../src/vault/members/status.ts';
 import type { deliverMember } from './contract.ts';
 
@@ -26,7 +26,9 @@ export async function run(
 ): Promise<OutputOf<typeof deliverMember>> {
   const found = (await readMember(ports.vault, id))?.value;
   if (found === undefined || !ports.serves(found)) return { outcome: 'off', more: false, objects: 0 };
-  const member = isCheckDue(found, ports.clock.now()) ? await checkMemberDestination(ports, found) : found;
+  const member = isDestinationCheckDue(found, ports.clock.now())
+    ? await checkDestinationOrDegradeMember(ports, found)
+    : found;
   if (typeof member === 'string') return { outcome: member, more: member === 'off', objects: 0 };
   const until = new Date(ports.clock.now().getTime() + ports.timeBudgetMs);
   const work = { ...ports, signal: AbortSignal.any([]) };
@@ -37,20 +39,20 @@ export async function run(
   if (outcome === 'more' && shouldContinue) return { outcome, more: true, objects };
   const shouldReadBack = outcome === 'whole' || outcome === 'more';
   const mayBeStale = shouldReadBack
-    ? await readBackDeliveredFiles(work, member, until)
+    ? await readBackAndDetectStaleState(work, member, until)
     : outcome === 'off' || (await wasChangedByOthers(ports, id, found.n));
   if (damages.length > 0) throw damages[0];
-  return { outcome, more: mayBeStale && (await needsDelivery(ports, id)), objects };
+  return { outcome, more: mayBeStale && (await isCheckOrDeliveryDue(ports, id)), objects };
 }
 
 /**
  * Whether new work has appeared for the member. No other execution starts for a member while the current execution
  * runs, so it must check again before it ends.
  */
-async function needsDelivery({ vault, clock }: DeliverMemberPorts, id: string): Promise<boolean> {
+async function isCheckOrDeliveryDue({ vault, clock }: DeliverMemberPorts, id: string): Promise<boolean> {
   const member = (await readMember(vault, id))?.value;
   if (member === undefined) return false;
-  if (isCheckDue(member, clock.now())) return true;
+  if (isDestinationCheckDue(member, clock.now())) return true;
   if (!isDeliveryDue(member, clock.now())) return false;
   // This call has already logged any damage.
   const { chains } = await readMemberSummary(vault, member, await readChainHeads(vault, () => {}));
@@ -59,7 +61,7 @@ async function needsDelivery({ vault, clock }: DeliverMemberPorts, id: string): 
 
 /** Returns the delivery's outcome and any damage found in the vault. Other operator-side errors are thrown. */
 async function deliverFiles(ports: DeliverPorts & DeliverMemberPorts, member: Member, until: Date) {
-  const { ends, failures } = await deliverAll(ports, [member], { until, concurrency: COPY_CONCURRENCY });
+  const { ends, failures } = await deliverToMembers(ports, [member], { until, concurrency: COPY_CONCURRENCY });
   const [end] = ends;
   const internalErrors = failures.filter((error) => end === undefined || !isDamageError(error));
   if (internalErrors.length > 0) throw internalErrors[0];
@@ -78,14 +80,17 @@ const MAX_READ_BACK_BYTES = 8 * 2 ** 30;
  * Reads delivered files back if the member allows it. Resolves to whether the registry or the history may have changed
  * since the delivery read them.
  */
-async function readBackDeliveredFiles(
+async function readBackAndDetectStaleState(
   ports: DeliverPorts & DeliverMemberPorts,
   member: Member,
   until: Date,
 ): Promise<boolean> {
   const now = (await readMember(ports.vault, member.member))?.value;
   if (now === undefined) return false;
-  const { outcome, objects, bytes, fault } = await readBackMember(ports, now, { bytes: MAX_READ_BACK_BYTES, until });
+  const { outcome, objects, bytes, fault } = await readBackAndVerifyMemberFiles(ports, now, {
+    bytes: MAX_READ_BACK_BYTES,
+    until,
+  });
   if (outcome === 'idle') return now.n !== member.n;
   const about = { member: member.member, outcome, objects, bytes };
   ports.journal.note('read back', { ...about, ...(fault && { fault: fault.name }) });
@@ -96,9 +101,12 @@ async function readBackDeliveredFiles(
  * Returns the updated member, or `failed` if its storage is unreachable (recorded in the registry and retried in an
  * hour), or `off` if the member has left or registered again (the next call reads the new entry).
  */
-async function checkMemberDestination(ports: DeliverMemberPorts, found: Member): Promise<Member | 'failed' | 'off'> {
+async function checkDestinationOrDegradeMember(
+  ports: DeliverMemberPorts,
+  found: Member,
+): Promise<Member | 'failed' | 'off'> {
   try {
-    const { member, unanswered } = await checkOrDegrade(ports, found);
+    const { member, unanswered } = await checkMemberOrMarkDegraded(ports, found);
     if (unanswered === undefined) return member;
     ports.journal.failure('not checked', { member: member.member }, unanswered);
     return 'failed';

@@ -6,13 +6,13 @@ import { toInstant } from '../../src/core/names.ts';
 import type { Clock } from '../../src/core/ports.ts';
 import { ABSENT_SUFFIX } from '../../src/core/sets/absent-identities.ts';
 import type { Manifest } from '../../src/core/sets/manifest.ts';
-import { isReference } from '../../src/core/snapshots/janitor.ts';
+import { isSnapshotReferenceKey } from '../../src/core/snapshots/janitor.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
-import { readNewestDrill } from '../../src/vault/sets/drills.ts';
-import { holdSet } from '../../src/vault/sets/holds.ts';
+import { readNewestDrillIfTrusted } from '../../src/vault/sets/drills.ts';
+import { placeRetentionHold } from '../../src/vault/sets/holds.ts';
 import { readManifestsNewestFirst } from '../../src/vault/sets/newest.ts';
-import { loadTrustedKeys } from '../../src/vault/trust.ts';
+import { loadPinnedAndEndorsedKeys } from '../../src/vault/trust.ts';
 import { DrillRequest, type drillBegin } from './contract.ts';
 
 export interface DrillBeginPorts {
@@ -30,25 +30,29 @@ type Output = OutputOf<typeof drillBegin>;
 const NO_FAILURE = { Error: '', Cause: '' } as const;
 
 export async function run({ asked, holder }: InputOf<typeof drillBegin>, ports: DrillBeginPorts): Promise<Output> {
-  await assertNoEarlierDrill(asked.node, holder, ports);
-  const set = await selectSetToDrill(asked, ports);
+  await assertNoEarlierDrillRunning(asked.node, holder, ports);
+  const set = await findNewestSetIfDrillWanted(asked, ports);
   const now = ports.clock.now();
   if (set !== undefined) {
     // Protect the set from retention for the maximum duration of a drill.
     const until = new Date(now.getTime() + MAX_DRILL_HOURS * 3_600_000);
-    await holdSet({ node: asked.node, seq: set.seq, by: `the drill ${holder}`, until }, ports);
+    await placeRetentionHold({ node: asked.node, seq: set.seq, by: `the drill ${holder}`, until }, ports);
   }
   return {
     wanted: set !== undefined,
     seq: set?.seq ?? 0,
-    files: set?.components.filter(hasFilesInVault).map(({ component }) => component) ?? [],
+    files: set?.components.filter(hasDataFilesInVault).map(({ component }) => component) ?? [],
     began: toInstant(now),
     failures: { restore: NO_FAILURE, record: NO_FAILURE },
   };
 }
 
 /** If two drills of the same node run concurrently, the one that started later fails with `DrillRunning`. */
-async function assertNoEarlierDrill(node: string, holder: string, { executions }: DrillBeginPorts): Promise<void> {
+async function assertNoEarlierDrillRunning(
+  node: string,
+  holder: string,
+  { executions }: DrillBeginPorts,
+): Promise<void> {
   const ownExecution = await executions.describe(holder);
   for (const id of await executions.listRunning()) {
     if (id === holder) continue;
@@ -64,18 +68,25 @@ async function assertNoEarlierDrill(node: string, holder: string, { executions }
 }
 
 /** Snapshot references and markers for missing identities do not count as files. */
-const hasFilesInVault = ({ artifacts }: Manifest['components'][number]): boolean =>
-  artifacts.some((artifact) => !isReference(artifact) && !artifact.key.endsWith(ABSENT_SUFFIX));
+const hasDataFilesInVault = ({ artifacts }: Manifest['components'][number]): boolean =>
+  artifacts.some((artifact) => !isSnapshotReferenceKey(artifact) && !artifact.key.endsWith(ABSENT_SUFFIX));
 
 /** Returns the newest set, or undefined for a scheduled request when no drill is due or possible. */
-async function selectSetToDrill({ node, by }: DrillRequest, ports: DrillBeginPorts): Promise<Manifest | undefined> {
+async function findNewestSetIfDrillWanted(
+  { node, by }: DrillRequest,
+  ports: DrillBeginPorts,
+): Promise<Manifest | undefined> {
   const { vault, clock, everyDays, publicKeyPem, decrypts } = ports;
   let reason = 'it has no set yet';
   for await (const { value } of readManifestsNewestFirst(vault, node)) {
     reason = `its newest set, ${node}/${value.seq}, has no RDS snapshot`;
-    if (!decrypts && !value.components.some(({ artifacts }) => artifacts.some(isReference))) break;
+    if (!decrypts && !value.components.some(({ artifacts }) => artifacts.some(isSnapshotReferenceKey))) break;
     if (by === 'person') return value;
-    const last = await readNewestDrill(vault, node, await loadTrustedKeys(vault, [await publicKeyPem()]));
+    const last = await readNewestDrillIfTrusted(
+      vault,
+      node,
+      await loadPinnedAndEndorsedKeys(vault, [await publicKeyPem()]),
+    );
     return isDrillDue(last, everyDays, clock.now()) ? value : undefined;
   }
   if (by === 'person') throw new NothingToDrill(node, reason);

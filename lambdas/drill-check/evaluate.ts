@@ -1,13 +1,13 @@
-import { getFindingsStatus } from '../../src/core/proof.ts';
+import { getWorstFindingStatus } from '../../src/core/proof.ts';
 import type { RdsTarget } from '../../src/core/restore/rds.ts';
 import type { Facts } from '../../src/core/sets/facts.ts';
 import {
-  areReadingsConsistent,
   type ComponentReading,
   evaluateInvariants,
+  matchesRecordedReading,
   type Reading,
 } from '../../src/core/sets/positions.ts';
-import { isReference, parseReferenceComponent } from '../../src/core/snapshots/janitor.ts';
+import { isSnapshotReferenceKey, parseComponentFromReferenceKey } from '../../src/core/snapshots/janitor.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
 import { type StoredManifest, toRecordedPosition } from '../../src/vault/manifests.ts';
 import type { SetStatus } from '../../src/vault/sets/status.ts';
@@ -21,7 +21,7 @@ export interface DrilledSet extends Pick<SetStatus, 'expired' | 'findings' | 're
 /** Turns the verification findings for the set's manifest and receipts into a drill step result. */
 export function evaluateSetFindings({ expired, findings }: DrilledSet): DrillStepResult {
   if (expired) return { outcome: 'failed', text: 'retention has removed what it held' };
-  const status = getFindingsStatus(findings);
+  const status = getWorstFindingStatus(findings);
   if (status === 'proven') return { outcome: 'passed', text: 'signature, chain, order and receipts' };
   const level = status === 'violated' ? 'violation' : 'unknown';
   const texts = findings.filter((finding) => finding.level === level).map(({ text }) => text);
@@ -29,32 +29,34 @@ export function evaluateSetFindings({ expired, findings }: DrilledSet): DrillSte
 }
 
 /** A component's positions as read from a restored snapshot, and the database they came from. */
-export interface CopyReading {
+export interface RestoredDatabaseReading {
   readonly component: string;
   readonly database: string;
   readonly reading: Reading | { readonly status: 'refused'; readonly reason: string };
 }
 
 /** Returns a reading for each component whose database is in this restored snapshot. */
-export function extractCopyReadings(
+export function extractRestoredSnapshotReadings(
   { manifest }: DrilledSet,
   protocol: Protocol,
   { snapshot }: RdsTarget,
   databases: Readonly<Record<string, Facts>>,
-): CopyReading[] {
+): RestoredDatabaseReading[] {
   return manifest.value.components
     .filter(({ artifacts }) =>
-      artifacts.filter(isReference).some(({ key }) => parseReferenceComponent(key) === snapshot.component),
+      artifacts
+        .filter(isSnapshotReferenceKey)
+        .some(({ key }) => parseComponentFromReferenceKey(key) === snapshot.component),
     )
-    .map((part) => findDatabase(part, protocol, databases));
+    .map((part) => selectComponentDatabaseReading(part, protocol, databases));
 }
 
 /** Finds the component's database in the restored snapshot. The ledger's reader rejects unrelated or empty ones. */
-function findDatabase(
+function selectComponentDatabaseReading(
   { component, role }: Pick<ComponentReading, 'component' | 'role'>,
   { positions }: Protocol,
   databases: Readonly<Record<string, Facts>>,
-): CopyReading {
+): RestoredDatabaseReading {
   const all = Object.entries(databases).map(([database, facts]) => {
     return { component, database, reading: positions.read(role, facts) };
   });
@@ -74,10 +76,10 @@ function findDatabase(
  * Compares the restored readings with those recorded at capture time, then checks the ledger's invariants. Components
  * stored as files use the readings in their receipts.
  */
-export function compareReadings(
+export function checkRestoredReadingsAndInvariants(
   set: DrilledSet,
   { laws, sameIdentity }: Protocol,
-  read: readonly CopyReading[],
+  read: readonly RestoredDatabaseReading[],
 ): DrillStepResult {
   const mismatches: string[] = [];
   const readings = set.manifest.value.components.map((part): ComponentReading => {
@@ -88,7 +90,7 @@ export function compareReadings(
       mismatches.push(`${part.component}: ${now.reason}`);
       return captured;
     }
-    if (captured.reading !== undefined && !areReadingsConsistent(captured.reading, now))
+    if (captured.reading !== undefined && !matchesRecordedReading(captured.reading, now))
       mismatches.push(`${part.component} is not what was captured`);
     return { ...captured, reading: now };
   });

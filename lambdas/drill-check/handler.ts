@@ -1,9 +1,9 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { LambdaClient } from '@aws-sdk/client-lambda';
-import { createCopyReader } from '../../src/aws/drills/reader.ts';
+import { createRestoredDatabaseReader } from '../../src/aws/drills/reader.ts';
 import { createKmsSigner } from '../../src/aws/kms-signer.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
-import { createSnapshotCopies } from '../../src/aws/snapshots/restores.ts';
+import { createSnapshotRestorer } from '../../src/aws/snapshots/restores.ts';
 import { getProtocol } from '../../src/protocols/step-protocols.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
@@ -16,9 +16,13 @@ export const handler = serve(drillCheck, run, (env) => {
     ...createVaultPorts(env),
     lookupProtocol: getProtocol,
     signer: createKmsSigner(new KMSClient(), env.SIGNING_KEY),
-    copies: createSnapshotCopies(rds),
+    copies: createSnapshotRestorer(rds),
     // No retries: a second invocation would read everything again while the first is still running.
-    reader: createCopyReader({ rds, lambda: new LambdaClient({ maxAttempts: 1 }), reader: env.DRILL_READER }),
+    reader: createRestoredDatabaseReader({
+      rds,
+      lambda: new LambdaClient({ maxAttempts: 1 }),
+      reader: env.DRILL_READER,
+    }),
     place: { subnetGroup: env.SUBNET_GROUP, securityGroup: env.SECURITY_GROUP },
   };
 });

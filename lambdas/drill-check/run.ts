@@ -1,4 +1,4 @@
-import { type DrillNetwork, findRestoreStartTime } from '../../src/core/drills/copies.ts';
+import { type DrillNetwork, findEarliestRestoreRequestTime } from '../../src/core/drills/copies.ts';
 import type { OpenedComponent } from '../../src/core/drills/opened.ts';
 import type { CopyReader } from '../../src/core/drills/ports.ts';
 import { tryParseJson } from '../../src/core/json.ts';
@@ -6,23 +6,23 @@ import { formatSetId, toInstant } from '../../src/core/names.ts';
 import type { Clock, Signer } from '../../src/core/ports.ts';
 import type { SnapshotCopies } from '../../src/core/restore/rds.ts';
 import { getOpenStepName } from '../../src/core/sets/drill.ts';
-import { isReference } from '../../src/core/snapshots/janitor.ts';
+import { isSnapshotReferenceKey } from '../../src/core/snapshots/janitor.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
 import { NoSuchSet, readManifest } from '../../src/vault/manifests.ts';
 import { recordDrill } from '../../src/vault/sets/drills.ts';
-import { readSetStatus } from '../../src/vault/sets/status.ts';
-import { loadTrustedKeys } from '../../src/vault/trust.ts';
+import { verifySetWithoutReadingArtifacts } from '../../src/vault/sets/status.ts';
+import { loadPinnedAndEndorsedKeys } from '../../src/vault/trust.ts';
 import { type DrillStepResult } from '../drill-results.ts';
 import { loadDrillTargets } from '../drill-targets.ts';
 import type { drillCheck } from './contract.ts';
 import {
-  type CopyReading,
-  compareReadings,
+  checkRestoredReadingsAndInvariants,
   type DrilledSet,
   evaluateSetFindings,
-  extractCopyReadings,
+  extractRestoredSnapshotReadings,
+  type RestoredDatabaseReading,
 } from './evaluate.ts';
 import { createStepRecorder, requireDecidingStep, type Step, type StepRecorder } from './steps.ts';
 
@@ -36,17 +36,17 @@ export interface DrillCheckPorts {
   readonly place: DrillNetwork;
 }
 
-type Input = InputOf<typeof drillCheck>;
+type DrillCheckInput = InputOf<typeof drillCheck>;
 
-export async function run(input: Input, ports: DrillCheckPorts): Promise<OutputOf<typeof drillCheck>> {
+export async function run(input: DrillCheckInput, ports: DrillCheckPorts): Promise<OutputOf<typeof drillCheck>> {
   const { node, began } = input;
   const { vault, clock, signer } = ports;
   const steps = createStepRecorder(clock);
   const since = clock.now();
-  const set = await loadDrilledSet(input, ports);
+  const set = await loadAndVerifyDrilledSet(input, ports);
   await steps.run('prove the set', since, async () => evaluateSetFindings(set));
   await runRestoreChecks(set, input, steps, ports);
-  const inRds = set.manifest.value.components.some(({ artifacts }) => artifacts.some(isReference));
+  const inRds = set.manifest.value.components.some(({ artifacts }) => artifacts.some(isSnapshotReferenceKey));
   // Files that the drill could not decrypt do not affect the outcome, unless no snapshot was restored either.
   const { counted = [], left = [] } = Object.groupBy(input.opened.map(toFileCheckStep), ({ isLeft }) =>
     isLeft && inRds ? 'left' : 'counted',
@@ -69,23 +69,23 @@ export async function run(input: Input, ports: DrillCheckPorts): Promise<OutputO
   return { outcome, record, text: text.slice(0, 2000) };
 }
 
-async function loadDrilledSet(
-  { node, seq }: Input,
+async function loadAndVerifyDrilledSet(
+  { node, seq }: DrillCheckInput,
   { vault, signer, lookupProtocol }: DrillCheckPorts,
 ): Promise<DrilledSet> {
   const manifest = await readManifest(vault, node, seq);
   if (manifest === undefined) throw new NoSuchSet(formatSetId(node, seq), []);
-  const trust = await loadTrustedKeys(vault, [await signer.publicKeyPem()]);
+  const trust = await loadPinnedAndEndorsedKeys(vault, [await signer.publicKeyPem()]);
   const { network } = manifest.value;
   // No snapshot lookup is needed: the restore either found them all or failed and named the missing one.
   const proof = { network, trust, lookupProtocol, isSnapshotAvailable: async () => true };
-  return { manifest, ...(await readSetStatus(vault, node, seq, proof)) };
+  return { manifest, ...(await verifySetWithoutReadingArtifacts(vault, node, seq, proof)) };
 }
 
 /** Records the restore, then reads and checks the databases. A step runs only if all earlier steps passed. */
 async function runRestoreChecks(
   set: DrilledSet,
-  { node, seq, began, failure }: Input,
+  { node, seq, began, failure }: DrillCheckInput,
   steps: StepRecorder,
   ports: DrillCheckPorts,
 ) {
@@ -95,20 +95,22 @@ async function runRestoreChecks(
     return steps.run(RESTORE_STEP, new Date(began), async () => toRestoreFailureResult(failure));
   const protocol = ports.lookupProtocol(set.manifest.value.protocol);
   const targets = await loadDrillTargets(vault, node, seq, place);
-  const read: CopyReading[] = [];
+  const read: RestoredDatabaseReading[] = [];
   if (targets.length > 0) {
-    const requestedAt = (await findRestoreStartTime(targets, copies)) ?? new Date(began);
+    const requestedAt = (await findEarliestRestoreRequestTime(targets, copies)) ?? new Date(began);
     await steps.run(RESTORE_STEP, requestedAt, async () =>
       buildPassedResult(targets.map(({ snapshot }) => snapshot.id)),
     );
     await steps.run('read the databases', clock.now(), async () => {
       const answers = await Promise.all(targets.map((target) => reader.read(target, protocol.positions.queries)));
       for (const [n, target] of targets.entries())
-        read.push(...extractCopyReadings(set, protocol, target, answers[n] ?? {}));
+        read.push(...extractRestoredSnapshotReadings(set, protocol, target, answers[n] ?? {}));
       return buildPassedResult(read.map(({ component, database }) => `${component}: ${database}`));
     });
   }
-  await steps.run('check positions and identity', clock.now(), async () => compareReadings(set, protocol, read));
+  await steps.run('check positions and identity', clock.now(), async () =>
+    checkRestoredReadingsAndInvariants(set, protocol, read),
+  );
 }
 
 /** Converts the `drill-open` result for a component. `isLeft` means that its files could not be opened. */
@@ -117,7 +119,7 @@ function toFileCheckStep({ component, drillOpen, failure }: OpenedComponent) {
   const { outcome, text, milliseconds } = drillOpen ?? {
     outcome: 'unknown' as const,
     milliseconds: 0,
-    text: `${failure?.Error}: ${parseCauseMessage(failure?.Cause ?? '')}`,
+    text: `${failure?.Error}: ${extractLambdaErrorMessage(failure?.Cause ?? '')}`,
   };
   if (outcome === 'passed' || outcome === 'failed')
     return { isLeft: false, step: { name, milliseconds, outcome, text } };
@@ -134,13 +136,13 @@ const buildPassedResult = (names: readonly string[]): DrillStepResult => ({
 /** Restore errors that show the set is bad. Any other error gives the outcome `unknown`. */
 const SET_DAMAGE_ERRORS = ['ArtifactDamaged', 'DrillSnapshotGone', 'NotADocument'];
 
-const toRestoreFailureResult = ({ Error: name, Cause: cause }: Input['failure']): DrillStepResult => ({
+const toRestoreFailureResult = ({ Error: name, Cause: cause }: DrillCheckInput['failure']): DrillStepResult => ({
   outcome: SET_DAMAGE_ERRORS.includes(name) ? 'failed' : 'unknown',
-  text: `${name}: ${parseCauseMessage(cause)}`,
+  text: `${name}: ${extractLambdaErrorMessage(cause)}`,
 });
 
 /** Step Functions reports the cause of a Lambda failure as JSON with `errorMessage`. */
-function parseCauseMessage(cause: string): string {
+function extractLambdaErrorMessage(cause: string): string {
   const { errorMessage } = (tryParseJson(cause) ?? {}) as { readonly errorMessage?: unknown };
   return typeof errorMessage === 'string' ? errorMessage : cause;
 }

@@ -1,6 +1,6 @@
 import type { Clock } from '../../src/core/ports.ts';
-import { type DrillRecord, findDecidingStep } from '../../src/core/sets/drill.ts';
-import { type DrillStepResult, toFailedStepResult } from '../drill-results.ts';
+import { type DrillRecord, findFirstWorstOrLastStep } from '../../src/core/sets/drill.ts';
+import { type DrillStepResult, toStepResultOrRethrow } from '../drill-results.ts';
 
 export type Step = DrillRecord['steps'][number];
 
@@ -17,7 +17,7 @@ export function createStepRecorder(clock: Clock): StepRecorder {
     all,
     run: async (name, since, work) => {
       if (all.some(({ outcome }) => outcome !== 'passed')) return;
-      const ended = await work().catch(toFailedStepResult);
+      const ended = await work().catch(toStepResultOrRethrow);
       all.push({ name, milliseconds: Math.max(0, clock.now().getTime() - since.getTime()), ...ended });
     },
   };
@@ -25,7 +25,7 @@ export function createStepRecorder(clock: Clock): StepRecorder {
 
 /** Returns the step that determines the drill's outcome. Throws if there are no steps. */
 export function requireDecidingStep(steps: readonly Step[]): Step {
-  const step = findDecidingStep(steps);
+  const step = findFirstWorstOrLastStep(steps);
   if (step === undefined) throw new TypeError('a drill has at least one step');
   return step;
 }

@@ -1,4 +1,4 @@
-import { createDrillDecryption } from '../../src/aws/drills/decryption.ts';
+import { createDrillKmsDecryption } from '../../src/aws/drills/decryption.ts';
 import { getProtocol } from '../../src/protocols/step-protocols.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
@@ -8,5 +8,5 @@ import { run } from './run.ts';
 export const handler = serve(drillOpen, run, (env) => ({
   ...createVaultPorts(env),
   lookupProtocol: getProtocol,
-  ...(env.ENVELOPE_KEY !== '' && { decrypt: createDrillDecryption() }),
+  ...(env.ENVELOPE_KEY !== '' && { decrypt: createDrillKmsDecryption() }),
 }));

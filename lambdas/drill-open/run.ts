@@ -7,11 +7,11 @@ import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
 import { NoSuchSet, readManifest } from '../../src/vault/manifests.ts';
-import { type SetVerification, verifySet } from '../../src/vault/sets/verify-set.ts';
-import { verifyArtifactContent } from '../../src/vault/verify/deep.ts';
-import { verifyArtifact } from '../../src/vault/verify/verify-artifacts.ts';
-import { expandChunks } from '../../src/vault/verify-chunks.ts';
-import { toFailedStepResult } from '../drill-results.ts';
+import { type SetVerification, verifySetReceiptsOrderAndPositions } from '../../src/vault/sets/verify-set.ts';
+import { readPositionsAndCompareWithReceipt } from '../../src/vault/verify/deep.ts';
+import { verifyArtifactWithoutDecrypting } from '../../src/vault/verify/verify-artifacts.ts';
+import { listArtifactsWithTheirChunks } from '../../src/vault/verify-chunks.ts';
+import { toStepResultOrRethrow } from '../drill-results.ts';
 import type { drillOpen } from './contract.ts';
 
 export interface DrillOpenPorts {
@@ -25,7 +25,7 @@ export interface DrillOpenPorts {
 /** A Lambda may run for 15 minutes. Two are reserved for startup and the response. */
 const MAX_MINUTES = 13;
 
-type Part = SetVerification['artifacts'][number];
+type ComponentArtifact = SetVerification['artifacts'][number];
 type FileResult = Pick<Opened, 'outcome' | 'text'>;
 
 export async function run(
@@ -33,16 +33,16 @@ export async function run(
   ports: DrillOpenPorts,
 ): Promise<OutputOf<typeof drillOpen>> {
   const { vault, clock, lookupProtocol } = ports;
-  const began = clock.now().getTime();
+  const startedAtMs = clock.now().getTime();
   const manifest = await readManifest(vault, node, seq);
   if (manifest === undefined) throw new NoSuchSet(formatSetId(node, seq), []);
-  const proof = await verifySet(vault, manifest, lookupProtocol);
+  const verification = await verifySetReceiptsOrderAndPositions(vault, manifest, lookupProtocol);
   const results: FileResult[] = [];
-  for (const part of proof.artifacts.filter((each) => each.component === component)) {
-    results.push(await checkFileWithDeadline(part, proof, ports, began));
+  for (const part of verification.artifacts.filter((each) => each.component === component)) {
+    results.push(await verifyArtifactWithinTimeLimit(part, verification, ports, startedAtMs));
   }
   const { outcome, text } = findWorstResult(results) ?? { outcome: 'unknown', text: 'its receipt cannot be read' };
-  return { outcome, text: text.slice(0, 1000), milliseconds: Math.max(0, clock.now().getTime() - began) };
+  return { outcome, text: text.slice(0, 1000), milliseconds: Math.max(0, clock.now().getTime() - startedAtMs) };
 }
 
 const findWorstResult = (results: readonly FileResult[]): FileResult | undefined =>
@@ -54,43 +54,44 @@ const findWorstResult = (results: readonly FileResult[]): FileResult | undefined
 class OutOfTime extends Error {}
 
 /** Reads one file completely, decrypting it if permitted. Reports `unopened` if the time limit is reached. */
-async function checkFileWithDeadline(
-  part: Part,
-  proof: SetVerification,
+async function verifyArtifactWithinTimeLimit(
+  part: ComponentArtifact,
+  verification: SetVerification,
   ports: DrillOpenPorts,
-  began: number,
+  startedAtMs: number,
 ): Promise<FileResult> {
   let read = 0;
   const onBytes = (count: number) => {
     read += count;
-    if (ports.clock.now().getTime() - began > MAX_MINUTES * 60_000) throw new OutOfTime();
+    if (ports.clock.now().getTime() - startedAtMs > MAX_MINUTES * 60_000) throw new OutOfTime();
   };
   try {
-    return await checkFile(part, proof, { ...ports, onBytes });
+    return await verifyArtifactDecryptingIfAllowed(part, verification, { ...ports, onBytes });
   } catch (error) {
-    if (!(error instanceof OutOfTime)) return toFailedStepResult(error);
+    if (!(error instanceof OutOfTime)) return toStepResultOrRethrow(error);
     const text = `only ${formatBytes(read)} could be read in ${MAX_MINUTES} minutes, the longest that a drill on AWS reads a file`;
     return { outcome: 'unopened', text };
   }
 }
 
-async function checkFile(
-  part: Part,
-  proof: SetVerification,
+async function verifyArtifactDecryptingIfAllowed(
+  part: ComponentArtifact,
+  verification: SetVerification,
   { onBytes, ...ports }: DrillOpenPorts & { readonly onBytes: (count: number) => void },
 ): Promise<FileResult> {
   const { vault, decrypt } = ports;
-  const { protocol } = proof;
+  const { protocol } = verification;
   const findings: Finding[] = [];
-  const files = await expandChunks(vault, [part], findings);
+  const files = await listArtifactsWithTheirChunks(vault, [part], findings);
   const skipReason =
     protocol === undefined ? 'this version does not know its ledger' : explainWhyUndecryptable(files, decrypt);
   if (skipReason !== undefined || protocol === undefined) {
-    for (const { artifact } of files) findings.push(...(await verifyArtifact(artifact, { vault, onBytes })));
+    for (const { artifact } of files)
+      findings.push(...(await verifyArtifactWithoutDecrypting(artifact, { vault, onBytes })));
   } else {
-    await verifyArtifactContent(
+    await readPositionsAndCompareWithReceipt(
       part,
-      { ...proof, protocol },
+      { ...verification, protocol },
       { vault, onBytes, ...(decrypt && { decrypt }) },
       findings,
     );
@@ -106,7 +107,10 @@ async function checkFile(
 }
 
 /** Explains why the drill cannot decrypt these files. Undefined if it can. */
-function explainWhyUndecryptable(files: readonly Part[], decrypt: ByteFilter | undefined): string | undefined {
+function explainWhyUndecryptable(
+  files: readonly ComponentArtifact[],
+  decrypt: ByteFilter | undefined,
+): string | undefined {
   const encodings = files.flatMap(({ artifact }) => artifact.encodings);
   if (encodings.includes('age')) return 'it is encrypted with age, whose identity is not on AWS';
   if (!encodings.includes('kms-envelope-v1') || decrypt !== undefined) return undefined;

@@ -2,7 +2,7 @@ import type { FactQuery, Facts } from '../../src/core/sets/facts.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Connection } from '../../src/io/postgres/connection.ts';
 import { quoteIdentifier } from '../../src/io/postgres/quote.ts';
-import { beginSnapshot, createFactsQuerier } from '../../src/io/postgres/sessions/query-facts.ts';
+import { beginReadOnlySnapshotTransaction, createFactsQuerier } from '../../src/io/postgres/sessions/query-facts.ts';
 import { openSession, quoteLiteral } from '../../src/io/postgres/sessions/session.ts';
 import { type Session } from '../../src/io/postgres/sessions/session-port.ts';
 import type { drillRead } from './contract.ts';
@@ -13,24 +13,28 @@ const MAINTENANCE_DATABASE = 'postgres';
 export async function run(request: InputOf<typeof drillRead>): Promise<OutputOf<typeof drillRead>> {
   const { queries, ...login } = request;
   const databases: Record<string, Facts> = {};
-  for (const database of await withSession(login, MAINTENANCE_DATABASE, listDatabases)) {
-    await withSession(login, database, (session) => joinTableOwnerRoles(session, queries));
-    databases[database] = await withSession(login, database, async (session) => {
-      await beginSnapshot(session);
+  for (const database of await withPostgresSession(login, MAINTENANCE_DATABASE, listDatabases)) {
+    await withPostgresSession(login, database, (session) => grantTableOwnerRolesToCurrentUser(session, queries));
+    databases[database] = await withPostgresSession(login, database, async (session) => {
+      await beginReadOnlySnapshotTransaction(session);
       return createFactsQuerier(session)(queries);
     });
   }
-  return toOutput(databases);
+  return toDrillReadOutput(databases);
 }
 
 /** Only casts away `readonly`, because the contract's output type is mutable. */
-const toOutput = (databases: Record<string, Facts>) => ({
+const toDrillReadOutput = (databases: Record<string, Facts>) => ({
   databases: databases as OutputOf<typeof drillRead>['databases'],
 });
 
 type Login = Omit<InputOf<typeof drillRead>, 'queries'>;
 
-async function withSession<T>(login: Login, database: string, work: (session: Session) => Promise<T>): Promise<T> {
+async function withPostgresSession<T>(
+  login: Login,
+  database: string,
+  work: (session: Session) => Promise<T>,
+): Promise<T> {
   // The network is isolated, so the server’s certificate need not be verified.
   const connectionOptions = {
     sslMode: 'prefer',
@@ -58,7 +62,7 @@ async function listDatabases(session: Session): Promise<string[]> {
  * The RDS master user is not a superuser and cannot read the node's tables, but it can join the roles it created.
  * Granting them is safe, because only the drill uses this restored database.
  */
-async function joinTableOwnerRoles(session: Session, queries: readonly FactQuery[]): Promise<void> {
+async function grantTableOwnerRolesToCurrentUser(session: Session, queries: readonly FactQuery[]): Promise<void> {
   if (queries.length === 0) return;
   const owners = await session.queryRows(`
     SELECT DISTINCT pg_get_userbyid(relowner) FROM pg_class

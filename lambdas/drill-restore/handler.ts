@@ -1,5 +1,5 @@
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
-import { createSnapshotCopies } from '../../src/aws/snapshots/restores.ts';
+import { createSnapshotRestorer } from '../../src/aws/snapshots/restores.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { drillRestore } from './contract.ts';
@@ -7,6 +7,6 @@ import { run } from './run.ts';
 
 export const handler = serve(drillRestore, run, (env) => ({
   ...createVaultPorts(env),
-  copies: createSnapshotCopies(createRdsClient()),
+  copies: createSnapshotRestorer(createRdsClient()),
   place: { subnetGroup: env.SUBNET_GROUP, securityGroup: env.SECURITY_GROUP },
 }));

@@ -1,7 +1,12 @@
 import { buildDrillTags, DRILL_TAG, type DrillNetwork } from '../../src/core/drills/copies.ts';
 import { DrillCopyFailed, DrillSnapshotGone } from '../../src/core/drills/ports.ts';
 import type { Clock } from '../../src/core/ports.ts';
-import { getNextCopyStep, hasSnapshotTags, type RdsTarget, type SnapshotCopies } from '../../src/core/restore/rds.ts';
+import {
+  getNextRdsRestoreStep,
+  matchesSnapshotReferenceTags,
+  type RdsTarget,
+  type SnapshotCopies,
+} from '../../src/core/restore/rds.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { loadDrillTargets } from '../drill-targets.ts';
@@ -27,19 +32,19 @@ export async function run(
   const ready: boolean[] = [];
   for (const target of targets) {
     const { network } = target.snapshot;
-    ready.push(await advanceRestore(target, buildDrillTags({ network, node, began }), ports));
+    ready.push(await runNextSnapshotRestoreStep(target, buildDrillTags({ network, node, began }), ports));
   }
   return { done: ready.every(Boolean), waitSeconds: POLL_SECONDS };
 }
 
 /** Performs the next action in restoring one snapshot. Returns true once the database is available. */
-async function advanceRestore(
+async function runNextSnapshotRestoreStep(
   target: RdsTarget,
   tags: Readonly<Record<string, string>>,
   { copies, clock }: DrillRestorePorts,
 ): Promise<boolean> {
   const found = await copies.find(target);
-  const step = getNextCopyStep(target, tags, found);
+  const step = getNextRdsRestoreStep(target, tags, found);
   const now = clock.now();
   switch (step.next) {
     case 'done':
@@ -49,7 +54,7 @@ async function advanceRestore(
     case 'failed':
       throw new DrillCopyFailed(target.beside, `its status is ${step.status}`);
     case 'restore':
-      await assertSnapshotUsable(target, copies);
+      await assertSnapshotAvailableWithSealedTags(target, copies);
       await copies.restore(target, { ...tags, [DRILL_TAG.asked]: now.toISOString() });
       return false;
     case 'add-instance':
@@ -65,11 +70,11 @@ async function advanceRestore(
   }
 }
 
-async function assertSnapshotUsable(target: RdsTarget, copies: SnapshotCopies): Promise<void> {
+async function assertSnapshotAvailableWithSealedTags(target: RdsTarget, copies: SnapshotCopies): Promise<void> {
   const { id } = target.snapshot;
   const found = await copies.snapshot(target);
   if (found === undefined) throw new DrillSnapshotGone(id, 'RDS does not have it');
   if (found.status !== 'available') throw new DrillSnapshotGone(id, `its status is ${found.status}`);
-  if (!hasSnapshotTags(target, found.tags))
+  if (!matchesSnapshotReferenceTags(target, found.tags))
     throw new DrillSnapshotGone(id, 'its tags have changed since it was sealed');
 }

@@ -20,10 +20,10 @@ import {
 import type { ChainSource } from '../../src/protocols/ethereum/nodes/chain-source.ts';
 import { storeArtifact } from '../../src/vault/artifact.ts';
 import { openChainFile } from '../../src/vault/chain/file.ts';
-import { listPendingRecords, requireAgreement } from '../../src/vault/chain/run-records.ts';
-import { putDocument, readDocument } from '../../src/vault/documents.ts';
+import { listUnsealedRecordsContinuingBase, requireAgreement } from '../../src/vault/chain/run-records.ts';
+import { putDocumentIfAbsent, readDocument } from '../../src/vault/documents.ts';
 import { getChainFileKey, getRecordKey } from '../../src/vault/layout.ts';
-import { assertLeaseHeld } from '../../src/vault/leases.ts';
+import { assertAndRenewLease } from '../../src/vault/leases.ts';
 import type { ChainPorts } from '../chain-ports.ts';
 import type { exportRange } from './contract.ts';
 
@@ -44,19 +44,19 @@ export async function run(
   ports: ExportPorts,
 ): Promise<OutputOf<typeof exportRange>> {
   const attempt = { node: run.node, slot: run.slot, fence };
-  await assertLeaseHeld(ports, attempt);
+  await assertAndRenewLease(ports, attempt);
   const { value: agreement } = await requireAgreement(ports.vault, attempt);
   const source = await ports.openChain(run.node);
-  const expected = await fetchExpectedRange(range, agreement, source, ports.signal);
-  const found = await findOrStoreFile(expected, agreement, source, ports);
-  await assertLeaseHeld(ports, attempt);
+  const expected = await fetchAndCheckRangeBoundaryHashes(range, agreement, source, ports.signal);
+  const found = await reuseOrExportChainFile(expected, agreement, source, ports);
+  await assertAndRenewLease(ports, attempt);
   await writeChainRecord(found, agreement, source, ports);
   const { file, adopted } = found;
   return { file: file.name, blocks: range.end - range.start + 1, size: file.size, adopted };
 }
 
 /** Fetches the hashes at both ends of the range, and checks them against the agreed blocks. */
-async function fetchExpectedRange(
+async function fetchAndCheckRangeBoundaryHashes(
   { start, end }: { readonly start: number; readonly end: number },
   { base, evidence }: ChainAgreement,
   { monitor }: ChainSource,
@@ -79,34 +79,34 @@ async function fetchExpectedRange(
  * Reuses a valid file from an earlier slot. Otherwise tries numbered file names in order: stores under a free name,
  * reuses an existing file with the same blocks, or moves on to the next name.
  */
-async function findOrStoreFile(
+async function reuseOrExportChainFile(
   expected: ExpectedRange,
   agreement: ChainAgreement,
   source: ChainSource,
   ports: ExportPorts,
 ): Promise<RangeFile> {
   const { compression } = source;
-  const earlier = await adoptEarlierSlotFile(expected, agreement, ports.vault);
+  const earlier = await findReusableFileOfEarlierSlot(expected, agreement, ports.vault);
   if (earlier !== undefined) return earlier;
   for (let nth = 1; ; nth++) {
     const name = buildChainFileName(agreement.slot, expected, compression, nth);
     const taken = (await ports.vault.stat(getChainFileKey(agreement.node, name))) !== undefined;
-    const stored = taken ? undefined : await storeChainFile(name, expected, agreement, source, ports);
-    const found = stored ?? (await adoptStoredFile({ name, compression }, expected, agreement, ports.vault));
+    const stored = taken ? undefined : await exportBlocksUnlessNameTaken(name, expected, agreement, source, ports);
+    const found = stored ?? (await verifyStoredFileForReuse({ name, compression }, expected, agreement, ports.vault));
     if (found !== undefined) return found;
   }
 }
 
 /** Returns undefined if no earlier slot stored these blocks, or if that slot's file has changed. */
-async function adoptEarlierSlotFile(
+async function findReusableFileOfEarlierSlot(
   expected: ExpectedRange,
   agreement: ChainAgreement,
   vault: Vault,
 ): Promise<RangeFile | undefined> {
-  const records = await listPendingRecords(vault, agreement);
+  const records = await listUnsealedRecordsContinuingBase(vault, agreement);
   const record = records.find(({ value }) => matchesRange(value, expected))?.value;
   if (record === undefined || record.slot === agreement.slot) return undefined;
-  const found = await adoptStoredFile(record.file, expected, agreement, vault);
+  const found = await verifyStoredFileForReuse(record.file, expected, agreement, vault);
   return found?.file.sha256 === record.file.sha256 ? found : undefined;
 }
 
@@ -114,14 +114,14 @@ const matchesRange = ({ start, end }: ChainRecord, expected: ExpectedRange): boo
   start.number === expected.start && end.number === expected.end && end.hash === expected.endHash;
 
 /** Exports the blocks under `name`. Returns undefined if another writer took that name first. */
-async function storeChainFile(
+async function exportBlocksUnlessNameTaken(
   name: string,
   expected: ExpectedRange,
   { node }: ChainAgreement,
   { monitor, compression, sealCheck }: ChainSource,
   { vault, signal, onBlocks }: ExportPorts,
 ): Promise<RangeFile | undefined> {
-  const blocks = countBlocks(monitor.streamBlocks(expected.start, expected.end, signal), (count) =>
+  const blocks = streamBlocksWithProgress(monitor.streamBlocks(expected.start, expected.end, signal), (count) =>
     onBlocks?.(expected, count),
   );
   const { bytes, getVerifiedRange } = verifyBlockStream(blocks, expected, await createKeccak256(), sealCheck?.());
@@ -140,7 +140,7 @@ async function storeChainFile(
 }
 
 /** Fully verifies a stored file so it can be reused. Returns undefined if it contains different blocks. */
-async function adoptStoredFile(
+async function verifyStoredFileForReuse(
   file: Pick<ChainRecord['file'], 'name' | 'compression'>,
   expected: ExpectedRange,
   { node }: ChainAgreement,
@@ -179,7 +179,7 @@ async function writeChainRecord(
     exportedAt: toInstant(clock.now()),
   });
   const key = getRecordKey(node, file.name);
-  const { won } = await putDocument(vault, key, value);
+  const { won } = await putDocumentIfAbsent(vault, key, value);
   if (won) return;
   const existing = await readDocument(vault, key, ChainRecord);
   if (existing?.value.file.sha256 === file.sha256) return;
@@ -187,17 +187,17 @@ async function writeChainRecord(
   throw new HistoryDamaged(`${key} does not match the file ${getChainFileKey(node, file.name)}`, remedy);
 }
 
-async function* countBlocks(
+async function* streamBlocksWithProgress(
   source: AsyncIterable<Uint8Array>,
-  report: (count: number) => void,
+  onProgress: (count: number) => void,
 ): AsyncGenerator<Uint8Array> {
   let count = 0;
   for await (const block of source) {
     yield block;
     count += 1;
-    if (count % REPORT_EVERY === 0) report(count);
+    if (count % REPORT_EVERY === 0) onProgress(count);
   }
-  report(count);
+  onProgress(count);
 }
 
 const REPORT_EVERY = 1000;

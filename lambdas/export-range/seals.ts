@@ -19,7 +19,7 @@ export function readBundledGenesis(folder: string): object | undefined {
 }
 
 /** Requires new blocks to be signed by the validators. Logs and skips the check if the genesis does not match. */
-export function withSealCheck(openChain: ChainOpener, genesis: object, journal: Journal): ChainOpener {
+export function withValidatorSignatureCheck(openChain: ChainOpener, genesis: object, journal: Journal): ChainOpener {
   return async (node) => {
     const source = await openChain(node);
     const consensus = parseConsensus(genesis);

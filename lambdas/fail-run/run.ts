@@ -1,6 +1,6 @@
 import { tryParseJson } from '../../src/core/json.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { endLease, type LeasePorts } from '../../src/vault/leases.ts';
+import { endLeaseIfHeld, type LeasePorts } from '../../src/vault/leases.ts';
 import type { failRun } from './contract.ts';
 
 export async function run(
@@ -8,7 +8,7 @@ export async function run(
   ports: LeasePorts,
 ): Promise<OutputOf<typeof failRun>> {
   const error = { name: failure.Error, message: parseFailureMessage(failure) };
-  await endLease(ports, { node: run.node, slot: run.slot, fence }, 'failed', error);
+  await endLeaseIfHeld(ports, { node: run.node, slot: run.slot, fence }, 'failed', error);
   return { error: error.name, message: error.message };
 }
 

@@ -1,9 +1,9 @@
 import type { Captures } from '../../src/core/ports.ts';
 import { CaptureFailed, EndReceipt, StartReceipt } from '../../src/core/sets/receipts.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { putDocument, readDocument } from '../../src/vault/documents.ts';
+import { putDocumentIfAbsent, readDocument } from '../../src/vault/documents.ts';
 import { getReceiptKey } from '../../src/vault/layout.ts';
-import { assertLeaseHeld, type LeasePorts } from '../../src/vault/leases.ts';
+import { assertAndRenewLease, type LeasePorts } from '../../src/vault/leases.ts';
 import type { finishCapture } from './contract.ts';
 
 export interface FinishCapturePorts extends LeasePorts {
@@ -23,11 +23,11 @@ export async function run(
       'Verify the vault, then run again.',
     );
   }
-  await assertLeaseHeld(ports, ticket);
+  await assertAndRenewLease(ports, ticket);
   const format = 'ledgerhold/receipt-end/1';
   const receipt = EndReceipt.parse({ format, network, node, slot, fence, component, start: start.sha256, ...captured });
   const key = getReceiptKey(ticket, component, 'end');
-  const { won, sha256: end } = await putDocument(ports.vault, key, receipt);
+  const { won, sha256: end } = await putDocumentIfAbsent(ports.vault, key, receipt);
   if (won) return { component, end };
   // An earlier call whose response was lost wrote the receipt. Use the stored receipt; its timestamps may differ.
   return { component, end: (await readDocument(ports.vault, key, EndReceipt))?.sha256 ?? end };

@@ -1,6 +1,6 @@
 import { evaluateMemberAlarms } from '../../src/core/members/alarms.ts';
 import { type MeasuredMember, type MemberMetrics, measureLaggingMembers } from '../../src/core/members/gauges.ts';
-import { isCheckDue, isDeliveryDue, type Member, type MemberId } from '../../src/core/members/members.ts';
+import { isDeliveryDue, isDestinationCheckDue, type Member, type MemberId } from '../../src/core/members/members.ts';
 import { paginateMembers } from '../../src/core/members/pages.ts';
 import { allowsReadBack, isReadBackDue } from '../../src/core/members/read-back.ts';
 import type { Clock, Gauges, Journal } from '../../src/core/ports.ts';
@@ -62,11 +62,13 @@ export async function run(
       journal.note('member', { member: id, alarm: name, why: member.fault?.name ?? '' });
     }
   }
-  writeAlarmCounts(ports, counts);
-  for (const metrics of measureLaggingMembers(measured, now)) writeMemberMetrics(ports, metrics);
+  emitMemberAlarmGauges(ports, counts);
+  for (const metrics of measureLaggingMembers(measured, now)) emitMemberGauges(ports, metrics);
   const served = statuses.filter(({ member }) => serves(member));
-  const candidates = served.filter((status) => needsDelivery(status, now)).map(({ member }) => member.member);
-  const ended = await waitForFinishedMembers(
+  const candidates = served
+    .filter((status) => needsDeliveryCheckOrReadBack(status, now))
+    .map(({ member }) => member.member);
+  const ended = await waitThenListIdleMembers(
     candidates.filter((id) => busy.has(id)),
     ports,
   );
@@ -74,15 +76,15 @@ export async function run(
   return { ...paginateMembers(pending), members: members.length };
 }
 
-function needsDelivery({ member, chains, readBack }: MemberSummary, now: Date): boolean {
+function needsDeliveryCheckOrReadBack({ member, chains, readBack }: MemberSummary, now: Date): boolean {
   const needsReadBack = allowsReadBack(member) && isReadBackDue(readBack ?? undefined, now);
   // Retry a degraded member even if it is missing nothing. Otherwise it would stay degraded until the next seal.
   const hasWork = member.state === 'degraded' || chains.some(({ manifests }) => manifests > 0) || needsReadBack;
-  return (hasWork && isDeliveryDue(member, now)) || isCheckDue(member, now);
+  return (hasWork && isDeliveryDue(member, now)) || isDestinationCheckDue(member, now);
 }
 
 /** Waits briefly, then returns the members whose execution has ended and so may have missed the newest files. */
-async function waitForFinishedMembers(
+async function waitThenListIdleMembers(
   members: readonly MemberId[],
   { listBusyMembers, wait }: ListMembersPorts,
 ): Promise<MemberId[]> {
@@ -98,23 +100,25 @@ async function listStillPendingMembers(
   { vault, serves }: ListMembersPorts,
   now: Date,
 ): Promise<MemberId[]> {
-  const read = (id: MemberId) =>
+  const readMemberUnlessDamaged = (id: MemberId) =>
     readMember(vault, id).catch((error: unknown) => {
       if (!isDamageError(error)) throw error;
       return undefined;
     });
-  const members = (await Promise.all(ids.map(read))).flatMap((found) => found?.value ?? []).filter(serves);
+  const members = (await Promise.all(ids.map(readMemberUnlessDamaged)))
+    .flatMap((found) => found?.value ?? [])
+    .filter(serves);
   const { statuses } = await readMemberSummaries(vault, members, () => {});
-  return statuses.filter((status) => needsDelivery(status, now)).map(({ member }) => member.member);
+  return statuses.filter((status) => needsDeliveryCheckOrReadBack(status, now)).map(({ member }) => member.member);
 }
 
-function writeAlarmCounts({ gauges, network }: ListMembersPorts, counts: Readonly<Record<string, number>>): void {
+function emitMemberAlarmGauges({ gauges, network }: ListMembersPorts, counts: Readonly<Record<string, number>>): void {
   gauges.set('MembersSuspended', counts['MEMBER_SUSPENDED'] ?? 0, { network });
   gauges.set('MembersLagging', counts['MEMBER_LAGS'] ?? 0, { network });
   gauges.set('BackfillsStalled', counts['BACKFILL_STALLED'] ?? 0, { network });
 }
 
-function writeMemberMetrics({ gauges, network }: ListMembersPorts, { member, ...metrics }: MemberMetrics): void {
+function emitMemberGauges({ gauges, network }: ListMembersPorts, { member, ...metrics }: MemberMetrics): void {
   const of = { network, member };
   gauges.set('MemberLag', metrics.lagSeconds, of);
   gauges.set('MemberLagBlocks', metrics.lagBlocks, of);

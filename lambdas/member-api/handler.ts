@@ -1,7 +1,7 @@
-import { openExecutionsInLambda } from '../../src/aws/executions.ts';
-import { createS3Downloads } from '../../src/aws/s3/downloads.ts';
+import { createLambdaExecutionsClient } from '../../src/aws/executions.ts';
+import { createPresignedUrlProvider } from '../../src/aws/s3/downloads.ts';
 import { NetworkName } from '../../src/core/names.ts';
-import { readBundledList } from '../bundled-list.ts';
+import { readBundledListFile } from '../bundled-list.ts';
 import { serve } from '../serve.ts';
 import { buildVaultOptions, createVaultPorts } from '../vault-ports.ts';
 import { ApiList, memberApi } from './contract.ts';
@@ -13,7 +13,7 @@ export const handler = serve(memberApi, run, (env, journal) => ({
   network: NetworkName.parse(env.VAULT_PREFIX),
   operator: env.VAULT_ACCOUNT,
   vaultBucket: env.VAULT_BUCKET,
-  downloads: createS3Downloads(buildVaultOptions(env)),
-  deliveries: openExecutionsInLambda(env.DELIVERIES),
-  ...readBundledList(import.meta.dirname, ApiList),
+  downloads: createPresignedUrlProvider(buildVaultOptions(env)),
+  deliveries: createLambdaExecutionsClient(env.DELIVERIES),
+  ...readBundledListFile(import.meta.dirname, ApiList),
 }));

@@ -8,7 +8,7 @@ import {
 import { wantsChainFiles } from '../../src/core/members/delivery.ts';
 import type { BucketDestination } from '../../src/core/members/destination.ts';
 import {
-  isCheckWanted,
+  isDestinationCheckPending,
   MANUAL_SUSPENSION_FAULT,
   type Member,
   type MemberAction,
@@ -16,7 +16,7 @@ import {
 } from '../../src/core/members/members.ts';
 import type { ReadBack } from '../../src/core/members/read-back.ts';
 import { getRegionPartition, parseArnPartition, REGION } from '../../src/core/partitions.ts';
-import { listKnownChains } from '../../src/vault/manifests.ts';
+import { listConfiguredAndStoredChains } from '../../src/vault/manifests.ts';
 import {
   assertChangeRateLimit,
   type RegistryPorts,
@@ -24,7 +24,7 @@ import {
   registerDestination,
   updateMember,
 } from '../../src/vault/members/members.ts';
-import { type ChainHeads, readChainHeads, readMemberStatus } from '../../src/vault/members/status.ts';
+import { type ChainHeads, readChainHeads, readMemberStatusWithEstimate } from '../../src/vault/members/status.ts';
 import type { ApiPorts, Call, Handler } from './call.ts';
 import { createMemberRemovedError, isBarredFromRejoining } from './removed-members.ts';
 
@@ -38,17 +38,17 @@ export const memberHandlers: { readonly [Id in MemberRoute]: Handler<Id> } = {
     const heads: ChainHeads = isBarredFromRejoining(member)
       ? new Map()
       : await readChainHeads(vault, (node, error) => journal.failure('unreadable', { node }, error));
-    const status = await readMemberStatus(vault, member, heads);
+    const status = await readMemberStatusWithEstimate(vault, member, heads);
     const { totals, lastReceiptAt, chains, progress, estimateSeconds } = status;
     const readBack = status.readBack === null ? null : toReadBackView(status.readBack);
     return { ...toMemberView(member), totals, lastReceiptAt, behind: [...chains], progress, estimateSeconds, readBack };
   },
   putDestination: async (call, ports) => {
-    const destination = validateDestination(call, ports);
-    const registry = await openRateLimitedRegistry(call, ports);
+    const destination = validateCallerOwnsDestination(call, ports);
+    const registry = await checkRateLimitAndGetRegistry(call, ports);
     return toMemberView(
       await registerDestination(
-        { ...registry, permit: assertNotSuspendedByOperator },
+        { ...registry, permit: assertNotSuspendedOrRemovedByOperator },
         call.id,
         destination,
         call.body.again,
@@ -85,14 +85,17 @@ async function requireRegisteredMember(vault: ApiPorts['vault'], id: string): Pr
   throw new ApiRefused('NotRegistered', `${id} is not registered yet`, `PUT /members/${id}/destination registers it.`);
 }
 
-async function openRateLimitedRegistry({ id, by }: Call, { vault, clock, network }: ApiPorts): Promise<RegistryPorts> {
+async function checkRateLimitAndGetRegistry(
+  { id, by }: Call,
+  { vault, clock, network }: ApiPorts,
+): Promise<RegistryPorts> {
   const registry = { vault, clock, network, by };
   await assertChangeRateLimit(registry, id);
   return registry;
 }
 
 async function applyMemberAction(call: Call, ports: ApiPorts, action: MemberAction): Promise<MemberView> {
-  return toMemberView((await updateMember(await openRateLimitedRegistry(call, ports), call.id, action)).value);
+  return toMemberView((await updateMember(await checkRateLimitAndGetRegistry(call, ports), call.id, action)).value);
 }
 
 function toMemberView(member: Member): MemberView {
@@ -111,7 +114,14 @@ function toMemberView(member: Member): MemberView {
     targetSince,
     chains,
   };
-  return { ...baseView, chainFiles: wantsChainFiles(member), check, checkWanted: isCheckWanted(member), fault, retry };
+  return {
+    ...baseView,
+    chainFiles: wantsChainFiles(member),
+    check,
+    checkWanted: isDestinationCheckPending(member),
+    fault,
+    retry,
+  };
 }
 
 /** If the operator gave no reason for a suspension, the message has their login and host. Members must not see it. */
@@ -133,7 +143,7 @@ const toReadBackView = ({ seq, at, day, whole, objects, bytes, unread, fault, pr
 });
 
 /** A new registration ends a suspension, unless the operator ordered it. Throws `ApiRefused`. */
-function assertNotSuspendedByOperator(before: Member | undefined): void {
+function assertNotSuspendedOrRemovedByOperator(before: Member | undefined): void {
   if (before !== undefined && isBarredFromRejoining(before)) throw createMemberRemovedError(before.member);
   if (before?.state !== 'suspended' || before.fault?.name !== MANUAL_SUSPENSION_FAULT) return;
   throw new ApiRefused(
@@ -147,7 +157,7 @@ function assertNotSuspendedByOperator(before: Member | undefined): void {
 const REGIONAL_NAME = new RegExp(`-(\\d{12})-(${REGION})-an$`);
 
 /** Checks that the requested bucket and key belong to the caller's account and Region. Throws `ApiRefused`. */
-function validateDestination(
+function validateCallerOwnsDestination(
   { body, account, by }: Pick<Call, 'account' | 'by'> & { readonly body: DestinationRequest },
   { vaultBucket }: ApiPorts,
 ): BucketDestination {
@@ -182,7 +192,7 @@ function validateDestination(
 }
 
 async function assertChainsExist(wanted: readonly string[], { vault, chains }: ApiPorts): Promise<void> {
-  const known = await listKnownChains(vault, Object.keys(chains));
+  const known = await listConfiguredAndStoredChains(vault, Object.keys(chains));
   const unknown = wanted.find((name) => !known.includes(name));
   if (unknown === undefined) return;
   throw new ApiRefused('NoSuchChain', `the network has no chain ${unknown}`, 'GET the member: `behind` names them.');

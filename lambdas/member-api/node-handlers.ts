@@ -1,9 +1,9 @@
 import type { ChainSettings } from '../../src/core/chain/settings.ts';
 import { ApiRefused, DOWNLOAD_SECONDS, type RouteId } from '../../src/core/members/api.ts';
-import { findListedObject } from '../../src/vault/chain/listed-object.ts';
-import { readChainProgress } from '../../src/vault/chain/progress.ts';
-import { readSettings, updateChainSettings } from '../../src/vault/chain/settings.ts';
-import { listVaultNodes } from '../../src/vault/manifests.ts';
+import { findObjectListedInManifest } from '../../src/vault/chain/listed-object.ts';
+import { readActiveRunProgress } from '../../src/vault/chain/progress.ts';
+import { readNewestStoredSettings, updateChainSettings } from '../../src/vault/chain/settings.ts';
+import { listVaultSubfolderNames } from '../../src/vault/manifests.ts';
 import type { ApiPorts, Call, Handler } from './call.ts';
 import { readHistoryPage } from './pages.ts';
 
@@ -11,13 +11,13 @@ type NodeRoute = Extract<RouteId, 'getBackup' | 'putBackup' | 'patchBackup' | 'g
 
 /** The routes for a chain's backup settings and its history. */
 export const nodeHandlers: { readonly [Id in NodeRoute]: Handler<Id> } = {
-  getBackup: ({ id }, ports) => readBackupView(id, ports),
+  getBackup: ({ id }, ports) => readBackupSettingsAndProgress(id, ports),
   putBackup: (call, ports) => updateBackupSettings(call, call.body, ports),
   patchBackup: (call, ports) => updateBackupSettings(call, call.body, ports),
   getNodeHistory: async ({ id, query: { after } }, ports) =>
     readHistoryPage(ports.vault, await requireKnownChain(id, ports), after),
   getDownload: async ({ id, query: { seq, key } }, ports) => {
-    const listed = await findListedObject(ports.vault, await requireKnownChain(id, ports), seq, key);
+    const listed = await findObjectListedInManifest(ports.vault, await requireKnownChain(id, ports), seq, key);
     if (listed === undefined) {
       const remedy = `GET /nodes/${id}/history lists what there is, each key with the \`seq\` of its manifest.`;
       throw new ApiRefused('NoSuchFile', `manifest ${seq} of ${id} lists no ${key}`, remedy);
@@ -29,7 +29,7 @@ export const nodeHandlers: { readonly [Id in NodeRoute]: Handler<Id> } = {
 
 /** Rejects with `ApiRefused` unless the chain is in the config or has a history in the vault. */
 async function requireKnownChain(node: string, { vault, chains }: ApiPorts): Promise<string> {
-  if (Object.hasOwn(chains, node) || (await listVaultNodes(vault, 'chain')).includes(node)) return node;
+  if (Object.hasOwn(chains, node) || (await listVaultSubfolderNames(vault, 'chain')).includes(node)) return node;
   throw new ApiRefused('NoSuchNode', 'there is no chain with this name', 'Name a chain of the network.');
 }
 
@@ -38,14 +38,14 @@ async function updateBackupSettings(
   change: Parameters<typeof updateChainSettings>[3],
   ports: ApiPorts,
 ) {
-  await updateChainSettings({ ...ports, by }, id, getConfiguredSettings(id, ports), change);
-  return readBackupView(id, ports);
+  await updateChainSettings({ ...ports, by }, id, requireConfiguredChainSettings(id, ports), change);
+  return readBackupSettingsAndProgress(id, ports);
 }
 
-async function readBackupView(node: string, ports: ApiPorts) {
+async function readBackupSettingsAndProgress(node: string, ports: ApiPorts) {
   const { vault, clock } = ports;
-  const initial = getConfiguredSettings(node, ports);
-  const stored = (await readSettings(vault, node))?.value;
+  const initial = requireConfiguredChainSettings(node, ports);
+  const stored = (await readNewestStoredSettings(vault, node))?.value;
   const { enabled, timesADay } = stored ?? initial;
   const lastChange = { version: stored?.n ?? 0, at: stored?.at ?? null, by: stored?.by ?? null };
   return {
@@ -53,12 +53,12 @@ async function readBackupView(node: string, ports: ApiPorts) {
     enabled,
     timesADay,
     ...lastChange,
-    inProgress: (await readChainProgress(vault, node, clock.now())) ?? null,
+    inProgress: (await readActiveRunProgress(vault, node, clock.now())) ?? null,
   };
 }
 
 /** Throws `ApiRefused` if the chain is not in the config. */
-function getConfiguredSettings(node: string, { chains }: ApiPorts): ChainSettings {
+function requireConfiguredChainSettings(node: string, { chains }: ApiPorts): ChainSettings {
   const initial = Object.hasOwn(chains, node) ? chains[node] : undefined;
   if (initial !== undefined) return initial;
   throw new ApiRefused('NoSuchNode', 'the config has no chain with this name', 'Name a chain of the network.');

@@ -4,7 +4,7 @@ import { isSubscribedToChain } from '../../src/core/members/delivery.ts';
 import { HISTORY, readCitedRecord } from '../../src/vault/chain/history.ts';
 import { getChainFileKey } from '../../src/vault/layout.ts';
 import { readSealedManifest } from '../../src/vault/manifest-log.ts';
-import { listVaultNodes } from '../../src/vault/manifests.ts';
+import { listVaultSubfolderNames } from '../../src/vault/manifests.ts';
 import {
   type DocumentKind,
   findNewestDocumentSeq,
@@ -39,7 +39,7 @@ export const pageHandlers: {
     return { proofs: documents, next };
   },
   getHistory: async ({ id, query: { after, node: requested } }, { vault }) => {
-    return readHistoryPage(vault, await resolveMemberChain(vault, id, requested), after);
+    return readHistoryPage(vault, await requireRequestedOrOnlySubscribedChain(vault, id, requested), after);
   },
 };
 
@@ -51,7 +51,9 @@ export async function readHistoryPage(vault: ApiPorts['vault'], node: string, af
   let link = await readSealedManifest(vault, HISTORY, node, after + 1);
   while (link !== undefined && manifests.length < MAX_PAGE_MANIFESTS && (files === 0 || files < MAX_PAGE_FILES)) {
     const { key, sha256, value } = link;
-    const records = await Promise.all(value.records.map((each) => limit(() => readFileEntry(vault, node, each))));
+    const records = await Promise.all(
+      value.records.map((each) => limit(() => readChainFileMetadata(vault, node, each))),
+    );
     const orphaned = value.orphaned.map((each) => each.key);
     manifests.push({ seq: value.seq, key, sha256, sealedAt: value.sealedAt, files: records, orphaned });
     files += records.length;
@@ -83,7 +85,7 @@ async function readSignedDocumentPage<T extends MemberDocument>(
 }
 
 /** Returns the requested chain, or by default the only chain the member receives. Rejects with `ApiRefused`. */
-async function resolveMemberChain(
+async function requireRequestedOrOnlySubscribedChain(
   vault: ApiPorts['vault'],
   id: string,
   requested: string | undefined,
@@ -91,7 +93,9 @@ async function resolveMemberChain(
   const member = (await readMember(vault, id))?.value;
   if (isBarredFromRejoining(member)) throw createMemberRemovedError(id);
   const chains = member?.chains ?? null;
-  const wanted = (await listVaultNodes(vault, 'chain')).filter((node) => isSubscribedToChain({ chains }, node));
+  const wanted = (await listVaultSubfolderNames(vault, 'chain')).filter((node) =>
+    isSubscribedToChain({ chains }, node),
+  );
   const [only, another] = wanted;
   const node = requested ?? (another === undefined ? only : undefined);
   if (node !== undefined && wanted.includes(node)) return node;
@@ -99,12 +103,12 @@ async function resolveMemberChain(
   throw new ApiRefused('NoSuchChain', what, wanted.length === 0 ? 'Wait for the first run.' : `Name one with ?node=.`);
 }
 
-async function readFileEntry(
+async function readChainFileMetadata(
   vault: ApiPorts['vault'],
   node: string,
-  cited: { readonly key: string; readonly sha256: string },
+  recordRef: { readonly key: string; readonly sha256: string },
 ) {
-  const { file, start, end } = (await readCitedRecord(vault, cited.key, cited.sha256)).value;
+  const { file, start, end } = (await readCitedRecord(vault, recordRef.key, recordRef.sha256)).value;
   const { name, size, sha256, compression } = file;
   const key = getChainFileKey(node, name);
   return { key, size, sha256, compression, firstBlock: start.number, lastBlock: end.number };

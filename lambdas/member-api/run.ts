@@ -15,7 +15,7 @@ import { MemberActRefused, TooManyActs } from '../../src/core/members/members.ts
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 import { readMember } from '../../src/vault/members/members.ts';
-import { triggerDelivery } from '../trigger-delivery.ts';
+import { tryStartDeliveryExecution } from '../trigger-delivery.ts';
 import type { ApiPorts, Call, Handler } from './call.ts';
 import { authorizeCaller, type Caller, getCaller } from './callers.ts';
 import type { ApiEvent, memberApi } from './contract.ts';
@@ -58,12 +58,12 @@ function createRouter(ports: ApiPorts): Hono<Env> {
       const body = validateRequestPart(route.body ?? EMPTY_OBJECT, await readJsonBody(context), 'body');
       const query = validateRequestPart(route.query ?? EMPTY_OBJECT, context.req.query(), 'query');
       const isMemberWrite = route.who === 'member' && route.method !== 'GET';
-      const before = isMemberWrite ? await readMemberVersion(id, ports) : 0;
-      const answer = await getHandler(name)({ id, account, by, body, query } as Call, ports);
-      const n = isMemberWrite ? await readMemberVersion(id, ports) : 0;
+      const before = isMemberWrite ? await readMemberVersionNumber(id, ports) : 0;
+      const answer = await getRouteHandler(name)({ id, account, by, body, query } as Call, ports);
+      const n = isMemberWrite ? await readMemberVersionNumber(id, ports) : 0;
       // The execution name includes the version: an execution for an earlier version may already have read the member.
       if (n !== before)
-        await triggerDelivery(ports, buildMemberExecutionName(id, ports.clock.now(), n), { member: id });
+        await tryStartDeliveryExecution(ports, buildMemberExecutionName(id, ports.clock.now(), n), { member: id });
       return context.json(route.answer.parse(answer) as object, route.status);
     });
   }
@@ -75,13 +75,13 @@ function createRouter(ports: ApiPorts): Hono<Env> {
   return app;
 }
 
-const readMemberVersion = async (id: string, { vault }: ApiPorts): Promise<number> =>
+const readMemberVersionNumber = async (id: string, { vault }: ApiPorts): Promise<number> =>
   (await readMember(vault, id))?.value.n ?? 0;
 
 const EMPTY_OBJECT = z.strictObject({});
 
 /** The cast is safe: the type of `HANDLERS` matches each route's schemas with its handler. */
-const getHandler = (name: RouteId) => HANDLERS[name] as (call: Call, ports: ApiPorts) => Promise<unknown>;
+const getRouteHandler = (name: RouteId) => HANDLERS[name] as (call: Call, ports: ApiPorts) => Promise<unknown>;
 
 /** Truncates the list of invalid fields, which may have hundreds of entries. */
 const MAX_VALIDATION_MESSAGE_LENGTH = 500;

@@ -1,7 +1,7 @@
 import { type BlockRange, splitBlockRange } from '../../src/core/chain/chain.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { listPendingRecords, requireAgreement } from '../../src/vault/chain/run-records.ts';
-import { assertLeaseHeld, type LeasePorts } from '../../src/vault/leases.ts';
+import { listUnsealedRecordsContinuingBase, requireAgreement } from '../../src/vault/chain/run-records.ts';
+import { assertAndRenewLease, type LeasePorts } from '../../src/vault/leases.ts';
 import type { planRanges } from './contract.ts';
 
 export interface PlanRangesPorts extends LeasePorts {
@@ -13,12 +13,14 @@ export async function run(
   ports: PlanRangesPorts,
 ): Promise<OutputOf<typeof planRanges>> {
   const attempt = { node: run.node, slot: run.slot, fence };
-  await assertLeaseHeld(ports, attempt);
+  await assertAndRenewLease(ports, attempt);
   const { value: agreement } = await requireAgreement(ports.vault, attempt);
-  const found: BlockRange[] = (await listPendingRecords(ports.vault, agreement)).map(({ value: { start, end } }) => ({
-    start: start.number,
-    end: end.number,
-  }));
+  const found: BlockRange[] = (await listUnsealedRecordsContinuingBase(ports.vault, agreement)).map(
+    ({ value: { start, end } }) => ({
+      start: start.number,
+      end: end.number,
+    }),
+  );
   const next = (found.at(-1)?.end ?? agreement.base?.number ?? -1) + 1;
   return { ranges: [...found, ...splitBlockRange(next, agreement.evidence.end.number, ports.blocksPerFile(run.node))] };
 }

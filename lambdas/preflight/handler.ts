@@ -1,5 +1,5 @@
 import { KMSClient } from '@aws-sdk/client-kms';
-import { createDefaultKeyCheck } from '../../src/aws/kms-default-key.ts';
+import { createAwsManagedKeyCheck } from '../../src/aws/kms-default-key.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
 import { fetchSnapshotQuotas } from '../../src/aws/snapshots/quotas.ts';
 import { requireUsableSource } from '../../src/aws/snapshots/source.ts';
@@ -10,7 +10,7 @@ import { run } from './run.ts';
 export const handler = serve(preflight, run, ({ SNAPSHOTS, COPIED_ELSEWHERE }) => {
   const sources = new Map(Object.entries(SnapshotsByNode.parse(JSON.parse(SNAPSHOTS))));
   const rds = createRdsClient();
-  const reach = { rds, ...(COPIED_ELSEWHERE === 'yes' && { isDefaultKey: createDefaultKeyCheck(new KMSClient()) }) };
+  const reach = { rds, ...(COPIED_ELSEWHERE === 'yes' && { isDefaultKey: createAwsManagedKeyCheck(new KMSClient()) }) };
   return {
     getSources: (node) => sources.get(node) ?? [],
     inspectSource: (kind, id) => requireUsableSource(kind, id, reach),

@@ -19,8 +19,12 @@ export async function run(
   if (sources.length === 0) return { snapshots: 0 };
   // Query sequentially, because the RDS API rate limit is shared by the whole account.
   for (const { kind, id } of sources) await inspectSource(kind, id).catch(rethrowUnlessBusy);
-  const count = (of: SnapshotKind) => sources.filter(({ kind }) => kind === of).length;
-  assertSnapshotQuotaAvailable(node, { instance: count('instance'), cluster: count('cluster') }, await fetchQuotas());
+  const countSourcesOfKind = (of: SnapshotKind) => sources.filter(({ kind }) => kind === of).length;
+  assertSnapshotQuotaAvailable(
+    node,
+    { instance: countSourcesOfKind('instance'), cluster: countSourcesOfKind('cluster') },
+    await fetchQuotas(),
+  );
   return { snapshots: sources.length };
 }
 

@@ -1,5 +1,5 @@
 import type { Sha256 } from '../../src/core/names.ts';
-import { parseSecretPromotion, type StoredSecret } from '../../src/core/sets/identities-secret.ts';
+import { parseSecretVersionToPromote, type StoredSecret } from '../../src/core/sets/identities-secret.ts';
 import { ChainDamaged, type Manifest } from '../../src/core/sets/manifest.ts';
 import { EndReceipt } from '../../src/core/sets/receipts.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
@@ -22,7 +22,7 @@ export async function run(
   const sealed = requireMatchingDigest(await readManifest(vault, node, seq), getManifestKey(node, seq), manifest);
   const promoted: string[] = [];
   for (const { notes } of await readEndReceipts(vault, sealed.components)) {
-    const version = parseSecretPromotion(notes);
+    const version = parseSecretVersionToPromote(notes);
     if (version === undefined) continue;
     await promote(version);
     promoted.push(version.secretId);

@@ -1,5 +1,5 @@
 import { KMSClient } from '@aws-sdk/client-kms';
-import { openExecutionsInLambda } from '../../src/aws/executions.ts';
+import { createLambdaExecutionsClient } from '../../src/aws/executions.ts';
 import { createKmsSigner } from '../../src/aws/kms-signer.ts';
 import { createChainOpener } from '../chain-opener.ts';
 import { serve } from '../serve.ts';
@@ -12,5 +12,5 @@ export const handler = serve(sealChain, run, (env, journal) => ({
   journal,
   signer: createKmsSigner(new KMSClient(), env.SIGNING_KEY),
   openChain: createChainOpener(env),
-  ...(env.DELIVERIES !== '' && { deliveries: openExecutionsInLambda(env.DELIVERIES) }),
+  ...(env.DELIVERIES !== '' && { deliveries: createLambdaExecutionsClient(env.DELIVERIES) }),
 }));

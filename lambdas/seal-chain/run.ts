@@ -7,13 +7,13 @@ import {
 import { buildExecutionName } from '../../src/core/executions.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { HISTORY } from '../../src/vault/chain/history.ts';
-import { listPendingRecords, requireAgreement } from '../../src/vault/chain/run-records.ts';
-import { type SealHistoryPorts, sealHistory } from '../../src/vault/chain/seal-history.ts';
+import { listUnsealedRecordsContinuingBase, requireAgreement } from '../../src/vault/chain/run-records.ts';
+import { type SealHistoryPorts, sealNextChainManifest } from '../../src/vault/chain/seal-history.ts';
 import type { Document } from '../../src/vault/documents.ts';
-import { assertLeaseHeld, endLease, readLatestLease } from '../../src/vault/leases.ts';
+import { assertAndRenewLease, endLeaseIfHeld, readLatestLease } from '../../src/vault/leases.ts';
 import { findSlotManifest } from '../../src/vault/manifest-log.ts';
 import type { ChainPorts } from '../chain-ports.ts';
-import { type TriggerDeliveryPorts, triggerDelivery } from '../trigger-delivery.ts';
+import { type TriggerDeliveryPorts, tryStartDeliveryExecution } from '../trigger-delivery.ts';
 import type { sealChain } from './contract.ts';
 
 export interface SealChainPorts extends ChainPorts, SealHistoryPorts, TriggerDeliveryPorts {}
@@ -25,16 +25,16 @@ export async function run(
   const attempt = { node: run.node, slot: run.slot, fence };
   const since = (await readLatestLease(ports.vault, run.node, run.slot))?.value.head ?? 0;
   const sealed = await findSlotManifest(ports.vault, HISTORY, run, since);
-  if (sealed !== undefined) return toOutput(sealed);
-  await assertLeaseHeld(ports, attempt);
+  if (sealed !== undefined) return toSealChainOutput(sealed);
+  await assertAndRenewLease(ports, attempt);
   const agreement = await requireAgreement(ports.vault, attempt);
-  const records = await listPendingRecords(ports.vault, agreement.value);
+  const records = await listUnsealedRecordsContinuingBase(ports.vault, agreement.value);
   await assertNoReorg(agreement.value, records, ports);
-  const manifest = await sealHistory(run, agreement, records, ports);
-  await endLease(ports, attempt, 'sealed');
+  const manifest = await sealNextChainManifest(run, agreement, records, ports);
+  await endLeaseIfHeld(ports, attempt, 'sealed');
   const { node, slot } = manifest.value;
-  await triggerDelivery(ports, buildExecutionName(node, slot, ports.clock.now()), { node, slot });
-  return toOutput(manifest);
+  await tryStartDeliveryExecution(ports, buildExecutionName(node, slot, ports.clock.now()), { node, slot });
+  return toSealChainOutput(manifest);
 }
 
 type Records = readonly Document<ChainRecord>[];
@@ -56,7 +56,7 @@ async function assertNoReorg({ node, base }: ChainAgreement, records: Records, p
   );
 }
 
-function toOutput({ value, sha256 }: Document<ChainManifest>): OutputOf<typeof sealChain> {
+function toSealChainOutput({ value, sha256 }: Document<ChainManifest>): OutputOf<typeof sealChain> {
   const { seq, records, orphaned, head } = value;
   return { seq, manifest: sha256, records: records.length, orphaned: orphaned.length, head: head?.number ?? 0 };
 }

@@ -2,7 +2,7 @@ import { formatSetId } from '../../src/core/names.ts';
 import type { Signer } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
-import { assertLeaseHeld, endLease, type LeasePorts, readLatestLease } from '../../src/vault/leases.ts';
+import { assertAndRenewLease, endLeaseIfHeld, type LeasePorts, readLatestLease } from '../../src/vault/leases.ts';
 import { findSlotManifest, SETS } from '../../src/vault/manifest-log.ts';
 import type { StoredManifest } from '../../src/vault/manifests.ts';
 import { sealManifest as seal } from '../../src/vault/sets/seal.ts';
@@ -20,14 +20,14 @@ export async function run(
   const attempt = { node: run.node, slot: run.slot, fence };
   const since = (await readLatestLease(ports.vault, run.node, run.slot))?.value.head ?? 0;
   const sealed = await findSlotManifest(ports.vault, SETS, run, since);
-  if (sealed !== undefined) return toOutput(sealed);
-  await assertLeaseHeld(ports, attempt);
+  if (sealed !== undefined) return toSealManifestOutput(sealed);
+  await assertAndRenewLease(ports, attempt);
   const manifest = await seal(run, fence, since, ports.lookupProtocol(run.protocol), ports);
-  await endLease(ports, attempt, 'sealed');
-  return toOutput(manifest);
+  await endLeaseIfHeld(ports, attempt, 'sealed');
+  return toSealManifestOutput(manifest);
 }
 
-function toOutput({ value, sha256 }: StoredManifest): OutputOf<typeof sealManifest> {
+function toSealManifestOutput({ value, sha256 }: StoredManifest): OutputOf<typeof sealManifest> {
   const { node, seq, verdict } = value;
   return {
     set: formatSetId(node, seq),

@@ -1,12 +1,12 @@
 import { readSecretValue } from '../../src/aws/read-secret.ts';
 import { NotInLambda } from '../../src/aws/sets/deployed-captures.ts';
-import type { Store } from '../../src/aws/sets/lambda-captures.ts';
+import type { StoreBytes } from '../../src/aws/sets/lambda-captures.ts';
 import type { CaptureOrder } from '../../src/core/ports.ts';
 import { type Captured, CaptureFailed } from '../../src/core/sets/receipts.ts';
 import type { FetchedSource } from '../../src/core/snapshots/capture-sources.ts';
 import { createGuardedHttp } from '../../src/io/http.ts';
 import { getAwsCaptures } from '../../src/protocols/captures-on-aws.ts';
-import { captureAbsence } from '../../src/vault/sets/absent-identities.ts';
+import { storeAbsentIdentitiesMarker } from '../../src/vault/sets/absent-identities.ts';
 import type { CaptureDeps } from './deps.ts';
 import { buildOutboundAllowlist } from './outbound.ts';
 
@@ -14,10 +14,10 @@ import { buildOutboundAllowlist } from './outbound.ts';
 const TIMEOUT_MINUTES = 4;
 
 /** Captures a component with its ledger's own code, which self-hosted backups use too. */
-export async function captureFetchedComponent(
+export async function captureComponentOverHttp(
   source: FetchedSource,
   deps: CaptureDeps,
-  store: Store,
+  store: StoreBytes,
   order: CaptureOrder,
 ): Promise<Captured> {
   const { clock, secrets, http = createGuardedHttp } = deps;
@@ -38,7 +38,7 @@ export async function captureFetchedComponent(
       store,
       // This Lambda has no access to the node's databases.
       readIdentity: async () => undefined,
-      recordAbsence: (why, identity) => captureAbsence(order, why, identity, deps),
+      recordAbsence: (why, identity) => storeAbsentIdentitiesMarker(order, why, identity, deps),
     });
   } finally {
     clearTimeout(timer);

@@ -1,18 +1,18 @@
 import { ECSClient } from '@aws-sdk/client-ecs';
 import { KMSClient } from '@aws-sdk/client-kms';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { createDefaultKeyCheck } from '../../src/aws/kms-default-key.ts';
+import { createAwsManagedKeyCheck } from '../../src/aws/kms-default-key.ts';
 import { createKmsEncryption } from '../../src/aws/kms-envelope.ts';
-import { createDeployedCaptures } from '../../src/aws/sets/deployed-captures.ts';
+import { createCaptureDispatcher } from '../../src/aws/sets/deployed-captures.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
 import { CaptureSources, DumpPlacements } from '../../src/core/snapshots/capture-sources.ts';
 import { getProtocolOrdering } from '../../src/protocols/orderings.ts';
-import { createPredecessorTrackers } from '../capture-trackers.ts';
+import { createIdentitiesAndRdsTrackers } from '../capture-trackers.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { startCapture } from './contract.ts';
 import { run } from './run.ts';
-import { createDeployedSource } from './sources.ts';
+import { createCaptureSourceByKind } from './sources.ts';
 
 export const handler = serve(startCapture, run, (env) => {
   const ports = createVaultPorts(env);
@@ -27,15 +27,15 @@ export const handler = serve(startCapture, run, (env) => {
     encryption: createKmsEncryption(kms, env.ENVELOPE_KEY),
     secrets: new SecretsManagerClient(),
     // Only snapshots that are copied to another account need a key other than RDS's own.
-    ...(env.COPIED_ELSEWHERE === 'yes' && { isDefaultKey: createDefaultKeyCheck(kms) }),
+    ...(env.COPIED_ELSEWHERE === 'yes' && { isDefaultKey: createAwsManagedKeyCheck(kms) }),
   };
   return {
     ...ports,
     lookupProtocol: getProtocolOrdering,
-    captures: createDeployedCaptures({
-      ends: createPredecessorTrackers(deps),
+    captures: createCaptureDispatcher({
+      ends: createIdentitiesAndRdsTrackers(deps),
       findSource: (node, component) =>
-        createDeployedSource(sources[node]?.[component], { ...deps, place: placements[node] }),
+        createCaptureSourceByKind(sources[node]?.[component], { ...deps, place: placements[node] }),
     }),
   };
 });

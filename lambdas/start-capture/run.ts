@@ -6,10 +6,10 @@ import type { Run, Ticket } from '../../src/core/sets/run.ts';
 import { findSharedSnapshot, sortIntoWaves } from '../../src/core/sets/waves.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { ProtocolOrdering } from '../../src/protocols/protocol.ts';
-import { putDocument, readDocument } from '../../src/vault/documents.ts';
-import { getReceiptKey, getRunPrefix } from '../../src/vault/layout.ts';
-import { assertLeaseHeld, type LeasePorts } from '../../src/vault/leases.ts';
-import { readBackupGuard } from '../../src/vault/sets/backup-guard.ts';
+import { putDocumentIfAbsent, readDocument } from '../../src/vault/documents.ts';
+import { getAttemptPrefix, getReceiptKey } from '../../src/vault/layout.ts';
+import { assertAndRenewLease, type LeasePorts } from '../../src/vault/leases.ts';
+import { buildBackupGuardFromRestoreLog } from '../../src/vault/sets/backup-guard.ts';
 import type { startCapture } from './contract.ts';
 
 export interface StartCapturePorts extends LeasePorts {
@@ -21,17 +21,17 @@ export async function run(
   { ticket, components }: InputOf<typeof startCapture>,
   ports: StartCapturePorts,
 ): Promise<OutputOf<typeof startCapture>> {
-  await assertLeaseHeld(ports, ticket);
+  await assertAndRenewLease(ports, ticket);
   const predecessors = await requireFinishedPredecessors(ticket, components, ports);
-  const order = { ...ticket, predecessors, prefix: getRunPrefix(ticket.node, ticket.slot, ticket.fence) };
+  const order = { ...ticket, predecessors, prefix: getAttemptPrefix(ticket.node, ticket.slot, ticket.fence) };
   const { network, node, slot, fence, component } = ticket;
   // Check all components, so that the run's first capture already fails if a restore blocks any of them.
-  assertBackupAllowed(node, await readBackupGuard(ports.vault, node), (name) => {
+  assertBackupAllowed(node, await buildBackupGuardFromRestoreLog(ports.vault, node), (name) => {
     const part = components.find((each) => each.component === name);
     return part && ports.captures.source({ ...order, component: part.component, role: part.role }).at;
   });
   // Written before the first byte, so this receipt proves that the capture began after its predecessors ended.
-  await putDocument(
+  await putDocumentIfAbsent(
     ports.vault,
     getReceiptKey(ticket, component, 'start'),
     StartReceipt.parse({
@@ -46,14 +46,14 @@ export async function run(
       source: ports.captures.source(order),
     }),
   );
-  return { handle: await ports.captures.start(await selectCaptureOrder(order, ticket, components, ports)) };
+  return { handle: await ports.captures.start(await selectSharedOrOwnCaptureOrder(order, ticket, components, ports)) };
 }
 
 /**
  * Returns the capture order of the first component on the same RDS instance, whose snapshot includes this database.
  * Returns the component's own order if there is no such component, or if that snapshot is taken too early.
  */
-async function selectCaptureOrder(
+async function selectSharedOrOwnCaptureOrder(
   order: CaptureOrder,
   ticket: Ticket,
   components: Run['components'],
@@ -76,7 +76,7 @@ async function selectCaptureOrder(
  * Returns the components that must be captured before this one. Throws if the run omits a required component, because
  * that could hide a predecessor.
  */
-function getPredecessors(
+function validateRolesAndGetPredecessors(
   component: ComponentName,
   components: Run['components'],
   protocol: ProtocolOrdering,
@@ -99,7 +99,7 @@ async function requireFinishedPredecessors(
 ): Promise<StartReceipt['predecessors']> {
   const finished: StartReceipt['predecessors'] = [];
   const protocol = lookupProtocol(ticket.protocol);
-  for (const component of getPredecessors(ticket.component, components, protocol).toSorted()) {
+  for (const component of validateRolesAndGetPredecessors(ticket.component, components, protocol).toSorted()) {
     const end = await readDocument(vault, getReceiptKey(ticket, component, 'end'), EndReceipt);
     if (end === undefined) {
       throw new PredecessorNotEnded(

@@ -1,6 +1,6 @@
 import type { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import type { Store } from '../../src/aws/sets/lambda-captures.ts';
-import { storeCandidate } from '../../src/aws/sets/secrets-store.ts';
+import type { StoreBytes } from '../../src/aws/sets/lambda-captures.ts';
+import { storeCandidateSecretVersion } from '../../src/aws/sets/secrets-store.ts';
 import type { CaptureOrder } from '../../src/core/ports.ts';
 import {
   buildSecretNotes,
@@ -15,17 +15,19 @@ import type { Captured } from '../../src/core/sets/receipts.ts';
  * Runs a capture and also stores its bytes as a candidate version of this secret. The receipt names the version, and
  * `promote-identities` promotes only that one.
  */
-export async function withSecretCopy(
+export async function captureWithSecretsManagerCopy(
   secretId: string,
   order: CaptureOrder,
   secrets: SecretsManagerClient,
-  store: Store,
-  capture: (store: Store) => Promise<Captured>,
+  store: StoreBytes,
+  capture: (store: StoreBytes) => Promise<Captured>,
 ): Promise<Captured> {
   let stored: StoredSecret | undefined;
   const captured = await capture(async (bytes, form) => {
     const artifact = await store(bytes, form);
-    stored = await storeCandidate(secrets, secretId, order, bytes, artifact).catch(ignorePermanentSecretError);
+    stored = await storeCandidateSecretVersion(secrets, secretId, order, bytes, artifact).catch(
+      ignorePermanentSecretError,
+    );
     return artifact;
   });
   return stored === undefined ? captured : { ...captured, notes: { ...captured.notes, ...buildSecretNotes(stored) } };

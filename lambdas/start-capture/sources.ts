@@ -2,7 +2,7 @@ import { readSecretValue } from '../../src/aws/read-secret.ts';
 import { ENDED } from '../../src/aws/sets/deployed-captures.ts';
 import { type DeployedSource } from '../../src/aws/sets/deployed-source.ts';
 import { createDumpTaskSource } from '../../src/aws/sets/dump-captures.ts';
-import { createLambdaSource, type Store } from '../../src/aws/sets/lambda-captures.ts';
+import { createLambdaSource, type StoreBytes } from '../../src/aws/sets/lambda-captures.ts';
 import { createRdsSource } from '../../src/aws/snapshots/captures.ts';
 import { getIdentitiesSecretName } from '../../src/core/deployed-names.ts';
 import type { LedgerholdError } from '../../src/core/errors.ts';
@@ -21,44 +21,47 @@ import { toRdsRef } from '../../src/core/snapshots/snapshots.ts';
 import { createGuardedHttp } from '../../src/io/http.ts';
 import { captureIdentities, getIdentitiesEndpoint } from '../../src/protocols/splice/identities.ts';
 import { fetchScanFacts } from '../../src/protocols/splice/scan.ts';
-import { captureAbsence } from '../../src/vault/sets/absent-identities.ts';
+import { storeAbsentIdentitiesMarker } from '../../src/vault/sets/absent-identities.ts';
 import { type CaptureDeps } from './deps.ts';
-import { captureFetchedComponent } from './fetched.ts';
+import { captureComponentOverHttp } from './fetched.ts';
 import { buildOutboundAllowlist } from './outbound.ts';
-import { withSecretCopy } from './secret-copy.ts';
+import { captureWithSecretsManagerCopy } from './secret-copy.ts';
 
-export function createDeployedSource(source: CaptureSource | undefined, deps: CaptureDeps): DeployedSource | undefined {
+export function createCaptureSourceByKind(
+  source: CaptureSource | undefined,
+  deps: CaptureDeps,
+): DeployedSource | undefined {
   if (source === undefined) return undefined;
   if ('elsewhere' in source) return source.elsewhere;
   if ('rds' in source) return createRdsSource(toRdsRef(source.rds), deps);
   if ('dump' in source) return createDumpSource(source.dump, deps);
-  if ('keptIdentities' in source) return createExternalIdentitiesSource(source.keptIdentities, deps);
-  if ('fetched' in source) return createFetchedSource(source.fetched, deps);
+  if ('keptIdentities' in source) return createAbsentIdentitiesSource(source.keptIdentities, deps);
+  if ('fetched' in source) return createHttpCaptureSource(source.fetched, deps);
   const { identities } = source;
   const at = getIdentitiesEndpoint(identities);
-  const take = async (store: Store, order: CaptureOrder) => {
+  const take = async (store: StoreBytes, order: CaptureOrder) => {
     const secretId = getIdentitiesSecretName(order.network, order.node);
-    return withSecretCopy(secretId, order, deps.secrets, store, (storeWithSecretCopy) =>
+    return captureWithSecretsManagerCopy(secretId, order, deps.secrets, store, (storeWithSecretCopy) =>
       captureNodeIdentities(identities, deps, storeWithSecretCopy, order),
     );
   };
   return createLambdaSource({ kind: 'identities', at, take }, deps);
 }
 
-function createFetchedSource(source: FetchedSource, deps: CaptureDeps): DeployedSource {
-  const take = async (store: Store, order: CaptureOrder) => {
+function createHttpCaptureSource(source: FetchedSource, deps: CaptureDeps): DeployedSource {
+  const take = async (store: StoreBytes, order: CaptureOrder) => {
     const secretId = getComponentSecretName(order.network, order.node, order.component);
-    return withSecretCopy(secretId, order, deps.secrets, store, (storeWithSecretCopy) =>
-      captureFetchedComponent(source, deps, storeWithSecretCopy, order),
+    return captureWithSecretsManagerCopy(secretId, order, deps.secrets, store, (storeWithSecretCopy) =>
+      captureComponentOverHttp(source, deps, storeWithSecretCopy, order),
     );
   };
   return { ...createLambdaSource({ kind: source.protocol, at: source.at, take }, deps), end: ENDED };
 }
 
-function createExternalIdentitiesSource(source: KeptIdentities, deps: CaptureDeps): DeployedSource {
+function createAbsentIdentitiesSource(source: KeptIdentities, deps: CaptureDeps): DeployedSource {
   const { keptElsewhere, participant } = source;
-  const take = async (_store: Store, order: CaptureOrder) =>
-    addScanNotes(await captureAbsence(order, { keptElsewhere }, participant, deps), source, deps);
+  const take = async (_store: StoreBytes, order: CaptureOrder) =>
+    fetchAndAddScanNotes(await storeAbsentIdentitiesMarker(order, { keptElsewhere }, participant, deps), source, deps);
   return createLambdaSource({ kind: 'identities', at: `kept elsewhere: ${keptElsewhere}`, take }, deps);
 }
 
@@ -74,7 +77,7 @@ function createDumpSource(source: DumpedDatabase, { place, ecs, clock }: Capture
 async function captureNodeIdentities(
   source: IdentitiesSource,
   deps: CaptureDeps,
-  store: Store,
+  store: StoreBytes,
   order: CaptureOrder,
 ): Promise<Captured> {
   const { clock, secrets, http: createHttp = createGuardedHttp } = deps;
@@ -83,17 +86,17 @@ async function captureNodeIdentities(
   const { clientSecretArn, ...client } = auth;
   const credentials = { ...client, clientSecret: () => readSecretValue(clientSecretArn, secrets) };
   const calls = { http, now: () => clock.now() };
-  const recordAbsence = (why: LedgerholdError) => captureAbsence(order, why, participant, deps);
+  const recordAbsence = (why: LedgerholdError) => storeAbsentIdentitiesMarker(order, why, participant, deps);
   const captured = await captureIdentities(
     { url, auth: credentials, registered: participant },
     calls,
     store,
     recordAbsence,
   );
-  return addScanNotes(captured, source, deps);
+  return fetchAndAddScanNotes(captured, source, deps);
 }
 
-async function addScanNotes(
+async function fetchAndAddScanNotes(
   captured: Captured,
   source: IdentitiesSource | KeptIdentities,
   deps: CaptureDeps,

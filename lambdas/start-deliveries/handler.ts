@@ -1,9 +1,9 @@
-import { openExecutionsInLambda } from '../../src/aws/executions.ts';
+import { createLambdaExecutionsClient } from '../../src/aws/executions.ts';
 import { serve } from '../serve.ts';
 import { startDeliveries } from './contract.ts';
 import { run } from './run.ts';
 
 export const handler = serve(startDeliveries, run, (env) => ({
-  machine: openExecutionsInLambda(env.MEMBER_MACHINE),
+  machine: createLambdaExecutionsClient(env.MEMBER_MACHINE),
   clock: { now: () => new Date() },
 }));

@@ -1,14 +1,14 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { createKeyInspector, findKeyProblem } from '../../src/aws/key-states.ts';
+import { createKeyInspector, findKeyUnusableReason } from '../../src/aws/key-states.ts';
 import { createKmsSigner } from '../../src/aws/kms-signer.ts';
 import { createTopologyReader } from '../../src/aws/replication/topology.ts';
-import { readSecretState } from '../../src/aws/secret-states.ts';
+import { fetchSecretVersionOrFault } from '../../src/aws/secret-states.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
 import { readSnapshotInventory } from '../../src/aws/snapshots/inventory.ts';
-import { fetchSnapshotQuotaUsage } from '../../src/aws/snapshots/quotas.ts';
+import { fetchHighestSnapshotQuotaPercent } from '../../src/aws/snapshots/quotas.ts';
 import { getProtocol } from '../../src/protocols/step-protocols.ts';
-import { createRetainedSetsReader } from '../../src/vault/rotation/retained-sets.ts';
+import { createCachedRetainedSetsReader } from '../../src/vault/rotation/retained-sets.ts';
 import { createEmfGauges } from '../emf-gauges.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
@@ -31,12 +31,12 @@ export const handler = serve(watchdog, run, (env, journal) => {
     publicKeyPem: createKmsSigner(kms, env.SIGNING_KEY).publicKeyPem,
     keys: [env.SIGNING_KEY],
     vaultKeys: [env.ENVELOPE_KEY, env.BUCKET_KEY],
-    findKeyProblem: (arn) => findKeyProblem(kms, arn),
+    findKeyProblem: (arn) => findKeyUnusableReason(kms, arn),
     inspectKey: createKeyInspector(LIMITS),
-    listRetainedSets: createRetainedSetsReader(ports.vault, ports.clock),
-    secretState: (arn) => readSecretState(secrets, arn),
+    listRetainedSets: createCachedRetainedSetsReader(ports.vault, ports.clock),
+    secretState: (arn) => fetchSecretVersionOrFault(secrets, arn),
     fetchSnapshotInventory: (network) => readSnapshotInventory(rds, network),
-    snapshotQuotaUsed: () => fetchSnapshotQuotaUsage(rds),
+    snapshotQuotaUsed: () => fetchHighestSnapshotQuotaPercent(rds),
     fetchRdsReplicationInfo: createTopologyReader(rds),
     heads: new Map<string, number>(),
   };

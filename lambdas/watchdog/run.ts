@@ -1,23 +1,23 @@
 import pLimit from 'p-limit';
-import { type ChainSettings, findDueSlot } from '../../src/core/chain/settings.ts';
+import { type ChainSettings, findLatestDueSlot } from '../../src/core/chain/settings.ts';
 import { LedgerholdError } from '../../src/core/errors.ts';
 import type { LogFields } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { readCurrentSettings } from '../../src/vault/chain/settings.ts';
-import { loadTrustedKeys } from '../../src/vault/trust.ts';
+import { readStoredOrDefaultSettings } from '../../src/vault/chain/settings.ts';
+import { loadPinnedAndEndorsedKeys } from '../../src/vault/trust.ts';
 import type { WatchedNode, watchdog } from './contract.ts';
 import { type SnapshotInventory, type WatchdogPorts } from './ports.ts';
-import { countConsensusStalls, measureHistory } from './watch-chain.ts';
-import { measureKeys } from './watch-keys.ts';
+import { emitChainHistoryMetrics, getConsensusStallFlag } from './watch-chain.ts';
+import { emitEndangeredKmsKeyCount } from './watch-keys.ts';
 import {
-  countOrderRejections,
-  measureDrill,
-  measureIdentities,
-  measureSchedule,
-  measureSets,
+  emitNewestDrillMetrics,
+  emitNewestSetMetrics,
+  emitScheduleSilenceAndRunDuration,
+  emitSecretFaultCount,
+  getOrderViolationFlag,
   type WatchContext,
 } from './watch-node.ts';
-import { measureReplication } from './watch-replication.ts';
+import { emitRdsReplicationFaultCount } from './watch-replication.ts';
 
 /** 100 nodes with about 20 calls each take seconds. S3 allows 5,500 reads a second for one prefix. */
 const NODE_CONCURRENCY = 10;
@@ -28,11 +28,11 @@ export async function run(
   ports: WatchdogPorts,
 ): Promise<OutputOf<typeof watchdog>> {
   const { vault, clock, gauges, publicKeyPem, snapshotQuotaUsed } = ports;
-  const measurer = createMeasurer(ports);
+  const measurer = createMeasurementErrorHandler(ports);
   const getInventory = memoizeAsync(() => (snapshots ? ports.fetchSnapshotInventory(network) : EMPTY_INVENTORY));
-  const getTrustedKeys = memoizeAsync(async () => loadTrustedKeys(vault, [await publicKeyPem()]));
+  const getTrustedKeys = memoizeAsync(async () => loadPinnedAndEndorsedKeys(vault, [await publicKeyPem()]));
   const limit = pLimit(NODE_CONCURRENCY);
-  const watch = async (watched: WatchedNode) => {
+  const emitReplicationAndNodeMetrics = async (watched: WatchedNode) => {
     const isSnapshotAvailable = async (id: string) => (await getInventory()).available.has(id);
     const createWatchContext = async (): Promise<WatchContext> => ({
       network,
@@ -42,15 +42,19 @@ export async function run(
     });
     // Query RDS even if the vault is unreadable.
     await measurer.tryMeasure('ReplicationFaults', { node: watched.node }, () =>
-      measureReplication(network, watched, ports),
+      emitRdsReplicationFaultCount(network, watched, ports),
     );
-    return watchNode(watched, createWatchContext, ports, measurer);
+    return emitNodeMetrics(watched, createWatchContext, ports, measurer);
   };
   const [seen] = await Promise.all([
-    Promise.all(nodes.map((node) => limit(() => watch(node)))),
+    Promise.all(nodes.map((node) => limit(() => emitReplicationAndNodeMetrics(node)))),
     ofNetwork &&
       measurer.tryMeasure('KeysEndangered', {}, async () =>
-        measureKeys(network, [...ports.keys, ...ports.vaultKeys, ...keys, ...(await getInventory()).keys], ports),
+        emitEndangeredKmsKeyCount(
+          network,
+          [...ports.keys, ...ports.vaultKeys, ...keys, ...(await getInventory()).keys],
+          ports,
+        ),
       ),
     ofNetwork &&
       snapshots &&
@@ -72,7 +76,7 @@ const EMPTY_INVENTORY: Promise<SnapshotInventory> = Promise.resolve({
 });
 
 /** Measures one node. Resolves to whether the vault could be read. */
-async function watchNode(
+async function emitNodeMetrics(
   watched: WatchedNode,
   createRunContext: () => Promise<WatchContext>,
   ports: WatchdogPorts,
@@ -82,20 +86,22 @@ async function watchNode(
   const context = await tryMeasure('Trust', { node }, createRunContext);
   if (context === undefined) return false;
   const { network } = context;
-  if (watched.chain !== undefined) return watchChain(watched, watched.chain, context, ports, tryMeasure);
-  const sets = await tryMeasure('RpoAge', { node }, () => measureSets(watched, context, ports));
-  const attempt = await tryMeasure('ScheduleSilence', { node }, () => measureSchedule(watched, context, ports));
+  if (watched.chain !== undefined) return emitChainMetrics(watched, watched.chain, context, ports, tryMeasure);
+  const sets = await tryMeasure('RpoAge', { node }, () => emitNewestSetMetrics(watched, context, ports));
+  const attempt = await tryMeasure('ScheduleSilence', { node }, () =>
+    emitScheduleSilenceAndRunDuration(watched, context, ports),
+  );
   if (sets !== undefined && attempt !== undefined) {
-    ports.gauges.set('OrderViolations', sets.violations + countOrderRejections(attempt), { network, node });
+    ports.gauges.set('OrderViolations', sets.violations + getOrderViolationFlag(attempt), { network, node });
   }
   if (watched.credentials.length > 0 || watched.identities !== undefined) {
-    await tryMeasure('IdentityFaults', { node }, () => measureIdentities(watched, sets?.newest, context, ports));
+    await tryMeasure('IdentityFaults', { node }, () => emitSecretFaultCount(watched, sets?.newest, context, ports));
   }
-  await tryMeasure('DrillAge', { node }, () => measureDrill(watched, context, ports));
+  await tryMeasure('DrillAge', { node }, () => emitNewestDrillMetrics(watched, context, ports));
   return sets !== undefined && attempt !== undefined;
 }
 
-async function watchChain(
+async function emitChainMetrics(
   watched: WatchedNode,
   initial: ChainSettings,
   context: WatchContext,
@@ -104,19 +110,21 @@ async function watchChain(
 ): Promise<boolean> {
   const { node } = watched;
   const { network } = context;
-  const settings = await tryMeasure('Settings', { node }, () => readCurrentSettings(ports.vault, node, initial));
+  const settings = await tryMeasure('Settings', { node }, () =>
+    readStoredOrDefaultSettings(ports.vault, node, initial),
+  );
   if (settings === undefined) return false;
   const seen = await tryMeasure('RpoAge', { node }, async () => {
-    await measureHistory(watched, settings, context, ports);
+    await emitChainHistoryMetrics(watched, settings, context, ports);
     return true;
   });
-  const due = findDueSlot(settings, watched.timeZone, context.now);
+  const due = findLatestDueSlot(settings, watched.timeZone, context.now);
   const attempt = await tryMeasure('ScheduleSilence', { node }, () =>
-    measureSchedule(watched, context, ports, due ?? null),
+    emitScheduleSilenceAndRunDuration(watched, context, ports, due ?? null),
   );
   if (attempt === undefined) return false;
-  ports.gauges.set('ConsensusStalls', countConsensusStalls(attempt), { network, node });
-  await tryMeasure('DrillAge', { node }, () => measureDrill(watched, context, ports));
+  ports.gauges.set('ConsensusStalls', getConsensusStallFlag(attempt), { network, node });
+  await tryMeasure('DrillAge', { node }, () => emitNewestDrillMetrics(watched, context, ports));
   return seen === true;
 }
 
@@ -127,7 +135,7 @@ interface Measurer {
   throwUnexpectedError(): void;
 }
 
-function createMeasurer({ journal }: WatchdogPorts): Measurer {
+function createMeasurementErrorHandler({ journal }: WatchdogPorts): Measurer {
   const bugs: unknown[] = [];
   return {
     tryMeasure: async (name, about, measure) => {

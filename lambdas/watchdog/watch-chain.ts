@@ -1,10 +1,10 @@
 import { ChainRecord } from '../../src/core/chain/chain.ts';
-import { describeReplacement } from '../../src/core/chain/observations.ts';
+import { describeReplacedFinalBlocks } from '../../src/core/chain/observations.ts';
 import { type CurrentSettings, getIntervalSeconds } from '../../src/core/chain/settings.ts';
-import { createViolation, type Finding, getFindingsStatus } from '../../src/core/proof.ts';
+import { createViolation, type Finding, getWorstFindingStatus } from '../../src/core/proof.ts';
 import type { Vault } from '../../src/core/vault.ts';
-import { findNewestSignedManifest, readChainManifestsNewestFirst } from '../../src/vault/chain/newest-history.ts';
-import { findRecentReplacement, readRecoveryPoint } from '../../src/vault/chain/observations.ts';
+import { findNewestTrustedChainManifest, readChainManifestsNewestFirst } from '../../src/vault/chain/newest-history.ts';
+import { findRecentFinalBlockReplacement, readRecoveryPoint } from '../../src/vault/chain/observations.ts';
 import { readDocument } from '../../src/vault/documents.ts';
 import { getChainFileKey } from '../../src/vault/layout.ts';
 import type { NewestAttempt } from '../../src/vault/sets/newest-attempt.ts';
@@ -16,7 +16,7 @@ import type { WatchContext } from './watch-node.ts';
 const EPOCH = new Date(0);
 
 /** Emits a chain's metrics: RPO age of its newest signed manifest, missing files, and replaced final blocks. */
-export async function measureHistory(
+export async function emitChainHistoryMetrics(
   watched: WatchedNode,
   settings: CurrentSettings,
   context: WatchContext,
@@ -25,24 +25,25 @@ export async function measureHistory(
   const { node, components } = watched;
   const { network, now, trust } = context;
   const { vault, gauges, journal } = ports;
-  const signed = await findNewestSignedManifest(vault, node, trust, EPOCH);
+  const signed = await findNewestTrustedChainManifest(vault, node, trust, EPOCH);
   for await (const newest of readChainManifestsNewestFirst(vault, node)) {
     if (newest.value.seq !== signed?.value.seq)
       journal.note('found', { node, code: 'SIGNATURE_WRONG', text: newest.key });
     break;
   }
-  const findings: Finding[] = signed === undefined ? [] : await findMissingFiles(vault, node, signed.value.records);
-  const age = computeRpoAge(settings, signed && (await readRecoveryPoint(vault, signed.value)), now);
+  const findings: Finding[] =
+    signed === undefined ? [] : await findDamagedRecordsAndMissingFiles(vault, node, signed.value.records);
+  const age = computeRpoAgeSeconds(settings, signed && (await readRecoveryPoint(vault, signed.value)), now);
   if (age !== undefined) {
     const scaledAge = (age * watched.everySeconds) / getIntervalSeconds(settings);
     for (const component of components) gauges.set('RpoAge', scaledAge, { network, node, component });
   }
   for (const { level, code, text } of findings) journal.note('found', { node, level, code, text });
-  journal.note('newest of the history', { node, seq: signed?.value.seq ?? 0, proof: getFindingsStatus(findings) });
+  journal.note('newest of the history', { node, seq: signed?.value.seq ?? 0, proof: getWorstFindingStatus(findings) });
   gauges.set('Damages', findings.length, { network, node });
-  const replaced = await findRecentReplacement(vault, node, now);
+  const replaced = await findRecentFinalBlockReplacement(vault, node, now);
   if (replaced !== undefined)
-    journal.note('found', { node, code: 'BLOCKS_REPLACED', text: describeReplacement(replaced) });
+    journal.note('found', { node, code: 'BLOCKS_REPLACED', text: describeReplacedFinalBlocks(replaced) });
   gauges.set('Replacements', replaced === undefined ? 0 : 1, { network, node });
   // These two metrics apply only to sets. A chain's blocks are verified individually during export.
   gauges.set('Unproven', 0, { network, node });
@@ -53,7 +54,7 @@ export async function measureHistory(
  * Returns the seconds since the recovery point or the last settings change, whichever is later. Returns 0 if the
  * chain's backups are disabled, and undefined if neither time is known.
  */
-function computeRpoAge(
+function computeRpoAgeSeconds(
   { enabled, since }: CurrentSettings,
   recoveryPoint: string | undefined,
   now: Date,
@@ -63,7 +64,7 @@ function computeRpoAge(
   return from.length === 0 ? undefined : Math.max(0, now.getTime() - Math.max(...from)) / 1000;
 }
 
-async function findMissingFiles(
+async function findDamagedRecordsAndMissingFiles(
   vault: Vault,
   node: string,
   records: readonly { readonly key: string; readonly sha256: string }[],
@@ -84,5 +85,5 @@ async function findMissingFiles(
   return findings;
 }
 
-export const countConsensusStalls = ({ lease }: NewestAttempt): number =>
+export const getConsensusStallFlag = ({ lease }: NewestAttempt): number =>
   lease?.state === 'failed' && lease.error?.name === 'ConsensusStalled' ? 1 : 0;

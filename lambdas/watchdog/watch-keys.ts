@@ -20,7 +20,11 @@ export interface KeyPorts {
 const KEY_CONCURRENCY = 10;
 
 /** Counts the keys at risk, and logs the sets that depend on each. The deployment's own keys must be accessible. */
-export async function measureKeys(network: string, ownKeys: readonly string[], ports: KeyPorts): Promise<void> {
+export async function emitEndangeredKmsKeyCount(
+  network: string,
+  ownKeys: readonly string[],
+  ports: KeyPorts,
+): Promise<void> {
   const { journal, vaultKeys } = ports;
   const kept = await ports.listRetainedSets().catch((error: unknown) => {
     if (!(error instanceof LedgerholdError)) throw error;
@@ -32,7 +36,7 @@ export async function measureKeys(network: string, ownKeys: readonly string[], p
   const limit = pLimit(KEY_CONCURRENCY);
   // Check each key once, although many snapshots and sets share it.
   const keys = [...new Set([...ownKeys, ...kept.byKey.keys()])];
-  const checkKeyAtRisk = async (key: string): Promise<boolean> => {
+  const checkAndLogKeyRisk = async (key: string): Promise<boolean> => {
     const keyStatus: KmsKeyStatus = ownKeySet.has(key)
       ? { fault: await ports.findKeyProblem(key) }
       : await ports.inspectKey(key);
@@ -42,6 +46,6 @@ export async function measureKeys(network: string, ownKeys: readonly string[], p
     if (keyStatus.fault !== undefined) journal.note('key endangered', { ...about, why: keyStatus.fault });
     return keyStatus.fault !== undefined;
   };
-  const endangered = await Promise.all(keys.map((key) => limit(() => checkKeyAtRisk(key))));
+  const endangered = await Promise.all(keys.map((key) => limit(() => checkAndLogKeyRisk(key))));
   ports.gauges.set('KeysEndangered', endangered.filter(Boolean).length, { network });
 }

@@ -1,11 +1,11 @@
-import { type Finding, getFindingsStatus } from '../../src/core/proof.ts';
+import { type Finding, getWorstFindingStatus } from '../../src/core/proof.ts';
 import { toSlot } from '../../src/core/schedule.ts';
-import { isAbsence } from '../../src/core/sets/absent-identities.ts';
+import { isAbsentIdentitiesArtifact } from '../../src/core/sets/absent-identities.ts';
 import type { EndReceipt } from '../../src/core/sets/receipts.ts';
 import { findLastCronStart } from '../../src/core/time/cron.ts';
-import { readNewestDrill } from '../../src/vault/sets/drills.ts';
-import { findNewestAttempt, type NewestAttempt } from '../../src/vault/sets/newest-attempt.ts';
-import { readNewestSetStatuses, type SetStatus } from '../../src/vault/sets/status.ts';
+import { readNewestDrillIfTrusted } from '../../src/vault/sets/drills.ts';
+import { findNewestAttemptSinceSlot, type NewestAttempt } from '../../src/vault/sets/newest-attempt.ts';
+import { readNewestAndNewestVerifiedSet, type SetStatus } from '../../src/vault/sets/status.ts';
 import type { Trust } from '../../src/vault/trust.ts';
 import type { WatchedNode } from './contract.ts';
 import type { WatchdogPorts } from './ports.ts';
@@ -27,12 +27,12 @@ const MAX_LOGGED_FINDINGS = 20;
 const getElapsedSeconds = (then: Date, now: Date): number => Math.max(0, (now.getTime() - then.getTime()) / 1000);
 
 /** Emits the age of the newest verified set and the findings for the newest set. Returns the newest set. */
-export async function measureSets(watched: WatchedNode, context: WatchContext, ports: WatchdogPorts) {
+export async function emitNewestSetMetrics(watched: WatchedNode, context: WatchContext, ports: WatchdogPorts) {
   const { node, components, identities } = watched;
   const { network, now, trust, isSnapshotAvailable } = context;
   const { vault, gauges, lookupProtocol, heads } = ports;
   const near = heads.get(node) ?? 0;
-  const { newest, proven } = await readNewestSetStatuses(vault, node, {
+  const { newest, proven } = await readNewestAndNewestVerifiedSet(vault, node, {
     network,
     trust,
     lookupProtocol,
@@ -48,26 +48,26 @@ export async function measureSets(watched: WatchedNode, context: WatchContext, p
   }
   const findings = newest?.findings ?? [];
   logFindings(ports, node, newest, findings);
-  const count = (matches: (finding: Finding) => boolean) => findings.filter(matches).length;
+  const countMatchingFindings = (matches: (finding: Finding) => boolean) => findings.filter(matches).length;
   const isOrderViolation = ({ code }: Finding) => ORDER_VIOLATION_CODES.includes(code);
   gauges.set(
     'Unproven',
-    count(({ level }) => level === 'unknown'),
+    countMatchingFindings(({ level }) => level === 'unknown'),
     { network, node },
   );
   gauges.set(
     'Damages',
-    count((each) => each.level === 'violation' && !isOrderViolation(each)),
+    countMatchingFindings((each) => each.level === 'violation' && !isOrderViolation(each)),
     { network, node },
   );
   if (identities !== undefined)
     gauges.set('IdentitiesMissing', areIdentitiesMissing(newest) ? 1 : 0, { network, node });
-  return { newest, violations: count(isOrderViolation) };
+  return { newest, violations: countMatchingFindings(isOrderViolation) };
 }
 
 const areIdentitiesMissing = (newest: SetStatus | undefined): boolean =>
   [...(newest?.receipts.values() ?? [])].some(
-    ({ artifacts, notes }) => artifacts.some(isAbsence) && notes['absent'] === 'missing',
+    ({ artifacts, notes }) => artifacts.some(isAbsentIdentitiesArtifact) && notes['absent'] === 'missing',
   );
 
 function logFindings(
@@ -80,20 +80,20 @@ function logFindings(
   for (const { level, code, text } of findings.filter(({ level }) => level !== 'note').slice(0, MAX_LOGGED_FINDINGS)) {
     journal.note('found', { node, set: set.seq, level, code, text });
   }
-  journal.note('newest set', { node, set: set.seq, proof: getFindingsStatus(findings), expired: set.expired });
+  journal.note('newest set', { node, set: set.seq, proof: getWorstFindingStatus(findings), expired: set.expired });
 }
 
 /**
  * Measures whether a run has started at the slot that was due. Resolves to that attempt. `due`: the slot of a chain,
  * from its settings; null if none is due.
  */
-export async function measureSchedule(
+export async function emitScheduleSilenceAndRunDuration(
   { node, everySeconds, timeZone }: WatchedNode,
   { network, now }: WatchContext,
   ports: WatchdogPorts,
   due: Date | null = findLastCronStart(everySeconds, timeZone, now),
 ): Promise<NewestAttempt> {
-  const attempt = await findNewestAttempt(
+  const attempt = await findNewestAttemptSinceSlot(
     ports.vault,
     node,
     toSlot(due ?? findLastCronStart(everySeconds, timeZone, now)),
@@ -108,14 +108,14 @@ export async function measureSchedule(
 }
 
 /** Returns 1 if the newest run failed with `OrderViolated`. Such a run leaves no set, only an error in its lease. */
-export const countOrderRejections = ({ lease }: NewestAttempt): number =>
+export const getOrderViolationFlag = ({ lease }: NewestAttempt): number =>
   lease?.state === 'failed' && lease.error?.name === 'OrderViolated' ? 1 : 0;
 
 /** Grace period for promoting the identities secret after a set is sealed. */
 const PROMOTION_SECONDS = 900;
 
 /** Counts the secrets that cannot be used or whose current version is not the newest set's. */
-export async function measureIdentities(
+export async function emitSecretFaultCount(
   { node, credentials, identities }: WatchedNode,
   newest: SetStatus | undefined,
   { network, now }: WatchContext,
@@ -142,13 +142,13 @@ function isSecretOutdated(newest: SetStatus | undefined, current: string | undef
 const getStoredSecretVersion = ({ notes }: EndReceipt): string | undefined => notes['secret.versionId'];
 
 /** Emits the age and outcome of the newest drill. Emits nothing for a node without drills. */
-export async function measureDrill(
+export async function emitNewestDrillMetrics(
   { node }: WatchedNode,
   context: WatchContext,
   { vault, gauges }: WatchdogPorts,
 ): Promise<void> {
   const { network, now, trust } = context;
-  const drill = await readNewestDrill(vault, node, trust);
+  const drill = await readNewestDrillIfTrusted(vault, node, trust);
   if (drill === undefined) return;
   gauges.set('DrillAge', getElapsedSeconds(new Date(drill.endedAt), now), { network, node });
   gauges.set('DrillFailed', drill.outcome === 'passed' ? 0 : 1, { network, node });

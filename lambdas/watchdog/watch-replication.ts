@@ -17,7 +17,7 @@ export interface ReplicationPorts {
 }
 
 /** Counts the databases of a node that RDS does not replicate as the config declares. */
-export async function measureReplication(
+export async function emitRdsReplicationFaultCount(
   network: string,
   { node, replication }: WatchedNode,
   { gauges, journal, lookupProtocol, fetchRdsReplicationInfo }: ReplicationPorts,

@@ -22,7 +22,7 @@ import {
   type AwsAlarm,
   type AwsRule,
   awsAlarms,
-  getAwsRule,
+  getCloudWatchAlarmRule,
   getRunbookPath,
   RPO_FACTOR,
 } from '../../src/core/alarms/alarms.ts';
@@ -63,7 +63,7 @@ export interface AlarmsProps {
 export const NO_COMPOSITE = 'ledgerhold:no-composite';
 
 /** The subject of an alarm. */
-interface Subject {
+interface AlarmSubject {
   /** Parts of the alarm's name, such as node and component. */
   readonly about: readonly string[];
   readonly dimensions: Readonly<Record<string, string>>;
@@ -88,15 +88,15 @@ export class Alarms extends Construct {
     );
   }
 
-  #createAlarms(name: AwsAlarm, subject: Subject, { network }: AlarmsProps) {
-    const rule = getAwsRule(name);
+  #createAlarms(name: AwsAlarm, subject: AlarmSubject, { network }: AlarmsProps) {
+    const rule = getCloudWatchAlarmRule(name);
     return buildMetrics(rule, subject).map(({ metric, suffix }) => {
       const title = getAlarmName(network, ...subject.about, name, ...suffix);
       const alarm = new Alarm(this, [name, ...subject.about, ...suffix].join('_'), {
         alarmName: title,
         alarmDescription: this.#buildDescription(name, title),
         metric,
-        threshold: getThreshold(rule, subject),
+        threshold: computeAlarmThreshold(rule, subject),
         comparisonOperator:
           rule.breaches === 'above'
             ? ComparisonOperator.GREATER_THAN_THRESHOLD
@@ -122,16 +122,16 @@ export class Alarms extends Construct {
       for (const alarm of paging) (alarm as Alarm).addAlarmAction(topics.wake);
       return;
     }
-    const buildPageAlarmName = (...parts: string[]) => getAlarmName(network, ...part, 'PAGE', ...parts);
+    const buildPagingAlarmName = (...parts: string[]) => getAlarmName(network, ...part, 'PAGE', ...parts);
     const groups = chunkAlarms(paging).map((group, index) => {
-      const compositeAlarmName = buildPageAlarmName(String(index + 1));
+      const compositeAlarmName = buildPagingAlarmName(String(index + 1));
       return new CompositeAlarm(this, `Page${index + 1}`, { compositeAlarmName, alarmRule: buildAnyAlarmRule(group) });
     });
     if (groups.length === 0) return;
     const means =
       'somebody must look now: an alarm that pages is raised. The description of that alarm names its runbook';
     new CompositeAlarm(this, 'Page', {
-      compositeAlarmName: buildPageAlarmName(),
+      compositeAlarmName: buildPagingAlarmName(),
       alarmDescription: means,
       alarmRule: buildAnyAlarmRule(groups),
     }).addAlarmAction(topics.wake);
@@ -154,15 +154,15 @@ const chunkAlarms = (alarms: readonly IAlarm[]): IAlarm[][] =>
 
 const buildAnyAlarmRule = (alarms: readonly IAlarm[]): IAlarmRule => AlarmRule.anyOf(...alarms);
 
-function getThreshold({ threshold }: AwsRule, { everySeconds = 0 }: Subject): number {
+function computeAlarmThreshold({ threshold }: AwsRule, { everySeconds = 0 }: AlarmSubject): number {
   if (threshold === 'rpo') return everySeconds * RPO_FACTOR;
   return threshold === 'drills' ? everySeconds : threshold;
 }
 
 /** The subjects of a rule. Each gets its own alarm. */
-function listAlarmSubjects(name: AwsAlarm, props: AlarmsProps): Subject[] {
+function listAlarmSubjects(name: AwsAlarm, props: AlarmsProps): AlarmSubject[] {
   const { network, nodes, ofNetwork, drills, part: about = [] } = props;
-  const { metric, each } = getAwsRule(name);
+  const { metric, each } = getCloudWatchAlarmRule(name);
   if (each === 'drilled node') {
     const everySeconds = (drills?.everyDays ?? 0) * DAY_SECONDS;
     return (drills?.nodes ?? []).map((node) => ({ about: [node], dimensions: { network, node }, everySeconds }));
@@ -190,7 +190,7 @@ function listAlarmSubjects(name: AwsAlarm, props: AlarmsProps): Subject[] {
   }
   if (each === 'node') return watched.map(({ node }) => ({ about: [node], dimensions: { network, node } }));
   if (metric.namespace !== 'Ledgerhold') {
-    const value = getMetricResource(each, metric, props);
+    const value = findMetricDimensionValue(each, metric, props);
     return value === undefined ? [] : [{ about, dimensions: { [metric.of]: value } }];
   }
   if (each === 'members') return props.members === true ? [{ about: [], dimensions: { network } }] : [];
@@ -199,7 +199,7 @@ function listAlarmSubjects(name: AwsAlarm, props: AlarmsProps): Subject[] {
 }
 
 /** Returns the resource that an AWS service metric refers to, or undefined if this stack does not have it. */
-function getMetricResource(
+function findMetricDimensionValue(
   each: AwsRule['each'],
   { of }: Exclude<AlarmMetric, { namespace: 'Ledgerhold' }>,
   { workflow, retain, retention, deadLetters, secondVault, drills }: AlarmsProps,
@@ -214,7 +214,7 @@ function getMetricResource(
 /** One alarm for each metric, because an expression over several fails if one has no value. */
 function buildMetrics(
   { metric, periodSeconds }: AwsRule,
-  { dimensions }: Subject,
+  { dimensions }: AlarmSubject,
 ): { metric: IMetric; suffix: string[] }[] {
   const common = {
     namespace: metric.namespace,

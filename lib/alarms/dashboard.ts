@@ -19,7 +19,7 @@ import type { WatchedNode } from '../../lambdas/watchdog/contract.ts';
 import {
   ALARMS,
   awsAlarms,
-  getAwsRule,
+  getCloudWatchAlarmRule,
   getRunbookPath,
   isDrillAlarm,
   RPO_FACTOR,
@@ -57,9 +57,9 @@ export class LedgerDashboard extends Construct {
     const rows: readonly IWidget[][] = [
       [createRpoGraph(props)],
       createAlarmWidgets(props.alarms),
-      [createLastVerifiedTable(props), createRunningGraph(props)],
-      [createOutcomesGraph(props), createQuotaGraph(props)],
-      [createConsensusGraph(props), ...(props.members ? [createMemberStatusGraph(props)] : [])],
+      [createBackupAndDrillAgeTable(props), createRunningAndMissedRunsGraph(props)],
+      [createExecutionOutcomesGraph(props), createQuotaAndEndangeredKeysGraph(props)],
+      [createConsensusStallGraph(props), ...(props.members ? [createMemberStatusGraph(props)] : [])],
       ...(props.members ? [[createMemberLagGraph(props)]] : []),
       [createFailureLogWidget(props.logGroups)],
       [createRunbooksWidget()],
@@ -99,7 +99,7 @@ function createAlarmWidgets(alarms: readonly IAlarm[]): IWidget[] {
   });
 }
 
-const createLastVerifiedTable = ({ network }: LedgerDashboardProps): IWidget =>
+const createBackupAndDrillAgeTable = ({ network }: LedgerDashboardProps): IWidget =>
   new TableWidget({
     title: 'How many seconds ago was it proven? Components without a proven set are missing here',
     width: 12,
@@ -107,7 +107,7 @@ const createLastVerifiedTable = ({ network }: LedgerDashboardProps): IWidget =>
     metrics: [buildMetricSearch('RpoAge', network, ''), buildMetricSearch('DrillAge', network, 'drill')],
   });
 
-const createRunningGraph = ({ network }: LedgerDashboardProps): IWidget =>
+const createRunningAndMissedRunsGraph = ({ network }: LedgerDashboardProps): IWidget =>
   new GraphWidget({
     title: 'What runs? Seconds since a running run was due, and since a missing run was due',
     width: 12,
@@ -116,7 +116,7 @@ const createRunningGraph = ({ network }: LedgerDashboardProps): IWidget =>
     leftYAxis: { min: 0, label: 'seconds', showUnits: false },
   });
 
-function createOutcomesGraph({ workflows }: LedgerDashboardProps): IWidget {
+function createExecutionOutcomesGraph({ workflows }: LedgerDashboardProps): IWidget {
   const ends = ['ExecutionsSucceeded', 'ExecutionsFailed', 'ExecutionsAborted', 'ExecutionsTimedOut'];
   const metrics = workflows.flatMap(({ stateMachineArn: StateMachineArn }) =>
     ends.map((metricName) => {
@@ -133,8 +133,8 @@ function createOutcomesGraph({ workflows }: LedgerDashboardProps): IWidget {
   return new GraphWidget({ title: 'Runs by result', width: 12, height: 6, left: metrics, stacked: true });
 }
 
-function createQuotaGraph({ network }: LedgerDashboardProps): IWidget {
-  const quota = getAwsRule('SNAPSHOT_QUOTA').threshold;
+function createQuotaAndEndangeredKeysGraph({ network }: LedgerDashboardProps): IWidget {
+  const quota = getCloudWatchAlarmRule('SNAPSHOT_QUOTA').threshold;
   return new GraphWidget({
     title: 'What runs out? Snapshot quota in percent; keys and nodes in danger',
     width: 12,
@@ -149,7 +149,7 @@ function createQuotaGraph({ network }: LedgerDashboardProps): IWidget {
   });
 }
 
-const createConsensusGraph = ({ network }: LedgerDashboardProps): IWidget =>
+const createConsensusStallGraph = ({ network }: LedgerDashboardProps): IWidget =>
   new GraphWidget({
     title: 'Do the validators of each chain agree? 1: they agree on no new block',
     width: 12,

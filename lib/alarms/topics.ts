@@ -5,7 +5,7 @@ import { Topic } from 'aws-cdk-lib/aws-sns';
 import { EmailSubscription, UrlSubscription } from 'aws-cdk-lib/aws-sns-subscriptions';
 import { Construct } from 'constructs';
 import type { Config } from '../../src/config/schema.ts';
-import { createRetainedKey } from '../retained-key.ts';
+import { createOrImportRetainedKey } from '../retained-key.ts';
 
 /** The recipients of alarm notifications. Without any, nobody is notified. */
 export interface Listeners {
@@ -27,7 +27,7 @@ export class AlarmTopics extends Construct {
   constructor(scope: Construct, id: string, network: string, { emails = [], pager }: Listeners) {
     super(scope, id);
     // CloudWatch cannot use the default key of SNS.
-    const masterKey = createRetainedKey(this, 'Key', {
+    const masterKey = createOrImportRetainedKey(this, 'Key', {
       network,
       purpose: 'Alarms',
       description: 'encrypts alarms until they are sent. If it is deleted after the stack, nothing is lost.',

@@ -4,7 +4,7 @@ import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import type { Construct } from 'constructs';
 import { type WatchedNode, watchdog } from '../../lambdas/watchdog/contract.ts';
 import { type SnapshotKind, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
-import { allow } from '../grants.ts';
+import { addRolePermission } from '../grants.ts';
 import { createScheduleRole } from '../schedule-starts.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
@@ -56,7 +56,7 @@ export class Watchdog extends StepLambda<typeof watchdog> {
 
   /** Adds a schedule with a group's nodes as input. An input may have 256 KB, a Lambda's environment only 4 KB. */
   expect({ group, nodes, snapshots, ofNetwork, keys = [] }: WatchedGroup): void {
-    allow(this.role, {
+    addRolePermission(this.role, {
       because: 'It checks whether a secret is scheduled for deletion. It cannot read the value.',
       actions: ['secretsmanager:DescribeSecret'],
       resources: nodes.flatMap(({ credentials, identities }) => [
@@ -96,9 +96,9 @@ export class Watchdog extends StepLambda<typeof watchdog> {
   }
 }
 
-function formatStackArn(role: Role, service: string, rest: string): string {
+function formatArnInRoleAccount(role: Role, service: string, resource: string): string {
   const { partition, region, account } = Stack.of(role);
-  return `arn:${partition}:${service}:${region}:${account}:${rest}`;
+  return `arn:${partition}:${service}:${region}:${account}:${resource}`;
 }
 
 function allowWatchdogReads(role: Role, storage: Storage): void {
@@ -114,37 +114,45 @@ function allowWatchdogReads(role: Role, storage: Storage): void {
     'chain/*/records/*',
     'chain/*/observations.json',
   ]);
-  allow(role, {
+  addRolePermission(role, {
     because: 'It checks signatures with the public key from KMS, not with the one in the vault.',
     actions: ['kms:GetPublicKey'],
     resources: [storage.signingKey.keyArn],
   });
-  allow(role, {
+  addRolePermission(role, {
     because:
       'It checks whether a key that backups need is scheduled for deletion. Those of nodes and snapshots are known only at run time.',
     actions: ['kms:DescribeKey'],
-    resources: [formatStackArn(role, 'kms', 'key/*')],
+    resources: [formatArnInRoleAccount(role, 'kms', 'key/*')],
   });
 }
 
 function allowDescribingDatabases(role: Role, databases: NonNullable<WatchedNode['replication']>['databases']): void {
   const named = databases.map(({ rds }) => toRdsRef(rds));
-  const getArnsByKind = (wanted: SnapshotKind, prefix: string) =>
-    named.filter(({ kind }) => kind === wanted).map(({ id }) => formatStackArn(role, 'rds', `${prefix}:${id}`));
+  const listDatabaseArnsByKind = (wanted: SnapshotKind, prefix: string) =>
+    named.filter(({ kind }) => kind === wanted).map(({ id }) => formatArnInRoleAccount(role, 'rds', `${prefix}:${id}`));
   const because = 'It checks whether a database replicates as the config declares.';
-  allow(role, { because, actions: ['rds:DescribeDBInstances'], resources: getArnsByKind('instance', 'db') });
-  allow(role, { because, actions: ['rds:DescribeDBClusters'], resources: getArnsByKind('cluster', 'cluster') });
+  addRolePermission(role, {
+    because,
+    actions: ['rds:DescribeDBInstances'],
+    resources: listDatabaseArnsByKind('instance', 'db'),
+  });
+  addRolePermission(role, {
+    because,
+    actions: ['rds:DescribeDBClusters'],
+    resources: listDatabaseArnsByKind('cluster', 'cluster'),
+  });
 }
 
 function allowDescribingSnapshots(role: Role): void {
-  allow(role, {
+  addRolePermission(role, {
     because: 'It lists all snapshots of this account and Region, because RDS cannot list fewer.',
     actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
     resources: ['db:*', 'cluster:*', 'snapshot:*', 'cluster-snapshot:*'].map((each) =>
-      formatStackArn(role, 'rds', each),
+      formatArnInRoleAccount(role, 'rds', each),
     ),
   });
-  allow(role, {
+  addRolePermission(role, {
     because: 'It reads how much of the snapshot quota is used. The quota belongs to the account and has no ARN.',
     actions: ['rds:DescribeAccountAttributes'],
     resources: ['*'],

@@ -5,7 +5,7 @@ import { getComponentSecretName } from '../../src/core/sets/identities-secret.ts
 import { type CaptureSources, listCaptureSecretArns } from '../../src/core/snapshots/capture-sources.ts';
 
 /** What the watchdog must know about scheduled nodes. */
-export const buildWatchedNodes = (
+export const toEnabledWatchedNodes = (
   nodes: readonly BackupNode[],
   captures: CaptureSources,
   timeZone: string,
@@ -19,7 +19,7 @@ export const buildWatchedNodes = (
       components: components.map(({ component }) => component),
       credentials: listCaptureSecretArns(captures[node] ?? {}),
       // The name and not the ARN, because the ARN would tie the stacks of two groups together.
-      ...findIdentitiesSecret(network, node, captures[node] ?? {}),
+      ...findIdentitiesSecretName(network, node, captures[node] ?? {}),
       ...getDeclaredReplication({ protocol, components, replication }, captures[node] ?? {}),
     }));
 
@@ -43,7 +43,7 @@ function getDeclaredReplication(
 }
 
 /** The secret with the newest identities or keys of a node, if they are captured here. */
-function findIdentitiesSecret(
+function findIdentitiesSecretName(
   network: string,
   node: string,
   components: CaptureSources[string],
@@ -56,5 +56,5 @@ function findIdentitiesSecret(
 }
 
 /** Whether any component is captured as a snapshot. */
-export const hasSnapshots = (captures: CaptureSources): boolean =>
+export const hasRdsSnapshotSources = (captures: CaptureSources): boolean =>
   Object.values(captures).some((components) => Object.values(components).some((source) => 'rds' in source));

@@ -2,7 +2,7 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { DeployedChain } from '../../lambdas/deployed-chain.ts';
 import type { VpcPlacement } from '../../src/config/nodes.ts';
 import { defineError } from '../../src/core/errors.ts';
-import { allow } from '../grants.ts';
+import { addRolePermission } from '../grants.ts';
 
 /** What a chain's steps need to call its RPC nodes: environment, VPC and permissions. */
 export interface ChainAccess {
@@ -34,7 +34,7 @@ export function buildChainAccess(node: string, chain: DeployedChain, vpc: VpcPla
     blocksPerFile: chain.blocksPerFile,
     vpc,
     grant: (role) =>
-      allow(role, {
+      addRolePermission(role, {
         because: 'The config names these secrets: logins of nodes, and addresses that contain a key.',
         actions: ['secretsmanager:GetSecretValue'],
         resources: [...secrets],

@@ -3,18 +3,18 @@ import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import type { WatchedNode } from '../../lambdas/watchdog/contract.ts';
 import { ChainSettings, TICK_SECONDS } from '../../src/core/chain/settings.ts';
-import { getChainMachineName, getDeliveryMachineName } from '../../src/core/deployed-names.ts';
+import { getChainMachineName, getDeliveryDispatchMachineName } from '../../src/core/deployed-names.ts';
 import { ComponentName, type NetworkName } from '../../src/core/names.ts';
 import { DAY_SECONDS } from '../../src/core/schedule.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
-import { type AwsTarget, addStackOutput, applyAwsTarget } from '../aws-target.ts';
+import { type AwsTarget, addStackOutput, applyTagsAndWarnOfTargetMismatch } from '../aws-target.ts';
 import { buildStateMachineArn } from '../machine-arn.ts';
 import { listChainVpcEndpoints } from '../private-network.ts';
 import { Schedules } from '../sets/schedules.ts';
 import type { Storage } from '../storage.ts';
 import { buildChainAccess } from './access.ts';
-import { readGenesisList } from './genesis.ts';
+import { readGenesisFileOrWarn } from './genesis.ts';
 import type { ChainNodeProps } from './nodes.ts';
 import { ChainSteps } from './steps.ts';
 import { ChainWorkflow } from './workflow.ts';
@@ -45,14 +45,14 @@ export class ChainBackup extends Construct {
   constructor(scope: Construct, id: string, props: ChainBackupProps) {
     super(scope, id);
     const { network, chain, storage, watch, group, members = false, timeZone = 'UTC' } = props;
-    const deliveries = members ? buildStateMachineArn(this, getDeliveryMachineName(network)) : undefined;
+    const deliveries = members ? buildStateMachineArn(this, getDeliveryDispatchMachineName(network)) : undefined;
     const { node, protocol, everySeconds, enabled, vpc, genesis } = chain;
     const initial = ChainSettings.parse({ enabled, timesADay: DAY_SECONDS / everySeconds });
     const access = buildChainAccess(node, chain.chain, vpc);
     this.steps = new ChainSteps(this, 'Steps', storage, access, {
       tick: { ...initial, timeZone },
       deliveries,
-      genesis: genesis === undefined ? undefined : readGenesisList(this, genesis),
+      genesis: genesis === undefined ? undefined : readGenesisFileOrWarn(this, genesis),
     });
     this.stateMachine = new ChainWorkflow(this, 'Chain', this.steps, getChainMachineName(network, node)).stateMachine;
     // The schedule ticks at a fixed rate. The actual frequency is a setting in the vault, which the first step reads,
@@ -75,7 +75,7 @@ export class ChainBackup extends Construct {
       part: [node],
       workflow: { stateMachine: this.stateMachine, failRun: this.steps.failRun.lambda },
     });
-    applyAwsTarget(this, props.aws);
+    applyTagsAndWarnOfTargetMismatch(this, props.aws);
     if (vpc !== undefined)
       addStackOutput(this, 'Endpoints', listChainVpcEndpoints(Stack.of(this).region, members).join(', '));
     new CfnOutput(this, 'ChainArn', { value: this.stateMachine.stateMachineArn });

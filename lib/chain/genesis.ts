@@ -8,7 +8,7 @@ import { getErrorMessage } from '../../src/core/errors.ts';
  * Reads the chain's genesis file for the Lambda that verifies the validators' seals. An unreadable file causes only a
  * warning, as in a local run.
  */
-export function readGenesisList(scope: Construct, file: string): GenesisList | undefined {
+export function readGenesisFileOrWarn(scope: Construct, file: string): GenesisList | undefined {
   try {
     const genesis = readFileSync(file, 'utf8');
     JSON.parse(genesis);

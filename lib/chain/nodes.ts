@@ -41,21 +41,22 @@ function toChainNodeProps(node: EthereumNode): ChainNodeProps {
 }
 
 function toDeployedRpcNode(name: string, { rpc, auth }: RpcNode, node: string): DeployedChain['monitor'] {
-  const at = toDeployedValue(rpc, `the address of ${name} of ${node}`);
+  const at = requireLiteralOrSecretArn(rpc, `the address of ${name} of ${node}`);
   const endpoint = typeof at === 'string' ? { name, url: at } : { name, ...at };
   if (auth === undefined) return endpoint;
-  const toAuthValue = (value: string | Secret) => toDeployedValue(value, `the \`auth\` of ${name} of ${node}`);
-  if ('bearer' in auth) return { ...endpoint, auth: { bearer: toAuthValue(auth.bearer) } };
-  return { ...endpoint, auth: { user: toAuthValue(auth.user), password: toAuthValue(auth.password) } };
+  const toDeployedAuthValue = (value: string | Secret) =>
+    requireLiteralOrSecretArn(value, `the \`auth\` of ${name} of ${node}`);
+  if ('bearer' in auth) return { ...endpoint, auth: { bearer: toDeployedAuthValue(auth.bearer) } };
+  return { ...endpoint, auth: { user: toDeployedAuthValue(auth.user), password: toDeployedAuthValue(auth.password) } };
 }
 
 /** Converts a config value to a literal or a secret ARN that a Lambda can read. `what` names the value in errors. */
-function toDeployedValue(value: string | Secret, what: string): DeployedValue {
+function requireLiteralOrSecretArn(value: string | Secret, label: string): DeployedValue {
   if (typeof value === 'string') return value;
   const secretArn = value.secretsManager;
   if (secretArn?.startsWith('arn:') === true) return { secretArn };
   throw new RpcOutOfReach(
-    `a Lambda cannot read ${what}`,
+    `a Lambda cannot read ${label}`,
     'Write { secretsManager: ARN }. An address without a key may be in the config itself.',
   );
 }

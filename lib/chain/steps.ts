@@ -6,7 +6,7 @@ import { exportRange, type GenesisList } from '../../lambdas/export-range/contra
 import { planRanges } from '../../lambdas/plan-ranges/contract.ts';
 import { sealChain } from '../../lambdas/seal-chain/contract.ts';
 import type { ChainTick } from '../../src/core/chain/settings.ts';
-import { allow } from '../grants.ts';
+import { addRolePermission } from '../grants.ts';
 import { FailRun } from '../sets/fail-run.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
@@ -144,7 +144,7 @@ class SealChain extends StepLambda<typeof sealChain> {
         });
         storage.grantSigning(role, 'It signs manifests, and stores the public key beside them.');
         access.grant(role);
-        allow(role, {
+        addRolePermission(role, {
           because: 'It starts a delivery to the members right after the seal.',
           actions: ['states:StartExecution'],
           resources: deliveries === undefined ? [] : [deliveries],

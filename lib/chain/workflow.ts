@@ -4,13 +4,13 @@ import { Construct } from 'constructs';
 import { type BlockRange, type ChainRun, type ChainRunRequest, NodeUnavailable } from '../../src/core/chain/chain.ts';
 import type { Fence } from '../../src/core/names.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { createStateRefs, executionId, isEqual } from '../state-ref.ts';
+import { buildEqualsCondition, createStateRefs, executionId } from '../state-ref.ts';
 import {
-  buildCatchProps,
-  createChoice,
+  buildCatchAllProps,
   createFailStates,
   createMapState,
   createTracedStateMachine,
+  createYesNoChoiceBuilder,
   type Failure,
   KMS_RETRY,
   VAULT_RETRY,
@@ -52,7 +52,7 @@ export class ChainWorkflow extends Construct {
   constructor(scope: Construct, id: string, steps: ChainSteps, stateMachineName?: string) {
     super(scope, id);
     this.stateMachine = createTracedStateMachine(this, {
-      flow: buildFlow(this, steps),
+      flow: buildChainBackupFlow(this, steps),
       steps: steps.all,
       timeout: MAX_RUN_DURATION,
       stateMachineName,
@@ -60,7 +60,7 @@ export class ChainWorkflow extends Construct {
   }
 }
 
-function createStates(scope: Construct, steps: ChainSteps) {
+function createChainBackupStates(scope: Construct, steps: ChainSteps) {
   const { run: requestedRun, claimChainSlot, planRanges, failure } = runState;
   const { run, fence } = claimChainSlot;
   const claimed = { input: { run, fence }, retries: [VAULT_RETRY, NODE_RESTART_RETRY] } as const;
@@ -73,7 +73,11 @@ function createStates(scope: Construct, steps: ChainSteps) {
       input: { run: requestedRun, holder: executionId },
       retries: [VAULT_RETRY],
     }),
-    branchOnClaim: createChoice(scope, 'Is it ours?', isEqual(claimChainSlot.outcome, 'taken')),
+    branchOnClaim: createYesNoChoiceBuilder(
+      scope,
+      'Is it ours?',
+      buildEqualsCondition(claimChainSlot.outcome, 'taken'),
+    ),
     agree: steps.agreeEnd.task('Agree on the end', claimed),
     plan: steps.planRanges.task('Plan the files', { input: { run, fence }, retries: [VAULT_RETRY] }),
     // Sequential, because exporting two files at once would not be faster.
@@ -91,13 +95,16 @@ function createStates(scope: Construct, steps: ChainSteps) {
   };
 }
 
-function buildFlow(scope: Construct, steps: ChainSteps): Chain {
-  const { claim, branchOnClaim, agree, plan, files, seal, done, recordFailure, end } = createStates(scope, steps);
+function buildChainBackupFlow(scope: Construct, steps: ChainSteps): Chain {
+  const { claim, branchOnClaim, agree, plan, files, seal, done, recordFailure, end } = createChainBackupStates(
+    scope,
+    steps,
+  );
   const backup = agree.next(plan).next(files).next(seal).next(done);
-  for (const each of [agree, plan, files, seal]) each.addCatch(recordFailure, buildCatchProps(runState.failure));
+  for (const each of [agree, plan, files, seal]) each.addCatch(recordFailure, buildCatchAllProps(runState.failure));
   // The run fails with the original error, even if recording it in the lease fails. A failed claim has no lease to
   // record it in.
-  recordFailure.addCatch(end, buildCatchProps(runState.untold)).next(end);
-  claim.addCatch(end, buildCatchProps(runState.failure));
+  recordFailure.addCatch(end, buildCatchAllProps(runState.untold)).next(end);
+  claim.addCatch(end, buildCatchAllProps(runState.failure));
   return claim.next(branchOnClaim(backup, done));
 }

@@ -3,16 +3,16 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
 import { copySnapshots } from '../../lambdas/copy-snapshots/contract.ts';
 import {
-  getSecondSnapshotsRoleName,
+  getSecondAccountCopyRoleName,
   getSecondVaultKeyAlias,
-  getSnapshotKeeperRoleName,
   getSnapshotPrefix,
+  getSnapshotSharingRoleName,
 } from '../../src/core/deployed-names.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
-import { allow } from '../grants.ts';
+import { addRolePermission } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
-import { allowSecondVault } from './copy-vault.ts';
+import { allowSecondVaultAccess } from './copy-vault.ts';
 import type { SecondPlace } from './second-vault-location.ts';
 
 /**
@@ -24,10 +24,10 @@ export class CopySnapshots extends StepLambda<typeof copySnapshots> {
     const { network, namedRegion } = storage;
     const { partition } = Stack.of(scope);
     const { bucket, prefix, account, region } = location;
-    const keeper = `arn:${partition}:iam::${account}:role/${getSnapshotKeeperRoleName(network, namedRegion)}`;
+    const keeper = `arn:${partition}:iam::${account}:role/${getSecondAccountCopyRoleName(network, namedRegion)}`;
     super(scope, 'CopySnapshots', {
       step: copySnapshots,
-      roleName: getSecondSnapshotsRoleName(network, namedRegion),
+      roleName: getSnapshotSharingRoleName(network, namedRegion),
       // At most a hundred snapshots, one after the other.
       timeout: Duration.minutes(5),
       environment: {
@@ -45,12 +45,12 @@ export class CopySnapshots extends StepLambda<typeof copySnapshots> {
           writeOnce: ['leases/*/seen/*'],
         });
         allowSnapshotSharing(role, network);
-        allow(role, {
+        addRolePermission(role, {
           because: 'It copies snapshots with a role of the second account, which cannot delete any.',
           actions: ['sts:AssumeRole'],
           resources: [keeper],
         });
-        allowSecondVault(role, location, {
+        allowSecondVaultAccess(role, location, {
           because: 'It writes into the second vault where the copy of a snapshot is, and nothing else.',
           actions: ['s3:GetObject', 's3:PutObject', 's3:PutObjectRetention'],
           keys: COPY_RECORDS_PATTERN,
@@ -61,34 +61,34 @@ export class CopySnapshots extends StepLambda<typeof copySnapshots> {
 }
 
 function allowSnapshotSharing(role: Role, network: string): void {
-  const createArnBuilder = (resourceName: string) => (resource: string) =>
+  const createRdsArnBuilder = (resourceName: string) => (resource: string) =>
     Stack.of(role).formatArn({ service: 'rds', resource, resourceName, arnFormat: ArnFormat.COLON_RESOURCE_NAME });
-  const buildOwnArn = createArnBuilder(`${getSnapshotPrefix(network)}*`);
-  const buildWildcardArn = createArnBuilder('*');
+  const buildNetworkSnapshotArn = createRdsArnBuilder(`${getSnapshotPrefix(network)}*`);
+  const buildWildcardArn = createRdsArnBuilder('*');
   // Require the tag too, because others in this account could use the same snapshot names.
   const tagged = { StringEquals: { [`aws:ResourceTag/${TAG.network}`]: network } };
   const describeReason = 'It checks whether a snapshot is still the sealed one. Names end in slot and attempt.';
   const shareReason = 'It shares a snapshot with the second account, and ends that when the copy is complete.';
-  allow(role, {
+  addRolePermission(role, {
     because: describeReason,
     actions: ['rds:DescribeDBSnapshots'],
-    resources: [buildWildcardArn('db'), buildOwnArn('snapshot')],
+    resources: [buildWildcardArn('db'), buildNetworkSnapshotArn('snapshot')],
   });
-  allow(role, {
+  addRolePermission(role, {
     because: describeReason,
     actions: ['rds:DescribeDBClusterSnapshots'],
-    resources: [buildWildcardArn('cluster'), buildOwnArn('cluster-snapshot')],
+    resources: [buildWildcardArn('cluster'), buildNetworkSnapshotArn('cluster-snapshot')],
   });
-  allow(role, {
+  addRolePermission(role, {
     because: shareReason,
     actions: ['rds:ModifyDBSnapshotAttribute'],
-    resources: [buildOwnArn('snapshot')],
+    resources: [buildNetworkSnapshotArn('snapshot')],
     conditions: tagged,
   });
-  allow(role, {
+  addRolePermission(role, {
     because: shareReason,
     actions: ['rds:ModifyDBClusterSnapshotAttribute'],
-    resources: [buildOwnArn('cluster-snapshot')],
+    resources: [buildNetworkSnapshotArn('cluster-snapshot')],
     conditions: tagged,
   });
 }

@@ -4,7 +4,7 @@ import type { Construct } from 'constructs';
 import { copyVault } from '../../lambdas/copy-vault/contract.ts';
 import { getSecondVaultRoleName } from '../../src/core/deployed-names.ts';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
-import { allow, type Grant } from '../grants.ts';
+import { addRolePermission, type Grant } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import type { SecondPlace } from './second-vault-location.ts';
@@ -27,7 +27,7 @@ export class CopyVault extends StepLambda<typeof copyVault> {
       },
       grant: (role) => {
         storage.grantRead(role, ['*']);
-        allowSecondVault(
+        allowSecondVaultAccess(
           role,
           location,
           {
@@ -48,31 +48,31 @@ export class CopyVault extends StepLambda<typeof copyVault> {
 }
 
 /** Permissions on the second vault's objects that match the pattern `keys`. */
-type WritingGrant = Pick<Grant, 'because' | 'actions'> & { readonly keys: string };
+type ObjectGrant = Pick<Grant, 'because' | 'actions'> & { readonly keys: string };
 
 /**
  * Allows a role to list the second vault and use its key, plus the given `grants` on its objects. The other account must
  * allow the same, which `SecondVaultStack` does.
  */
-export function allowSecondVault(
+export function allowSecondVaultAccess(
   role: Role,
   { bucket, prefix, account, region }: SecondPlace,
-  ...grants: readonly WritingGrant[]
+  ...grants: readonly ObjectGrant[]
 ): void {
   const { partition } = Stack.of(role);
   const arn = `arn:${partition}:s3:::${bucket}`;
   // Pin the owner account: if the bucket is deleted, someone else could create one with the same name.
   const conditions = { StringEquals: { 's3:ResourceAccount': account } };
-  allow(role, {
+  addRolePermission(role, {
     because: 'It lists the second vault to find what is missing.',
     actions: ['s3:ListBucket'],
     resources: [arn],
     conditions,
   });
   for (const { because, actions, keys } of grants) {
-    allow(role, { because, actions, resources: [`${arn}/${prefix}${keys}`], conditions });
+    addRolePermission(role, { because, actions, resources: [`${arn}/${prefix}${keys}`], conditions });
   }
-  allow(role, {
+  addRolePermission(role, {
     because:
       'S3 encrypts and decrypts objects of that bucket with a key of the other account, whose id is not known here.',
     actions: ['kms:Decrypt', 'kms:GenerateDataKey'],

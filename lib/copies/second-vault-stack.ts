@@ -2,16 +2,16 @@ import { type App, CfnOutput } from 'aws-cdk-lib';
 import { AccountPrincipal, AnyPrincipal, Effect, PolicyStatement, type Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import type { Bucket } from 'aws-cdk-lib/aws-s3';
-import { getRegionForNames } from '../../src/config/named-region.ts';
+import { getRegionIfUsedInNames } from '../../src/config/named-region.ts';
 import type { Config } from '../../src/config/schema.ts';
 import {
-  getSecondSnapshotsRoleName,
-  getSecondStackName,
   getSecondVaultKeyAlias,
   getSecondVaultRoleName,
+  getSecondVaultStackName,
+  getSnapshotSharingRoleName,
 } from '../../src/core/deployed-names.ts';
 import { NetworkStack } from '../network-stack.ts';
-import { createRetainedKey } from '../retained-key.ts';
+import { createOrImportRetainedKey } from '../retained-key.ts';
 import { createVaultBucket, importRetainedBucket } from '../vault-bucket.ts';
 import { COPY_RECORDS_PATTERN } from './copy-snapshots.ts';
 import { getSecondVaultLocation, type SecondPlace } from './second-vault-location.ts';
@@ -45,13 +45,13 @@ export class SecondVaultStack extends NetworkStack {
     from: Pick<SnapshotOrigin, 'account' | 'region'>,
   ) {
     const { network } = config;
-    const regionInNames = getRegionForNames(config);
-    const what = `Ledgerhold: second vault of ${network}`;
-    super(app, config, getSecondStackName(network, regionInNames), what, { account, region });
+    const regionInNames = getRegionIfUsedInNames(config);
+    const sidSuffix = `Ledgerhold: second vault of ${network}`;
+    super(app, config, getSecondVaultStackName(network, regionInNames), sidSuffix, { account, region });
     const buildRoleArn = (role: string) => `arn:${this.partition}:iam::${from.account}:role/${role}`;
     const retained = config.aws?.retained?.second;
     // A retained key keeps its policy, which already names the same roles.
-    this.key = createRetainedKey(this, 'BucketKey', {
+    this.key = createOrImportRetainedKey(this, 'BucketKey', {
       network,
       purpose: 'Second',
       existing: retained?.key,
@@ -65,19 +65,19 @@ export class SecondVaultStack extends NetworkStack {
         ? createVaultBucket(this, where)
         : (importRetainedBucket(this, { ...where, accessLogs: retained.accessLogs }) as Bucket);
     const write = ['s3:GetObject', 's3:PutObject', 's3:PutObjectRetention'];
-    allowWriter(this.bucket, this.key, {
+    allowCrossAccountWriter(this.bucket, this.key, {
       name: 'Filler',
       account: from.account,
       roleArn: buildRoleArn(getSecondVaultRoleName(network, regionInNames)),
       objects: { sid: 'AddsAndReads', actions: [...write, 's3:AbortMultipartUpload'], keys: `${prefix}*` },
     });
-    allowWriter(this.bucket, this.key, {
+    allowCrossAccountWriter(this.bucket, this.key, {
       name: 'Teller',
       account: from.account,
-      roleArn: buildRoleArn(getSecondSnapshotsRoleName(network, regionInNames)),
+      roleArn: buildRoleArn(getSnapshotSharingRoleName(network, regionInNames)),
       objects: { sid: 'SaysWhereCopiesLie', actions: write, keys: `${prefix}${COPY_RECORDS_PATTERN}` },
     });
-    denyDeletion(this.bucket, from.account, account);
+    denyDeletionByOtherAccount(this.bucket, from.account, account);
     this.keeper = createSnapshotCopyRole(this, this.key, { network, ...from, namedRegion: regionInNames });
     new CfnOutput(this, 'Url', { value: this.bucket.s3UrlForObject(prefix) });
   }
@@ -95,23 +95,23 @@ export function createSecondVaultStack(app: App, config: Config): SecondVaultSta
  * Lets one role of the first account write objects here, list the bucket and use its key. That account must allow the
  * role the same: one side alone is not enough.
  */
-function allowWriter(bucket: Bucket, key: Key, { name, account, roleArn, objects }: Writer): void {
-  const allow = (what: string, actions: string[], resources: string[]) =>
+function allowCrossAccountWriter(bucket: Bucket, key: Key, { name, account, roleArn, objects }: Writer): void {
+  const buildAllowStatement = (sidSuffix: string, actions: string[], resources: string[]) =>
     new PolicyStatement({
-      sid: `${name}${what}`,
+      sid: `${name}${sidSuffix}`,
       effect: Effect.ALLOW,
       principals: [new AccountPrincipal(account)],
       conditions: { ArnEquals: { 'aws:PrincipalArn': roleArn } },
       actions,
       resources,
     });
-  bucket.addToResourcePolicy(allow(objects.sid, objects.actions, [bucket.arnForObjects(objects.keys)]));
-  bucket.addToResourcePolicy(allow('Lists', ['s3:ListBucket'], [bucket.bucketArn]));
-  key.addToResourcePolicy(allow('SealsAndOpens', ['kms:Decrypt', 'kms:GenerateDataKey'], ['*']));
+  bucket.addToResourcePolicy(buildAllowStatement(objects.sid, objects.actions, [bucket.arnForObjects(objects.keys)]));
+  bucket.addToResourcePolicy(buildAllowStatement('Lists', ['s3:ListBucket'], [bucket.bucketArn]));
+  key.addToResourcePolicy(buildAllowStatement('SealsAndOpens', ['kms:Decrypt', 'kms:GenerateDataKey'], ['*']));
 }
 
 /** Nobody from the first account can delete anything here. If both vaults are in one account, its owner still can. */
-function denyDeletion(bucket: Bucket, from: string, account: string): void {
+function denyDeletionByOtherAccount(bucket: Bucket, from: string, account: string): void {
   if (from === account) return;
   bucket.addToResourcePolicy(
     new PolicyStatement({

@@ -4,8 +4,8 @@ import { Construct } from 'constructs';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { createStateRefs, getJsonPath, isTrue } from '../state-ref.ts';
-import { createChoice, createTracedStateMachine, RDS_RETRY, VAULT_RETRY } from '../workflow-parts.ts';
+import { buildIsTrueCondition, createStateRefs, getJsonPath } from '../state-ref.ts';
+import { createTracedStateMachine, createYesNoChoiceBuilder, RDS_RETRY, VAULT_RETRY } from '../workflow-parts.ts';
 import type { CopySnapshots } from './copy-snapshots.ts';
 import type { CopyVault } from './copy-vault.ts';
 
@@ -29,33 +29,35 @@ export class SecondVaultWorkflow extends Construct {
   constructor(scope: Construct, id: string, steps: SecondVaultSteps) {
     super(scope, id);
     this.stateMachine = createTracedStateMachine(this, {
-      flow: buildFlow(this, steps),
+      flow: buildSecondVaultCopyFlow(this, steps),
       steps: [steps.copyVault, steps.copySnapshots],
       timeout: MAX_RUN_DURATION,
     });
   }
 }
 
-function createStates(scope: Construct, steps: SecondVaultSteps) {
+function createSecondVaultCopyStates(scope: Construct, steps: SecondVaultSteps) {
   const { snapshots, lookUntil } = copyVault;
   return {
     copy: steps.copyVault.task('Copy what is lacking', { input: {}, retries: [VAULT_RETRY] }),
-    branchOnObjectsCopied: createChoice(scope, 'Is that all?', isTrue(copyVault.done)),
+    branchOnObjectsCopied: createYesNoChoiceBuilder(scope, 'Is that all?', buildIsTrueCondition(copyVault.done)),
     advanceCopies: steps.copySnapshots.task('Bring the snapshots further', {
       input: { snapshots, lookUntil },
       retries: [VAULT_RETRY, { ...RDS_RETRY, on: [RdsUnavailable, SnapshotsUnavailable] }],
     }),
-    branchOnSnapshotsCopied: createChoice(scope, 'Is nothing to be waited for?', isTrue(copySnapshots.done)),
+    branchOnSnapshotsCopied: createYesNoChoiceBuilder(
+      scope,
+      'Is nothing to be waited for?',
+      buildIsTrueCondition(copySnapshots.done),
+    ),
     wait: new Wait(scope, 'Wait', { time: WaitTime.secondsPath(getJsonPath(copySnapshots.waitSeconds)) }),
     done: new Succeed(scope, 'Done'),
   };
 }
 
-function buildFlow(scope: Construct, steps: SecondVaultSteps): IChainable {
-  const { copy, branchOnObjectsCopied, advanceCopies, branchOnSnapshotsCopied, wait, done } = createStates(
-    scope,
-    steps,
-  );
+function buildSecondVaultCopyFlow(scope: Construct, steps: SecondVaultSteps): IChainable {
+  const { copy, branchOnObjectsCopied, advanceCopies, branchOnSnapshotsCopied, wait, done } =
+    createSecondVaultCopyStates(scope, steps);
   const snapshots = advanceCopies.next(branchOnSnapshotsCopied(done, wait.next(advanceCopies)));
   return copy.next(branchOnObjectsCopied(snapshots, copy));
 }

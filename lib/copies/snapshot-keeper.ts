@@ -3,14 +3,14 @@ import { AccountPrincipal, Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import type { Construct } from 'constructs';
 import {
-  getSecondSnapshotsRoleName,
+  getSecondAccountCopyRoleName,
   getSnapshotCopyPattern,
-  getSnapshotKeeperRoleName,
   getSnapshotPrefix,
+  getSnapshotSharingRoleName,
 } from '../../src/core/deployed-names.ts';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
-import { allow } from '../grants.ts';
+import { addRolePermission } from '../grants.ts';
 
 /** Where the snapshots come from. */
 export interface SnapshotOrigin {
@@ -28,15 +28,15 @@ export interface SnapshotOrigin {
 export function createSnapshotCopyRole(scope: Construct, key: Key, origin: SnapshotOrigin): Role {
   const { network, account, namedRegion } = origin;
   const { partition } = Stack.of(scope);
-  const from = `arn:${partition}:iam::${account}:role/${getSecondSnapshotsRoleName(network, namedRegion)}`;
+  const from = `arn:${partition}:iam::${account}:role/${getSnapshotSharingRoleName(network, namedRegion)}`;
   const role = new Role(scope, 'SnapshotKeeper', {
-    roleName: getSnapshotKeeperRoleName(network, namedRegion),
+    roleName: getSecondAccountCopyRoleName(network, namedRegion),
     description: `Copies snapshots of ${network} into its second vault`,
     // A condition instead of a role principal, so that the two stacks can be deployed in any order.
     assumedBy: new AccountPrincipal(account).withConditions({ ArnEquals: { 'aws:PrincipalArn': from } }),
   });
   allowSnapshotCopying(role, origin);
-  allowKmsKeyUse(role, key, origin);
+  allowBothKmsKeysViaRds(role, key, origin);
   return role;
 }
 
@@ -49,24 +49,24 @@ function allowSnapshotCopying(role: Role, { network, account, region }: Snapshot
   const sources = kinds.map(
     (kind) => `arn:${partition}:rds:${region}:${account}:${kind}:${getSnapshotPrefix(network)}*`,
   );
-  allow(role, {
+  addRolePermission(role, {
     because: 'It copies the snapshots that the first account shares, with names of its own.',
     actions: ['rds:CopyDBSnapshot', 'rds:CopyDBClusterSnapshot'],
     resources: [...sources, ...copies],
   });
-  allow(role, {
+  addRolePermission(role, {
     because: 'It tags each copy with its set, in the call that copies.',
     actions: ['rds:AddTagsToResource'],
     resources: copies,
     conditions: { StringEquals: { [`aws:RequestTag/${TAG.network}`]: network } },
   });
   const any = ['db', 'cluster'].map((kind) => `arn:${partition}:rds:${secondRegion}:${secondAccount}:${kind}:*`);
-  allow(role, {
+  addRolePermission(role, {
     because: 'It looks how far a copy is. RDS also needs the right to the database, which is not in this account.',
     actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
     resources: [...any, ...copies],
   });
-  allow(role, {
+  addRolePermission(role, {
     because: 'It reads how many copies fit into the quota, which belongs to the account and has no ARN.',
     actions: ['rds:DescribeAccountAttributes'],
     resources: ['*'],
@@ -74,19 +74,19 @@ function allowSnapshotCopying(role: Role, { network, account, region }: Snapshot
 }
 
 /** RDS uses both keys with its caller's permissions: the source's to decrypt, the second vault's to encrypt. */
-function allowKmsKeyUse(role: Role, key: Key, { account, region }: SnapshotOrigin): void {
+function allowBothKmsKeysViaRds(role: Role, key: Key, { account, region }: SnapshotOrigin): void {
   const { partition, region: secondRegion } = Stack.of(role);
   const sourceKeys = `arn:${partition}:kms:${region}:${account}:key/*`;
-  const listRdsEndpoints = (...regions: string[]) =>
+  const listRdsViaServicePatterns = (...regions: string[]) =>
     [...new Set(regions)].map((each) => buildViaServicePattern('rds', each));
-  const viaRds = { StringLike: { 'kms:ViaService': listRdsEndpoints(region, secondRegion) } };
-  allow(role, {
+  const viaRds = { StringLike: { 'kms:ViaService': listRdsViaServicePatterns(region, secondRegion) } };
+  addRolePermission(role, {
     because: 'RDS decrypts a shared snapshot with its key. The key’s policy in the first account must allow it too.',
     actions: ['kms:Decrypt', 'kms:DescribeKey', 'kms:GenerateDataKeyWithoutPlaintext', 'kms:ReEncryptFrom'],
     resources: [sourceKeys],
     conditions: viaRds,
   });
-  allow(role, {
+  addRolePermission(role, {
     because: 'RDS encrypts the copy with the key of the second vault.',
     actions: [
       'kms:Decrypt',
@@ -99,7 +99,7 @@ function allowKmsKeyUse(role: Role, key: Key, { account, region }: SnapshotOrigi
     resources: [key.keyArn],
     conditions: viaRds,
   });
-  allow(role, {
+  addRolePermission(role, {
     because: 'RDS goes on copying after the call, so it gets grants for both keys. Only AWS services can get them.',
     actions: ['kms:CreateGrant'],
     resources: [sourceKeys, key.keyArn],

@@ -3,7 +3,7 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import { getSnapshotPrefix } from '../../src/core/deployed-names.ts';
 import { DRILL_PREFIX, DRILL_TAG, type DrillNetwork } from '../../src/core/drills/copies.ts';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
-import { allow } from '../grants.ts';
+import { addRolePermission } from '../grants.ts';
 
 const createRdsArnBuilder =
   (role: Role) =>
@@ -11,7 +11,7 @@ const createRdsArnBuilder =
     Stack.of(role).formatArn({ service: 'rds', resource, resourceName, arnFormat: ArnFormat.COLON_RESOURCE_NAME });
 
 /** The drill copies of all networks share one name prefix. Only their tags distinguish them. */
-const getDrillCopyArns = (role: Role): string[] =>
+const getDrillDatabaseArnPatterns = (role: Role): string[] =>
   ['db', 'cluster'].map((kind) => createRdsArnBuilder(role)(kind, `${DRILL_PREFIX}*`));
 const buildRequestTagCondition = (network: string) => ({
   StringEquals: { [`aws:RequestTag/${DRILL_TAG.network}`]: network },
@@ -25,40 +25,40 @@ export function allowRestoringSnapshots(role: Role, network: string, { subnetGro
   const arn = createRdsArnBuilder(role);
   const snapshots = ['snapshot', 'cluster-snapshot'].map((kind) => arn(kind, `${getSnapshotPrefix(network)}*`));
   const defaults = ['pg', 'cluster-pg', 'og'].map((kind) => arn(kind, 'default*'));
-  allow(role, {
+  addRolePermission(role, {
     because:
       'It restores snapshots as copies with our name and tag. The only subnet group that it may use is in the isolated network.',
     actions: ['rds:RestoreDBInstanceFromDBSnapshot', 'rds:RestoreDBClusterFromSnapshot', 'rds:CreateDBInstance'],
-    resources: [...getDrillCopyArns(role), ...snapshots, ...defaults, arn('subgrp', subnetGroup)],
+    resources: [...getDrillDatabaseArnPatterns(role), ...snapshots, ...defaults, arn('subgrp', subnetGroup)],
     conditions: buildRequestTagCondition(network),
   });
-  allow(role, {
+  addRolePermission(role, {
     because: 'It tags a copy in the call that creates it, so that the next drill finds and removes it in any case.',
     actions: ['rds:AddTagsToResource'],
-    resources: getDrillCopyArns(role),
+    resources: getDrillDatabaseArnPatterns(role),
     conditions: buildRequestTagCondition(network),
   });
-  allow(role, {
+  addRolePermission(role, {
     because: 'It checks whether a snapshot is the sealed one. Names end in slot and attempt.',
     actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
     resources: [arn('db', '*'), arn('cluster', '*'), ...snapshots],
   });
   allowDescribingCopies(role);
-  allowKmsKeyUse(role);
+  allowKmsKeyUseViaRds(role);
 }
 
 /** RDS uses a snapshot's KMS key with its caller's permissions. */
-function allowKmsKeyUse(role: Role): void {
+function allowKmsKeyUseViaRds(role: Role): void {
   const { partition, region, account } = Stack.of(role);
   const keys = [`arn:${partition}:kms:${region}:${account}:key/*`];
   const viaRds = { StringLike: { 'kms:ViaService': buildViaServicePattern('rds', region) } };
-  allow(role, {
+  addRolePermission(role, {
     because: 'RDS decrypts the snapshot with its key, which is known only at run time.',
     actions: ['kms:Decrypt', 'kms:DescribeKey', 'kms:GenerateDataKeyWithoutPlaintext'],
     resources: keys,
     conditions: viaRds,
   });
-  allow(role, {
+  addRolePermission(role, {
     because: 'RDS uses the key as long as the copy exists, so it gets a grant. Only AWS services can get one.',
     actions: ['kms:CreateGrant'],
     resources: keys,
@@ -67,37 +67,37 @@ function allowKmsKeyUse(role: Role): void {
 }
 
 /** Allows describing drill copies and setting their password. */
-export function allowCheckingCopies(role: Role, network: string): void {
-  allow(role, {
+export function allowModifyingAndDescribingCopies(role: Role, network: string): void {
+  addRolePermission(role, {
     because:
       'It gives a copy a new password, because the production secret must not be used. Only copies have this tag.',
     actions: ['rds:ModifyDBInstance', 'rds:ModifyDBCluster'],
-    resources: getDrillCopyArns(role),
+    resources: getDrillDatabaseArnPatterns(role),
     conditions: buildResourceTagCondition(network),
   });
   allowDescribingCopies(role);
 }
 
 function allowDescribingCopies(role: Role): void {
-  allow(role, {
+  addRolePermission(role, {
     because: 'It looks whether a copy is available, and where.',
     actions: ['rds:DescribeDBInstances', 'rds:DescribeDBClusters'],
-    resources: getDrillCopyArns(role),
+    resources: getDrillDatabaseArnPatterns(role),
   });
 }
 
 /** Allows finding and deleting drill copies, and no other databases. */
 export function allowDeletingCopies(role: Role, network: string): void {
   const arn = createRdsArnBuilder(role);
-  allow(role, {
+  addRolePermission(role, {
     because: 'It finds copies by their tags among all databases, because RDS cannot list fewer.',
     actions: ['rds:DescribeDBInstances', 'rds:DescribeDBClusters'],
     resources: [arn('db', '*'), arn('cluster', '*')],
   });
-  allow(role, {
+  addRolePermission(role, {
     because: 'It deletes copies of drills, which have our name and this network’s tag.',
     actions: ['rds:DeleteDBInstance', 'rds:DeleteDBCluster'],
-    resources: getDrillCopyArns(role),
+    resources: getDrillDatabaseArnPatterns(role),
     conditions: buildResourceTagCondition(network),
   });
 }

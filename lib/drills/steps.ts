@@ -7,12 +7,12 @@ import { drillOpen } from '../../lambdas/drill-open/contract.ts';
 import { drillRead } from '../../lambdas/drill-read/contract.ts';
 import { drillRestore } from '../../lambdas/drill-restore/contract.ts';
 import { getDrillMachineName } from '../../src/core/deployed-names.ts';
-import { allow } from '../grants.ts';
+import { addRolePermission } from '../grants.ts';
 import { buildStateMachineArn } from '../machine-arn.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import type { IsolatedNetwork } from './isolated-network.ts';
-import { allowCheckingCopies, allowDeletingCopies, allowRestoringSnapshots } from './permissions.ts';
+import { allowDeletingCopies, allowModifyingAndDescribingCopies, allowRestoringSnapshots } from './permissions.ts';
 
 export interface DrillStepsProps {
   readonly storage: Storage;
@@ -78,17 +78,17 @@ class DrillBegin extends StepLambda<typeof drillBegin> {
           read: ['keys/*', 'drills/*', 'holds/*', 'sets/*/manifests/*'],
           writeOnce: ['holds/*'],
         });
-        allow(role, {
+        addRolePermission(role, {
           because: 'It checks the signature of the last drill with the public key from KMS.',
           actions: ['kms:GetPublicKey'],
           resources: [storage.signingKey.keyArn],
         });
-        allow(role, {
+        addRolePermission(role, {
           because: 'It finds out whether another drill of the node is running.',
           actions: ['states:ListExecutions'],
           resources: [machine],
         });
-        allow(role, {
+        addRolePermission(role, {
           because: 'It reads which node a running drill is of.',
           actions: ['states:DescribeExecution'],
           resources: [`${machine.replace(':stateMachine:', ':execution:')}:*`],
@@ -122,7 +122,7 @@ class DrillOpen extends StepLambda<typeof drillOpen> {
       grant: (role) => {
         storage.grantRead(role, ['sets/*/receipts/*', 'sets/*/manifests/*', 'sets/*/runs/*', 'sets/*/pieces/*']);
         if (!decrypts) return;
-        allow(role, {
+        addRolePermission(role, {
           because: 'It decrypts dumps and identities of this network, to see that they can be restored.',
           actions: ['kms:Decrypt'],
           resources: [storage.envelopeKey.keyArn],
@@ -178,8 +178,8 @@ class DrillCheck extends StepLambda<typeof drillCheck> {
       grant: (role) => {
         storage.grant(role, { read: DOCUMENTS, writeOnce: ['keys/*', 'drills/*'] });
         storage.grantSigning(role, 'It signs the drill’s record, and checks the set with the public key from KMS.');
-        allowCheckingCopies(role, storage.network);
-        allow(role, {
+        allowModifyingAndDescribingCopies(role, storage.network);
+        addRolePermission(role, {
           because: 'It calls the Lambda in the isolated network, which reads the restored databases.',
           actions: ['lambda:InvokeFunction'],
           resources: [lambda.functionArn],

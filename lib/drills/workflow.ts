@@ -6,13 +6,13 @@ import { MAX_DRILL_HOURS } from '../../src/core/drills/copies.ts';
 import type { OpenedComponent } from '../../src/core/drills/opened.ts';
 import type { ComponentName, NodeName } from '../../src/core/names.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { createStateRefs, executionId, getJsonPath, isEqual, isTrue } from '../state-ref.ts';
+import { buildEqualsCondition, buildIsTrueCondition, createStateRefs, executionId, getJsonPath } from '../state-ref.ts';
 import {
-  buildCatchProps,
-  createChoice,
+  buildCatchAllProps,
   createFailStates,
   createMapState,
   createTracedStateMachine,
+  createYesNoChoiceBuilder,
   type Failure,
   KMS_RETRY,
   RDS_RETRY,
@@ -46,17 +46,17 @@ export class DrillWorkflow extends Construct {
 
   constructor(scope: Construct, id: string, steps: DrillSteps, stateMachineName?: string) {
     super(scope, id);
-    const flow = buildFlow(this, steps);
+    const flow = buildDrillFlow(this, steps);
     const timeout = Duration.hours(MAX_DRILL_HOURS);
     this.stateMachine = createTracedStateMachine(this, { flow, steps: steps.all, timeout, stateMachineName });
   }
 }
 
 /** Opens the set's files in the vault. A failure goes into the drill's record, and does not stop the drill. */
-function buildOpenFilesState(scope: Construct, { open }: DrillSteps) {
+function buildOpenArtifactsMapState(scope: Construct, { open }: DrillSteps) {
   const { node, seq, component, failure } = fileState;
   const task = open.task('Open its files', { input: { node, seq, component }, retries: [VAULT_RETRY, KMS_RETRY] });
-  task.addCatch(new Succeed(scope, 'They were not opened'), buildCatchProps(failure));
+  task.addCatch(new Succeed(scope, 'They were not opened'), buildCatchAllProps(failure));
   return createMapState(scope, 'Component by component', {
     items: drillBegin.files,
     as: 'component',
@@ -67,37 +67,49 @@ function buildOpenFilesState(scope: Construct, { open }: DrillSteps) {
   });
 }
 
-function buildFlow(scope: Construct, steps: DrillSteps): IChainable {
+function buildDrillFlow(scope: Construct, steps: DrillSteps): IChainable {
   const { begin, clean, restore, check } = steps;
   const { node } = asked;
   const { seq, began, failures } = drillBegin;
   const done = new Succeed(scope, 'Done');
   /** Repeats the cleanup step until no copy is left. */
-  const buildCleanupLoop = (when: string, next: IChainable) => {
-    const task = clean.task(`Remove copies ${when}`, { input: { node }, retries: [RDS_RETRY] });
-    const wait = new Wait(scope, `Wait ${when}`, { time: WaitTime.secondsPath(getJsonPath(drillClean.waitSeconds)) });
-    return task.next(createChoice(scope, `Is nothing left ${when}?`, isTrue(drillClean.done))(next, wait.next(task)));
+  const buildCleanupLoop = (phaseLabel: string, next: IChainable) => {
+    const task = clean.task(`Remove copies ${phaseLabel}`, { input: { node }, retries: [RDS_RETRY] });
+    const wait = new Wait(scope, `Wait ${phaseLabel}`, {
+      time: WaitTime.secondsPath(getJsonPath(drillClean.waitSeconds)),
+    });
+    return task.next(
+      createYesNoChoiceBuilder(
+        scope,
+        `Is nothing left ${phaseLabel}?`,
+        buildIsTrueCondition(drillClean.done),
+      )(next, wait.next(task)),
+    );
   };
-  const wasRecorded = createChoice(scope, 'Is it recorded?', isEqual(failures.record.Error, ''));
+  const wasRecorded = createYesNoChoiceBuilder(
+    scope,
+    'Is it recorded?',
+    buildEqualsCondition(failures.record.Error, ''),
+  );
   const after = buildCleanupLoop('afterwards', wasRecorded(done, createFailStates(scope, failures.record)));
 
   const record = check.task('Check and record', {
     input: { node, seq, began, opened, failure: failures.restore },
     retries: [VAULT_RETRY, KMS_RETRY, RDS_RETRY],
   });
-  record.addCatch(after, buildCatchProps(failures.record));
+  record.addCatch(after, buildCatchAllProps(failures.record));
 
   const restoreTask = restore.task('Restore', { input: { node, seq, began }, retries: [VAULT_RETRY, RDS_RETRY] });
-  restoreTask.addCatch(record, buildCatchProps(failures.restore));
+  restoreTask.addCatch(record, buildCatchAllProps(failures.restore));
   const wait = new Wait(scope, 'Wait for the copies', {
     time: WaitTime.secondsPath(getJsonPath(drillRestore.waitSeconds)),
   });
-  const restored = createChoice(scope, 'Are they available?', isTrue(drillRestore.done));
-  const drill = buildOpenFilesState(scope, steps).next(
+  const restored = createYesNoChoiceBuilder(scope, 'Are they available?', buildIsTrueCondition(drillRestore.done));
+  const drill = buildOpenArtifactsMapState(scope, steps).next(
     restoreTask.next(restored(record.next(after), wait.next(restoreTask))),
   );
 
-  const isWanted = createChoice(scope, 'Is a drill wanted?', isTrue(drillBegin.wanted));
+  const isWanted = createYesNoChoiceBuilder(scope, 'Is a drill wanted?', buildIsTrueCondition(drillBegin.wanted));
   return begin
     .task('Look what is due', { input: { asked, holder: executionId }, retries: [VAULT_RETRY, KMS_RETRY] })
     .next(buildCleanupLoop('before', isWanted(drill, done)));

@@ -15,11 +15,11 @@ import { AnyPrincipal, Effect, PolicyDocument, PolicyStatement, Role, ServicePri
 import { LogGroup, RetentionDays } from 'aws-cdk-lib/aws-logs';
 import { Construct } from 'constructs';
 import { type ApiList, type ChainDefaults, memberApi } from '../../lambdas/member-api/contract.ts';
-import { getDeliveryMachineName } from '../../src/core/deployed-names.ts';
+import { getDeliveryDispatchMachineName } from '../../src/core/deployed-names.ts';
 import { ROUTES, type Route } from '../../src/core/members/api.ts';
 import type { MemberAccounts } from '../../src/core/members/list.ts';
-import { type AwsTarget, applyAwsTarget } from '../aws-target.ts';
-import { allow } from '../grants.ts';
+import { type AwsTarget, applyTagsAndWarnOfTargetMismatch } from '../aws-target.ts';
+import { addRolePermission } from '../grants.ts';
 import { buildStateMachineArn } from '../machine-arn.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
@@ -53,8 +53,8 @@ export class MemberApi extends Construct {
 
   constructor(scope: Construct, id: string, { storage, members, chains, aws }: MemberApiProps) {
     super(scope, id);
-    applyAwsTarget(this, aws);
-    const deliveries = buildStateMachineArn(this, getDeliveryMachineName(storage.network));
+    applyTagsAndWarnOfTargetMismatch(this, aws);
+    const deliveries = buildStateMachineArn(this, getDeliveryDispatchMachineName(storage.network));
     this.step = new StepLambda(this, 'Answer', {
       step: memberApi,
       // API Gateway waits at most this long.
@@ -63,7 +63,7 @@ export class MemberApi extends Construct {
       environment: { ...storage.environment, DELIVERIES: deliveries },
       list: { members, chains } satisfies ApiList,
       grant: (role) => {
-        allow(role, {
+        addRolePermission(role, {
           because: 'It starts a check and a delivery right after a member has registered or changed something.',
           actions: ['states:StartExecution'],
           resources: [deliveries],
@@ -118,7 +118,7 @@ const TLS = 'SecurityPolicy_TLS13_1_3_2025_09';
  * which is too long for a policy (`docs/decisions/0015-the-list-of-members.md`). The caller's account must allow the
  * call too, as must ours for the operator's own principals.
  */
-const buildMemberAccessPolicy = (operator: string): PolicyDocument =>
+const buildMemberAccessPolicy = (operatorAccount: string): PolicyDocument =>
   new PolicyDocument({
     statements: [
       new PolicyStatement({
@@ -132,7 +132,7 @@ const buildMemberAccessPolicy = (operator: string): PolicyDocument =>
         conditions: {
           // An unsigned call has no account. So a method stays closed even if it loses its authorization.
           StringLike: { 'aws:PrincipalAccount': '?'.repeat(12) },
-          StringNotEquals: { 'aws:PrincipalAccount': operator },
+          StringNotEquals: { 'aws:PrincipalAccount': operatorAccount },
         },
       }),
     ],
@@ -170,7 +170,7 @@ function buildStageOptions(scope: Construct): StageOptions {
  */
 function enableApiGatewayLogging(scope: Construct): CfnAccount {
   const role = new Role(scope, 'LogsRole', { assumedBy: new ServicePrincipal('apigateway.amazonaws.com') });
-  allow(role, {
+  addRolePermission(role, {
     because:
       'API Gateway writes the logs of all APIs in this account and Region, and accepts no role with fewer rights.',
     actions: [

@@ -18,7 +18,7 @@ import {
 } from '../../src/core/members/policy.ts';
 import {
   ABORT_UPLOADS_AFTER_DAYS,
-  describeKey,
+  buildKmsKeyDescription,
   getAccountRegionalPrefix,
   getMemberBucketName,
   MemberBucketSpec,
@@ -74,7 +74,7 @@ export class MemberBucket extends Construct {
     const access = { ...spec, bucket: getMemberBucketName(spec, stack), partition: stack.partition };
     const policy = buildMemberKeyPolicy(access, stack);
     return new Key(this, 'Key', {
-      description: describeKey(spec),
+      description: buildKmsKeyDescription(spec),
       enableKeyRotation: true,
       removalPolicy: RemovalPolicy.RETAIN,
       policy: PolicyDocument.fromJson(policy),

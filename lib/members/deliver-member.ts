@@ -1,7 +1,7 @@
 import { Duration } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { type DeliveryList, deliverMember } from '../../lambdas/deliver-member/contract.ts';
-import { allow } from '../grants.ts';
+import { addRolePermission } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 
@@ -32,7 +32,7 @@ export class DeliverMember extends StepLambda<typeof deliverMember> {
           writeOnce: ['members/*', 'deliveries/*', 'proofs/*', 'keys/*', 'begun/*'],
         });
         storage.grantSigning(role, 'It signs receipts, and stores the public key beside them.');
-        allow(role, {
+        addRolePermission(role, {
           because: 'It assumes the role that members allow, each time limited to one bucket and prefix.',
           actions: ['sts:AssumeRole'],
           resources: [deliveryRoleArn],

@@ -4,7 +4,7 @@ import type { Construct } from 'constructs';
 import { getDeliveryRoleName } from '../../src/core/deployed-names.ts';
 import type { MemberAccounts } from '../../src/core/members/list.ts';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
-import { allow } from '../grants.ts';
+import { addRolePermission } from '../grants.ts';
 import type { Storage } from '../storage.ts';
 
 /** The ARN is fixed, because members' policies name the role before it exists. */
@@ -30,28 +30,28 @@ export function createDeliveryRole(
     assumedBy: new ArnPrincipal(assumedBy.roleArn),
     maxSessionDuration: Duration.hours(1),
   });
-  const excludeOwnAccount = createOwnAccountExclusion(scope, accounts);
+  const excludeOwnAccount = createNotOwnAccountConditionBuilder(scope, accounts);
   const buildMemberObjectArn = (key: string) => `arn:${partition}:s3:::*/ledgerhold/${storage.network}/${key}`;
   storage.grantRead(role, ['chain/*', 'keys/*', 'format.json']);
-  allow(role, {
+  addRolePermission(role, {
     because: 'It adds files for members. Each member’s own policy allows that, and the members choose the buckets.',
     actions: ['s3:PutObject', 's3:AbortMultipartUpload'],
     resources: [buildMemberObjectArn('*')],
     conditions: excludeOwnAccount('s3:ResourceAccount'),
   });
-  allow(role, {
+  addRolePermission(role, {
     because: 'It reads delivered files to prove them again, if the member’s policy allows it.',
     actions: ['s3:GetObject'],
     resources: [buildMemberObjectArn('*')],
     conditions: excludeOwnAccount('s3:ResourceAccount'),
   });
-  allow(role, {
+  addRolePermission(role, {
     because: 'A check tries to delete its own canary, because the member must refuse that.',
     actions: ['s3:DeleteObject'],
     resources: [buildMemberObjectArn('*/canary/*')],
     conditions: excludeOwnAccount('s3:ResourceAccount'),
   });
-  allow(role, {
+  addRolePermission(role, {
     because: 'S3 encrypts with the key of the member’s bucket, if it has its own, and decrypts parts to join them.',
     actions: ['kms:GenerateDataKey', 'kms:Decrypt'],
     resources: [`arn:${partition}:kms:*:*:key/*`],
@@ -68,7 +68,7 @@ export function createDeliveryRole(
  * in ours this policy alone grants access. The condition is empty if a member has our account, or if the stack has no
  * environment and so does not know its account.
  */
-function createOwnAccountExclusion(scope: Construct, accounts: MemberAccounts) {
+function createNotOwnAccountConditionBuilder(scope: Construct, accounts: MemberAccounts) {
   const { account } = Stack.of(scope);
   const mayBeListed = Token.isUnresolved(account) || Object.values(accounts).includes(account);
   return (key: string): Record<string, Record<string, string>> =>

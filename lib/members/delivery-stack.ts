@@ -8,7 +8,7 @@ import { Delivery } from './delivery.ts';
 import { getMemberAccounts, listDisabledMembers } from './list.ts';
 
 /** Whether any member has an AWS account, and so gets deliveries from AWS. */
-export const hasMembers = ({ members = [] }: Pick<Config, 'members'>): boolean =>
+export const hasMembersWithAwsAccount = ({ members = [] }: Pick<Config, 'members'>): boolean =>
   members.some((member) => 'account' in member);
 
 /** Delivers files to members, in its own stack, which is added with the first member. */

@@ -4,8 +4,8 @@ import { Construct } from 'constructs';
 import { StepFunctionsUnavailable } from '../../src/core/executions.ts';
 import type { MemberId } from '../../src/core/members/members.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { createStateRefs, isTrue } from '../state-ref.ts';
-import { createChoice, createMapState, createTracedStateMachine, VAULT_RETRY } from '../workflow-parts.ts';
+import { buildIsTrueCondition, createStateRefs } from '../state-ref.ts';
+import { createMapState, createTracedStateMachine, createYesNoChoiceBuilder, VAULT_RETRY } from '../workflow-parts.ts';
 import type { ListMembers } from './list-members.ts';
 import type { StartDeliveries } from './start-deliveries.ts';
 
@@ -42,7 +42,7 @@ export class DeliveryWorkflow extends Construct {
   constructor(scope: Construct, id: string, steps: DeliverySteps, stateMachineName?: string) {
     super(scope, id);
     this.stateMachine = createTracedStateMachine(this, {
-      flow: buildFlow(this, steps),
+      flow: buildDeliveryFanOutFlow(this, steps),
       steps: [steps.listMembers, steps.startDeliveries],
       timeout: MAX_RUN_DURATION,
       stateMachineName,
@@ -50,7 +50,7 @@ export class DeliveryWorkflow extends Construct {
   }
 }
 
-function buildFlow(scope: Construct, steps: DeliverySteps): IChainable {
+function buildDeliveryFanOutFlow(scope: Construct, steps: DeliverySteps): IChainable {
   const list = steps.listMembers.task('Look who lacks something', { input: {}, retries: [VAULT_RETRY] });
   const start = steps.startDeliveries.task('Start their deliveries', {
     input: { page: pageState.page },
@@ -62,6 +62,10 @@ function buildFlow(scope: Construct, steps: DeliverySteps): IChainable {
     maxConcurrency: PAGE_CONCURRENCY,
     body: start,
   } as const;
-  const isThereMore = createChoice(scope, 'Are there others?', isTrue(runState.listMembers.more));
+  const isThereMore = createYesNoChoiceBuilder(
+    scope,
+    'Are there others?',
+    buildIsTrueCondition(runState.listMembers.more),
+  );
   return list.next(createMapState(scope, 'Page by page', mapProps)).next(isThereMore(list, new Succeed(scope, 'Done')));
 }

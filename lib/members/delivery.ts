@@ -1,12 +1,12 @@
 import { CfnOutput } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
-import { getDeliveryMachineName, getMemberMachineName } from '../../src/core/deployed-names.ts';
+import { getDeliveryDispatchMachineName, getMemberDeliveryMachineName } from '../../src/core/deployed-names.ts';
 import type { MemberAccounts } from '../../src/core/members/list.ts';
 import type { MemberId } from '../../src/core/members/members.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
-import { type AwsTarget, applyAwsTarget } from '../aws-target.ts';
+import { type AwsTarget, applyTagsAndWarnOfTargetMismatch } from '../aws-target.ts';
 import { buildStateMachineArn } from '../machine-arn.ts';
 import { scheduleHourlyExecution } from '../schedule-starts.ts';
 import type { Storage } from '../storage.ts';
@@ -42,9 +42,9 @@ export class Delivery extends Construct {
   constructor(scope: Construct, id: string, { storage, watch, accounts, off: none = [], aws }: DeliveryProps) {
     super(scope, id);
     const { network } = storage;
-    applyAwsTarget(this, aws);
+    applyTagsAndWarnOfTargetMismatch(this, aws);
     const off = [...none];
-    const memberMachine = buildStateMachineArn(this, getMemberMachineName(network));
+    const memberMachine = buildStateMachineArn(this, getMemberDeliveryMachineName(network));
     this.listMembers = new ListMembers(this, storage, memberMachine, { off });
     this.startDeliveries = new StartDeliveries(this, memberMachine);
     const roleArn = buildDeliveryRoleArn(this, storage);
@@ -54,8 +54,8 @@ export class Delivery extends Construct {
       list: { members: accounts, off },
     });
     this.role = createDeliveryRole(this, storage, accounts, this.deliverMember.role);
-    this.workflow = new DeliveryWorkflow(this, 'Deliveries', this, getDeliveryMachineName(network));
-    this.ofMember = new MemberWorkflow(this, 'Member', this, getMemberMachineName(network));
+    this.workflow = new DeliveryWorkflow(this, 'Deliveries', this, getDeliveryDispatchMachineName(network));
+    this.ofMember = new MemberWorkflow(this, 'Member', this, getMemberDeliveryMachineName(network));
     scheduleHourlyExecution(this, this.workflow.stateMachine, {
       description: `Ledgerhold: deliveries of ${network}`,
       because: 'The schedule starts deliveries.',

@@ -1,7 +1,7 @@
 import { Duration } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { type DisabledMemberList, listMembers } from '../../lambdas/list-members/contract.ts';
-import { allow } from '../grants.ts';
+import { addRolePermission } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 
@@ -15,7 +15,7 @@ export class ListMembers extends StepLambda<typeof listMembers> {
       list,
       grant: (role) => {
         storage.grantRead(role, ['keys/*', 'members/*', 'deliveries/*', 'proofs/*', 'chain/*/manifests/*']);
-        allow(role, {
+        addRolePermission(role, {
           because: 'It lists running deliveries, so that no member gets two at the same time.',
           actions: ['states:ListExecutions'],
           resources: [memberMachine],

@@ -1,4 +1,4 @@
-import { getInitialSettings } from '../../src/config/every.ts';
+import { getInitialChainSettings } from '../../src/config/every.ts';
 import { isChainNode } from '../../src/config/order.ts';
 import type { Config } from '../../src/config/schema.ts';
 import { MemberAccounts } from '../../src/core/members/list.ts';
@@ -20,6 +20,6 @@ export function buildMemberApiProps(config: Config) {
   // Disabled members are included, because they may still call the API to leave.
   const accounts = getMemberAccounts({ members });
   if (aws === undefined || Object.keys(accounts).length === 0) return undefined;
-  const chains = nodes.filter(isChainNode).map((node) => [node.name, getInitialSettings(node)] as const);
+  const chains = nodes.filter(isChainNode).map((node) => [node.name, getInitialChainSettings(node)] as const);
   return { members: accounts, chains: Object.fromEntries(chains), aws: getAwsTarget(config) };
 }

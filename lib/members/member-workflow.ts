@@ -3,8 +3,8 @@ import { type IChainable, type StateMachine, Succeed } from 'aws-cdk-lib/aws-ste
 import { Construct } from 'constructs';
 import type { MemberId } from '../../src/core/members/members.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { createStateRefs, isTrue } from '../state-ref.ts';
-import { createChoice, createTracedStateMachine, VAULT_RETRY } from '../workflow-parts.ts';
+import { buildIsTrueCondition, createStateRefs } from '../state-ref.ts';
+import { createTracedStateMachine, createYesNoChoiceBuilder, VAULT_RETRY } from '../workflow-parts.ts';
 import type { DeliverMember } from './deliver-member.ts';
 
 export interface MemberSteps {
@@ -27,7 +27,7 @@ export class MemberWorkflow extends Construct {
   constructor(scope: Construct, id: string, steps: MemberSteps, stateMachineName?: string) {
     super(scope, id);
     this.stateMachine = createTracedStateMachine(this, {
-      flow: buildFlow(this, steps),
+      flow: buildDeliverUntilDoneLoop(this, steps),
       steps: [steps.deliverMember],
       timeout: MAX_RUN_DURATION,
       stateMachineName,
@@ -35,9 +35,9 @@ export class MemberWorkflow extends Construct {
   }
 }
 
-function buildFlow(scope: Construct, { deliverMember }: MemberSteps): IChainable {
+function buildDeliverUntilDoneLoop(scope: Construct, { deliverMember }: MemberSteps): IChainable {
   const { member, deliverMember: delivered } = runState;
   const deliver = deliverMember.task('Deliver what it lacks', { input: { member }, retries: [VAULT_RETRY] });
-  const isThereMore = createChoice(scope, 'Is there more?', isTrue(delivered.more));
+  const isThereMore = createYesNoChoiceBuilder(scope, 'Is there more?', buildIsTrueCondition(delivered.more));
   return deliver.next(isThereMore(deliver, new Succeed(scope, 'Done')));
 }

@@ -15,13 +15,13 @@ import type { Run, RunRequest, Ticket } from '../../src/core/sets/run.ts';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { DatabaseBusy, RdsUnavailable } from '../../src/core/snapshots/rds.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { createStateRefs, executionId, getJsonPath, isEqual, isTrue } from '../state-ref.ts';
+import { buildEqualsCondition, buildIsTrueCondition, createStateRefs, executionId, getJsonPath } from '../state-ref.ts';
 import {
-  buildCatchProps,
-  createChoice,
+  buildCatchAllProps,
   createFailStates,
   createMapState,
   createTracedStateMachine,
+  createYesNoChoiceBuilder,
   type Failure,
   KMS_RETRY,
   RDS_RETRY,
@@ -82,7 +82,7 @@ export class BackupWorkflow extends Construct {
   constructor(scope: Construct, id: string, steps: BackupSteps, stateMachineName: string) {
     super(scope, id);
     this.stateMachine = createTracedStateMachine(this, {
-      flow: buildFlow(this, steps),
+      flow: buildBackupFlow(this, steps),
       steps: steps.all,
       timeout: MAX_RUN_DURATION,
       stateMachineName,
@@ -90,7 +90,7 @@ export class BackupWorkflow extends Construct {
   }
 }
 
-function createStates(scope: Construct, steps: BackupSteps) {
+function createBackupStates(scope: Construct, steps: BackupSteps) {
   const { run: requestedRun, claimSlot, sealManifest, failure } = runState;
   const { run, fence } = claimSlot;
   const { ticket, components, startCapture, pollCapture } = captureState;
@@ -100,7 +100,7 @@ function createStates(scope: Construct, steps: BackupSteps) {
       input: { run: requestedRun, holder: executionId },
       retries: [VAULT_RETRY],
     }),
-    branchOnClaim: createChoice(scope, 'Is it ours?', isEqual(claimSlot.outcome, 'taken')),
+    branchOnClaim: createYesNoChoiceBuilder(scope, 'Is it ours?', buildEqualsCondition(claimSlot.outcome, 'taken')),
     preflight: steps.preflight.task('Look for room', {
       input: { run },
       retries: [{ ...RDS_RETRY, on: [RdsUnavailable, SnapshotsUnavailable] }, KMS_RETRY],
@@ -114,7 +114,7 @@ function createStates(scope: Construct, steps: BackupSteps) {
       input: { ticket, handle },
       retries: [VAULT_RETRY, RDS_RETRY, ECS_RETRY],
     }),
-    branchOnEnded: createChoice(scope, 'Has it ended?', isTrue(pollCapture.ended)),
+    branchOnEnded: createYesNoChoiceBuilder(scope, 'Has it ended?', buildIsTrueCondition(pollCapture.ended)),
     wait: new Wait(scope, 'Wait', { time: WaitTime.secondsPath(getJsonPath(pollCapture.waitSeconds)) }),
     finish: steps.finishCapture.task('Finish the capture', {
       input: { ticket, handle },
@@ -153,18 +153,18 @@ function buildWavesMap(scope: Construct, capture: IChainable): MapState {
   });
 }
 
-function buildFlow(scope: Construct, steps: BackupSteps): Chain {
+function buildBackupFlow(scope: Construct, steps: BackupSteps): Chain {
   const { claim, branchOnClaim, preflight, plan, seal, promote, done, recordFailure, failed, ...capture } =
-    createStates(scope, steps);
+    createBackupStates(scope, steps);
   const { start, poll, branchOnEnded, wait, finish } = capture;
 
   const captures = buildWavesMap(scope, start.next(poll.next(branchOnEnded(finish, wait.next(poll)))));
   const backup = preflight.next(plan).next(captures).next(seal).next(promote).next(done);
   for (const each of [preflight, plan, captures, seal, promote])
-    each.addCatch(recordFailure, buildCatchProps(runState.failure));
+    each.addCatch(recordFailure, buildCatchAllProps(runState.failure));
   // The run fails with the original error, even if recording it in the lease fails. A failed claim has no lease to
   // record it in.
-  recordFailure.addCatch(failed, buildCatchProps(runState.untold)).next(failed);
-  claim.addCatch(failed, buildCatchProps(runState.failure));
+  recordFailure.addCatch(failed, buildCatchAllProps(runState.untold)).next(failed);
+  claim.addCatch(failed, buildCatchAllProps(runState.failure));
   return claim.next(branchOnClaim(backup, done));
 }

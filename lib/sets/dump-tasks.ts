@@ -17,7 +17,7 @@ import { DUMP_CONTAINER } from '../../src/core/sets/dump-task.ts';
 import type { CaptureSources, DumpPlacements } from '../../src/core/snapshots/capture-sources.ts';
 import { acknowledgeWildcards } from '../acknowledge-wildcards.ts';
 import { bundleDumpTask } from '../bundle-step.ts';
-import { allow, explainPermissions } from '../grants.ts';
+import { addRolePermission, recordPermissionReasons } from '../grants.ts';
 import { UNBUNDLED } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 
@@ -60,13 +60,13 @@ export class DumpTasks extends Construct {
   /** Allows starting these dump tasks, and no others. */
   grantStart(role: Role): void {
     const tasks = [...this.#tasks.values()];
-    allow(role, {
+    addRolePermission(role, {
       because: 'It starts the tasks that dump databases, in their own cluster.',
       actions: ['ecs:RunTask'],
       resources: tasks.map(({ definition }) => definition.taskDefinitionArn),
       conditions: { ArnEquals: { 'ecs:cluster': this.cluster.attrArn } },
     });
-    allow(role, {
+    addRolePermission(role, {
       because: 'A task runs with the two roles of its definition. They can be passed only to ECS.',
       actions: ['iam:PassRole'],
       resources: tasks.flatMap(({ roles }) => roles.map(({ roleArn }) => roleArn)),
@@ -77,7 +77,7 @@ export class DumpTasks extends Construct {
   /** Allows describing the tasks in this cluster. */
   grantLook(role: Role): void {
     const stack = Stack.of(this);
-    allow(role, {
+    addRolePermission(role, {
       because: 'It looks at dump tasks. ECS gives each an id when it starts.',
       actions: ['ecs:DescribeTasks'],
       resources: [stack.formatArn({ service: 'ecs', resource: 'task', resourceName: `${this.cluster.ref}/*` })],
@@ -101,7 +101,7 @@ export class DumpTasks extends Construct {
     const assumedBy = new ServicePrincipal('ecs-tasks.amazonaws.com');
     const taskRole = new Role(scope, 'TaskRole', { assumedBy });
     const executionRole = new Role(scope, 'ExecutionRole', { assumedBy });
-    grantDump(taskRole, storage, name, captures[name] ?? {});
+    grantDumpTaskPermissions(taskRole, storage, name, captures[name] ?? {});
     const definition = new FargateTaskDefinition(scope, 'Task', {
       cpu: node.cpu,
       memoryLimitMiB: node.memory,
@@ -117,7 +117,7 @@ export class DumpTasks extends Construct {
         logGroup: new LogGroup(scope, 'Logs', { retention: RetentionDays.THREE_MONTHS }),
       }),
     });
-    explainExecutionRole(executionRole);
+    recordExecutionRolePermissionReasons(executionRole);
     const reason =
       'They name the vault and the key, and contain no secret: secrets are read by ARN when they are needed.';
     Validations.of(definition).acknowledge({ id: 'AwsSolutions-ECS2', reason });
@@ -133,9 +133,9 @@ function createPlaceholderImage(scope: Construct): ContainerImage {
 }
 
 /** Records the reasons for the permissions that CDK adds to the execution role: pulling the image and logging. */
-function explainExecutionRole(role: Role): void {
+function recordExecutionRolePermissionReasons(role: Role): void {
   acknowledgeWildcards(role, ['*'], 'ECR has no narrower resource for the login.');
-  explainPermissions(
+  recordPermissionReasons(
     role,
     { because: 'It fetches the image of the task.', actions: IMAGE_PULL_ACTIONS },
     { because: 'It logs in to ECR, which has no narrower resource.', actions: ['ecr:GetAuthorizationToken'] },
@@ -153,7 +153,7 @@ const getTaskPlacement = ({ definition, node }: NodeTask, cluster: CfnCluster): 
 });
 
 /** Gives a dump task access to only its node's part of the vault. The task can encrypt, but not decrypt. */
-function grantDump(role: Role, storage: Storage, node: string, sources: CaptureSources[string]): void {
+function grantDumpTaskPermissions(role: Role, storage: Storage, node: string, sources: CaptureSources[string]): void {
   const dumps = Object.entries(sources).flatMap(([name, source]) =>
     'dump' in source ? [{ name, ...source.dump }] : [],
   );
@@ -170,12 +170,12 @@ function grantDump(role: Role, storage: Storage, node: string, sources: CaptureS
       ...dumps.flatMap(({ name }) => [`sets/${node}/runs/*/${name}.dump*`, `sets/${node}/runs/*/tasks/${name}/*`]),
     ],
   });
-  allow(role, {
+  addRolePermission(role, {
     because: 'It encrypts the dump, and cannot decrypt it.',
     actions: ['kms:GenerateDataKey'],
     resources: [storage.envelopeKey.keyArn],
   });
-  allow(role, {
+  addRolePermission(role, {
     because: 'It reads the addresses of the databases that the configuration names, with their passwords.',
     actions: ['secretsmanager:GetSecretValue'],
     resources: dumps.flatMap(({ database: { urlSecretArn } }) => (urlSecretArn === undefined ? [] : [urlSecretArn])),

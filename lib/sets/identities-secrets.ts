@@ -7,7 +7,7 @@ import { getIdentitiesSecretName } from '../../src/core/deployed-names.ts';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { getComponentSecretName, PLACEHOLDER } from '../../src/core/sets/identities-secret.ts';
 import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
-import { allow } from '../grants.ts';
+import { addRolePermission } from '../grants.ts';
 import type { Storage } from '../storage.ts';
 
 /** A secret with a copy of one component. */
@@ -67,12 +67,12 @@ export class IdentitiesSecrets extends Construct {
    */
   grantStore(role: Role): void {
     if (this.key === undefined) return;
-    allow(role, {
+    addRolePermission(role, {
       because: 'It looks which version is current, and stores the captured identities or keys as a candidate.',
       actions: ['secretsmanager:PutSecretValue', 'secretsmanager:DescribeSecret'],
       resources: this.arns,
     });
-    allow(role, {
+    addRolePermission(role, {
       because: 'Secrets Manager encrypts the secrets that it stores. Without GetSecretValue it cannot read them.',
       actions: ['kms:GenerateDataKey', 'kms:Decrypt'],
       resources: [this.key.keyArn],
@@ -84,7 +84,7 @@ export class IdentitiesSecrets extends Construct {
   }
 
   grantPromote(role: Role): void {
-    allow(role, {
+    addRolePermission(role, {
       because: 'It makes the version current that the receipt of a sealed set names. It cannot read any version.',
       actions: ['secretsmanager:UpdateSecretVersionStage'],
       resources: this.arns,

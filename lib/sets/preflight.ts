@@ -2,9 +2,9 @@ import { Duration } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { preflight, type SnapshotsByNode } from '../../lambdas/preflight/contract.ts';
 import { type CaptureSources, listRdsSources } from '../../src/core/snapshots/capture-sources.ts';
-import { allow } from '../grants.ts';
+import { addRolePermission } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
-import { allowDescribingKeys, allowDescribingSources, buildRdsArns } from './rds-permissions.ts';
+import { allowDescribingKmsKeys, allowDescribingSources, buildRdsArns } from './rds-permissions.ts';
 
 export interface PreflightProps {
   readonly network: string;
@@ -27,8 +27,8 @@ export class Preflight extends StepLambda<typeof preflight> {
       grant: (role) => {
         const resources = buildRdsArns(scope, network, captures);
         allowDescribingSources(role, resources);
-        if (copiedElsewhere === true) allowDescribingKeys(role, resources);
-        allow(role, {
+        if (copiedElsewhere === true) allowDescribingKmsKeys(role, resources);
+        addRolePermission(role, {
           because: 'It reads how many manual snapshots the account has and may have. RDS has no narrower resource.',
           actions: ['rds:DescribeAccountAttributes'],
           resources: Object.keys(snapshots).length > 0 ? ['*'] : [],

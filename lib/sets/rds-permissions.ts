@@ -4,7 +4,7 @@ import type { Construct } from 'constructs';
 import { getClusterSnapshotPrefix, getSnapshotPrefix } from '../../src/core/deployed-names.ts';
 import { type CaptureSources, listRdsSources } from '../../src/core/snapshots/capture-sources.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
-import { allow } from '../grants.ts';
+import { addRolePermission } from '../grants.ts';
 
 /** ARNs of the databases that are captured as snapshots, and of these snapshots. */
 export interface RdsResources {
@@ -20,16 +20,16 @@ export function buildRdsArns(scope: Construct, network: string, captures: Captur
   const sources = Object.entries(captures).flatMap(([node, components]) =>
     listRdsSources(components).map((rds) => ({ node, ...rds })),
   );
-  const filterByKind = (kind: 'instance' | 'cluster') =>
+  const listSourcesByKind = (kind: 'instance' | 'cluster') =>
     sources.flatMap((source) => (kind in source ? [{ node: source.node, id: String(Object.values(source)[1]) }] : []));
   const prefixByKind = { instance: getSnapshotPrefix, cluster: getClusterSnapshotPrefix };
   const buildSnapshotArns = (kind: 'instance' | 'cluster', resource: string) =>
-    [...new Set(filterByKind(kind).map(({ node }) => `${prefixByKind[kind](network, node)}*`))].map((name) =>
+    [...new Set(listSourcesByKind(kind).map(({ node }) => `${prefixByKind[kind](network, node)}*`))].map((name) =>
       buildArn(resource, name),
     );
   return {
-    instances: filterByKind('instance').map(({ id }) => buildArn('db', id)),
-    clusters: filterByKind('cluster').map(({ id }) => buildArn('cluster', id)),
+    instances: listSourcesByKind('instance').map(({ id }) => buildArn('db', id)),
+    clusters: listSourcesByKind('cluster').map(({ id }) => buildArn('cluster', id)),
     instanceSnapshots: buildSnapshotArns('instance', 'snapshot'),
     clusterSnapshots: buildSnapshotArns('cluster', 'cluster-snapshot'),
   };
@@ -39,12 +39,12 @@ export function allowDescribingSnapshots(
   role: Role,
   { instances, clusters, instanceSnapshots, clusterSnapshots }: RdsResources,
 ): void {
-  allow(role, {
+  addRolePermission(role, {
     because: 'It looks how far a snapshot is, and whether a predecessor’s is complete. Names end in slot and attempt.',
     actions: ['rds:DescribeDBSnapshots'],
     resources: [...instances, ...instanceSnapshots],
   });
-  allow(role, {
+  addRolePermission(role, {
     because: 'It looks how far a snapshot is, and whether a predecessor’s is complete. Names end in slot and attempt.',
     actions: ['rds:DescribeDBClusterSnapshots'],
     resources: [...clusters, ...clusterSnapshots],
@@ -56,19 +56,19 @@ export function allowCreatingSnapshots(role: Role, network: string, resources: R
   const { instances, clusters, instanceSnapshots, clusterSnapshots } = resources;
   const tagged = { StringEquals: { [`aws:RequestTag/${TAG.network}`]: network } };
   const because = 'It takes snapshots of the databases in the config, with our names and tags.';
-  allow(role, {
+  addRolePermission(role, {
     because,
     actions: ['rds:CreateDBSnapshot'],
     resources: [...instances, ...instanceSnapshots],
     conditions: tagged,
   });
-  allow(role, {
+  addRolePermission(role, {
     because,
     actions: ['rds:CreateDBClusterSnapshot'],
     resources: [...clusters, ...clusterSnapshots],
     conditions: tagged,
   });
-  allow(role, {
+  addRolePermission(role, {
     because: 'It tags a snapshot in the call that creates it. The tags prove the order.',
     actions: ['rds:AddTagsToResource'],
     resources: [...instanceSnapshots, ...clusterSnapshots],
@@ -80,13 +80,13 @@ export function allowCreatingSnapshots(role: Role, network: string, resources: R
 
 /** Allows describing the databases, to check before a snapshot that it is possible and useful. */
 export function allowDescribingSources(role: Role, { instances, clusters }: RdsResources): void {
-  allow(role, {
+  addRolePermission(role, {
     because: 'It checks a database before a snapshot: its kind, state and key, and that it is no replica.',
     actions: ['rds:DescribeDBInstances'],
     // The instances of a cluster are known only at run time.
     resources: clusters.length > 0 ? [...instances, buildAnyInstanceArn(role)] : instances,
   });
-  allow(role, {
+  addRolePermission(role, {
     because: 'It checks a cluster before a snapshot: its state and key, and that it is no replica.',
     actions: ['rds:DescribeDBClusters'],
     resources: clusters,
@@ -94,9 +94,9 @@ export function allowDescribingSources(role: Role, { instances, clusters }: RdsR
 }
 
 /** Allows describing KMS keys, to detect the default RDS key, which other accounts cannot use. */
-export function allowDescribingKeys(role: Role, { instances, clusters }: RdsResources): void {
+export function allowDescribingKmsKeys(role: Role, { instances, clusters }: RdsResources): void {
   const { partition, region, account } = Stack.of(role);
-  allow(role, {
+  addRolePermission(role, {
     because: 'It refuses a database whose key other accounts cannot use. The key is known only at run time.',
     actions: ['kms:DescribeKey'],
     resources: instances.length + clusters.length === 0 ? [] : [`arn:${partition}:kms:${region}:${account}:key/*`],

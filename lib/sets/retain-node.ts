@@ -4,7 +4,7 @@ import type { Construct } from 'constructs';
 import { type RetainPolicy, retainNode } from '../../lambdas/retain-node/contract.ts';
 import { getSnapshotPrefix } from '../../src/core/deployed-names.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
-import { allow } from '../grants.ts';
+import { addRolePermission } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 
@@ -42,12 +42,12 @@ export class RetainNode extends StepLambda<typeof retainNode> {
 function allowDeletingSnapshots(role: Role, network: string): void {
   const { partition, region, account } = Stack.of(role);
   const buildArn = (kind: string, id: string) => `arn:${partition}:rds:${region}:${account}:${kind}:${id}`;
-  allow(role, {
+  addRolePermission(role, {
     because: 'It finds the network’s snapshots among all manual ones, because RDS cannot filter by tag or prefix.',
     actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
     resources: ['db', 'snapshot', 'cluster', 'cluster-snapshot'].map((kind) => buildArn(kind, '*')),
   });
-  allow(role, {
+  addRolePermission(role, {
     because: 'It deletes snapshots of expired sets, only those with our name and this network’s tag.',
     actions: ['rds:DeleteDBSnapshot', 'rds:DeleteDBClusterSnapshot'],
     resources: ['snapshot', 'cluster-snapshot'].map((kind) => buildArn(kind, `${getSnapshotPrefix(network)}*`)),

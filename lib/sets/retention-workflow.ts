@@ -5,7 +5,7 @@ import type { NodeName } from '../../src/core/names.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
 import { createStateRefs } from '../state-ref.ts';
 import {
-  buildCatchProps,
+  buildCatchAllProps,
   createMapState,
   createTracedStateMachine,
   KMS_RETRY,
@@ -39,21 +39,21 @@ export class RetentionWorkflow extends Construct {
   constructor(scope: Construct, id: string, steps: RetentionSteps) {
     super(scope, id);
     this.stateMachine = createTracedStateMachine(this, {
-      flow: buildFlow(this, steps),
+      flow: buildPerNodeRetentionFlow(this, steps),
       steps: steps.all,
       timeout: MAX_RUN_DURATION,
     });
   }
 }
 
-function buildFlow(scope: Construct, steps: RetentionSteps): Chain {
+function buildPerNodeRetentionFlow(scope: Construct, steps: RetentionSteps): Chain {
   const list = steps.listNodes.task('List the nodes', { input: {}, retries: [VAULT_RETRY] });
   const retain = steps.retainNode.task('Retain', {
     input: { node: nodeState.node },
     retries: [VAULT_RETRY, KMS_RETRY],
   });
   // Catching hides no failure: an alarm counts this Lambda's errors.
-  retain.addCatch(new Succeed(scope, 'Left to the next hour'), buildCatchProps(nodeState.failure));
+  retain.addCatch(new Succeed(scope, 'Left to the next hour'), buildCatchAllProps(nodeState.failure));
   const mapProps = {
     items: runState.listNodes.nodes,
     as: 'node',

@@ -12,7 +12,7 @@ import { Queue, QueueEncryption } from 'aws-cdk-lib/aws-sqs';
 import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import { toCron } from '../../src/core/time/cron.ts';
-import { allow } from '../grants.ts';
+import { addRolePermission } from '../grants.ts';
 
 /** A node with scheduled runs. `run` is their input without the slot. */
 export interface ScheduledNode {
@@ -95,12 +95,12 @@ function createSchedulerRole(scope: Construct, { stateMachineArn }: StateMachine
       conditions: { StringEquals: { 'aws:SourceAccount': account, 'aws:SourceArn': group } },
     }),
   });
-  allow(role, {
+  addRolePermission(role, {
     because: 'It starts the runs that are due.',
     actions: ['states:StartExecution'],
     resources: [stateMachineArn],
   });
-  allow(role, {
+  addRolePermission(role, {
     because: 'Starts that failed for an hour go to this queue, where an alarm sees them.',
     actions: ['sqs:SendMessage'],
     resources: [queueArn],

@@ -9,12 +9,12 @@ import {
   type DumpPlacements,
   listCaptureSecretArns,
 } from '../../src/core/snapshots/capture-sources.ts';
-import { allow } from '../grants.ts';
+import { addRolePermission } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import type { DumpTasks } from './dump-tasks.ts';
 import type { IdentitiesSecrets } from './identities-secrets.ts';
-import { allowCreatingSnapshots, allowDescribingKeys, buildRdsArns } from './rds-permissions.ts';
+import { allowCreatingSnapshots, allowDescribingKmsKeys, buildRdsArns } from './rds-permissions.ts';
 
 export interface StartCaptureProps {
   readonly captures: CaptureSources;
@@ -41,7 +41,7 @@ export class StartCapture extends StepLambda<typeof startCapture> {
       vpc,
       environment: {
         ...storage.lockingEnvironment,
-        CAPTURES: encodeCapturesForEnv(storage.network, captures, dumps?.places),
+        CAPTURES: stringifyCapturesWithinEnvLimit(storage.network, captures, dumps?.places),
         DUMP_PLACES: JSON.stringify(dumps?.places ?? {}),
         ENVELOPE_KEY: storage.envelopeKey.keyArn,
         COPIED_ELSEWHERE: copiedElsewhere === true ? 'yes' : 'no',
@@ -59,12 +59,12 @@ export class StartCapture extends StepLambda<typeof startCapture> {
           ],
           writeOnce: ['leases/*', 'sets/*/runs/*'],
         });
-        allow(role, {
+        addRolePermission(role, {
           because: 'It encrypts all that may contain a secret, and cannot decrypt it.',
           actions: ['kms:GenerateDataKey'],
           resources: [storage.envelopeKey.keyArn],
         });
-        allow(role, {
+        addRolePermission(role, {
           because: 'It logs in to the nodes in the config.',
           actions: ['secretsmanager:GetSecretValue'],
           resources: Object.values(captures).flatMap(listCaptureSecretArns),
@@ -72,7 +72,7 @@ export class StartCapture extends StepLambda<typeof startCapture> {
         secrets.grantStore(role);
         const resources = buildRdsArns(scope, storage.network, captures);
         allowCreatingSnapshots(role, storage.network, resources);
-        if (copiedElsewhere === true) allowDescribingKeys(role, resources);
+        if (copiedElsewhere === true) allowDescribingKmsKeys(role, resources);
         dumps?.grantStart(role);
       },
     });
@@ -82,7 +82,11 @@ export class StartCapture extends StepLambda<typeof startCapture> {
 /** The sources do not fit into a Lambda's environment. */
 export const CapturesTooLarge = defineError('CapturesTooLarge', 'usage');
 
-function encodeCapturesForEnv(network: string, captures: CaptureSources, placements?: DumpPlacements): string {
+function stringifyCapturesWithinEnvLimit(
+  network: string,
+  captures: CaptureSources,
+  placements?: DumpPlacements,
+): string {
   const size = computeCaptureEnvironmentBytes(network, captures, placements);
   if (size <= ENVIRONMENT_LIMIT) return JSON.stringify(captures);
   throw new CapturesTooLarge(

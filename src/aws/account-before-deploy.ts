@@ -4,20 +4,27 @@ import { GetObjectLockConfigurationCommand, HeadObjectCommand } from '@aws-sdk/c
 import { DescribeSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { SFNClient } from '@aws-sdk/client-sfn';
 import { defineError } from '../core/errors.ts';
-import { hasBackupMachine } from './first-stack.ts';
+import { hasBackupStateMachine } from './first-stack.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
-import { createRequestHandler } from './request-handler.ts';
-import { createS3Bucket } from './s3/bucket.ts';
+import { createProxyAwareRequestHandler } from './request-handler.ts';
+import { createS3BucketContext } from './s3/bucket.ts';
 import { createS3Client } from './s3/client.ts';
 import { callS3IgnoringError } from './s3/errors.ts';
-import { callSecrets } from './secrets-errors.ts';
+import { callSecretsManager } from './secrets-errors.ts';
 
 /** IAM returned an error, so it is unknown whether the role exists. */
 export const RoleUnknown = defineError('RoleUnknown', 'external');
 
 /** Implements `AccountNames` of `src/features/doctor/deploy/names.ts` with AWS calls. Creates its own clients. */
-export function openAccountNames(region?: string, connection: Pick<IAMClientConfig, 'endpoint' | 'credentials'> = {}) {
-  const options = { requestHandler: createRequestHandler({}), ...(region !== undefined && { region }), ...connection };
+export function createResourceExistenceChecks(
+  region?: string,
+  connection: Pick<IAMClientConfig, 'endpoint' | 'credentials'> = {},
+) {
+  const options = {
+    requestHandler: createProxyAwareRequestHandler({}),
+    ...(region !== undefined && { region }),
+    ...connection,
+  };
   const iam = new IAMClient(options);
   const kms = new KMSClient(options);
   const secrets = new SecretsManagerClient(options);
@@ -41,10 +48,10 @@ export function openAccountNames(region?: string, connection: Pick<IAMClientConf
         throw error;
       }
     },
-    hasBackupMachine: (network: string) => hasBackupMachine(new SFNClient(options), network),
+    hasBackupMachine: (network: string) => hasBackupStateMachine(new SFNClient(options), network),
     secret: async (SecretId: string) => {
       const call = () => secrets.send(new DescribeSecretCommand({ SecretId }));
-      const found = await callSecrets(SecretId, call, 'ResourceNotFoundException');
+      const found = await callSecretsManager(SecretId, call, 'ResourceNotFoundException');
       if (found === undefined) return 'none';
       return found.DeletedDate === undefined ? 'exists' : 'being deleted';
     },
@@ -59,11 +66,11 @@ interface VaultLocation {
 }
 
 /** Reads the bucket's default Object Lock mode and the lock mode of the vault's `format.json`. */
-export async function readBucketLocks(
+export async function fetchDefaultAndFormatFileLockModes(
   { network, region, ...vault }: VaultLocation,
   client = createS3Client({ region }),
 ) {
-  const bucket = createS3Bucket({ ...vault, client });
+  const bucket = createS3BucketContext({ ...vault, client });
   const request = client.send(new GetObjectLockConfigurationCommand(bucket.at));
   const locks = await callS3IgnoringError(bucket, 'ObjectLockConfigurationNotFoundError', request);
   const headFormatFile = new HeadObjectCommand({ ...bucket.at, Key: `${network}/format.json` });

@@ -1,7 +1,7 @@
 import { AssumeRoleCommand, type AssumeRoleCommandOutput, STSClient } from '@aws-sdk/client-sts';
 import { SecondAccountRefused } from '../core/snapshots/copies.ts';
 import { RdsUnavailable } from '../core/snapshots/rds.ts';
-import { createRequestHandler } from './request-handler.ts';
+import { createProxyAwareRequestHandler } from './request-handler.ts';
 
 /** A credentials provider for an SDK client. The client calls it again before the credentials expire. */
 export type Credentials = () => Promise<{
@@ -15,7 +15,7 @@ export type Credentials = () => Promise<{
 export const createStsClient = (region?: string): STSClient =>
   new STSClient({
     maxAttempts: 3,
-    requestHandler: createRequestHandler({ connectionTimeout: 5_000, socketTimeout: 20_000 }),
+    requestHandler: createProxyAwareRequestHandler({ connectionTimeout: 5_000, socketTimeout: 20_000 }),
     ...(region === undefined ? {} : { region }),
   });
 
@@ -24,21 +24,21 @@ export const createStsClient = (region?: string): STSClient =>
  * The provider rejects with `SecondAccountRefused` or `RdsUnavailable`.
  */
 export const createAssumedRoleProvider =
-  (sts: STSClient, roleArn: string, session: string): Credentials =>
+  (sts: STSClient, roleArn: string, sessionName: string): Credentials =>
   async () => {
-    const command = new AssumeRoleCommand({ RoleArn: roleArn, RoleSessionName: session, DurationSeconds: 3600 });
+    const command = new AssumeRoleCommand({ RoleArn: roleArn, RoleSessionName: sessionName, DurationSeconds: 3600 });
     const response = await sts.send(command).catch((error: unknown) => {
       throw translateAssumeRoleError(roleArn, error);
     });
-    const given = extractCredentials(response);
-    if (given === undefined)
+    const stsCredentials = extractCredentials(response);
+    if (stsCredentials === undefined)
       throw new RdsUnavailable('the role of the second account', 'STS gave incomplete credentials');
-    return given;
+    return stsCredentials;
   };
 
 /** Returns undefined if the STS response lacks any part of the credentials. */
-export function extractCredentials({ Credentials: given }: AssumeRoleCommandOutput) {
-  const { AccessKeyId, SecretAccessKey, SessionToken, Expiration } = given ?? {};
+export function extractCredentials({ Credentials: stsCredentials }: AssumeRoleCommandOutput) {
+  const { AccessKeyId, SecretAccessKey, SessionToken, Expiration } = stsCredentials ?? {};
   if (!AccessKeyId || !SecretAccessKey || !SessionToken || Expiration === undefined) return undefined;
   return {
     accessKeyId: AccessKeyId,

@@ -1,9 +1,9 @@
 import { GetBucketVersioningCommand, GetObjectLockConfigurationCommand, HeadBucketCommand } from '@aws-sdk/client-s3';
-import { createS3Bucket, type S3Bucket, type S3VaultOptions } from './s3/bucket.ts';
-import { callS3, callS3IgnoringError, getHttpStatus } from './s3/errors.ts';
+import { createS3BucketContext, type S3Bucket, type S3VaultOptions } from './s3/bucket.ts';
+import { awaitS3AndTranslateErrors, callS3IgnoringError, getHttpStatus } from './s3/errors.ts';
 
 /** The bucket settings that determine whether a deleted object can be recovered. */
-export interface BucketState {
+export interface BucketProtectionSettings {
   /** False only if the bucket exists and belongs to another account. */
   readonly ownedAsExpected: boolean;
   readonly versions: boolean;
@@ -11,17 +11,17 @@ export interface BucketState {
 }
 
 /** Rejects with `VaultUnavailable` if we may not read the bucket or its settings. */
-export async function readBucketState(options: S3VaultOptions): Promise<BucketState> {
-  const bucket = createS3Bucket(options);
+export async function fetchBucketProtectionSettings(options: S3VaultOptions): Promise<BucketProtectionSettings> {
+  const bucket = createS3BucketContext(options);
   if (await isOwnedByAnotherAccount(bucket)) return { ownedAsExpected: false, versions: false, locks: false };
   const { client, at } = bucket;
   // S3-compatible servers may not implement versioning or this call.
   const request = client.send(new GetBucketVersioningCommand(at));
   const versions = (await callS3IgnoringError(bucket, 'NotImplemented', request))?.Status === 'Enabled';
-  return { ownedAsExpected: true, versions, locks: versions && (await hasObjectLock(bucket)) };
+  return { ownedAsExpected: true, versions, locks: versions && (await isObjectLockEnabled(bucket)) };
 }
 
-async function hasObjectLock(bucket: S3Bucket): Promise<boolean> {
+async function isObjectLockEnabled(bucket: S3Bucket): Promise<boolean> {
   const request = bucket.client.send(new GetObjectLockConfigurationCommand(bucket.at));
   const response = await callS3IgnoringError(bucket, 'ObjectLockConfigurationNotFoundError', request);
   return response?.ObjectLockConfiguration?.ObjectLockEnabled === 'Enabled';
@@ -40,7 +40,7 @@ async function isOwnedByAnotherAccount(bucket: S3Bucket): Promise<boolean> {
       return true;
     } catch (error) {
       if (getHttpStatus(error) === 403) return false;
-      return callS3(bucket, Promise.reject(error));
+      return awaitS3AndTranslateErrors(bucket, Promise.reject(error));
     }
   };
   return !(await canHeadBucket(at)) && (await canHeadBucket({ Bucket: at.Bucket }));

@@ -1,6 +1,6 @@
 import { CloudWatchClient, type CloudWatchClientConfig, GetDashboardCommand } from '@aws-sdk/client-cloudwatch';
 import { defineError } from '../core/errors.ts';
-import { createRequestHandler } from './request-handler.ts';
+import { createProxyAwareRequestHandler } from './request-handler.ts';
 
 /** CloudWatch returned an error, so it is unknown whether the dashboard exists. */
 export const DashboardUnknown = defineError('DashboardUnknown', 'external');
@@ -10,7 +10,11 @@ export function createDashboardExistsCheck(
   region?: string,
   connection: Pick<CloudWatchClientConfig, 'endpoint' | 'credentials'> = {},
 ): (name: string) => Promise<boolean> {
-  const options = { requestHandler: createRequestHandler({}), ...(region !== undefined && { region }), ...connection };
+  const options = {
+    requestHandler: createProxyAwareRequestHandler({}),
+    ...(region !== undefined && { region }),
+    ...connection,
+  };
   const cloudWatch = new CloudWatchClient(options);
   return async (DashboardName) => {
     try {

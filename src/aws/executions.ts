@@ -21,7 +21,7 @@ import {
   StepFunctionsUnavailable,
 } from '../core/executions.ts';
 import { tryParseJson } from '../core/json.ts';
-import { createRequestHandler } from './request-handler.ts';
+import { createProxyAwareRequestHandler } from './request-handler.ts';
 
 /** Step Functions normally answers in less than a second. */
 const LIMITS = { requestHandler: { connectionTimeout: 5_000, socketTimeout: 30_000 }, maxAttempts: 5 } as const;
@@ -35,11 +35,15 @@ export const STEP_LIMITS = {
 /** Events per page of the execution history. Each state produces about three. */
 const HISTORY_PAGE_SIZE = 100;
 
-export const openExecutions = (deployment: Deployment, machine: string, settings: SFNClientConfig = {}): Executions =>
-  createExecutions(
+export const createDeploymentExecutionsClient = (
+  deployment: Deployment,
+  machine: string,
+  settings: SFNClientConfig = {},
+): Executions =>
+  createExecutionsClient(
     new SFNClient({
       ...LIMITS,
-      requestHandler: createRequestHandler(LIMITS.requestHandler),
+      requestHandler: createProxyAwareRequestHandler(LIMITS.requestHandler),
       region: deployment.region,
       ...settings,
     }),
@@ -47,10 +51,10 @@ export const openExecutions = (deployment: Deployment, machine: string, settings
   );
 
 /** Opens a state machine's executions from a Lambda step, with the Lambda's Region and short timeouts. */
-export const openExecutionsInLambda = (machine: string, settings: SFNClientConfig = {}): Executions =>
-  createExecutions(new SFNClient({ ...STEP_LIMITS, ...settings }), machine);
+export const createLambdaExecutionsClient = (machine: string, settings: SFNClientConfig = {}): Executions =>
+  createExecutionsClient(new SFNClient({ ...STEP_LIMITS, ...settings }), machine);
 
-function createExecutions(client: SFNClient, machine: string): Executions {
+function createExecutionsClient(client: SFNClient, machine: string): Executions {
   const call = <Output>(send: () => Promise<Output>) => callStepFunctions(machine, send);
   return {
     start: async (name, input) => {
@@ -108,11 +112,11 @@ async function listEnteredStates(
 
 function toEnteredStates({ id = 0, timestamp, stateEnteredEventDetails: details }: HistoryEvent): EnteredState[] {
   if (details?.name === undefined || timestamp === undefined) return [];
-  return [{ event: id, state: details.name, at: timestamp, component: parseTicketComponent(details.input) }];
+  return [{ event: id, state: details.name, at: timestamp, component: parseComponentFromStateInput(details.input) }];
 }
 
 /** The input of each capture state contains a ticket, which names the component. */
-function parseTicketComponent(input = 'null'): string | undefined {
+function parseComponentFromStateInput(input = 'null'): string | undefined {
   const state = tryParseJson(input) as { readonly ticket?: { readonly component?: unknown } } | null | undefined;
   const component = state?.ticket?.component;
   return typeof component === 'string' ? component : undefined;

@@ -6,7 +6,7 @@ import { callStepFunctions } from './executions.ts';
  * Whether the network's backup state machine exists. Every version of the first stack has one, whereas stacks of the
  * first release have no key aliases. Rejects with `StepFunctionsRefused` or `StepFunctionsUnavailable`.
  */
-export async function hasBackupMachine(client: SFNClient, network: string): Promise<boolean> {
+export async function hasBackupStateMachine(client: SFNClient, network: string): Promise<boolean> {
   const wanted = getBackupMachineName(network);
   for (let nextToken: string | undefined; ; ) {
     const command = new ListStateMachinesCommand({ maxResults: 1000, nextToken });

@@ -9,7 +9,7 @@ const USABLE_STATES = ['Enabled', 'Updating'];
  * Returns why a key is at risk, such as `PendingDeletion`, or undefined if it is usable. A key that we may not describe
  * counts as at risk. Rejects with `KmsUnavailable`.
  */
-export async function findKeyProblem(client: KMSClient, keyArn: string): Promise<string | undefined> {
+export async function findKeyUnusableReason(client: KMSClient, keyArn: string): Promise<string | undefined> {
   try {
     const { KeyMetadata } = await callKms(keyArn, () => client.send(new DescribeKeyCommand({ KeyId: keyArn })));
     const { KeyState = 'no state', DeletionDate } = KeyMetadata ?? {};
@@ -31,7 +31,7 @@ const ARN = /^arn:[^:]+:kms:([^:]+):\d+:/;
 export async function inspectKmsKey(getClient: (region?: string) => KMSClient, key: string): Promise<KmsKeyStatus> {
   if (!AWS_KEY_PATTERN.test(key)) return { unseen: 'it is not in AWS KMS' };
   const region = ARN.exec(key)?.[1];
-  const fault = await findKeyProblem(getClient(region), key).catch((error: unknown) => {
+  const fault = await findKeyUnusableReason(getClient(region), key).catch((error: unknown) => {
     if (error instanceof KmsUnavailable) return error;
     throw error;
   });
@@ -54,7 +54,7 @@ export function createKeyInspector(options: KMSClientConfig = {}): (key: string)
 }
 
 /** Returns the ARN of the alias's target key. Undefined if the alias does not exist or access is denied. */
-export async function resolveKeyArn(client: KMSClient, alias: string): Promise<string | undefined> {
+export async function tryResolveKeyAliasToArn(client: KMSClient, alias: string): Promise<string | undefined> {
   try {
     return (await callKms(alias, () => client.send(new DescribeKeyCommand({ KeyId: alias })))).KeyMetadata?.Arn;
   } catch (error) {

@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { toCanonicalBytes } from '../core/canonical.ts';
 import { defineError } from '../core/errors.ts';
 import type { ByteFilter, Encryption } from '../core/ports.ts';
-import { splitHead } from '../io/chunks.ts';
+import { splitStreamIntoHeadAndRest } from '../io/chunks.ts';
 import { CHUNK_BYTES, decryptStream, encryptStream, type StreamKey } from '../io/sealed-stream.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
 
@@ -12,7 +12,7 @@ import { callKms, KmsKeyUnusable } from './kms-errors.ts';
 const MAGIC = 'ledgerhold/kms-envelope/1\n';
 const MAX_HEADER_BYTES = 16_384;
 
-type Context = Readonly<Record<string, string>>;
+type KmsEncryptionContext = Readonly<Record<string, string>>;
 
 const Header = z.strictObject({
   /** ARN of the KMS key. */
@@ -26,7 +26,11 @@ const Header = z.strictObject({
 type Header = z.infer<typeof Header>;
 
 /** Decrypts a file's data key. The caller overwrites it with zeros after use. */
-export type UnwrapKey = (header: { key: string; context: Context; dataKey: Uint8Array }) => Promise<Uint8Array>;
+export type UnwrapKey = (header: {
+  key: string;
+  context: KmsEncryptionContext;
+  dataKey: Uint8Array;
+}) => Promise<Uint8Array>;
 
 /** Encrypts each file with its own data key. Rejects with `KmsKeyUnusable` or `KmsUnavailable`. */
 export function createKmsEncryption(client: KMSClient, keyArn: string): Encryption {
@@ -45,7 +49,7 @@ export function createKmsEncryption(client: KMSClient, keyArn: string): Encrypti
  * Decrypts a file, and yields only authenticated bytes. `expected`: values that its context must have, such as the
  * node. Rejects with `EnvelopeDamaged`, or like `unwrap`.
  */
-export function createEnvelopeDecryption(unwrap: UnwrapKey, expected: Context = {}): ByteFilter {
+export function createEnvelopeDecryption(unwrap: UnwrapKey, expected: KmsEncryptionContext = {}): ByteFilter {
   return (source) => decryptEnvelope(source, unwrap, expected);
 }
 
@@ -76,7 +80,7 @@ interface EncryptOptions {
 async function* encryptEnvelope(
   source: AsyncIterable<Uint8Array>,
   { client, keyArn, onKey }: EncryptOptions,
-  context: Context,
+  context: KmsEncryptionContext,
 ): AsyncIterable<Uint8Array> {
   const command = new GenerateDataKeyCommand({ KeyId: keyArn, KeySpec: 'AES_256', EncryptionContext: context });
   const { Plaintext: dataKey, CiphertextBlob, KeyId } = await callKms(keyArn, () => client.send(command));
@@ -101,9 +105,9 @@ async function* encryptEnvelope(
 async function* decryptEnvelope(
   source: AsyncIterable<Uint8Array>,
   unwrap: UnwrapKey,
-  expected: Context,
+  expected: KmsEncryptionContext,
 ): AsyncIterable<Uint8Array> {
-  const { head, rest } = await splitHead(source, findHeaderLength, MAX_HEADER_BYTES);
+  const { head, rest } = await splitStreamIntoHeadAndRest(source, findHeaderLength, MAX_HEADER_BYTES);
   let dataKey: Uint8Array | undefined;
   try {
     if (head === undefined) throw new EnvelopeDamaged('its header is incomplete');

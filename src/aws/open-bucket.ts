@@ -1,11 +1,11 @@
-import { type BucketState, readBucketState } from './bucket-state.ts';
-import { type BucketAddress, buildBucketOptions } from './open.ts';
-import { testS3Compatibility } from './s3/compatibility.ts';
+import { type BucketProtectionSettings, fetchBucketProtectionSettings } from './bucket-state.ts';
+import { type BucketAddress, createS3ClientAndVaultOptions } from './open.ts';
+import { testCompatibilityIfNotAws } from './s3/compatibility.ts';
 
-/** Reads a bucket's ownership, versioning and Object Lock settings. Rejects like `readBucketState`. */
-export const inspectBucket = (address: BucketAddress): Promise<BucketState> =>
-  readBucketState(buildBucketOptions(address));
+/** Reads a bucket's ownership, versioning and Object Lock settings. Rejects like `fetchBucketProtectionSettings`. */
+export const fetchProtectionSettingsByAddress = (address: BucketAddress): Promise<BucketProtectionSettings> =>
+  fetchBucketProtectionSettings(createS3ClientAndVaultOptions(address));
 
-/** Runs `testS3Compatibility` on a bucket. With `retest`, a bucket that passed before is tested again. */
-export const testBucketSuitability = (address: BucketAddress, retest: boolean): Promise<boolean> =>
-  testS3Compatibility(buildBucketOptions(address), retest);
+/** Runs `testCompatibilityIfNotAws` on a bucket. With `retest`, a bucket that passed before is tested again. */
+export const testS3CompatibilityByAddress = (address: BucketAddress, retest: boolean): Promise<boolean> =>
+  testCompatibilityIfNotAws(createS3ClientAndVaultOptions(address), retest);

@@ -15,7 +15,7 @@ import { createKmsSigner } from './kms-signer.ts';
 import { createDeliveryClient, type DeliverySession } from './members/delivery-session.ts';
 import { createS3Destination } from './members/s3-destination.ts';
 import { createObjectLockResolver } from './object-lock.ts';
-import { createRequestHandler } from './request-handler.ts';
+import { createProxyAwareRequestHandler } from './request-handler.ts';
 import type { S3VaultOptions } from './s3/bucket.ts';
 import { createMemberS3Client, createS3Client } from './s3/client.ts';
 import { createS3Janitor, createS3Vault } from './s3/vault.ts';
@@ -31,21 +31,22 @@ export interface BucketAddress {
   readonly lock?: LockPolicy | undefined;
 }
 
-export const openS3Vault = (address: BucketAddress): Vault => createS3Vault(buildBucketOptions(address));
+export const openS3Vault = (address: BucketAddress): Vault => createS3Vault(createS3ClientAndVaultOptions(address));
 
-export const openS3Janitor = (address: BucketAddress): VaultJanitor => createS3Janitor(buildBucketOptions(address));
+export const openS3Janitor = (address: BucketAddress): VaultJanitor =>
+  createS3Janitor(createS3ClientAndVaultOptions(address));
 
 /** `key`: ARN or alias. Makes no call until something is signed. */
 export const openKmsSigner = (key: string): Signer =>
-  createKmsSigner(new KMSClient({ requestHandler: createRequestHandler({}) }), key);
+  createKmsSigner(new KMSClient({ requestHandler: createProxyAwareRequestHandler({}) }), key);
 
 export const openKmsEncryption = (key: string): Encryption =>
-  createKmsEncryption(new KMSClient({ requestHandler: createRequestHandler({}) }), key);
+  createKmsEncryption(new KMSClient({ requestHandler: createProxyAwareRequestHandler({}) }), key);
 
 /** Inspects KMS keys in any Region. Requests have timeouts, in milliseconds, because `serve` waits for them. */
 export const openKeyInspector = (): ((key: string) => Promise<KmsKeyStatus>) =>
   createKeyInspector({
-    requestHandler: createRequestHandler({
+    requestHandler: createProxyAwareRequestHandler({
       connectionTimeout: 5_000,
       requestTimeout: 20_000,
       throwOnRequestTimeout: true,
@@ -87,11 +88,11 @@ export function openS3Destination(
     const copied = purpose === 'read' ? undefined : source;
     return createDeliveryClient(
       createStsClient(options.source?.region),
-      { ...location, roleArn, purpose, ...(copied && { source: toSessionSource(copied) }) },
+      { ...location, roleArn, purpose, ...(copied && { source: toSessionPolicySourceBucket(copied) }) },
       of,
     );
   };
-  const from = source && { ...buildBucketOptions(source), client: createClient('deliver', source.region) };
+  const from = source && { ...createS3ClientAndVaultOptions(source), client: createClient('deliver', source.region) };
   return createS3Destination(
     {
       ...location,
@@ -108,14 +109,21 @@ export function openS3Destination(
   );
 }
 
-const toSessionSource = ({ bucket, prefix = '', kmsKey }: NonNullable<MemberAddress['source']>) => ({
+const toSessionPolicySourceBucket = ({ bucket, prefix = '', kmsKey }: NonNullable<MemberAddress['source']>) => ({
   bucket,
   prefix: prefix === '' || prefix.endsWith('/') ? prefix : `${prefix}/`,
   ...(kmsKey === undefined ? {} : { kmsKey }),
 });
 
 /** Creates a new S3 client for the bucket. Makes no request. */
-export function buildBucketOptions({ bucket, prefix, region, account, endpoint, lock }: BucketAddress): S3VaultOptions {
+export function createS3ClientAndVaultOptions({
+  bucket,
+  prefix,
+  region,
+  account,
+  endpoint,
+  lock,
+}: BucketAddress): S3VaultOptions {
   const client = createS3Client({
     ...(region === undefined ? {} : { region }),
     ...(endpoint === undefined ? {} : { endpoint }),

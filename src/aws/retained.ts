@@ -7,13 +7,13 @@ import { getKeyAlias } from '../core/deployed-names.ts';
 import { defineError } from '../core/errors.ts';
 import { KEY_ARN } from '../core/partitions.ts';
 import { createStsClient } from './assumed-role.ts';
-import { hasBackupMachine } from './first-stack.ts';
-import { findKeyProblem, resolveKeyArn } from './key-states.ts';
-import { type BucketAddress, buildBucketOptions } from './open.ts';
-import { createRequestHandler } from './request-handler.ts';
-import { createS3Bucket, type S3Bucket, type S3VaultOptions } from './s3/bucket.ts';
+import { hasBackupStateMachine } from './first-stack.ts';
+import { findKeyUnusableReason, tryResolveKeyAliasToArn } from './key-states.ts';
+import { type BucketAddress, createS3ClientAndVaultOptions } from './open.ts';
+import { createProxyAwareRequestHandler } from './request-handler.ts';
+import { createS3BucketContext, type S3Bucket, type S3VaultOptions } from './s3/bucket.ts';
 import { callS3IgnoringError } from './s3/errors.ts';
-import { callSecrets } from './secrets-errors.ts';
+import { callSecretsManager } from './secrets-errors.ts';
 
 /** A key or secret retained from an earlier deployment is unusable in its current state. */
 export const RetainedUnusable = defineError('RetainedUnusable', 'usage');
@@ -43,19 +43,19 @@ export interface RetainedResources extends RetainedSecrets {
   };
 }
 
-export interface NodeClients {
+export interface KmsSecretsSfnClients {
   readonly kms: KMSClient;
   readonly secrets: SecretsManagerClient;
   readonly sfn: SFNClient;
 }
 
-export interface RetainedClients extends NodeClients {
+export interface RetainedClients extends KmsSecretsSfnClients {
   /** The client and location of the vault's bucket. */
   readonly bucket: S3VaultOptions;
 }
 
-export function openNodeClients(region: string): NodeClients {
-  const options = { region, requestHandler: createRequestHandler({}) };
+export function createKmsSecretsSfnClients(region: string): KmsSecretsSfnClients {
+  const options = { region, requestHandler: createProxyAwareRequestHandler({}) };
   return { kms: new KMSClient(options), secrets: new SecretsManagerClient(options), sfn: new SFNClient(options) };
 }
 
@@ -63,15 +63,20 @@ export function openNodeClients(region: string): NodeClients {
  * Whether the network's first stack exists. That stack owns the vault and the keys, and cannot release them while other
  * stacks import them. Detected by the vault key's alias or the state machine, which are deleted with the stack.
  */
-export const isDeployed = async ({ kms, sfn }: Pick<NodeClients, 'kms' | 'sfn'>, network: string): Promise<boolean> =>
-  (await findKeyProblem(kms, getKeyAlias(network, 'Vault'))) === undefined || hasBackupMachine(sfn, network);
+export const isVaultStackDeployed = async (
+  { kms, sfn }: Pick<KmsSecretsSfnClients, 'kms' | 'sfn'>,
+  network: string,
+): Promise<boolean> =>
+  (await findKeyUnusableReason(kms, getKeyAlias(network, 'Vault'))) === undefined ||
+  hasBackupStateMachine(sfn, network);
 
 /** Like `findRetainedResources`, but creates the S3 client for the vault. */
 export const discoverRetainedResources = (
-  clients: NodeClients,
+  clients: KmsSecretsSfnClients,
   vault: BucketAddress,
   known: KnownKeys,
-): Promise<RetainedResources> => findRetainedResources({ ...clients, bucket: buildBucketOptions(vault) }, known);
+): Promise<RetainedResources> =>
+  findRetainedResources({ ...clients, bucket: createS3ClientAndVaultOptions(vault) }, known);
 
 /**
  * Finds all resources of a vault whose stacks were deleted. Read-only. Rejects with `RetainedUnusable` if one of them
@@ -81,7 +86,7 @@ export async function findRetainedResources(
   clients: RetainedClients,
   { network, signing, backups }: KnownKeys,
 ): Promise<RetainedResources> {
-  const bucket = await readBucketSettings(createS3Bucket(clients.bucket));
+  const bucket = await fetchBucketKeyAndLogTarget(createS3BucketContext(clients.bucket));
   if (bucket?.key === undefined) {
     throw new RetainedUnusable(
       `${clients.bucket.bucket} is not encrypted with a key of its own, so no stack of ours has made it`,
@@ -115,8 +120,8 @@ export async function findRetainedSecondVault(
   clients: Pick<RetainedClients, 'kms' | 'bucket'>,
   alias: string,
 ): Promise<RetainedSecondVault | undefined> {
-  if ((await findKeyProblem(clients.kms, alias)) === undefined) return undefined;
-  const { key, accessLogs } = (await readBucketSettings(createS3Bucket(clients.bucket))) ?? {};
+  if ((await findKeyUnusableReason(clients.kms, alias)) === undefined) return undefined;
+  const { key, accessLogs } = (await fetchBucketKeyAndLogTarget(createS3BucketContext(clients.bucket))) ?? {};
   if (key === undefined) return undefined;
   await assertKeysUsable(clients.kms, [key]);
   return { key, ...(accessLogs !== undefined && { accessLogs }) };
@@ -128,10 +133,13 @@ export const discoverRetainedSecondVault = (
   bucket: BucketAddress,
   alias: string,
 ): Promise<RetainedSecondVault | undefined> =>
-  findRetainedSecondVault({ kms: openNodeClients(region).kms, bucket: buildBucketOptions(bucket) }, alias);
+  findRetainedSecondVault(
+    { kms: createKmsSecretsSfnClients(region).kms, bucket: createS3ClientAndVaultOptions(bucket) },
+    alias,
+  );
 
 /** Returns the account of the current credentials, or undefined on any error: the next AWS call will report it. */
-export const fetchCallerAccount = (region: string): Promise<string | undefined> =>
+export const tryFetchCallerAccount = (region: string): Promise<string | undefined> =>
   createStsClient(region)
     .send(new GetCallerIdentityCommand({}))
     .then(
@@ -140,7 +148,7 @@ export const fetchCallerAccount = (region: string): Promise<string | undefined> 
     );
 
 /** The key of a bucket, and where its access is logged. Undefined if there is no such bucket. */
-async function readBucketSettings(bucket: S3Bucket) {
+async function fetchBucketKeyAndLogTarget(bucket: S3Bucket) {
   const { client, at } = bucket;
   const request = Promise.all([
     client.send(new GetBucketEncryptionCommand(at)),
@@ -158,9 +166,12 @@ async function readBucketSettings(bucket: S3Bucket) {
  * Finds the secrets of all current and former nodes of a network, without reading their values. Rejects like
  * `findRetainedResources`, and also if a secret uses a different key than the stacks, which then could not write it.
  */
-export async function findRetainedSecrets({ kms, secrets }: NodeClients, network: string): Promise<RetainedSecrets> {
-  const found = await listIdentitySecrets(secrets, network);
-  const stackKey = await resolveKeyArn(kms, getKeyAlias(network, 'Identities'));
+export async function findRetainedSecrets(
+  { kms, secrets }: KmsSecretsSfnClients,
+  network: string,
+): Promise<RetainedSecrets> {
+  const found = await listIdentitySecretsOrThrowIfDeleting(secrets, network);
+  const stackKey = await tryResolveKeyAliasToArn(kms, getKeyAlias(network, 'Identities'));
   const key = stackKey ?? found.find(({ KmsKeyId }) => KmsKeyId !== undefined)?.KmsKeyId;
   const other = found.find(({ KmsKeyId }) => KmsKeyId !== key);
   if (other !== undefined) {
@@ -180,7 +191,7 @@ async function assertKeysUsable(client: KMSClient, keys: readonly string[]): Pro
   for (const key of keys) {
     if (!KEY_ARN.test(key))
       throw new RetainedUnusable(`${key} is not the full ARN of a key`, 'Write it into the config.');
-    const problem = await findKeyProblem(client, key);
+    const problem = await findKeyUnusableReason(client, key);
     if (problem === undefined) continue;
     throw new RetainedUnusable(
       `the key ${key} of the earlier deployment cannot be used: ${problem}`,
@@ -190,12 +201,15 @@ async function assertKeysUsable(client: KMSClient, keys: readonly string[]): Pro
 }
 
 /** Lists the secrets that hold the identities of the network's nodes. Never reads a value. */
-async function listIdentitySecrets(client: SecretsManagerClient, network: string): Promise<SecretListEntry[]> {
+async function listIdentitySecretsOrThrowIfDeleting(
+  client: SecretsManagerClient,
+  network: string,
+): Promise<SecretListEntry[]> {
   const prefix = `ledgerhold/${network}/`;
   const found: SecretListEntry[] = [];
   for (let NextToken: string | undefined; ; ) {
     const request = { Filters: [{ Key: 'name' as const, Values: [prefix] }], IncludePlannedDeletion: true, NextToken };
-    const page = await callSecrets(prefix, () => client.send(new ListSecretsCommand(request)));
+    const page = await callSecretsManager(prefix, () => client.send(new ListSecretsCommand(request)));
     // The filter ignores case.
     found.push(...(page?.SecretList ?? []).filter(({ Name }) => Name?.startsWith(prefix)));
     NextToken = page?.NextToken;

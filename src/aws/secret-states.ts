@@ -1,5 +1,5 @@
 import { DescribeSecretCommand, type SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { callSecrets } from './secrets-errors.ts';
+import { callSecretsManager } from './secrets-errors.ts';
 
 /** A secret's status in Secrets Manager. Its value is never read. */
 export interface SecretState {
@@ -10,9 +10,9 @@ export interface SecretState {
 }
 
 /** Rejects with `SecretUnusable` if we may not describe the secret, or with `SecretsUnavailable`. */
-export async function readSecretState(client: SecretsManagerClient, id: string): Promise<SecretState> {
+export async function fetchSecretVersionOrFault(client: SecretsManagerClient, id: string): Promise<SecretState> {
   const call = () => client.send(new DescribeSecretCommand({ SecretId: id }));
-  const found = await callSecrets(id, call, 'ResourceNotFoundException');
+  const found = await callSecretsManager(id, call, 'ResourceNotFoundException');
   if (found === undefined) return { fault: 'it does not exist' };
   if (found.DeletedDate !== undefined) return { fault: `it is being deleted since ${found.DeletedDate.toISOString()}` };
   const versions = Object.entries(found.VersionIdsToStages ?? {});

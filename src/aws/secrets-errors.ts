@@ -24,16 +24,16 @@ const PERMANENT_ERRORS: Readonly<Record<string, new (secretId: string, why: stri
  * Calls Secrets Manager, and translates its errors. Resolves to undefined for the `expected` error. The new error has
  * no cause, because an error of the service may contain the secret.
  */
-export async function callSecrets<Output>(
+export async function callSecretsManager<Output>(
   secretId: string,
   call: () => Promise<Output>,
-  expected?: 'ResourceExistsException' | 'InvalidParameterException' | 'ResourceNotFoundException',
+  ignoredErrorName?: 'ResourceExistsException' | 'InvalidParameterException' | 'ResourceNotFoundException',
 ): Promise<Output | undefined> {
   try {
     return await call();
   } catch (error) {
     if (!(error instanceof Error)) throw error;
-    if (error.name === expected) return undefined;
+    if (error.name === ignoredErrorName) return undefined;
     const ErrorClass = PERMANENT_ERRORS[error.name] ?? SecretsUnavailable;
     throw new ErrorClass(secretId, error.name);
   }

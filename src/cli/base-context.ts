@@ -15,10 +15,10 @@ export const createBaseContext = (cli: CliContext): BaseContext => ({
   childEnv: cli.env,
   report: ({ type, message }) => (type === 'warning' ? cli.warn(message) : cli.note(message)),
   resolvePath: (path) => resolveUserPath(cli.cwd, path),
-  formatCommand: (argv, options) => formatCommand(cli.flags.config, argv, options),
+  formatCommand: (argv, options) => formatLedgerholdCommandLine(cli.flags.config, argv, options),
 });
 
-function formatCommand(
+function formatLedgerholdCommandLine(
   configFile: string,
   argv: readonly string[],
   { vault, publicKey = [], identity }: CommandOptions = {},

@@ -12,7 +12,7 @@ import { type CliContext } from './command.ts';
 
 /** Loads the config. Rejects with `ConfigMissing` or `ConfigInvalid`. */
 export async function loadContext(cli: CliContext, access: VaultAccess = {}): Promise<Context> {
-  return createContext(createBaseContext(cli), await loadConfig(cli.flags.config, cli), pickAccess(access));
+  return createContext(createBaseContext(cli), await loadConfig(cli.flags.config, cli), pickVaultAndPublicKey(access));
 }
 
 /** Loads the config if there is one. With `--vault`, an invalid config only fails a command that reads it. */
@@ -21,7 +21,7 @@ export async function loadVaultContext(cli: CliContext, access: VaultAccess): Pr
     return await loadContext(cli, access);
   } catch (error) {
     if (access.vault !== undefined) {
-      return createVaultContext(createBaseContext(cli), pickAccess(access), () => {
+      return createVaultContext(createBaseContext(cli), pickVaultAndPublicKey(access), () => {
         if (error instanceof ConfigMissing) return undefined;
         throw error;
       });
@@ -32,7 +32,7 @@ export async function loadVaultContext(cli: CliContext, access: VaultAccess): Pr
   }
 }
 
-const pickAccess = ({ vault, publicKey }: VaultAccess): VaultAccess => ({
+const pickVaultAndPublicKey = ({ vault, publicKey }: VaultAccess): VaultAccess => ({
   ...(vault !== undefined && { vault }),
   ...(publicKey !== undefined && { publicKey }),
 });

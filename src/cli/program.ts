@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { withoutNewSpaceGrowth } from '../io/new-space.ts';
+import { withoutV8NewSpaceGrowth } from '../io/new-space.ts';
 import {
   type CliContext,
   type CommandResult,
@@ -12,7 +12,7 @@ import { formatExitCodes } from './render/exit-codes.ts';
 import type { Streams } from './render/screen.ts';
 
 /** Runs a command's handler with the parsed global flags. */
-export type Perform = (
+export type HandlerRunner = (
   flags: GlobalFlags,
   subcommand: (context: CliContext) => Promise<CommandResult>,
 ) => Promise<void>;
@@ -25,7 +25,7 @@ export interface ProgramOptions {
 }
 
 /** Builds the argument parser. A command's module is loaded only when that command is run. */
-export function createProgram({ version, streams, json }: ProgramOptions, perform: Perform): Command {
+export function createProgram({ version, streams, json }: ProgramOptions, runHandler: HandlerRunner): Command {
   const cli = new Command('ledgerhold')
     .description('Backup and disaster recovery for distributed-ledger nodes.')
     .version(version, '--version', 'print the version')
@@ -43,20 +43,20 @@ export function createProgram({ version, streams, json }: ProgramOptions, perfor
     })
     .addHelpText('afterAll', formatExitCodes())
     .exitOverride()
-    .hook('preSubcommand', (_program, subcommand) => defineCommand(subcommand, perform));
+    .hook('preSubcommand', (_program, subcommand) => loadAndDefineCommand(subcommand, runHandler));
   for (const { name, summary } of COMMANDS) cli.command(name).description(summary);
   return cli;
 }
 
 /** Loads a command's module, and lets it add its arguments, options and action. */
-export async function defineCommand(command: Command, perform: Perform): Promise<void> {
+export async function loadAndDefineCommand(command: Command, runHandler: HandlerRunner): Promise<void> {
   const subcommand = COMMANDS.find(({ name }) => name === command.name());
   if (subcommand !== undefined)
-    (await withoutNewSpaceGrowth(subcommand.load)).define(command, createHandlerFactory(perform));
+    (await withoutV8NewSpaceGrowth(subcommand.load)).define(command, createHandlerFactory(runHandler));
 }
 
 /** Commander calls an action with the arguments one by one, then options and command. */
-function createHandlerFactory(perform: Perform): HandlerFactory {
+function createHandlerFactory(runHandler: HandlerRunner): HandlerFactory {
   return <Options>(run: (context: CliContext, options: Options, args: readonly string[]) => Promise<CommandResult>) =>
     async (...received: unknown[]) => {
       const command = received.at(-1) as Command;
@@ -64,6 +64,6 @@ function createHandlerFactory(perform: Perform): HandlerFactory {
       const { config, json, quiet, ...options } = command.optsWithGlobals<Partial<GlobalFlags>>();
       const flags = { config: config ?? DEFAULT_CONFIG, json: json === true, quiet: quiet === true };
       // Commander does not know the types of options. Each command declares them.
-      await perform(flags, (context) => run(context, options as Options, command.args));
+      await runHandler(flags, (context) => run(context, options as Options, command.args));
     };
 }

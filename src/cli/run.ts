@@ -25,7 +25,7 @@ const STILL_ENDING =
   'Ending: waiting for running work, a few minutes at most. Send the same signal again to end at once.';
 
 /** Runs a command line, given without the program's name. Resolves to the exit code. Never rejects. */
-export async function run(args: readonly string[], deps: CliDeps): Promise<ExitCode> {
+export async function runCommandLine(args: readonly string[], deps: CliDeps): Promise<ExitCode> {
   const abort = new AbortController();
   let reported: NodeJS.Timeout | undefined;
   const stopListening = deps.onSignal((signal) => {
@@ -33,14 +33,18 @@ export async function run(args: readonly string[], deps: CliDeps): Promise<ExitC
     reported ??= setTimeout(() => createScreen(deps, peekGlobalFlags(args)).note(STILL_ENDING), SILENT_MS);
   });
   try {
-    return await dispatch(args, deps, abort.signal);
+    return await runCommandAndPrintResult(args, deps, abort.signal);
   } finally {
     clearTimeout(reported);
     stopListening();
   }
 }
 
-async function dispatch(args: readonly string[], deps: CliDeps, signal: AbortSignal): Promise<ExitCode> {
+async function runCommandAndPrintResult(
+  args: readonly string[],
+  deps: CliDeps,
+  signal: AbortSignal,
+): Promise<ExitCode> {
   let flags = peekGlobalFlags(args);
   let result: CommandResult | undefined;
   const parser = createProgram({ version: deps.version, streams: deps, json: flags.json }, async (parsed, handler) => {
@@ -50,7 +54,7 @@ async function dispatch(args: readonly string[], deps: CliDeps, signal: AbortSig
   try {
     await parser.parseAsync(rewriteHelpCommand(args), { from: 'user' });
   } catch (error) {
-    return reportFailure(error, createScreen(deps, flags), signal);
+    return printFailureAndGetExitCode(error, createScreen(deps, flags), signal);
   }
   if (result === undefined) return 0;
   deps.onResult?.(result);
@@ -69,16 +73,16 @@ const peekGlobalFlags = (args: readonly string[]): GlobalFlags => ({
 const rewriteHelpCommand = ([first, ...rest]: readonly string[]): string[] =>
   first === 'help' ? [...rest, '--help'] : [...(first === undefined ? [] : [first]), ...rest];
 
-function reportFailure(error: unknown, { failure }: Screen, signal: AbortSignal): ExitCode {
+function printFailureAndGetExitCode(error: unknown, { failure }: Screen, signal: AbortSignal): ExitCode {
   // Commander also throws for help and version.
   if (error instanceof CommanderError && error.exitCode === 0) return 0;
-  const reported = translateError(error, signal);
+  const reported = toAbortReasonOrUsageError(error, signal);
   const exit = getExitCode(reported);
   failure(reported, exit);
   return exit;
 }
 
-function translateError(error: unknown, signal: AbortSignal): unknown {
+function toAbortReasonOrUsageError(error: unknown, signal: AbortSignal): unknown {
   // After an interruption, any error is its consequence.
   if (signal.aborted) return signal.reason;
   if (!(error instanceof CommanderError)) return error;

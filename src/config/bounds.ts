@@ -1,6 +1,6 @@
 import type * as z from 'zod';
 
-type Bound = z.core.$ZodRawIssue<z.core.$ZodIssueTooSmall | z.core.$ZodIssueTooBig>;
+type SizeLimitIssue = z.core.$ZodRawIssue<z.core.$ZodIssueTooSmall | z.core.$ZodIssueTooBig>;
 
 /** Singular and plural unit, by the type of the value. */
 const UNITS: Readonly<Record<string, readonly [string, string]>> = {
@@ -9,7 +9,7 @@ const UNITS: Readonly<Record<string, readonly [string, string]>> = {
 };
 
 /** Returns the message for a string or list of the wrong length, or for a number out of range. */
-export function describeBound(issue: Bound): string {
+export function describeSizeLimitIssue(issue: SizeLimitIssue): string {
   const { origin, inclusive = true, exact = false } = issue;
   const [limit, isMinimum] = issue.code === 'too_small' ? [issue.minimum, true] : [issue.maximum, false];
   const units = UNITS[origin];

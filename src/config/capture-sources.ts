@@ -1,5 +1,5 @@
 import type { CaptureSource, CaptureSources } from '../core/snapshots/capture-sources.ts';
-import { getSetLedger, listFetchedComponents } from '../protocols/registry.ts';
+import { getSetLedger, listNonDatabaseComponents } from '../protocols/registry.ts';
 import type { ComponentConfig, PostgresConfig, SetNode } from './nodes.ts';
 import { isSetNode } from './order.ts';
 import type { Config } from './schema.ts';
@@ -19,7 +19,7 @@ export interface FargateNode {
 
 /** The sources that the steps on AWS need, by node and component. Never has a secret. */
 export function getCaptureSources({ nodes }: Config): CaptureSources {
-  return Object.fromEntries(nodes.filter(isSetNode).map((node) => [node.name, getNodeSources(node)]));
+  return Object.fromEntries(nodes.filter(isSetNode).map((node) => [node.name, getNodeCaptureSources(node)]));
 }
 
 /** The nodes with dump tasks, and where these run. */
@@ -33,12 +33,12 @@ export function getFargateNodes({ nodes }: Config): Readonly<Record<string, Farg
   );
 }
 
-function getNodeSources(node: SetNode): CaptureSources[string] {
+function getNodeCaptureSources(node: SetNode): CaptureSources[string] {
   const databases = Object.entries(node.components).map(([name, component]) => [
     name,
     toDatabaseSource(component, node),
   ]);
-  const fetched = listFetchedComponents(node);
+  const fetched = listNonDatabaseComponents(node);
   return Object.fromEntries([...fetched.map(({ component, onAws }) => [component, onAws]), ...databases]);
 }
 
@@ -47,7 +47,7 @@ function toDatabaseSource({ postgres, rds, rdsCluster }: ComponentConfig, node: 
   if (rdsCluster !== undefined) return { rds: { cluster: rdsCluster } };
   if (postgres === undefined) throw new TypeError('a component has no source');
   const at = typeof postgres.url === 'string' ? stripUsername(postgres.url) : 'an address that is a secret';
-  const address = node.fargate === undefined ? undefined : getTaskAddress(postgres);
+  const address = node.fargate === undefined ? undefined : getAddressIfUsableByDumpTask(postgres);
   if (address === undefined) return { elsewhere: { kind: 'postgres', at } };
   const participant = getSetLedger(node.protocol).getIdentity?.(node);
   const bytesPerSecond = node.rateLimit;
@@ -63,7 +63,7 @@ function toDatabaseSource({ postgres, rds, rdsCluster }: ComponentConfig, node: 
  * A task has no access to this machine's files, programs and environment. It needs a plain address, or an AWS secret
  * with the address.
  */
-function getTaskAddress({ url, database, sslRootCert, via, tools }: PostgresConfig) {
+function getAddressIfUsableByDumpTask({ url, database, sslRootCert, via, tools }: PostgresConfig) {
   if ([database, sslRootCert, via, tools].some((each) => each !== undefined)) return undefined;
   if (typeof url === 'string') return { url };
   const arn = url.secretsManager;

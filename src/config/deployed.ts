@@ -1,10 +1,10 @@
-import { type AwsAlarm, type AwsRule, awsAlarms, getAwsRule } from '../core/alarms/alarms.ts';
+import { type AwsAlarm, type AwsRule, awsAlarms, getCloudWatchAlarmRule } from '../core/alarms/alarms.ts';
 import { type Dimension, GAUGES } from '../core/alarms/gauges.ts';
 import type { Deployed } from '../core/cost/cost.ts';
 import type { CaptureSource } from '../core/snapshots/capture-sources.ts';
 import { listCaptureSecretArns } from '../core/snapshots/capture-sources.ts';
 import { getDrilledNodes } from './drilled-nodes.ts';
-import { groupNodes, type NodeGroup } from './node-groups.ts';
+import { groupNodesIntoStacks, type NodeGroup } from './node-groups.ts';
 import { isChainNode } from './order.ts';
 import type { Config } from './schema.ts';
 
@@ -29,22 +29,22 @@ interface MonitoredStack {
  * constructs in `lib`.
  */
 export function countDeployedResources(config: Config): Deployed {
-  const groups = groupNodes(config);
+  const groups = groupNodesIntoStacks(config);
   const sources = groups.flatMap(({ captures }) => Object.values(captures).flatMap((each) => Object.values(each)));
   const chains = config.nodes.filter(isChainNode).length;
   const members = (config.members ?? []).some((member) => 'account' in member);
   const drilled = getDrilledNodes(config).length;
   const stacks: readonly MonitoredStack[] = [
     ...groups.map((group, index) => ({
-      nodes: getMonitoredNodes(group),
-      has: getStackSingletons(index === 0, sources, config),
+      nodes: summarizeEnabledNodes(group),
+      has: getOncePerStackAlarms(index === 0, sources, config),
     })),
     ...Array.from({ length: chains }, () => CHAIN),
     ...(members ? [{ nodes: [], has: new Set(['members'] as const) }] : []),
     ...(drilled > 0 ? [{ nodes: [], drilled, has: new Set(['drills'] as const) }] : []),
   ];
   const alarms = stacks.map((stack) => awsAlarms.map((name) => ({ name, count: countAlarms(name, stack) })));
-  const paging = alarms.map((each) => sumCounts(each.filter(({ name }) => getAwsRule(name).pages)));
+  const paging = alarms.map((each) => sumCounts(each.filter(({ name }) => getCloudWatchAlarmRule(name).pages)));
   const secrets = sources.filter(isStoredAsSecret).length;
   const nodes = stacks.flatMap((stack) => stack.nodes);
   return {
@@ -54,8 +54,8 @@ export function countDeployedResources(config: Config): Deployed {
       0,
     ),
     metrics:
-      countMetrics('network') +
-      countMetrics('node') * nodes.length +
+      countGaugesWithDimension('network') +
+      countGaugesWithDimension('node') * nodes.length +
       nodes.filter(({ replicated }) => replicated === true).length +
       stacks.flatMap((stack) => (stack.chain === true ? stack.nodes : [])).length +
       sumCounts(nodes.map(({ components: count }) => ({ count }))),
@@ -71,7 +71,7 @@ const MAX_ALARMS_PER_RULE = 50;
 /** Whether the source is node identities or keys, which are copied to Secrets Manager. */
 const isStoredAsSecret = (source: CaptureSource): boolean => 'identities' in source || 'fetched' in source;
 
-const getMonitoredNodes = ({ nodes, captures }: NodeGroup): MonitoredStack['nodes'] =>
+const summarizeEnabledNodes = ({ nodes, captures }: NodeGroup): MonitoredStack['nodes'] =>
   nodes
     .filter(({ enabled }) => enabled)
     .map(({ run: { node, components }, replication }) => {
@@ -87,13 +87,13 @@ const CHAIN: MonitoredStack = {
   has: new Set(PER_WORKFLOW),
 };
 
-function getStackSingletons(
-  first: boolean,
+function getOncePerStackAlarms(
+  isFirstStack: boolean,
   sources: readonly CaptureSource[],
   { aws, secondVault }: Config,
 ): MonitoredStack['has'] {
   const has = new Set<AwsRule['each'] | AwsAlarm>(PER_WORKFLOW);
-  if (!first) return has;
+  if (!isFirstStack) return has;
   for (const each of ['retention', 'RETENTION_FAILED', 'KEY_ENDANGERED', 'WATCHDOG_SILENT'] as const) has.add(each);
   if (sources.some((source) => 'rds' in source)) has.add('SNAPSHOT_QUOTA');
   if (aws !== undefined && secondVault?.s3 !== undefined && secondVault.s3.endpoint === undefined)
@@ -102,7 +102,7 @@ function getStackSingletons(
 }
 
 function countAlarms(name: AwsAlarm, { nodes, chain, drilled = 0, has }: MonitoredStack): number {
-  const { each, metric } = getAwsRule(name);
+  const { each, metric } = getCloudWatchAlarmRule(name);
   const watched = nodes.filter(({ hasIdentitiesSecret, secrets }) => {
     if (name === 'IDENTITIES_MISSING') return hasIdentitiesSecret;
     return name !== 'IDENTITY_UNREADABLE' || secrets;
@@ -116,7 +116,7 @@ function countAlarms(name: AwsAlarm, { nodes, chain, drilled = 0, has }: Monitor
 }
 
 /** Counts metrics per network or node. Only some nodes have `ReplicationFaults`, only chains `Replacements`. */
-const countMetrics = (dimension: Dimension): number =>
+const countGaugesWithDimension = (dimension: Dimension): number =>
   Object.entries(GAUGES).filter(
     ([name, { of }]) => of.at(-1) === dimension && !['ReplicationFaults', 'Replacements'].includes(name),
   ).length;

@@ -12,5 +12,5 @@ export function getIntervalSeconds(node: AnyNode): number {
 }
 
 /** A chain's settings until somebody changes them in the vault. */
-export const getInitialSettings = ({ enabled, timesADay }: EthereumNode): ChainSettings =>
+export const getInitialChainSettings = ({ enabled, timesADay }: EthereumNode): ChainSettings =>
   ChainSettings.parse({ enabled, timesADay });

@@ -14,21 +14,21 @@ const UNUSED_BY_STACKS = { vault: { folder: '.' }, signing: { kms: 'unread' }, e
  * Like `parseConfig`, for `cdk deploy` and the steps before it: `vault`, `signing` and `encryption` may be missing.
  * Paths of genesis files and public keys are resolved against the config's folder.
  */
-export function parseForDeployment(file: string, text: string): Config {
-  const config = parseConfig(file, text, { defaults: UNUSED_BY_STACKS, validate: findScheduleProblems });
+export function parseConfigForCdkDeploy(file: string, text: string): Config {
+  const config = parseConfig(file, text, { defaults: UNUSED_BY_STACKS, validate: findNonCronIntervalProblems });
   const nodes = config.nodes.map((node) => {
     if (!isChainNode(node) || node.restore?.genesis === undefined) return node;
     return { ...node, restore: { ...node.restore, genesis: resolve(dirname(file), node.restore.genesis) } };
   });
   const { earlier } = config.signing;
   if (earlier === undefined) return { ...config, nodes };
-  const isKey = (entry: string) => entry.includes('-----BEGIN') || Sha256.safeParse(entry).success;
-  const keys = earlier.map((entry) => (isKey(entry) ? entry : resolve(dirname(file), entry)));
+  const isPemOrFingerprint = (entry: string) => entry.includes('-----BEGIN') || Sha256.safeParse(entry).success;
+  const keys = earlier.map((entry) => (isPemOrFingerprint(entry) ? entry : resolve(dirname(file), entry)));
   return { ...config, nodes, signing: { ...config.signing, earlier: keys } };
 }
 
 /** Finds intervals that `serve` supports but EventBridge does not. A ledger's default interval suits both. */
-const findScheduleProblems = ({ nodes }: Config, sourceMap: SourceMap): Problem[] =>
+const findNonCronIntervalProblems = ({ nodes }: Config, sourceMap: SourceMap): Problem[] =>
   nodes.flatMap((node, index) => {
     if (isChainNode(node) || node.every === undefined) return [];
     try {
@@ -54,5 +54,5 @@ export function isVaultPendingDeployment(file: string, text: string): boolean {
 }
 
 /** Like `parseConfig`. If the vault is not deployed yet, its location and keys are placeholders for display. */
-export const parseForPlan = (file: string, text: string): Config =>
+export const parseConfigWithPlaceholderVault = (file: string, text: string): Config =>
   parseConfig(file, text, isVaultPendingDeployment(file, text) ? { defaults: PLACEHOLDERS } : {});

@@ -1,4 +1,4 @@
-import { listFetchedComponents } from '../protocols/registry.ts';
+import { listNonDatabaseComponents } from '../protocols/registry.ts';
 import type { AnyNode } from './nodes.ts';
 import { isChainNode } from './order.ts';
 import type { Config } from './schema.ts';
@@ -10,7 +10,7 @@ import type { Config } from './schema.ts';
 export function runsOnAws({ aws }: Config, node: AnyNode): boolean {
   if (aws === undefined || isChainNode(node)) return false;
   if (Object.values(node.components).some(({ postgres }) => postgres !== undefined)) return false;
-  return listFetchedComponents(node).every(({ onAws }) => !('elsewhere' in onAws));
+  return listNonDatabaseComponents(node).every(({ onAws }) => !('elsewhere' in onAws));
 }
 
 /** Whether a node's dumps and keys get into the vault without encryption. On AWS the stack's own key encrypts them. */

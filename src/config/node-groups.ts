@@ -21,7 +21,7 @@ export interface NodeGroup {
  * A node needs up to 10 (its schedule and alarms), 6 more with dump tasks, and up to 2 for each component.
  */
 const MAX_NODE_RESOURCES = 350;
-const estimateResources = (group: NodeGroup): number =>
+const estimateStackResourceCount = (group: NodeGroup): number =>
   group.nodes.reduce((sum, { run }) => sum + 10 + 2 * run.components.length, 0) + 6 * Object.keys(group.fargate).length;
 
 /**
@@ -29,7 +29,7 @@ const estimateResources = (group: NodeGroup): number =>
  * of the same private network share a group. Each node goes into the newest group of its network, or a new one, so
  * adding a node at the end moves no other. There is always a first group.
  */
-export function groupNodes(config: Config): readonly NodeGroup[] {
+export function groupNodesIntoStacks(config: Config): readonly NodeGroup[] {
   const captures = getCaptureSources(config);
   const tasks = getFargateNodes(config);
   const vpcs = new Map(config.nodes.filter(isSetNode).map((node) => [node.name as string, node.vpc]));
@@ -59,7 +59,7 @@ function fitsInStack(network: string, group: NodeGroup): boolean {
   return (
     computeCaptureEnvironmentBytes(network, captures, vpcs) <= ENVIRONMENT_LIMIT &&
     estimateEnvironmentBytes(captures, Object.keys(fargate).length) <= ROUGH_LIMIT &&
-    estimateResources(group) <= MAX_NODE_RESOURCES
+    estimateStackResourceCount(group) <= MAX_NODE_RESOURCES
   );
 }
 

@@ -3,13 +3,18 @@ import { ComponentName } from '../core/names.ts';
 import type { Run } from '../core/sets/run.ts';
 import { type OneMoment, type SourceIdentity, sortIntoWaves } from '../core/sets/waves.ts';
 import type { Protocol } from '../protocols/protocol.ts';
-import { getLedger, getProtocol, getSetLedger, listFetchedComponents } from '../protocols/registry.ts';
+import { getLedger, getProtocol, getSetLedger, listNonDatabaseComponents } from '../protocols/registry.ts';
 import type { AnyNode, ComponentConfig, EthereumNode, PostgresConfig, SetNode } from './nodes.ts';
-import { getPayloadNodes } from './payloads.ts';
+import { listChainCompanionNodes } from './payloads.ts';
 import { createProblem } from './problems.ts';
 import type { SourceMap } from './source-map.ts';
 import { type Path, type Problem } from './source-map.ts';
-import { type ConfiguredComponent, findQuiesceProblems, findTopologyProblems, getQuiesceSupport } from './topology.ts';
+import {
+  type ConfiguredComponent,
+  findQuiescedDatabasesWithoutPositions,
+  findTopologyProblems,
+  getQuiesceStatus,
+} from './topology.ts';
 
 /** Converts a configured component to the form used in a run's input. */
 export const toRunComponent = ({ component, role, reads }: ConfiguredComponent): Run['components'][number] => ({
@@ -31,10 +36,10 @@ export function getComponents(
     path: [...path, 'components', component],
     source:
       source.postgres === undefined
-        ? toInstanceIdentity(source)
-        : (resolved?.(component) ?? toUnresolvedIdentity(source.postgres)),
+        ? toRdsSourceIdentity(source)
+        : (resolved?.(component) ?? toIdentityFromAddressText(source.postgres)),
   }));
-  const fetched = listFetchedComponents(node);
+  const fetched = listNonDatabaseComponents(node);
   return [
     ...fetched.map(({ component, source: { at } }) => ({
       component,
@@ -53,9 +58,12 @@ export const isChainNode = (node: AnyNode): node is EthereumNode => getLedger(no
 export const isSetNode = (node: AnyNode): node is SetNode => !isChainNode(node);
 
 /** Problems with names, order and roles of all nodes. Secret addresses are compared by the names of their secrets. */
-export function findOrderProblems({ nodes }: { readonly nodes: readonly AnyNode[] }, sourceMap: SourceMap): Problem[] {
+export function findNodeNameAndTopologyProblems(
+  { nodes }: { readonly nodes: readonly AnyNode[] },
+  sourceMap: SourceMap,
+): Problem[] {
   const names = nodes.map(({ name }) => name);
-  const reservedNames = getPayloadNodes({ nodes }).map(({ name }) => name);
+  const reservedNames = listChainCompanionNodes({ nodes }).map(({ name }) => name);
   return nodes.flatMap((node, index) => {
     const path = ['nodes', index];
     const isDuplicate = names.indexOf(node.name) < index;
@@ -65,14 +73,14 @@ export function findOrderProblems({ nodes }: { readonly nodes: readonly AnyNode[
         ? [createProblem([...path, 'name'], 'this name is used for the sets of a chain’s private payloads', sourceMap)]
         : []),
       ...(isSetNode(node)
-        ? [...findNodeProblems(node, path, sourceMap), ...findVolumeProblems(node, path, sourceMap)]
+        ? [...findComponentProblems(node, path, sourceMap), ...findVolumesWithoutQuiesce(node, path, sourceMap)]
         : []),
     ];
   });
 }
 
 /** Reports volume captures without `quiesce`: positions are reliable only if nothing writes during the snapshot. */
-function findVolumeProblems(node: SetNode, path: Path, sourceMap: SourceMap): Problem[] {
+function findVolumesWithoutQuiesce(node: SetNode, path: Path, sourceMap: SourceMap): Problem[] {
   const { writers } = getSetLedger(node.protocol);
   if (writers?.(node) !== undefined) return [];
   const message =
@@ -86,18 +94,19 @@ function findVolumeProblems(node: SetNode, path: Path, sourceMap: SourceMap): Pr
   );
 }
 
-function findNodeProblems(node: SetNode, path: Path, sourceMap: SourceMap): Problem[] {
+function findComponentProblems(node: SetNode, path: Path, sourceMap: SourceMap): Problem[] {
   const components = getComponents(node, path);
   const protocol = getProtocol(node.protocol);
-  const conflict = findFirstConflict(components, protocol, getQuiesceSupport(node));
+  const conflict = findFirstCaptureOrderConflict(components, protocol, getQuiesceStatus(node));
   const missing = Object.entries(protocol.roles)
     .filter(([role, { required }]) => required && !components.some((component) => component.role === role))
     .map(([role, { holds }]) =>
       createProblem([...path, 'components'], `no component is the ${role} (${holds})`, sourceMap),
     );
-  const topologyProblems = [...findTopologyProblems(components, protocol), ...findQuiesceProblems(node, path)].map(
-    (each) => createProblem(each.path, each.message, sourceMap),
-  );
+  const topologyProblems = [
+    ...findTopologyProblems(components, protocol),
+    ...findQuiescedDatabasesWithoutPositions(node, path),
+  ].map((each) => createProblem(each.path, each.message, sourceMap));
   return [
     ...(conflict === undefined
       ? []
@@ -112,7 +121,7 @@ function findNodeProblems(node: SetNode, path: Path, sourceMap: SourceMap): Prob
 }
 
 /** The first component that conflicts with the ones before it. */
-export function findFirstConflict(
+export function findFirstCaptureOrderConflict(
   components: readonly ConfiguredComponent[],
   protocol: Protocol,
   oneMoment: OneMoment,
@@ -128,13 +137,13 @@ export function findFirstConflict(
   return undefined;
 }
 
-const toInstanceIdentity = ({ rds, rdsCluster }: Pick<ComponentConfig, 'rds' | 'rdsCluster'>): SourceIdentity => ({
+const toRdsSourceIdentity = ({ rds, rdsCluster }: Pick<ComponentConfig, 'rds' | 'rdsCluster'>): SourceIdentity => ({
   kind: 'instance',
   instance: rds ?? rdsCluster ?? '',
 });
 
 /** Compares addresses by their text in the config: the same text means the same database. */
-function toUnresolvedIdentity({ url, via = '' }: PostgresConfig): SourceIdentity {
+function toIdentityFromAddressText({ url, via = '' }: PostgresConfig): SourceIdentity {
   const address = typeof url === 'string' ? url : Object.entries(url).flat().join(' ');
   return { kind: 'database', server: via === '' ? 'its server' : `the server of ${via}`, database: address };
 }

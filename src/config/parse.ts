@@ -1,8 +1,8 @@
 import type * as z from 'zod';
 import { LedgerholdError } from '../core/errors.ts';
 import { formatCount } from '../core/format-count.ts';
-import { describeBound } from './bounds.ts';
-import { findOrderProblems } from './order.ts';
+import { describeSizeLimitIssue } from './bounds.ts';
+import { findNodeNameAndTopologyProblems } from './order.ts';
 import { MISSING, toProblems } from './problems.ts';
 import { Config } from './schema.ts';
 import { type Problem, parseWithSourceMap, type SourceMap } from './source-map.ts';
@@ -47,19 +47,26 @@ export function parseConfig(file: string, text: string, { defaults, validate }: 
   const sourceMap = parseWithSourceMap(file, text);
   if (sourceMap.syntax.length > 0) throw new ConfigInvalid(file, sourceMap.syntax);
   const { root } = sourceMap;
-  const given = typeof root === 'object' && root !== null && !Array.isArray(root) ? { ...defaults, ...root } : root;
-  const parsed = Config.safeParse(given, { error: getDefaultMessage });
+  const withDefaults =
+    typeof root === 'object' && root !== null && !Array.isArray(root) ? { ...defaults, ...root } : root;
+  const parsed = Config.safeParse(withDefaults, { error: getDefaultMessage });
   if (!parsed.success) {
-    const onAws = typeof given === 'object' && given !== null && 'aws' in given;
-    throw new ConfigInvalid(file, toProblems(parsed.error, sourceMap).map(onAws ? addOutputsHint : (each) => each));
+    const onAws = typeof withDefaults === 'object' && withDefaults !== null && 'aws' in withDefaults;
+    throw new ConfigInvalid(
+      file,
+      toProblems(parsed.error, sourceMap).map(onAws ? addCdkOutputsHintIfMissing : (each) => each),
+    );
   }
-  const problems = [...findOrderProblems(parsed.data, sourceMap), ...(validate?.(parsed.data, sourceMap) ?? [])];
+  const problems = [
+    ...findNodeNameAndTopologyProblems(parsed.data, sourceMap),
+    ...(validate?.(parsed.data, sourceMap) ?? []),
+  ];
   if (problems.length > 0) throw new ConfigInvalid(file, problems);
   return parsed.data;
 }
 
 /** `cdk deploy` creates the vault and its keys, so the message for these missing sections points to its outputs. */
-const addOutputsHint = (problem: Problem): Problem =>
+const addCdkOutputsHintIfMissing = (problem: Problem): Problem =>
   ['vault', 'signing', 'encryption'].includes(problem.path) && problem.message === MISSING
     ? { ...problem, message: `${MISSING}: after \`cdk deploy\`, \`ledgerhold init --outputs FILE\` writes it` }
     : problem;
@@ -69,7 +76,7 @@ const addOutputsHint = (problem: Problem): Problem =>
  * list of valid keys, because zod does not retain them.
  */
 function getDefaultMessage(issue: z.core.$ZodRawIssue): string | undefined {
-  if (issue.code === 'too_small' || issue.code === 'too_big') return describeBound(issue);
+  if (issue.code === 'too_small' || issue.code === 'too_big') return describeSizeLimitIssue(issue);
   const { inst } = issue as { inst?: { shape?: object } };
   return issue.code === 'unrecognized_keys' && inst?.shape !== undefined
     ? Object.keys(inst.shape).join(' ')

@@ -20,23 +20,23 @@ interface Finding {
 
 /** All problems from zod, in the order of the file. */
 export function toProblems(error: z.ZodError, sourceMap: SourceMap): Problem[] {
-  return dropFollowUpIssues(error.issues as Issue[])
+  return dropIssuesCausedByWrongType(error.issues as Issue[])
     .flatMap((issue) => toFindings(issue, [], sourceMap))
-    .map((finding) => locateFinding(finding, sourceMap))
+    .map((finding) => toProblemWithPosition(finding, sourceMap))
     .sort((a, b) => a.line - b.line || a.column - b.column);
 }
 
 /** Leaves out problems that follow from a wrong type, such as the length of a text that should be a list. */
-function dropFollowUpIssues(issues: readonly Issue[]): readonly Issue[] {
+function dropIssuesCausedByWrongType(issues: readonly Issue[]): readonly Issue[] {
   const wrongTypePaths = new Set(issues.flatMap(({ code, path }) => (code === 'invalid_type' ? [path.join('.')] : [])));
   return issues.filter(({ code, path }) => code === 'invalid_type' || !wrongTypePaths.has(path.join('.')));
 }
 
 /** Makes a problem that the schema does not find. `atKey`: at the key instead of the value. */
 export const createProblem = (path: Path, message: string, sourceMap: SourceMap, { atKey = false } = {}): Problem =>
-  locateFinding({ path, message, atKey }, sourceMap);
+  toProblemWithPosition({ path, message, atKey }, sourceMap);
 
-function locateFinding({ path, message, candidates, word, atKey }: Finding, sourceMap: SourceMap): Problem {
+function toProblemWithPosition({ path, message, candidates, word, atKey }: Finding, sourceMap: SourceMap): Problem {
   const value = atKey === true ? undefined : sourceMap.formatValue(path);
   const suggestion = candidates === undefined || word === undefined ? undefined : findNearestWord(word, candidates);
   return {
@@ -44,13 +44,13 @@ function locateFinding({ path, message, candidates, word, atKey }: Finding, sour
     ...sourceMap.locate(path, atKey === true),
     path: formatPath(path),
     ...(value === undefined ? {} : { value }),
-    message: candidates === undefined ? message : `${message}; ${formatChoices(candidates)}`,
+    message: candidates === undefined ? message : `${message}; ${formatValidValuesHint(candidates)}`,
     ...(suggestion === undefined ? {} : { nearest: suggestion }),
   };
 }
 
 /** Lists at most 12 values, because nobody reads more. */
-const formatChoices = (candidates: readonly string[]): string =>
+const formatValidValuesHint = (candidates: readonly string[]): string =>
   candidates.length > 12 ? `there are ${candidates.length} valid ones` : `use ${candidates.join(', ')}`;
 
 function toFindings(issue: Issue, base: Path, sourceMap: SourceMap): Finding[] {
@@ -70,7 +70,7 @@ function toFindings(issue: Issue, base: Path, sourceMap: SourceMap): Finding[] {
     case 'invalid_value':
       return [{ path, message: 'not a valid value', candidates: issue.values.map(String), word }];
     case 'invalid_union':
-      return toUnionFindings(issue, path, sourceMap);
+      return toFindingsOfClosestUnionVariant(issue, path, sourceMap);
     case 'invalid_key':
       return [{ path, message: `${issue.issues[0]?.message ?? 'not a valid name'}`, atKey: true }];
     case 'invalid_type':
@@ -81,7 +81,11 @@ function toFindings(issue: Issue, base: Path, sourceMap: SourceMap): Finding[] {
 }
 
 /** For a union, reports only the most likely variant: the one with the right type and the fewest problems. */
-function toUnionFindings(issue: z.core.$ZodIssueInvalidUnion, path: Path, sourceMap: SourceMap): Finding[] {
+function toFindingsOfClosestUnionVariant(
+  issue: z.core.$ZodIssueInvalidUnion,
+  path: Path,
+  sourceMap: SourceMap,
+): Finding[] {
   if (issue.errors.length > 0 && sourceMap.getValue(path) === undefined) return [{ path, message: MISSING }];
   if ('options' in issue && issue.errors.length === 0) {
     const candidates = (issue.options as unknown[]).map(String);
@@ -92,7 +96,7 @@ function toUnionFindings(issue: z.core.$ZodIssueInvalidUnion, path: Path, source
   const branches = issue.errors.map((errors) => ({ errors, hasWrongType: errors.some(isWrongTypeAtRoot) }));
   const ofType = branches.filter(({ hasWrongType }) => !hasWrongType);
   const [best] = (ofType.length > 0 ? ofType : branches).sort((a, b) => a.errors.length - b.errors.length);
-  return dropFollowUpIssues(best?.errors ?? []).flatMap((each) => toFindings(each, path, sourceMap));
+  return dropIssuesCausedByWrongType(best?.errors ?? []).flatMap((each) => toFindings(each, path, sourceMap));
 }
 
 const isWrongTypeAtRoot = (issue: Issue): boolean =>

@@ -107,7 +107,7 @@ const KeyArn = z.string().regex(KEY_ARN, { error: 'write the full ARN of a KMS k
 const isDefined = (value: unknown): boolean => value !== undefined;
 
 /** `location` and `keys` must each be complete or absent. Keys need a location; a location may have lost its keys. */
-const isValidAdoption = (location: readonly unknown[], keys: readonly unknown[]): boolean =>
+const areRetainedVaultFieldsConsistent = (location: readonly unknown[], keys: readonly unknown[]): boolean =>
   new Set(location.map(isDefined)).size === 1 &&
   new Set(keys.map(isDefined)).size === 1 &&
   (isDefined(location[0]) || !isDefined(keys[0]));
@@ -137,10 +137,14 @@ const Retained = z
       .optional()
       .describe('The key of the second vault’s bucket, and the bucket of its access logs. Default: a new bucket'),
   })
-  .refine(({ bucket, keys: { vault, backups, signing } }) => isValidAdoption([bucket, vault], [backups, signing]), {
-    error:
-      'a vault is adopted with its three keys: write `bucket`, `keys.vault`, `keys.backups` and `keys.signing`; leave out the last two only if they were lost with their Region',
-  });
+  .refine(
+    ({ bucket, keys: { vault, backups, signing } }) =>
+      areRetainedVaultFieldsConsistent([bucket, vault], [backups, signing]),
+    {
+      error:
+        'a vault is adopted with its three keys: write `bucket`, `keys.vault`, `keys.backups` and `keys.signing`; leave out the last two only if they were lost with their Region',
+    },
+  );
 export type Retained = z.infer<typeof Retained>;
 
 const Aws = z.strictObject({

@@ -34,7 +34,7 @@ interface SecretReference {
   readonly secret: Secret;
 }
 
-export function* findSecrets(part: object, path = ''): Generator<SecretReference> {
+export function* findSecretReferences(part: object, path = ''): Generator<SecretReference> {
   const [[key, value] = [], ...others] = Object.entries(part);
   if (others.length === 0 && typeof value === 'string' && SECRET_KEYS.includes(key)) {
     yield { path, secret: part as Secret };
@@ -42,7 +42,10 @@ export function* findSecrets(part: object, path = ''): Generator<SecretReference
   }
   for (const [name, inner] of Object.entries(part)) {
     if (typeof inner !== 'object' || inner === null) continue;
-    yield* findSecrets(inner, Array.isArray(part) ? `${path}[${name}]` : path === '' ? name : `${path}.${name}`);
+    yield* findSecretReferences(
+      inner,
+      Array.isArray(part) ? `${path}[${name}]` : path === '' ? name : `${path}.${name}`,
+    );
   }
 }
 

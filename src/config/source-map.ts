@@ -10,7 +10,7 @@ import {
   parseDocument,
   visit,
 } from 'yaml';
-import { findTabIndent, findTypographicQuotes, normalizeSpaces } from './text.ts';
+import { findTabIndent, findTypographicQuotes, replaceUnicodeSpacesOutsideQuotes } from './text.ts';
 
 export type Path = readonly (string | number)[];
 
@@ -46,8 +46,8 @@ const MAYBE_SECRET = /secret|password|token|key|url|auth|rpc/i;
 /** Secrets that people sometimes write by mistake: an age identity, a PEM, an address with a password. */
 const SURELY_SECRET = /AGE-SECRET-KEY|PRIVATE KEY|:\/\/[^/\s]*:[^/\s]*@/i;
 
-export function parseWithSourceMap(file: string, given: string): SourceMap {
-  const text = normalizeSpaces(given);
+export function parseWithSourceMap(file: string, rawText: string): SourceMap {
+  const text = replaceUnicodeSpacesOutsideQuotes(rawText);
   const lines = new LineCounter();
   const document = parseDocument(text, { lineCounter: lines });
   // Typographic quotes and tabs cause misleading parser errors, so report them instead of those errors.
@@ -68,7 +68,7 @@ export function parseWithSourceMap(file: string, given: string): SourceMap {
     getValue,
     formatValue: (path) => formatValue(path, getValue(path)),
     locate: (path, atKey) => {
-      const { line, col } = lines.linePos(findOffset(document, path, atKey));
+      const { line, col } = lines.linePos(findOffsetOfNearestExistingPath(document, path, atKey));
       return { line: Math.max(line, 1), column: Math.max(col, 1) };
     },
   };
@@ -105,7 +105,7 @@ function formatValue(path: Path, value: unknown): string | undefined {
 }
 
 /** Offset of the deepest part of `path` that exists. */
-function findOffset(document: Document, path: Path, atKey: boolean): number {
+function findOffsetOfNearestExistingPath(document: Document, path: Path, atKey: boolean): number {
   let node: unknown = document.contents;
   let offset = getStartOffset(node) ?? 0;
   for (const [depth, part] of path.entries()) {

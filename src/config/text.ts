@@ -4,7 +4,7 @@ const ODD_SPACE = /[\u00a0\u2000-\u200a\u202f\u205f\u3000]/;
 const QUOTED_OR_ODD = new RegExp(`${QUOTED.source}|${ODD_SPACE.source}`, 'g');
 
 /** Replaces Unicode spaces outside quotes with plain spaces, one for one, so that error positions stay correct. */
-export const normalizeSpaces = (text: string): string =>
+export const replaceUnicodeSpacesOutsideQuotes = (text: string): string =>
   text.replace(/^\ufeff/, '').replace(QUOTED_OR_ODD, (found) => (found.length === 1 ? ' ' : found));
 
 /** Finds values that begin with a typographic quote, which YAML reads as part of the value. */

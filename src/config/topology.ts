@@ -23,13 +23,13 @@ export const findTopologyProblems = (
   protocol: Protocol,
 ): TopologyProblem[] => [
   ...components.flatMap((each) => {
-    const message = checkReadsSource(each, components, protocol);
+    const message = describeInvalidReadsReference(each, components, protocol);
     return message === undefined ? [] : [{ path: [...each.path, 'reads'], message }];
   }),
-  ...findSharedInstances(components, protocol),
+  ...findRedundantComponentsOnSameInstance(components, protocol),
 ];
 
-function checkReadsSource(
+function describeInvalidReadsReference(
   { component, role, reads }: ConfiguredComponent,
   components: readonly ConfiguredComponent[],
   { laws }: Protocol,
@@ -64,7 +64,10 @@ function findCycle(start: string, components: readonly ConfiguredComponent[]): s
 }
 
 /** Finds redundant components that share a database instance, and would therefore be lost together. */
-function findSharedInstances(components: readonly ConfiguredComponent[], { roles }: Protocol): TopologyProblem[] {
+function findRedundantComponentsOnSameInstance(
+  components: readonly ConfiguredComponent[],
+  { roles }: Protocol,
+): TopologyProblem[] {
   return components.flatMap((each, index) => {
     const { component, role, source, path } = each;
     if (roles[role]?.ownInstance !== true || source?.kind !== 'instance') return [];
@@ -85,28 +88,28 @@ export function getTopologyWarnings(
   { laws }: Pick<Protocol, 'laws'>,
 ): string[] {
   const filterByRole = (role: string) => components.filter((each) => each.role === role);
-  const formatNames = (parts: readonly { readonly component: string }[]) =>
+  const joinComponentNames = (parts: readonly { readonly component: string }[]) =>
     parts.map(({ component }) => component).join(', ');
   return laws.flatMap(({ withinNode, lower, upper }) => {
     const readers = filterByRole(lower.role).filter(({ reads }) => reads === undefined);
     const sources = filterByRole(upper.role);
     if (withinNode !== true || readers.length === 0 || sources.length === 1) return [];
     return sources.length === 0
-      ? `${formatNames(readers)}: no ${upper.role} is in this node, so no set can verify that they are consistent.`
-      : `${formatNames(readers)}: compared with every ${upper.role} (${formatNames(sources)}), which can refuse good sets. Write \`reads: NAME\`.`;
+      ? `${joinComponentNames(readers)}: no ${upper.role} is in this node, so no set can verify that they are consistent.`
+      : `${joinComponentNames(readers)}: compared with every ${upper.role} (${joinComponentNames(sources)}), which can refuse good sets. Write \`reads: NAME\`.`;
   });
 }
 
 /** Whether a run stops the node's writers, and so captures all of its databases at the same moment. */
-export function getQuiesceSupport(node: SetNode): OneMoment {
+export function getQuiesceStatus(node: SetNode): OneMoment {
   const { writers } = getSetLedger(node.protocol);
   if (writers === undefined) return 'no';
   return writers(node) === undefined ? 'possible' : 'yes';
 }
 
 /** Finds RDS databases without `positions`, for which a quiesced run could not check that writes have stopped. */
-export function findQuiesceProblems(node: SetNode, path: Path): TopologyProblem[] {
-  if (getQuiesceSupport(node) !== 'yes') return [];
+export function findQuiescedDatabasesWithoutPositions(node: SetNode, path: Path): TopologyProblem[] {
+  if (getQuiesceStatus(node) !== 'yes') return [];
   return Object.entries(node.components).flatMap(([component, { postgres, positions }]) => {
     if (postgres !== undefined || positions !== undefined) return [];
     const message =

@@ -21,7 +21,7 @@ const TASK_CONTEXT = ['$$.Execution.Id'];
 const ITEM_CONTEXT = ['$$.Map.Item.Value', '$$.Map.Item.Index'];
 
 /** Scalars, objects of scalars, and paths under keys that end in `.$`. No arrays and no intrinsic functions. */
-function createTemplateSchema(context: readonly string[]) {
+function createPayloadTemplateSchema(context: readonly string[]) {
   const Reference = Path.or(z.literal('$')).or(z.literal(context));
   const Fields: z.ZodType<Readonly<Record<string, unknown>>> = z.lazy(() =>
     z
@@ -63,7 +63,7 @@ const Task = z.strictObject({
   Resource: z.string().regex(/^(\$\{\w+\}|arn:[^:]+:lambda:\S+)$/, 'must be a Lambda, not a service integration'),
   /** Required, because the defaults differ: 60 s in the local engine, three years in Step Functions. */
   TimeoutSeconds: Seconds,
-  Parameters: createTemplateSchema(TASK_CONTEXT),
+  Parameters: createPayloadTemplateSchema(TASK_CONTEXT),
   ResultPath,
   Retry: z.array(Retrier).optional(),
   Catch: Catchers.optional(),
@@ -73,7 +73,7 @@ const Task = z.strictObject({
 const MapState = z.strictObject({
   Type: z.literal('Map'),
   ItemsPath: Path,
-  ItemSelector: createTemplateSchema(ITEM_CONTEXT),
+  ItemSelector: createPayloadTemplateSchema(ITEM_CONTEXT),
   /** Required, because the defaults of the two engines differ. An inline Map allows at most 40. */
   MaxConcurrency: z.int().min(1).max(40),
   ItemProcessor: z.lazy((): z.ZodType<Processor> => Processor),

@@ -27,7 +27,7 @@ export function getStackName(network: string, of: StackKind): string {
 }
 
 /** Names a second vault's stack. `region` keeps the names distinct if two deployments use the same second Region. */
-export const getSecondStackName = (network: string, region?: string): string =>
+export const getSecondVaultStackName = (network: string, region?: string): string =>
   region === undefined ? getStackName(network, 'Second') : ['Ledgerhold', network, 'Of', region, 'Second'].join('-');
 
 /** The part of a name for a group of nodes. The first group has none, because most networks have only one. */
@@ -51,10 +51,10 @@ export const getBackupMachineName = (network: string, group = 1): string =>
 export const getChainMachineName = (network: string, node: string): string => buildResourceName(network, node);
 
 /** The state machine that finds members with missing files and starts a delivery to each. At most 62 characters. */
-export const getDeliveryMachineName = (network: string): string => buildResourceName(network, 'Deliveries');
+export const getDeliveryDispatchMachineName = (network: string): string => buildResourceName(network, 'Deliveries');
 
 /** The state machine that delivers to one member. At most 60 characters. */
-export const getMemberMachineName = (network: string): string => buildResourceName(network, 'Delivery');
+export const getMemberDeliveryMachineName = (network: string): string => buildResourceName(network, 'Delivery');
 
 /** The state machine of a network's drills. At most 58 characters. */
 export const getDrillMachineName = (network: string): string => buildResourceName(network, 'Drills');
@@ -67,7 +67,7 @@ export const getDrillMachineName = (network: string): string => buildResourceNam
 export const buildMemberExecutionName = (member: string, now: Date, nth = 1): string =>
   `${member}_${now.toISOString().slice(0, 16).replaceAll(/\W/g, '')}${nth === 1 ? '' : `_${nth}`}`;
 
-export const parseExecutionMember = (executionArn: string): string =>
+export const parseMemberIdFromExecutionArn = (executionArn: string): string =>
   executionArn.replace(/^.*:/, '').replace(/_\w*$/, '');
 
 /** `parts`: the resource and the alarm. At most 255 characters, as CloudWatch allows. */
@@ -84,11 +84,11 @@ export const getSecondVaultRoleName = (network: string, region?: string): string
   buildRegionalName(network, region, 'SecondVault');
 
 /** The first account's role that shares snapshots and starts their copies. At most 64 characters. */
-export const getSecondSnapshotsRoleName = (network: string, region?: string): string =>
+export const getSnapshotSharingRoleName = (network: string, region?: string): string =>
   buildRegionalName(network, region, 'SecondRds');
 
 /** The second account's role that copies snapshots, assumed by the sharing role. At most 64 characters. */
-export const getSnapshotKeeperRoleName = (network: string, region?: string): string =>
+export const getSecondAccountCopyRoleName = (network: string, region?: string): string =>
   buildRegionalName(network, region, 'RdsKeeper');
 
 /** The only role that adds files to members' buckets. Members' policies name it. At most 60 characters. */
@@ -111,9 +111,9 @@ export const getIdentitiesSecretName = (network: string, node: string): string =
  * RDS allows only single hyphens, so each name comes after its length: no network's prefix begins with another's.
  */
 export const getSnapshotPrefix = (network: string, node?: string): string =>
-  `ledgerhold-${[network, ...(node === undefined ? [] : [node])].map(prefixLength).join('')}`;
+  `ledgerhold-${[network, ...(node === undefined ? [] : [node])].map(prefixNameWithLength).join('')}`;
 
-const prefixLength = (name: string): string => `${name.length}-${name}-`;
+const prefixNameWithLength = (name: string): string => `${name.length}-${name}-`;
 
 /** The fields that make up the name and the tags of an attempt's snapshot. */
 export type Attempt = Pick<CaptureOrder, 'network' | 'node' | 'slot' | 'fence' | 'component'>;

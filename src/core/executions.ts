@@ -53,15 +53,15 @@ export const buildExecutionArn = (deployment: Deployment, machine: string, name:
   `${buildStateMachineArn(deployment, machine).replace(':stateMachine:', ':execution:')}:${name}`;
 
 /** Whether a lease is held by an execution on AWS, and not by a process. */
-export const isExecution = (holder: string): boolean => /^arn:[\w-]+:states:[\w-]+:\d{12}:execution:/.test(holder);
+export const isExecutionArn = (holder: string): boolean => /^arn:[\w-]+:states:[\w-]+:\d{12}:execution:/.test(holder);
 
 /**
  * At most 80 characters, without a colon. A name cannot be used again for 90 days, but a slot may run again after a
  * failure. So the name has the start time in milliseconds.
  */
 export function buildExecutionName(node: string, slot: string, now: Date): string {
-  const sanitize = (text: string) => text.replaceAll(/[^\w.-]/g, '');
-  return `${node}-${sanitize(slot).slice(0, 40)}-${now.getTime().toString(36)}`;
+  const stripDisallowedCharacters = (text: string) => text.replaceAll(/[^\w.-]/g, '');
+  return `${node}-${stripDisallowedCharacters(slot).slice(0, 40)}-${now.getTime().toString(36)}`;
 }
 
 /** The network is not deployed there, or this identity may not see it. */

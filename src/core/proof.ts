@@ -105,7 +105,7 @@ function verifyPredecessorReference(
 }
 
 /** Returns the most severe status of the findings: `violated`, then `unknown`, then `proven`. Notes are ignored. */
-export function getFindingsStatus(findings: readonly Finding[]): 'proven' | 'violated' | 'unknown' {
+export function getWorstFindingStatus(findings: readonly Finding[]): 'proven' | 'violated' | 'unknown' {
   if (findings.some(({ level }) => level === 'violation')) return 'violated';
   return findings.some(({ level }) => level === 'unknown') ? 'unknown' : 'proven';
 }
@@ -119,7 +119,7 @@ export interface FindingCollector {
   readonly list: () => Finding[];
 }
 
-export function createFindingCollector(): FindingCollector {
+export function createCappedFindingCollector(): FindingCollector {
   const kept: Finding[] = [];
   const counts = new Map<string, number>();
   const add = (findings: readonly Finding[]) => {

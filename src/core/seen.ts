@@ -40,18 +40,23 @@ export const Seen = z.strictObject({
 });
 export type Seen = z.infer<typeof Seen>;
 
-const getLatestSeal = ({ seals }: Pick<ManifestLog, 'seals'>): Seal | undefined => seals.at(-1);
+const getLatestManifestRef = ({ seals }: Pick<ManifestLog, 'seals'>): Seal | undefined => seals.at(-1);
 const findMatchingLog = <T extends Pick<ManifestLog, 'kind' | 'node'>>(
   logs: readonly T[],
   one: Pick<ManifestLog, 'kind' | 'node'>,
 ) => logs.find((each) => getLogName(each) === getLogName(one));
 
 /** Converts the vault's manifest logs into the record that the next verification compares with. */
-export const buildSeenRecord = (network: NetworkName, ours: readonly ManifestLog[], at: Instant): Seen =>
+export const buildSeenRecord = (network: NetworkName, localLogs: readonly ManifestLog[], at: Instant): Seen =>
   Seen.parse({
     format: 'ledgerhold/seen/1',
     network,
-    chains: ours.map(({ kind, node, seals }) => ({ kind, node, seals: seals.slice(-SEALS_REMEMBERED), seenAt: at })),
+    chains: localLogs.map(({ kind, node, seals }) => ({
+      kind,
+      node,
+      seals: seals.slice(-SEALS_REMEMBERED),
+      seenAt: at,
+    })),
   });
 
 /** Merges two records, keeping the newer manifests of each log, so that a lagging copy cannot set it back. */
@@ -59,7 +64,7 @@ export function mergeSeenRecords(seen: Seen | undefined, now: Seen): Seen {
   const merged = new Map((seen?.chains ?? []).map((chain) => [getLogName(chain), chain]));
   for (const chain of now.chains) {
     const before = merged.get(getLogName(chain));
-    if (before === undefined || (getLatestSeal(before)?.seq ?? 0) <= (getLatestSeal(chain)?.seq ?? 0))
+    if (before === undefined || (getLatestManifestRef(before)?.seq ?? 0) <= (getLatestManifestRef(chain)?.seq ?? 0))
       merged.set(getLogName(chain), chain);
   }
   const chains = [...merged].sort(([one], [other]) => (one < other ? -1 : 1)).map(([, chain]) => chain);
@@ -70,27 +75,27 @@ export function mergeSeenRecords(seen: Seen | undefined, now: Seen): Seen {
 export function verifyNoRollbackOrFork(
   seen: Seen,
   network: string | undefined,
-  ours: readonly ManifestLog[],
+  localLogs: readonly ManifestLog[],
 ): Finding[] {
-  const other = verifyNoFork(seen, network, ours);
+  const other = verifyNoFork(seen, network, localLogs);
   if (other.some(({ code }) => code === 'NETWORK_CHANGED')) return other;
-  return [...other, ...seen.chains.flatMap((before) => findRollback(before, findMatchingLog(ours, before)))];
+  return [...other, ...seen.chains.flatMap((before) => findRollback(before, findMatchingLog(localLogs, before)))];
 }
 
 /** Like `verifyNoRollbackOrFork`, but allows the vault to have fewer manifests. */
-export function verifyNoFork(seen: Seen, network: string | undefined, ours: readonly ManifestLog[]): Finding[] {
+export function verifyNoFork(seen: Seen, network: string | undefined, localLogs: readonly ManifestLog[]): Finding[] {
   if (network !== undefined && network !== seen.network) {
     const text = `network ${seen.network} was seen here before, but now it is ${network}: this is another vault, or another file of seen manifests`;
     return [createViolation('NETWORK_CHANGED', 'format.json', text)];
   }
   return seen.chains.flatMap((before) =>
-    findFork(before, findMatchingLog(ours, before), `when it was seen at ${before.seenAt}`),
+    findFork(before, findMatchingLog(localLogs, before), `when it was seen at ${before.seenAt}`),
   );
 }
 
 function findRollback(before: Seen['chains'][number], local: ManifestLog | undefined): Finding[] {
-  const last = getLatestSeal(before);
-  const now = local && getLatestSeal(local);
+  const last = getLatestManifestRef(before);
+  const now = local && getLatestManifestRef(local);
   if (last === undefined || (now?.seq ?? 0) >= last.seq) return [];
   const ends = now === undefined ? 'it has none' : `it ends with ${now.seq}`;
   const text = `${before.node} ended with manifest ${last.seq} (${last.sha256}) at ${before.seenAt}, but now ${ends}`;
@@ -103,38 +108,40 @@ function findRollback(before: Seen['chains'][number], local: ManifestLog | undef
  */
 export function compareManifestLogs(
   where: string,
-  theirs: readonly ManifestLog[],
-  ours: readonly ManifestLog[],
+  remoteLogs: readonly ManifestLog[],
+  localLogs: readonly ManifestLog[],
 ): Finding[] {
   const isChainLog = ({ kind }: ManifestLog): boolean => kind === 'chain';
-  const missing = ours.filter((local) => isChainLog(local) && findMatchingLog(theirs, local) === undefined);
+  const missing = localLogs.filter((local) => isChainLog(local) && findMatchingLog(remoteLogs, local) === undefined);
   return [
-    ...theirs.filter(isChainLog).flatMap((their) => compareManifestLog(where, their, findMatchingLog(ours, their))),
-    ...missing.flatMap((local) => reportLag(local.node, getLatestSeal(local)?.seq ?? 0, where, 0)),
+    ...remoteLogs
+      .filter(isChainLog)
+      .flatMap((remoteLog) => compareManifestLog(where, remoteLog, findMatchingLog(localLogs, remoteLog))),
+    ...missing.flatMap((local) => createLagNoteIfBehind(local.node, getLatestManifestRef(local)?.seq ?? 0, where, 0)),
   ];
 }
 
-function compareManifestLog(where: string, their: ManifestLog, local: ManifestLog | undefined): Finding[] {
-  const fork = findFork(their, local, `at ${where}`);
-  const here = (local && getLatestSeal(local)?.seq) ?? 0;
-  const there = getLatestSeal(their)?.seq;
-  const first = their.seals[0]?.seq;
+function compareManifestLog(where: string, remoteLog: ManifestLog, local: ManifestLog | undefined): Finding[] {
+  const fork = findFork(remoteLog, local, `at ${where}`);
+  const here = (local && getLatestManifestRef(local)?.seq) ?? 0;
+  const there = getLatestManifestRef(remoteLog)?.seq;
+  const first = remoteLog.seals[0]?.seq;
   if (fork.length > 0 || first === undefined || there === undefined) return fork;
-  if (local === undefined || here >= first) return reportLag(their.node, here, where, there);
-  const text = `${where} knows manifests ${first} to ${there} of ${their.node}, but this vault ends with ${here}: compare again when it has caught up`;
-  return [{ level: 'unknown', code: 'COMPARISON_OUT_OF_REACH', about: `${getLogName(their)}/manifests/`, text }];
+  if (local === undefined || here >= first) return createLagNoteIfBehind(remoteLog.node, here, where, there);
+  const text = `${where} knows manifests ${first} to ${there} of ${remoteLog.node}, but this vault ends with ${here}: compare again when it has caught up`;
+  return [{ level: 'unknown', code: 'COMPARISON_OUT_OF_REACH', about: `${getLogName(remoteLog)}/manifests/`, text }];
 }
 
-function findFork(their: ManifestLog, local: ManifestLog | undefined, where: string): Finding[] {
+function findFork(remoteLog: ManifestLog, local: ManifestLog | undefined, where: string): Finding[] {
   const known = new Map(local?.seals.map(({ seq, sha256 }) => [seq, sha256]));
-  const differs = their.seals.find(({ seq, sha256 }) => known.has(seq) && known.get(seq) !== sha256);
+  const differs = remoteLog.seals.find(({ seq, sha256 }) => known.has(seq) && known.get(seq) !== sha256);
   if (differs === undefined) return [];
   const { seq, sha256 } = differs;
-  const text = `manifest ${seq} of ${their.node} is ${known.get(seq)} here, but ${sha256} ${where}`;
-  return [createViolation('HISTORY_FORKED', `${getLogName(their)}/manifests/`, text)];
+  const text = `manifest ${seq} of ${remoteLog.node} is ${known.get(seq)} here, but ${sha256} ${where}`;
+  return [createViolation('HISTORY_FORKED', `${getLogName(remoteLog)}/manifests/`, text)];
 }
 
-function reportLag(node: string, here: number, where: string, there: number): Finding[] {
+function createLagNoteIfBehind(node: string, here: number, where: string, there: number): Finding[] {
   if (here === there) return [];
   const text = `${node} ends with manifest ${here} here, but with ${there} at ${where}: ${here < there ? 'this vault' : 'that one'} is behind`;
   return [{ level: 'note', code: 'HISTORY_LAGS', about: `chain/${node}/manifests/`, text }];

@@ -2,7 +2,7 @@ import { hkdfSync, randomBytes } from 'node:crypto';
 import { Decrypter, Encrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { defineError } from '../core/errors.ts';
 import type { ByteFilter, Encryption } from '../core/ports.ts';
-import { splitHead } from './chunks.ts';
+import { splitStreamIntoHeadAndRest } from './chunks.ts';
 import { decryptStream, encryptStream, type StreamKey } from './sealed-stream.ts';
 
 /**
@@ -44,9 +44,9 @@ export async function generateAgeIdentity(): Promise<{ readonly identity: string
 }
 
 async function* encrypt(source: AsyncIterable<Uint8Array>, recipients: readonly string[]): AsyncIterable<Uint8Array> {
-  const { header, fileKey } = await createHeader(recipients);
+  const { header, fileKey } = await createHeaderAndFileKey(recipients);
   const nonce = randomBytes(NONCE_BYTES);
-  const stream = derivePayloadKey(fileKey, nonce);
+  const stream = derivePayloadKeyAndWipeFileKey(fileKey, nonce);
   try {
     yield Buffer.concat([header, nonce]);
     yield* encryptStream(source, stream);
@@ -56,14 +56,14 @@ async function* encrypt(source: AsyncIterable<Uint8Array>, recipients: readonly 
 }
 
 async function* decrypt(source: AsyncIterable<Uint8Array>, identities: readonly string[]): AsyncIterable<Uint8Array> {
-  const { head, rest } = await splitHead(source, findHeadLength, MAX_HEADER_BYTES);
+  const { head, rest } = await splitStreamIntoHeadAndRest(source, findHeaderAndNonceLength, MAX_HEADER_BYTES);
   let stream: StreamKey | undefined;
   const createDamageError = (why: string) => new AgeDamaged(why);
   try {
     if (head === undefined) throw createDamageError('its header is incomplete');
     const headerEnd = head.length - NONCE_BYTES;
     const fileKey = await decryptFileKey(head.subarray(0, headerEnd), identities);
-    stream = derivePayloadKey(fileKey, head.subarray(headerEnd));
+    stream = derivePayloadKeyAndWipeFileKey(fileKey, head.subarray(headerEnd));
     yield* decryptStream(rest, stream, createDamageError);
   } finally {
     stream?.key.fill(0);
@@ -73,14 +73,16 @@ async function* decrypt(source: AsyncIterable<Uint8Array>, identities: readonly 
 }
 
 /** Length of header and nonce. The line that starts with `---` ends the header. */
-function findHeadLength(seen: Buffer): number | undefined {
+function findHeaderAndNonceLength(seen: Buffer): number | undefined {
   const mac = seen.indexOf('\n--- ');
   const end = mac === -1 ? -1 : seen.indexOf('\n', mac + 1);
   return end === -1 ? undefined : end + 1 + NONCE_BYTES;
 }
 
 /** The library does not return the file key, but passes it to each recipient, so a dummy recipient captures it. */
-async function createHeader(recipients: readonly string[]): Promise<{ header: Uint8Array; fileKey: Uint8Array }> {
+async function createHeaderAndFileKey(
+  recipients: readonly string[],
+): Promise<{ header: Uint8Array; fileKey: Uint8Array }> {
   const encrypter = new Encrypter();
   const captured: { fileKey?: Uint8Array } = {};
   for (const recipient of recipients) addRecipient(encrypter, recipient);
@@ -115,7 +117,7 @@ async function decryptFileKey(header: Uint8Array, identities: readonly string[])
 }
 
 /** Derives the payload's key, and overwrites the file key, which is no longer needed. */
-function derivePayloadKey(fileKey: Uint8Array, nonce: Uint8Array): StreamKey {
+function derivePayloadKeyAndWipeFileKey(fileKey: Uint8Array, nonce: Uint8Array): StreamKey {
   const key = new Uint8Array(hkdfSync('sha256', fileKey, nonce, 'payload', 32));
   fileKey.fill(0);
   return { cipher: 'chacha20-poly1305', key };

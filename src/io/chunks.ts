@@ -2,7 +2,7 @@
  * Frees a consumed chunk's buffer immediately: on gigabytes, garbage collection would take as long as all other work.
  * Use it only for buffers allocated for this stream. If several chunks share a buffer, the last chunk frees it.
  */
-export function freeChunk({ buffer, byteOffset, byteLength }: Uint8Array): void {
+export function detachChunkBuffer({ buffer, byteOffset, byteLength }: Uint8Array): void {
   // A buffer up to the size of Node's pool may be the pool itself, which others still use.
   const alone = byteLength === buffer.byteLength || buffer.byteLength > Buffer.poolSize;
   if (alone && byteOffset + byteLength === buffer.byteLength && buffer instanceof ArrayBuffer) buffer.transfer(0);
@@ -13,7 +13,7 @@ export async function* freeChunksAfterUse(source: AsyncIterable<Uint8Array>): As
   let last: ArrayBufferLike | undefined;
   for await (const bytes of source) {
     yield bytes;
-    freeChunk(bytes);
+    detachChunkBuffer(bytes);
     last = bytes.buffer;
   }
   // The last chunk may fill only part of its buffer. Node's shared buffer pool must not be freed.
@@ -60,7 +60,7 @@ interface RemainingBytes extends AsyncIterable<Uint8Array>, AsyncIterator<Uint8A
  * Reads a stream's head of at most `limit` bytes. `findHeadLength` returns its length, or undefined if it needs more
  * bytes. `head` is undefined if the stream ended or exceeded the limit before the head was complete.
  */
-export async function splitHead(
+export async function splitStreamIntoHeadAndRest(
   source: AsyncIterable<Uint8Array>,
   findHeadLength: (seen: Buffer) => number | undefined,
   limit: number,

@@ -29,8 +29,8 @@ export async function openDecompressed(file: string): Promise<DecompressedFile> 
     const compression = detectCompression(head.subarray(0, bytesRead));
     const bytes = (onRead: OnRead) =>
       compression === 'none'
-        ? readPlainChunks(file, onRead)
-        : decompressStream(readStoredBytes(file, onRead), compression);
+        ? streamFileWithReusedBuffer(file, onRead)
+        : decompressStream(streamRawFileBytes(file, onRead), compression);
     return { compression, size, bytes };
   } catch (error) {
     throw new FileUnreadable(file, { cause: error });
@@ -48,7 +48,7 @@ async function openFile(file: string): Promise<FileHandle> {
 }
 
 /** Reuses one buffer for all chunks. */
-async function* readPlainChunks(file: string, onRead: OnRead): AsyncGenerator<Uint8Array> {
+async function* streamFileWithReusedBuffer(file: string, onRead: OnRead): AsyncGenerator<Uint8Array> {
   const handle = await openFile(file);
   try {
     const buffer = Buffer.alloc(CHUNK_BYTES);
@@ -72,7 +72,7 @@ async function readChunk(handle: FileHandle, buffer: Buffer, file: string): Prom
 }
 
 /** Streams a file without decompressing it. The chunks stay valid, so the reader may retain them. */
-export async function* readStoredBytes(file: string, onRead: OnRead): AsyncGenerator<Uint8Array> {
+export async function* streamRawFileBytes(file: string, onRead: OnRead): AsyncGenerator<Uint8Array> {
   try {
     for await (const chunk of createReadStream(file, { highWaterMark: RETAINED_CHUNK_BYTES })) {
       onRead((chunk as Buffer).length);

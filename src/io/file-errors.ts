@@ -29,6 +29,6 @@ export const WindowTooLarge = defineError('WindowTooLarge', 'unknown', (window: 
 });
 
 /** Returns a file error's code, such as ENOENT, or a generic text if it has none. */
-export const describeFileError = (error: unknown): string => getErrorCode(error) ?? 'it cannot be read';
+export const getFileErrorCodeOrFallback = (error: unknown): string => getErrorCode(error) ?? 'it cannot be read';
 
 const describeCause = (cause: unknown): string => (types.isNativeError(cause) ? cause.message : String(cause));

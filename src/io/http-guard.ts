@@ -21,7 +21,7 @@ export type Resolve = (host: string) => Promise<readonly Address[]>;
 export const resolveWithSystemDns: Resolve = (host) => lookup(host, { all: true });
 
 /** Allows exactly the origins of these URLs. Throws `OriginNotAllowed` for a URL that is not in plain form. */
-export function allowOrigins(urls: readonly string[]): OutboundAllowlist {
+export function createOriginAllowlist(urls: readonly string[]): OutboundAllowlist {
   return { origins: urls.map((url) => parseCanonicalUrl(url).origin) };
 }
 

@@ -76,7 +76,7 @@ export function createGuardedHttp(outbound: OutboundAllowlist, settings: HttpSet
     const url = parseAllowedUrl(text, outbound);
     const where = name ?? `${url.origin}${url.pathname}`;
     const lookup = createGuardedLookup(outbound.origins.includes(url.origin), resolve);
-    const deadline = createDeadline(() => new RequestTimedOut(where, 'answer', totalMs), totalMs, signal);
+    const deadline = createTimeoutAbortSignal(() => new RequestTimedOut(where, 'answer', totalMs), totalMs, signal);
     const options = {
       method,
       lookup,
@@ -158,13 +158,13 @@ async function sendRequest(
   const responded = Promise.withResolvers<IncomingMessage>();
   const call = request(url, options);
   const timer = setTimeout(() => call.destroy(createTimeoutError()), connectMs);
-  const stop = () => clearTimeout(timer);
+  const clearConnectTimer = () => clearTimeout(timer);
   call.once('socket', (socket) => {
     // A reused socket is connected already. It would collect one listener for each call.
-    if (socket.connecting) socket.once(secure ? 'secureConnect' : 'connect', stop);
-    else stop();
+    if (socket.connecting) socket.once(secure ? 'secureConnect' : 'connect', clearConnectTimer);
+    else clearConnectTimer();
   });
-  call.once('close', stop);
+  call.once('close', clearConnectTimer);
   call.once('response', responded.resolve);
   call.on('error', responded.reject);
   call.end(body);
@@ -229,15 +229,15 @@ async function readBoundedBody(
 }
 
 /** Avoids `AbortSignal.any` with a timeout signal, because a garbage-collected timeout signal never fires. */
-function createDeadline(reason: ErrorFactory, milliseconds: number, signal: AbortSignal | undefined) {
+function createTimeoutAbortSignal(reason: ErrorFactory, milliseconds: number, signal: AbortSignal | undefined) {
   const controller = new AbortController();
   const timer = setTimeout(() => controller.abort(reason()), milliseconds);
-  const forward = () => controller.abort(signal?.reason);
-  if (signal?.aborted === true) forward();
-  signal?.addEventListener('abort', forward, { once: true });
+  const forwardAbort = () => controller.abort(signal?.reason);
+  if (signal?.aborted === true) forwardAbort();
+  signal?.addEventListener('abort', forwardAbort, { once: true });
   const clear = () => {
     clearTimeout(timer);
-    signal?.removeEventListener('abort', forward);
+    signal?.removeEventListener('abort', forwardAbort);
   };
   return { signal: controller.signal, clear };
 }

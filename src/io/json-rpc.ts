@@ -62,7 +62,7 @@ export function createJsonRpcClient({ name, url, authorization, errorsHaveStatus
     const sent = { method: 'POST', headers, body, name, ...(signal && { signal }) } as const;
     try {
       const answer = await http(url, sent);
-      const status = errorsHaveStatus && answer.status !== 200 && isErrorObject(answer.body) ? 200 : answer.status;
+      const status = errorsHaveStatus && answer.status !== 200 && hasJsonErrorObject(answer.body) ? 200 : answer.status;
       return parseBatchResponse({ name, secrets }, { ...answer, status }, first, calls.length);
     } catch (error) {
       if (error instanceof BodyTooLarge && calls.length > 1) return { kind: 'too much', why: error.message };
@@ -71,7 +71,7 @@ export function createJsonRpcClient({ name, url, authorization, errorsHaveStatus
   };
 }
 
-function isErrorObject(body: Buffer): boolean {
+function hasJsonErrorObject(body: Buffer): boolean {
   if (body[0] !== 0x7b) return false;
   const { error } = (tryParseJson(body.toString()) ?? {}) as { error?: unknown };
   return typeof error === 'object' && error !== null;

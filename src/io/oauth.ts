@@ -55,7 +55,7 @@ export function createTokenProvider(auth: Auth, url: string, http: Http, now: ()
 }
 
 /** Returns a warning if `auth` is the unsafe kind. */
-export function getAuthWarning(auth: object): string | undefined {
+export function getUnsafeAuthWarning(auth: object): string | undefined {
   if (!('unsafe' in auth)) return undefined;
   return (
     'This validator accepts tokens that anybody can make (auth: unsafe): everybody who reaches its port can get its keys. ' +
@@ -67,10 +67,12 @@ async function fetchToken(auth: ClientCredentials, http: Http, now: () => Date, 
   const server = { issuer: new URL(auth.tokenUrl).origin, token_endpoint: auth.tokenUrl };
   const client = { client_id: auth.clientId };
   const requestedAt = now().getTime();
-  const parameters = Object.entries({ audience: auth.audience, scope: auth.scope }).filter(hasText);
+  const parameters = Object.entries({ audience: auth.audience, scope: auth.scope }).filter(hasDefinedValue);
   const response = await oauth.clientCredentialsGrantRequest(server, client, await createClientAuth(auth), parameters, {
     [oauth.customFetch]: (url, { method, headers, body }) =>
-      http(url, { method, headers, body: String(body), ...(signal === undefined ? {} : { signal }) }).then(toResponse),
+      http(url, { method, headers, body: String(body), ...(signal === undefined ? {} : { signal }) }).then(
+        toFetchResponseAndWipeBody,
+      ),
     // `http` checks itself which origins may use plain HTTP.
     [oauth.allowInsecureRequests]: true,
   });
@@ -140,9 +142,9 @@ function importSigningKey(pem: string): oauth.CryptoKey {
   return key.toCryptoKey(algorithm, false, ['sign']);
 }
 
-const hasText = (entry: [string, string | undefined]): entry is [string, string] => entry[1] !== undefined;
+const hasDefinedValue = (entry: [string, string | undefined]): entry is [string, string] => entry[1] !== undefined;
 
-function toResponse({ status, headers, body }: HttpResponse): Response {
+function toFetchResponseAndWipeBody({ status, headers, body }: HttpResponse): Response {
   const text = body.toString();
   body.fill(0);
   return new Response([204, 205].includes(status) ? null : text, { status, headers: [...headers] });
@@ -177,8 +179,8 @@ function isLoopbackHost(hostname: string): boolean {
  * Signs a token as `get-token.py` in Splice's compose deployment does: HS256 with the claims `iat`, `aud` and `sub`.
  */
 function signUnsafeToken(sub: string, aud: string, at: Date): string {
-  const encode = (part: unknown) => Buffer.from(JSON.stringify(part)).toString('base64url');
-  const signed = `${encode({ alg: 'HS256', typ: 'JWT' })}.${encode({ iat: Math.floor(at.getTime() / 1000), aud, sub })}`;
+  const encodeJsonAsBase64url = (part: unknown) => Buffer.from(JSON.stringify(part)).toString('base64url');
+  const signed = `${encodeJsonAsBase64url({ alg: 'HS256', typ: 'JWT' })}.${encodeJsonAsBase64url({ iat: Math.floor(at.getTime() / 1000), aud, sub })}`;
   return `${signed}.${createHmac('sha256', 'unsafe').update(signed).digest('base64url')}`;
 }
 

@@ -13,7 +13,7 @@ export interface Output {
   flush(): Promise<Error | undefined>;
 }
 
-export function createOutput(stream: NodeJS.WriteStream & { readonly fd: number }): Output {
+export function createFlushableOutput(stream: NodeJS.WriteStream & { readonly fd: number }): Output {
   let writeError: Error | undefined;
   const recordWriteError = (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EPIPE') writeError ??= error;

@@ -15,17 +15,19 @@ const LOOPBACK_HOSTS = ['localhost', '*.localhost', '127.0.0.1', '::1', '[::1]']
  * Reads `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY`, in lower or upper case. Undefined without a proxy. `NO_PROXY` works
  * as in curl and Go, also with networks (`10.0.0.0/8`) and bare domains, which Node does not support.
  */
-export function readProxySettings(env: NodeJS.ProcessEnv, node = process.versions.node): Proxy | undefined {
-  const [http, https, none] = ['http_proxy', 'https_proxy', 'no_proxy'].map((name) => readVariable(env, name));
+export function readProxySettings(env: NodeJS.ProcessEnv, nodeVersion = process.versions.node): Proxy | undefined {
+  const [http, https, none] = ['http_proxy', 'https_proxy', 'no_proxy'].map((name) =>
+    getEnvInLowerOrUpperCase(env, name),
+  );
   if (http === undefined && https === undefined) return undefined;
   const bypassed = [...LOOPBACK_HOSTS, ...(none ?? '').split(/[\s,]+/).flatMap(toNodeNoProxyEntries)];
   const describeRoute = (url: URL): string => {
     const proxy = url.protocol === 'https:' ? https : http;
     if (proxy === undefined || bypassed.some((entry) => matchesNoProxyEntry(entry, url))) return '';
     const name = URL.parse(ensureScheme(proxy))?.host ?? 'that cannot be read';
-    return supportsProxies(node)
+    return isProxyCapableNodeVersion(nodeVersion)
       ? ` through the proxy ${name}`
-      : ` without the proxy ${name}: Node ${node} does not support proxies, but 22.21 and 24.5 do`;
+      : ` without the proxy ${name}: Node ${nodeVersion} does not support proxies, but 22.21 and 24.5 do`;
   };
   return {
     variables: {
@@ -38,10 +40,10 @@ export function readProxySettings(env: NodeJS.ProcessEnv, node = process.version
 }
 
 export const hasProxyVariable = (env: NodeJS.ProcessEnv): boolean =>
-  ['http_proxy', 'https_proxy'].some((name) => readVariable(env, name) !== undefined);
+  ['http_proxy', 'https_proxy'].some((name) => getEnvInLowerOrUpperCase(env, name) !== undefined);
 
 /** An empty variable counts as missing. */
-const readVariable = (env: NodeJS.ProcessEnv, name: string): string | undefined =>
+const getEnvInLowerOrUpperCase = (env: NodeJS.ProcessEnv, name: string): string | undefined =>
   [env[name], env[name.toUpperCase()]].find((value) => value !== undefined && value !== '');
 
 const ensureScheme = (proxy: string): string => (/^[a-z]+:\/\//i.test(proxy) ? proxy : `http://${proxy}`);
@@ -73,8 +75,8 @@ function matchesNoProxyEntry(entry: string, { hostname, host }: URL): boolean {
   return parseIpv4(first) <= parseIpv4(hostname) && parseIpv4(hostname) <= parseIpv4(last);
 }
 
-function supportsProxies(node: string): boolean {
-  const [major = 0, minor = 0] = node.split('.').map(Number);
+function isProxyCapableNodeVersion(nodeVersion: string): boolean {
+  const [major = 0, minor = 0] = nodeVersion.split('.').map(Number);
   return major > 24 || (major === 24 && minor >= 5) || (major === 22 && minor >= 21);
 }
 

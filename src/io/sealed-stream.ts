@@ -1,5 +1,5 @@
 import { createCipheriv, createDecipheriv } from 'node:crypto';
-import { freeChunk, splitIntoFixedChunks } from './chunks.ts';
+import { detachChunkBuffer, splitIntoFixedChunks } from './chunks.ts';
 
 /** Plain bytes in each chunk of a sealed stream. Only the last may have fewer. */
 export const CHUNK_BYTES = 65_536;
@@ -60,7 +60,7 @@ export async function* decryptStream(
       throw createDamageError(`chunk ${number} has changed${last ? ', or the chunks after it are missing' : ''}`);
     }
     if (size > 0) yield plain;
-    freeChunk(plain);
+    detachChunkBuffer(plain);
     number += 1;
   }
 }
@@ -92,7 +92,7 @@ function createNonceCounter(): (last: boolean) => Uint8Array {
 
 function copyAndFree(batch: Buffer, at: number, bytes: Buffer): number {
   const length = bytes.copy(batch, at);
-  freeChunk(bytes);
+  detachChunkBuffer(bytes);
   return length;
 }
 

@@ -2,15 +2,15 @@
 const stuck = new Map<string, Set<Promise<unknown>>>();
 
 /** Returns the stuck calls at one location. Check them before making new calls there. */
-export function getStuckCalls(location: string): Set<Promise<unknown>> {
+export function getOrCreateStuckCallSet(location: string): Set<Promise<unknown>> {
   const calls = stuck.get(location) ?? new Set();
   stuck.set(location, calls);
   return calls;
 }
 
 /** Exits the process, without waiting for threads that are blocked in stuck calls. */
-export function exitProcess(code: number): never {
-  if ([...stuck.values()].some(({ size }) => size > 0)) exitImmediately(code);
+export function exitDespiteStuckCalls(code: number): never {
+  if ([...stuck.values()].some(({ size }) => size > 0)) exitWithoutWaitingForThreads(code);
   process.exit(code);
 }
 
@@ -18,7 +18,7 @@ export function exitProcess(code: number): never {
  * Ends this process even if one of its threads waits for a disk that never answers: Node's own exit waits for all
  * threads. Replaces the process with another program that only returns the exit code.
  */
-export function exitImmediately(code: number): never {
+export function exitWithoutWaitingForThreads(code: number): never {
   // Windows has no `execve`, so the exit waits for the threads there.
   if (process.platform !== 'win32') process.execve?.(process.execPath, ['node', '-e', `process.exit(${code})`], {});
   process.exit(code);

@@ -16,8 +16,14 @@ interface Signed {
  * Stores a vault's newest checkpoint, signed, in a file below the folder `state`. A checkpoint that is unreadable or
  * not signed by `signer` counts as absent.
  */
-export function createCheckpointStore(state: string, vault: string, signer: Signer): ValueStore<Checkpoint> {
-  const file = createJsonStore<Signed>(join(state, 'checkpoints', `${sha256(Buffer.from(vault)).slice(0, 16)}.json`));
+export function createSignedCheckpointStore(
+  stateDir: string,
+  vaultUrl: string,
+  signer: Signer,
+): ValueStore<Checkpoint> {
+  const file = createJsonStore<Signed>(
+    join(stateDir, 'checkpoints', `${sha256(Buffer.from(vaultUrl)).slice(0, 16)}.json`),
+  );
   return {
     read: async () => {
       const stored = await file.read().catch(() => undefined);

@@ -32,7 +32,7 @@ export async function translateDiskErrors<T>(path: string, operation: Promise<T>
 }
 
 /** Like `translateDiskErrors`, but resolves to undefined for an error code in `codes`. */
-export async function ignoreErrorCodes<T>(
+export async function ignoreOrTranslateDiskErrors<T>(
   path: string,
   codes: readonly string[],
   operation: Promise<T>,

@@ -26,7 +26,7 @@ async function writeAndHash(
   getBuffer: (index: number) => Buffer,
 ): Promise<{ readonly size: number; readonly sha256: Sha256 }> {
   const hash = createHash('sha256');
-  const flush = createFlusher(() => translateDiskErrors(tree.root, file.datasync()));
+  const flush = createBackgroundFlusher(() => translateDiskErrors(tree.root, file.datasync()));
   let size = 0;
   let begun = 0;
   let writing = Promise.resolve();
@@ -55,7 +55,7 @@ async function writeAndHash(
 }
 
 /** Flushes in the background, one flush at a time, so a slow disk is flushed less often. */
-function createFlusher(flush: () => Promise<void>) {
+function createBackgroundFlusher(flush: () => Promise<void>) {
   let running: Promise<void> | undefined;
   return {
     begin: () => {

@@ -2,11 +2,16 @@ import { constants, type Stats } from 'node:fs';
 import { type FileHandle, lstat, open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type ByteRange, NoSuchKey, type StoredObject } from '../core/vault.ts';
-import { mapInPages } from '../vault/concurrency.ts';
-import { clampRange } from '../vault/get-small.ts';
-import { checkPrefix, isKey } from '../vault/keys.ts';
-import { ignoreErrorCodes, translateDiskErrors } from './disk-errors.ts';
-import { type FolderTree, NOT_FOUND_CODES, resolveKeyPath, toFileStats } from './folder-tree.ts';
+import { mapLazilyInGrowingBatches } from '../vault/concurrency.ts';
+import { clampToHalfOpenRange } from '../vault/get-small.ts';
+import { assertValidPrefix, isValidKey } from '../vault/keys.ts';
+import { ignoreOrTranslateDiskErrors, translateDiskErrors } from './disk-errors.ts';
+import {
+  type FolderTree,
+  getStatsIfRegularFile,
+  NOT_FOUND_CODES,
+  resolveKeyPathIfFolderExists,
+} from './folder-tree.ts';
 
 /** Read size, large enough that the system call overhead per block is negligible. */
 const BLOCK_BYTES = 1024 * 1024;
@@ -16,7 +21,7 @@ const READ_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBL
 export async function* readObject(tree: FolderTree, key: string, range?: ByteRange): AsyncGenerator<Uint8Array> {
   const { file, stats } = await openObject(tree, key);
   try {
-    const { from, to } = clampRange(stats.size, range);
+    const { from, to } = clampToHalfOpenRange(stats.size, range);
     yield* readRange(tree, file, from, to);
   } finally {
     await file.close();
@@ -25,12 +30,14 @@ export async function* readObject(tree: FolderTree, key: string, range?: ByteRan
 
 /** Opens an object's file for reading. The caller must close it. Rejects with `NoSuchKey`. */
 export async function openObject(tree: FolderTree, key: string): Promise<{ file: FileHandle; stats: Stats }> {
-  const path = await resolveKeyPath(tree, key);
+  const path = await resolveKeyPathIfFolderExists(tree, key);
   const file =
-    path === undefined ? undefined : await ignoreErrorCodes(tree.root, NOT_FOUND_CODES, open(path, READ_FLAGS));
+    path === undefined
+      ? undefined
+      : await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, open(path, READ_FLAGS));
   if (path === undefined || file === undefined) throw new NoSuchKey(key);
   try {
-    const stats = toFileStats(path, await translateDiskErrors(tree.root, file.stat()));
+    const stats = getStatsIfRegularFile(path, await translateDiskErrors(tree.root, file.stat()));
     if (stats === undefined) throw new NoSuchKey(key);
     return { file, stats };
   } catch (error) {
@@ -50,22 +57,22 @@ async function* readRange(tree: FolderTree, file: FileHandle, from: number, to: 
 }
 
 export async function statObject(tree: FolderTree, key: string): Promise<StoredObject | undefined> {
-  const path = await resolveKeyPath(tree, key);
+  const path = await resolveKeyPathIfFolderExists(tree, key);
   return path === undefined ? undefined : statFile(tree, path, key);
 }
 
 async function statFile(tree: FolderTree, path: string, key: string): Promise<StoredObject | undefined> {
-  const stats = await ignoreErrorCodes(tree.root, NOT_FOUND_CODES, lstat(path));
-  const file = stats === undefined ? undefined : toFileStats(path, stats);
+  const stats = await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, lstat(path));
+  const file = stats === undefined ? undefined : getStatsIfRegularFile(path, stats);
   return file === undefined ? undefined : { key, size: file.size, modifiedAt: file.mtime };
 }
 
 export async function* listObjects(tree: FolderTree, prefix: string, startAfter = ''): AsyncGenerator<StoredObject> {
-  checkPrefix(prefix);
-  // Any name below the prefix will do: `resolveKeyPath` rejects symbolic links among its parent folders.
-  if ((await resolveKeyPath(tree, `${prefix}x`)) === undefined) return;
+  assertValidPrefix(prefix);
+  // Any name below the prefix will do: `resolveKeyPathIfFolderExists` rejects symbolic links among its parent folders.
+  if ((await resolveKeyPathIfFolderExists(tree, `${prefix}x`)) === undefined) return;
   const query = { tree, prefix, after: startAfter };
-  yield* walkEntries(query, await listFolderEntries(query, prefix.slice(0, prefix.lastIndexOf('/') + 1)));
+  yield* walkObjectsDepthFirst(query, await listFolderEntries(query, prefix.slice(0, prefix.lastIndexOf('/') + 1)));
 }
 
 interface ListQuery {
@@ -81,14 +88,14 @@ type Entry = StoredObject | string;
  * Lists objects depth first, holding one folder's entries per level in memory. Ignores names that are not valid keys.
  * Rejects at links and devices.
  */
-async function* walkEntries(query: ListQuery, entries: readonly Entry[]): AsyncGenerator<StoredObject> {
-  const expandEntry = async (entry: Entry) => {
+async function* walkObjectsDepthFirst(query: ListQuery, entries: readonly Entry[]): AsyncGenerator<StoredObject> {
+  const listFolderOrStatFile = async (entry: Entry) => {
     if (typeof entry !== 'string') return entry;
     return entry.endsWith('/') ? listFolderEntries(query, entry) : statListedKey(query, entry);
   };
   // Start with a page of one entry, because many callers need only the first object.
-  for await (const found of mapInPages(entries, expandEntry, 1)) {
-    if (Array.isArray(found)) yield* walkEntries(query, found);
+  for await (const found of mapLazilyInGrowingBatches(entries, listFolderOrStatFile, 1)) {
+    if (Array.isArray(found)) yield* walkObjectsDepthFirst(query, found);
     else if (found !== undefined) yield found;
   }
 }
@@ -97,18 +104,21 @@ async function* walkEntries(query: ListQuery, entries: readonly Entry[]): AsyncG
 const MAX_EAGER_ENTRIES = 4;
 
 /** Lists the matching entries of the folder `inside` (empty, or ending in `/`) in key order. */
-async function listFolderEntries(query: ListQuery, inside: string): Promise<Entry[]> {
+async function listFolderEntries(query: ListQuery, folderKey: string): Promise<Entry[]> {
   const { tree, prefix, after } = query;
   const found =
-    (await ignoreErrorCodes(tree.root, NOT_FOUND_CODES, readdir(join(tree.root, inside), { withFileTypes: true }))) ??
-    [];
+    (await ignoreOrTranslateDiskErrors(
+      tree.root,
+      NOT_FOUND_CODES,
+      readdir(join(tree.root, folderKey), { withFileTypes: true }),
+    )) ?? [];
   // A folder is sorted with its slash, as its keys are: `a-b` before `a/b` before `a0`.
   const names = found.map((entry) => (entry.isDirectory() ? `${entry.name}/` : entry.name)).sort();
   const wanted = names
-    .map((name) => inside + name)
-    .filter((key) => key.startsWith(prefix) && isKey(key.endsWith('/') ? `${key}x` : key))
+    .map((name) => folderKey + name)
+    .filter((key) => key.startsWith(prefix) && isValidKey(key.endsWith('/') ? `${key}x` : key))
     .filter((key) => key > after || (key.endsWith('/') && after.startsWith(key)));
-  if (inside === '' || wanted.length > MAX_EAGER_ENTRIES) return wanted;
+  if (folderKey === '' || wanted.length > MAX_EAGER_ENTRIES) return wanted;
   const expanded = await Promise.all(
     wanted.map(async (key) =>
       key.endsWith('/') ? listFolderEntries(query, key) : ((await statListedKey(query, key)) ?? []),

@@ -2,8 +2,8 @@ import type { Stats } from 'node:fs';
 import { lstat, mkdir, realpath } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { syncFolder } from '../io/system/replace-file.ts';
-import { checkKey, InvalidKey, UNFINISHED } from '../vault/keys.ts';
-import { createUnexpectedFileError, ignoreErrorCodes, translateDiskErrors } from './disk-errors.ts';
+import { assertValidKey, InvalidKey, UNFINISHED } from '../vault/keys.ts';
+import { createUnexpectedFileError, ignoreOrTranslateDiskErrors, translateDiskErrors } from './disk-errors.ts';
 
 export const NOT_FOUND_CODES: readonly string[] = ['ENOENT', 'ENOTDIR'];
 
@@ -33,22 +33,22 @@ export const createFolderTree = (path: string, guard: FolderTree['guard'] = asyn
 });
 
 /** The path of `key`; undefined if its folder does not exist. */
-export async function resolveKeyPath(tree: FolderTree, key: string): Promise<string | undefined> {
-  checkKey(key);
+export async function resolveKeyPathIfFolderExists(tree: FolderTree, key: string): Promise<string | undefined> {
+  assertValidKey(key);
   const path = join(tree.root, key);
-  return (await isRealFolder(tree, dirname(path))) ? path : undefined;
+  return (await checkFolderExistsRejectingSymlinks(tree, dirname(path))) ? path : undefined;
 }
 
 /** Creates the folder of `key` durably, and returns the key's path. Throws `InvalidKey` if a folder is an object. */
 export async function ensureKeyFolder(tree: FolderTree, key: string): Promise<string> {
-  checkKey(key);
+  assertValidKey(key);
   const path = join(tree.root, key);
   await ensureDurableFolder(tree, dirname(path));
   return path;
 }
 
 /** Creates the folder for unfinished writes if it is missing. It is on the vault's own file system. */
-export async function ensureUnfinishedFolder(tree: FolderTree): Promise<string> {
+export async function ensureTempWritesFolder(tree: FolderTree): Promise<string> {
   const path = join(tree.root, UNFINISHED);
   await ensureDurableFolder(tree, path);
   return path;
@@ -58,7 +58,7 @@ export async function ensureUnfinishedFolder(tree: FolderTree): Promise<string> 
  * Makes the current entries of a folder durable. Rejects with `VaultUnavailable`. Calls during a running sync share the next
  * one.
  */
-export function syncTreeFolder(tree: FolderTree, path: string): Promise<void> {
+export function fsyncFolderCoalesced(tree: FolderTree, path: string): Promise<void> {
   const current = tree.syncs.get(path);
   if (current === undefined) {
     const entry = { running: translateDiskErrors(tree.root, syncFolder(path)), next: undefined };
@@ -71,38 +71,38 @@ export function syncTreeFolder(tree: FolderTree, path: string): Promise<void> {
     .catch(() => {})
     .then(() => {
       tree.syncs.delete(path);
-      return syncTreeFolder(tree, path);
+      return fsyncFolderCoalesced(tree, path);
     });
   return current.next;
 }
 
 /** Returns the stats of a regular file, or undefined for a folder. Throws `VaultUnavailable` for anything else. */
-export function toFileStats(path: string, stats: Stats): Stats | undefined {
+export function getStatsIfRegularFile(path: string, stats: Stats): Stats | undefined {
   if (stats.isFile()) return stats;
   if (stats.isDirectory()) return undefined;
   throw createUnexpectedFileError(path, stats.isSymbolicLink() ? 'a symbolic link' : 'a device, socket or pipe');
 }
 
 /** Whether the folder exists. Throws if its path passes through a symbolic link below the root. */
-async function isRealFolder(tree: FolderTree, path: string): Promise<boolean> {
+async function checkFolderExistsRejectingSymlinks(tree: FolderTree, path: string): Promise<boolean> {
   const below = path.slice(tree.root.length);
-  const real = await ignoreErrorCodes(tree.root, NOT_FOUND_CODES, realpath(path));
+  const real = await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, realpath(path));
   if (real !== undefined && tree.real !== undefined && real === tree.real + below) return true;
   await tree.guard();
-  tree.real = await ignoreErrorCodes(tree.root, NOT_FOUND_CODES, realpath(tree.root));
+  tree.real = await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, realpath(tree.root));
   if (tree.real === undefined || real === undefined) return false;
   if (real !== tree.real + below) throw createUnexpectedFileError(path, `reached through a symbolic link (${real})`);
   return true;
 }
 
 async function ensureDurableFolder(tree: FolderTree, path: string): Promise<void> {
-  if (tree.settled.has(path) && (await isRealFolder(tree, path))) return;
+  if (tree.settled.has(path) && (await checkFolderExistsRejectingSymlinks(tree, path))) return;
   const atTop = path === tree.root;
   await (atTop ? tree.guard() : ensureDurableFolder(tree, dirname(path)));
-  await ignoreErrorCodes(tree.root, ['EEXIST'], mkdir(path, { recursive: atTop, mode: 0o700 }));
-  if (!atTop && toFileStats(path, await translateDiskErrors(tree.root, lstat(path))) !== undefined) {
+  await ignoreOrTranslateDiskErrors(tree.root, ['EEXIST'], mkdir(path, { recursive: atTop, mode: 0o700 }));
+  if (!atTop && getStatsIfRegularFile(path, await translateDiskErrors(tree.root, lstat(path))) !== undefined) {
     throw new InvalidKey(path.slice(tree.root.length + 1), 'it is an object, so it cannot be a folder of others');
   }
-  await syncTreeFolder(tree, dirname(path));
+  await fsyncFolderCoalesced(tree, dirname(path));
   tree.settled.add(path);
 }

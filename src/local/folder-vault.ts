@@ -4,11 +4,17 @@ import { pathToFileURL } from 'node:url';
 import { KeyTaken, type Vault, type VaultJanitor } from '../core/vault.ts';
 import { readSmallObject } from '../vault/get-small.ts';
 import { UNFINISHED } from '../vault/keys.ts';
-import { ignoreErrorCodes } from './disk-errors.ts';
+import { ignoreOrTranslateDiskErrors } from './disk-errors.ts';
 import { createHashingWriter } from './folder-fill.ts';
 import { listObjects, readObject, statObject } from './folder-read.ts';
-import { createFolderTree, type FolderTree, NOT_FOUND_CODES, resolveKeyPath, syncTreeFolder } from './folder-tree.ts';
-import { storeOnce } from './folder-write.ts';
+import {
+  createFolderTree,
+  type FolderTree,
+  fsyncFolderCoalesced,
+  NOT_FOUND_CODES,
+  resolveKeyPathIfFolderExists,
+} from './folder-tree.ts';
+import { writeObjectIfAbsent } from './folder-write.ts';
 import { RESERVE } from './reserve.ts';
 
 /**
@@ -21,9 +27,9 @@ export function createTreeVault(tree: FolderTree): Vault {
   return {
     url: pathToFileURL(tree.root).href,
     putOnce: async (key, body) =>
-      (await storeOnce(tree, key, createHashingWriter(tree, toByteStream(body)))) !== undefined,
+      (await writeObjectIfAbsent(tree, key, createHashingWriter(tree, toByteStream(body)))) !== undefined,
     writeOnce: async (key, body, signal) => {
-      const written = await storeOnce(tree, key, createHashingWriter(tree, body, signal));
+      const written = await writeObjectIfAbsent(tree, key, createHashingWriter(tree, body, signal));
       if (written === undefined) throw new KeyTaken(key);
       return { key, ...written };
     },
@@ -48,28 +54,28 @@ async function* toByteStream(body: Uint8Array): AsyncGenerator<Uint8Array> {
 }
 
 async function removeObject(tree: FolderTree, key: string): Promise<boolean> {
-  const path = await resolveKeyPath(tree, key);
+  const path = await resolveKeyPathIfFolderExists(tree, key);
   if (path === undefined || (await statObject(tree, key)) === undefined) return false;
-  const removed = await ignoreErrorCodes(
+  const removed = await ignoreOrTranslateDiskErrors(
     tree.root,
     NOT_FOUND_CODES,
     unlink(path).then(() => true),
   );
   if (removed === undefined) return false;
-  await syncTreeFolder(tree, dirname(path));
+  await fsyncFolderCoalesced(tree, dirname(path));
   return true;
 }
 
 async function removeAbandonedTempFiles(tree: FolderTree, before: Date): Promise<number> {
   const folder = join(tree.root, UNFINISHED);
   let swept = 0;
-  for (const name of (await ignoreErrorCodes(tree.root, NOT_FOUND_CODES, readdir(folder))) ?? []) {
+  for (const name of (await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, readdir(folder))) ?? []) {
     if (name === RESERVE) continue;
     const path = join(folder, name);
     // An active writer updates its file with every block, so an old file is abandoned.
-    const stats = await ignoreErrorCodes(tree.root, NOT_FOUND_CODES, lstat(path));
+    const stats = await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, lstat(path));
     if (stats === undefined || stats.mtime >= before) continue;
-    await ignoreErrorCodes(tree.root, NOT_FOUND_CODES, unlink(path));
+    await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, unlink(path));
     swept += 1;
   }
   return swept;

@@ -2,16 +2,16 @@ import { randomUUID } from 'node:crypto';
 import { constants } from 'node:fs';
 import { type FileHandle, link, lstat, open, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { checkKey, InvalidKey } from '../vault/keys.ts';
-import { ignoreErrorCodes, translateDiskErrors } from './disk-errors.ts';
+import { assertValidKey, InvalidKey } from '../vault/keys.ts';
+import { ignoreOrTranslateDiskErrors, translateDiskErrors } from './disk-errors.ts';
 import {
   ensureKeyFolder,
-  ensureUnfinishedFolder,
+  ensureTempWritesFolder,
   type FolderTree,
+  fsyncFolderCoalesced,
+  getStatsIfRegularFile,
   NOT_FOUND_CODES,
-  resolveKeyPath,
-  syncTreeFolder,
-  toFileStats,
+  resolveKeyPathIfFolderExists,
 } from './folder-tree.ts';
 
 const NEW_FILE = constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL | constants.O_NOFOLLOW;
@@ -23,7 +23,7 @@ export type ContentWriter<T extends object> = (file: FileHandle, path: string) =
  * Stores a new object: `fill` writes a temporary file, which is then hard-linked to the key's path. Resolves to the
  * result of `fill`, or to undefined if the key exists already.
  */
-export async function storeOnce<T extends object>(
+export async function writeObjectIfAbsent<T extends object>(
   tree: FolderTree,
   key: string,
   fill: ContentWriter<T>,
@@ -32,14 +32,14 @@ export async function storeOnce<T extends object>(
   const { temporary, file } = await createTemporaryFile(tree);
   try {
     const filled = await fill(file, temporary);
-    return (await linkIntoPlace(tree, file, temporary, key)) ? filled : undefined;
+    return (await hardLinkToKeyIfAbsent(tree, file, temporary, key)) ? filled : undefined;
   } finally {
     await translateDiskErrors(tree.root, file.close());
-    await ignoreErrorCodes(tree.root, ['ENOENT'], unlink(temporary));
+    await ignoreOrTranslateDiskErrors(tree.root, ['ENOENT'], unlink(temporary));
   }
 }
 
-/** Creates and removes a file. Rejects like `storeOnce`. */
+/** Creates and removes a file. Rejects like `writeObjectIfAbsent`. */
 export async function probeWriteAccess(tree: FolderTree): Promise<void> {
   const { temporary, file } = await createTemporaryFile(tree);
   await translateDiskErrors(tree.root, file.close());
@@ -47,33 +47,39 @@ export async function probeWriteAccess(tree: FolderTree): Promise<void> {
 }
 
 async function createTemporaryFile(tree: FolderTree): Promise<{ temporary: string; file: FileHandle }> {
-  const temporary = join(await ensureUnfinishedFolder(tree), randomUUID());
+  const temporary = join(await ensureTempWritesFolder(tree), randomUUID());
   return { temporary, file: await translateDiskErrors(tree.root, open(temporary, NEW_FILE, 0o600)) };
 }
 
 /** Whether an object exists under the key. Throws `InvalidKey` if the key is a folder. */
 async function isKeyTaken(tree: FolderTree, key: string): Promise<boolean> {
-  checkKey(key);
+  assertValidKey(key);
   // Most keys do not exist, so check for symbolic links only if the path does.
-  const found = await ignoreErrorCodes(tree.root, NOT_FOUND_CODES, lstat(join(tree.root, key)));
-  const path = found === undefined ? undefined : await resolveKeyPath(tree, key);
-  const stats = path === undefined ? undefined : await ignoreErrorCodes(tree.root, NOT_FOUND_CODES, lstat(path));
+  const found = await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, lstat(join(tree.root, key)));
+  const path = found === undefined ? undefined : await resolveKeyPathIfFolderExists(tree, key);
+  const stats =
+    path === undefined ? undefined : await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, lstat(path));
   if (path === undefined || stats === undefined) return false;
-  if (toFileStats(path, stats) === undefined) throw new InvalidKey(key, 'it is a folder of other objects');
+  if (getStatsIfRegularFile(path, stats) === undefined) throw new InvalidKey(key, 'it is a folder of other objects');
   return true;
 }
 
 /** Links a finished file to its key's path. Resolves to false if another writer was first. */
-async function linkIntoPlace(tree: FolderTree, file: FileHandle, temporary: string, key: string): Promise<boolean> {
+async function hardLinkToKeyIfAbsent(
+  tree: FolderTree,
+  file: FileHandle,
+  temporary: string,
+  key: string,
+): Promise<boolean> {
   const path = await ensureKeyFolder(tree, key);
-  const linked = await ignoreErrorCodes(
+  const linked = await ignoreOrTranslateDiskErrors(
     tree.root,
     ['EEXIST'],
     link(temporary, path).then(() => true),
   );
   // NFS retries a call whose response was lost, and then reports EEXIST for our own link. A link count of 2 shows that.
   const isOurLink = linked ?? (await translateDiskErrors(tree.root, file.stat())).nlink === 2;
-  if (isOurLink) await syncTreeFolder(tree, dirname(path));
+  if (isOurLink) await fsyncFolderCoalesced(tree, dirname(path));
   else await isKeyTaken(tree, key);
   return isOurLink;
 }

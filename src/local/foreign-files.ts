@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { defineError } from '../core/errors.ts';
 import { UNFINISHED } from '../vault/keys.ts';
 import { isVaultKey } from '../vault/uncited.ts';
-import { ignoreErrorCodes } from './disk-errors.ts';
+import { ignoreOrTranslateDiskErrors } from './disk-errors.ts';
 import { NOT_FOUND_CODES } from './folder-tree.ts';
 
 /** The folder for a new vault has other files in it. */
@@ -28,8 +28,8 @@ const isSystemFile = (name: string): boolean =>
   SYSTEM_FILE_NAMES.has(name) || /^\.(Trash-\d+|nfs[0-9a-f]+)$/.test(name);
 
 /** Rejects with `FolderTaken` if the folder has files that do not belong to a vault. */
-export async function assertNoForeignFiles(folder: string): Promise<void> {
-  const file = await findForeignFile(folder, '');
+export async function assertOnlyVaultFiles(folder: string): Promise<void> {
+  const file = await findFirstNonVaultFile(folder, '');
   if (file === undefined) return;
   throw new FolderTaken(
     `${folder} is neither empty nor a vault: it has ${file}`,
@@ -38,13 +38,21 @@ export async function assertNoForeignFiles(folder: string): Promise<void> {
 }
 
 /** Returns the first file that does not belong to a vault, relative to `root`. */
-async function findForeignFile(root: string, inside: string): Promise<string | undefined> {
+async function findFirstNonVaultFile(root: string, folderKey: string): Promise<string | undefined> {
   const entries =
-    (await ignoreErrorCodes(root, NOT_FOUND_CODES, readdir(join(root, inside), { withFileTypes: true }))) ?? [];
+    (await ignoreOrTranslateDiskErrors(
+      root,
+      NOT_FOUND_CODES,
+      readdir(join(root, folderKey), { withFileTypes: true }),
+    )) ?? [];
   for (const entry of entries) {
-    const key = inside + entry.name;
-    if (inside === '' && (entry.name === UNFINISHED || isSystemFile(entry.name))) continue;
-    const found = entry.isDirectory() ? await findForeignFile(root, `${key}/`) : isVaultKey(key) ? undefined : key;
+    const key = folderKey + entry.name;
+    if (folderKey === '' && (entry.name === UNFINISHED || isSystemFile(entry.name))) continue;
+    const found = entry.isDirectory()
+      ? await findFirstNonVaultFile(root, `${key}/`)
+      : isVaultKey(key)
+        ? undefined
+        : key;
     if (found !== undefined) return found;
   }
   return undefined;

@@ -10,13 +10,13 @@ export const DiskTooFull = defineError('DiskTooFull', 'external');
 export type DiskTooFull = InstanceType<typeof DiskTooFull>;
 
 /** Rejects with `DiskTooFull` if the next set will not fit. `lastBytes` is the size of the last set, if any. */
-export async function assertEnoughSpace(
+export async function assertSpaceForNextSet(
   folder: string,
-  lastBytes: number | undefined,
+  lastSetBytes: number | undefined,
   readFree: (path: string) => Promise<number> = readFreeBytes,
 ): Promise<void> {
-  if (lastBytes === undefined) return;
-  const needed = Math.ceil(lastBytes * GROWTH);
+  if (lastSetBytes === undefined) return;
+  const needed = Math.ceil(lastSetBytes * GROWTH);
   const available = await readFree(folder);
   if (available >= needed) return;
   throw new DiskTooFull(

@@ -7,31 +7,31 @@ import { getErrorCode } from '../core/errors.ts';
  * Creates a lease holder id for this process: `host/boot/namespace/pid/start/nonce`. Boot id, pid namespace and start
  * time distinguish it from a later process with the same pid. Only Linux has them; elsewhere they are `-`.
  */
-export const createHolderId = (): string =>
-  [...readMachineIdentity(), process.pid, readProcessStartTime(process.pid) ?? '-', randomUUID()].join('/');
+export const createLeaseHolderId = (): string =>
+  [...readHostBootAndPidNamespace(), process.pid, readProcessStartTime(process.pid) ?? '-', randomUUID()].join('/');
 
 /**
  * True only if the holder's process has certainly ended: it ran on this machine, in this boot and pid namespace, and its pid
  * is free or belongs to another process. In every other case its lease must expire.
  */
-export function isHolderDead(holder: string): boolean {
+export function isHolderProcessCertainlyDead(holder: string): boolean {
   const [host, boot, namespace, pid, start] = holder.split('/');
-  const here = readMachineIdentity();
+  const here = readHostBootAndPidNamespace();
   if (here.includes('-') || [host, boot, namespace].join('/') !== here.join('/')) return false;
   return !/^\d+$/.test(pid ?? '') ? false : readProcessStartTime(Number(pid)) !== start;
 }
 
-/** Like `isHolderDead`, for an id stored on this machine's own disk, where another boot id proves a reboot. */
-export function isLocalHolderDead(holder: string): boolean {
+/** Like `isHolderProcessCertainlyDead`, for an id stored on this machine's own disk, where another boot id proves a reboot. */
+export function isHolderDeadOrMachineRebooted(holder: string): boolean {
   const [host, boot] = holder.split('/');
-  const [thisHost, thisBoot] = readMachineIdentity();
-  return (host === thisHost && boot !== thisBoot) || isHolderDead(holder);
+  const [thisHost, thisBoot] = readHostBootAndPidNamespace();
+  return (host === thisHost && boot !== thisBoot) || isHolderProcessCertainlyDead(holder);
 }
 
-const readMachineIdentity = (): string[] => [
+const readHostBootAndPidNamespace = (): string[] => [
   hostname().replaceAll('/', '_'),
-  readOrPlaceholder(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()),
-  readOrPlaceholder(() => readlinkSync('/proc/self/ns/pid')),
+  readOrDashIfNotFound(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()),
+  readOrDashIfNotFound(() => readlinkSync('/proc/self/ns/pid')),
 ];
 
 /** The start time of a process, in clock ticks since boot; undefined if there is no such process. */
@@ -49,7 +49,7 @@ function readProcessStartTime(pid: number): string | undefined {
   }
 }
 
-function readOrPlaceholder(read: () => string): string {
+function readOrDashIfNotFound(read: () => string): string {
   try {
     return read();
   } catch (error) {

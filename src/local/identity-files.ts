@@ -6,18 +6,18 @@ import { readTextFile } from '../io/text-file.ts';
 const MAX_BYTES = 16_384;
 
 /** Paths of files with an age identity, in these folders but not below them. Unreadable files are skipped. */
-export async function findIdentityFiles(folders: Iterable<string>): Promise<string[]> {
+export async function findAgeIdentityFiles(folders: Iterable<string>): Promise<string[]> {
   const found: string[] = [];
   for (const folder of folders) {
     for (const name of await readdir(folder).catch(() => [])) {
       const path = join(folder, name);
-      if (await isIdentityFile(path).catch(() => false)) found.push(path);
+      if (await containsAgeSecretKey(path).catch(() => false)) found.push(path);
     }
   }
   return found;
 }
 
-async function isIdentityFile(path: string): Promise<boolean> {
+async function containsAgeSecretKey(path: string): Promise<boolean> {
   const stats = await stat(path);
   return stats.isFile() && stats.size <= MAX_BYTES && /^AGE-SECRET-KEY-/m.test(await readTextFile(path));
 }

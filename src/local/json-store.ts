@@ -1,7 +1,7 @@
 import { mkdir, readFile, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { getErrorCode } from '../core/errors.ts';
-import { replaceFile } from '../io/system/replace-file.ts';
+import { writeFileAtomically } from '../io/system/replace-file.ts';
 
 /** A value that persists from one process to the next. */
 export interface ValueStore<T> {
@@ -24,7 +24,7 @@ export function createJsonStore<T>(path: string): ValueStore<T> {
     write: async (value) => {
       if (value === undefined) return rm(path, { force: true });
       await mkdir(dirname(path), { recursive: true });
-      await replaceFile(path, `${JSON.stringify(value)}\n`, { durable: false, shared: true });
+      await writeFileAtomically(path, `${JSON.stringify(value)}\n`, { durable: false, shared: true });
     },
   };
 }

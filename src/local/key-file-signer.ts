@@ -14,7 +14,7 @@ const MAX_PEM_BYTES = 16_384;
  * one group. Reads the file once. Rejects with `KeyFileUnusable` or `KeyFileExposed`.
  */
 export async function createKeyFileSigner(path: string): Promise<Signer> {
-  const privateKey = parsePrivateKey(path, await readPrivateKeyFile(path));
+  const privateKey = parseP256PrivateKey(path, await readPrivateKeyFile(path));
   const publicKeyPem = createPublicKey(privateKey).export({ type: 'spki', format: 'pem' }).toString();
   const fingerprint = computeKeyFingerprint(publicKeyPem);
   return {
@@ -25,7 +25,7 @@ export async function createKeyFileSigner(path: string): Promise<Signer> {
 }
 
 /** Writes a new key to a new file with mode 0600. Resolves to its public key (PEM). Rejects with `KeyFileUnusable`. */
-export async function createKeyFile(path: string): Promise<string> {
+export async function generateSigningKeyFile(path: string): Promise<string> {
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
   const file = await openKeyFile(path, 'wx', 0o600);
   try {
@@ -81,7 +81,7 @@ const OPEN_ERROR_REASONS: Readonly<Record<string, string>> = {
   EEXIST: 'it exists already',
 };
 
-function parsePrivateKey(path: string, pem: string): KeyObject {
+function parseP256PrivateKey(path: string, pem: string): KeyObject {
   let key: KeyObject;
   try {
     key = createPrivateKey(pem);

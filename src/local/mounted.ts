@@ -8,11 +8,11 @@ import { createJsonStore } from './json-store.ts';
 /** Maps a vault's folder to the mount point of its disk at the last write. */
 type Mounts = Readonly<Record<string, string>>;
 
-const getMountsPath = (state: string): string => join(state, 'mounts.json');
+const getMountsPath = (stateDir: string): string => join(stateDir, 'mounts.json');
 
 /** An unreadable file counts as empty: then each vault is opened as if for the first time. */
-const readMounts = (state: string): Promise<Mounts> =>
-  createJsonStore<Mounts>(getMountsPath(state))
+const readRecordedMountPoints = (stateDir: string): Promise<Mounts> =>
+  createJsonStore<Mounts>(getMountsPath(stateDir))
     .read()
     .then(
       (mounts) => mounts ?? {},
@@ -20,23 +20,23 @@ const readMounts = (state: string): Promise<Mounts> =>
     );
 
 /** Records the mount point of `vault` in the folder `state`, unless both are on one disk or `state` is read-only. */
-export async function recordMountPoint(state: string, vault: string): Promise<void> {
-  const mounts = await readMounts(state);
-  const mount = await findMountPoint(vault);
-  if (mount === (mounts[vault] ?? (await findMountPoint(state)))) return;
-  await createJsonStore<Mounts>(getMountsPath(state))
-    .write({ ...mounts, [vault]: mount })
+export async function recordMountPoint(stateDir: string, vaultDir: string): Promise<void> {
+  const mounts = await readRecordedMountPoints(stateDir);
+  const mount = await findMountPoint(vaultDir);
+  if (mount === (mounts[vaultDir] ?? (await findMountPoint(stateDir)))) return;
+  await createJsonStore<Mounts>(getMountsPath(stateDir))
+    .write({ ...mounts, [vaultDir]: mount })
     .catch(() => {});
 }
 
 /** Rejects with `VaultUnavailable` if the vault's disk is unmounted, so that no new vault starts in the mount point. */
-export async function assertMounted(state: string, vault: string): Promise<void> {
-  const before = (await readMounts(state))[vault];
-  const now = await findMountPoint(vault);
+export async function assertRecordedDiskStillMounted(stateDir: string, vaultDir: string): Promise<void> {
+  const before = (await readRecordedMountPoints(stateDir))[vaultDir];
+  const now = await findMountPoint(vaultDir);
   if (before === undefined || before === now || !before.startsWith(join(now, '/'))) return;
   throw new VaultUnavailable(
-    `${vault} has no vault, and the disk that it was on is not mounted at ${before}`,
-    `Mount it. To begin a new vault without that disk, remove ${getMountsPath(state)} first.`,
+    `${vaultDir} has no vault, and the disk that it was on is not mounted at ${before}`,
+    `Mount it. To begin a new vault without that disk, remove ${getMountsPath(stateDir)} first.`,
   );
 }
 

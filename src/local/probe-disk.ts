@@ -4,7 +4,7 @@ import { dirname, join, resolve } from 'node:path';
 import { VaultUnfit } from '../core/vault.ts';
 import { UNFINISHED } from '../vault/keys.ts';
 import { findNearestExistingPath } from './disk.ts';
-import { ignoreErrorCodes, translateDiskErrors } from './disk-errors.ts';
+import { ignoreOrTranslateDiskErrors, translateDiskErrors } from './disk-errors.ts';
 import { NOT_FOUND_CODES } from './folder-tree.ts';
 
 /** Length of the longest file name in a vault: the signature of one key over another. */
@@ -14,10 +14,10 @@ const MAX_NAME_LENGTH = 145;
  * Tests the file system at `path`, which need not exist yet, for all that a vault or delivery needs. Leaves no files.
  * Rejects with `VaultUnavailable` if this user may not write there, and with `VaultUnfit` if the file system is unsuitable.
  */
-export async function probeDisk(path: string): Promise<void> {
+export async function assertFileSystemSupportsVault(path: string): Promise<void> {
   await assertFolderOrMissing(resolve(path));
   const unfinished = join(path, UNFINISHED);
-  const found = await ignoreErrorCodes(path, NOT_FOUND_CODES, lstat(unfinished));
+  const found = await ignoreOrTranslateDiskErrors(path, NOT_FOUND_CODES, lstat(unfinished));
   const folder = found?.isDirectory() === true ? unfinished : await findNearestExistingPath(path);
   const getProbePath = (name: string) => join(folder, `.ledgerhold-${name}-${randomUUID()}`);
   await createAndRemoveFile(folder, getProbePath('try'));
@@ -25,14 +25,14 @@ export async function probeDisk(path: string): Promise<void> {
   if (!(await canCreateFile(timed))) throw createNoColonsError(folder);
   const long = getProbePath('long').padEnd(folder.length + 1 + MAX_NAME_LENGTH, 'x');
   if (!(await canCreateFile(long))) throw createShortNamesError(folder);
-  await probeHardLinks(folder, getProbePath('one'), getProbePath('other'));
+  await assertHardLinksWork(folder, getProbePath('one'), getProbePath('other'));
 }
 
 /** Rejects if a part of the path exists and is not a folder. */
 async function assertFolderOrMissing(path: string): Promise<void> {
-  const found = await ignoreErrorCodes(path, NOT_FOUND_CODES, lstat(path));
+  const found = await ignoreOrTranslateDiskErrors(path, NOT_FOUND_CODES, lstat(path));
   if (found === undefined) return path === dirname(path) ? undefined : assertFolderOrMissing(dirname(path));
-  const target = await ignoreErrorCodes(path, NOT_FOUND_CODES, stat(path));
+  const target = await ignoreOrTranslateDiskErrors(path, NOT_FOUND_CODES, stat(path));
   if (target === undefined) {
     const remedy = 'Mount the disk that it points to, or create that folder.';
     throw new VaultUnfit(`${path} is a symbolic link to ${await readlink(path)}, which does not exist`, remedy);
@@ -64,7 +64,7 @@ const canCreateFile = (path: string): Promise<boolean> =>
     );
 
 /** Checks that hard links work and never replace an existing file, which a vault relies on to write each file once. */
-async function probeHardLinks(folder: string, one: string, other: string): Promise<void> {
+async function assertHardLinksWork(folder: string, one: string, other: string): Promise<void> {
   const tryLink = () =>
     link(one, other).then(
       () => true,
@@ -74,7 +74,7 @@ async function probeHardLinks(folder: string, one: string, other: string): Promi
   try {
     if (!(await tryLink()) || (await tryLink())) throw createNoHardLinksError(folder);
   } finally {
-    for (const path of [other, one]) await ignoreErrorCodes(folder, ['ENOENT'], unlink(path));
+    for (const path of [other, one]) await ignoreOrTranslateDiskErrors(folder, ['ENOENT'], unlink(path));
   }
 }
 

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { type Vault, VaultUnavailable } from '../core/vault.ts';
 import { UNFINISHED } from '../vault/keys.ts';
 import { readFreeBytes } from './disk.ts';
-import { hasDiskFullCode, ignoreErrorCodes, translateDiskErrors } from './disk-errors.ts';
+import { hasDiskFullCode, ignoreOrTranslateDiskErrors, translateDiskErrors } from './disk-errors.ts';
 import { NOT_FOUND_CODES } from './folder-tree.ts';
 
 /**
@@ -19,7 +19,7 @@ const STEP_BYTES = 64 * 1024;
 const getReservePath = (folder: string): string => join(folder, UNFINISHED, RESERVE);
 
 /** Refills the reserve if the disk has plenty of free space. Rejects with `VaultUnavailable`. */
-export async function refillReserve(folder: string): Promise<void> {
+export async function refillReserveFile(folder: string): Promise<void> {
   const path = getReservePath(folder);
   const missing = RESERVE_BYTES - ((await readReserveSize(folder)) ?? 0);
   if (missing <= 0 || (await readFreeBytes(folder)) < 4 * RESERVE_BYTES) return;
@@ -35,25 +35,25 @@ export async function refillReserve(folder: string): Promise<void> {
 }
 
 /** Wraps a vault so that documents can be written on a full disk until the reserve is used up. */
-export const withReserve = (vault: Vault, folder: string): Vault => ({
+export const withReserveReleaseOnDiskFull = (vault: Vault, folder: string): Vault => ({
   ...vault,
   putOnce: async (key, body) => {
     for (;;) {
       try {
         return await vault.putOnce(key, body);
       } catch (error) {
-        if (!isDiskFull(error) || !(await shrinkReserve(folder))) throw error;
+        if (!isVaultDiskFullError(error) || !(await shrinkReserveFile(folder))) throw error;
       }
     }
   },
 });
 
 /** Whether a write failed because the disk or this user's quota is full. */
-export const isDiskFull = (error: unknown): boolean =>
+export const isVaultDiskFullError = (error: unknown): boolean =>
   error instanceof VaultUnavailable && hasDiskFullCode(error.cause);
 
 /** Frees a part of the reserve. Resolves to false if nothing is left. */
-async function shrinkReserve(folder: string): Promise<boolean> {
+async function shrinkReserveFile(folder: string): Promise<boolean> {
   const size = await readReserveSize(folder);
   if (size === undefined || size === 0) return false;
   await translateDiskErrors(folder, truncate(getReservePath(folder), Math.max(0, size - STEP_BYTES)));
@@ -61,4 +61,4 @@ async function shrinkReserve(folder: string): Promise<boolean> {
 }
 
 const readReserveSize = async (folder: string): Promise<number | undefined> =>
-  (await ignoreErrorCodes(folder, NOT_FOUND_CODES, stat(getReservePath(folder))))?.size;
+  (await ignoreOrTranslateDiskErrors(folder, NOT_FOUND_CODES, stat(getReservePath(folder))))?.size;

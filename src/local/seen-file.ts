@@ -6,7 +6,7 @@ import { toCanonicalBytes } from '../core/canonical.ts';
 import { defineError, getErrorCode, getErrorMessage, LedgerholdError } from '../core/errors.ts';
 import { Seen } from '../core/seen.ts';
 import { syncFolder } from '../io/system/replace-file.ts';
-import { NotADocument, parseDocument } from '../vault/documents.ts';
+import { NotADocument, parseCanonicalDocument } from '../vault/documents.ts';
 
 /** The file with the state of the last verification cannot be read. Nothing was changed. */
 export const SeenUnreadable = defineError('SeenUnreadable', 'usage');
@@ -26,7 +26,7 @@ const POLL_MS = 20;
  */
 export async function readSeenFile(path: string): Promise<Seen | undefined> {
   try {
-    return parseDocument(path, await readBounded(path), Seen);
+    return parseCanonicalDocument(path, await readRegularFileWithSizeLimit(path), Seen);
   } catch (error) {
     if (getErrorCode(error) === 'ENOENT') return undefined;
     if (error instanceof LedgerholdError && !(error instanceof NotADocument)) throw error;
@@ -37,7 +37,7 @@ export async function readSeenFile(path: string): Promise<Seen | undefined> {
   }
 }
 
-async function readBounded(path: string): Promise<Uint8Array> {
+async function readRegularFileWithSizeLimit(path: string): Promise<Uint8Array> {
   // Does not wait for the writer of a pipe.
   const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
@@ -59,7 +59,7 @@ export async function updateSeenFile(
   change: (current: Seen | undefined) => Seen | undefined,
   timeoutMs = LOCK_TIMEOUT_MS,
 ): Promise<void> {
-  const target = await translateWriteErrors(path, resolveTarget(path));
+  const target = await translateWriteErrors(path, resolveSymlinkIfExists(path));
   const lock = `${target}.lock`;
   const file = await translateWriteErrors(path, acquireLock(path, lock, timeoutMs));
   let isRenamed = false;
@@ -77,7 +77,7 @@ export async function updateSeenFile(
 }
 
 /** Follows a symbolic link, so that the link is not replaced. */
-async function resolveTarget(path: string): Promise<string> {
+async function resolveSymlinkIfExists(path: string): Promise<string> {
   return realpath(path).catch((error: unknown) => {
     if (getErrorCode(error) === 'ENOENT') return path;
     throw error;

@@ -31,7 +31,7 @@ export const Login = z.union([
 export type Login = z.infer<typeof Login>;
 
 /** Converts a configured login to credentials whose secret is read lazily. */
-export function toAuth(login: Login, read: NodePorts['secret']): Auth {
+export function toAuthWithLazySecret(login: Login, read: NodePorts['secret']): Auth {
   if ('unsafe' in login) return login;
   const secret = 'privateKey' in login ? login.privateKey : login.clientSecret;
   return { ...login, clientSecret: () => read(secret) };

@@ -20,7 +20,7 @@ export function getSetLedger(name: string): SetLedger {
 }
 
 /** The components of a node that are not databases. */
-export const listFetchedComponents = (node: SetNode): readonly Fetched[] =>
+export const listNonDatabaseComponents = (node: SetNode): readonly Fetched[] =>
   getSetLedger(node.protocol).fetched?.(node) ?? [];
 
 /** The protocols of all ledgers that are backed up as sets. */

@@ -17,7 +17,7 @@ export const WrongDatabase = defineError('WrongDatabase', 'violation', (message:
 export type ReadingResult = Reading | { readonly status: 'refused'; readonly reason: string };
 
 /** Runs `read`, and converts `PositionUnclear` to an `unknown` result and `WrongDatabase` to a `refused` one. */
-export function tryReadPositions(read: () => Reading): ReadingResult {
+export function convertPositionErrorsToResult(read: () => Reading): ReadingResult {
   try {
     return read();
   } catch (error) {
@@ -32,10 +32,12 @@ export const hasTable = (facts: Facts, table: string): boolean => (facts[table] 
 
 /** Whether the table is known to have at least one row. */
 export const hasRows = (facts: Facts, table: string): boolean =>
-  (facts[table] ?? []).some((answer) => answer.status === 'too-many-rows' || getResultRows(answer).some(isNotEmpty));
+  (facts[table] ?? []).some(
+    (answer) => answer.status === 'too-many-rows' || getResultRows(answer).some(hasNonNullColumn),
+  );
 
 /** For an empty table, SQL's `max` gives a row of nulls, and a dump gives no row. */
-const isNotEmpty = (row: FactRow): boolean => Object.values(row).some((value) => value !== null);
+const hasNonNullColumn = (row: FactRow): boolean => Object.values(row).some((value) => value !== null);
 
 const getResultRows = (answer: NonNullable<Facts[string]>[number]): readonly FactRow[] =>
   answer.status === 'rows' ? answer.rows : [];
@@ -46,7 +48,7 @@ export function getRowsOfAllSchemas(facts: Facts, table: string): readonly FactR
 }
 
 /** Returns the rows from the schema in which the table has any. Throws `PositionUnclear` if schemas disagree. */
-export function getTableRows(facts: Facts, table: string): readonly FactRow[] {
+export function requireTableRows(facts: Facts, table: string): readonly FactRow[] {
   const [first, ...others] = getRowsBySchema(facts, table).filter(({ rows }) => rows.length > 0);
   const other = others.find(({ rows }) => JSON.stringify(rows) !== JSON.stringify(first?.rows));
   if (first !== undefined && other !== undefined) {
@@ -63,13 +65,13 @@ function getRowsBySchema(facts: Facts, table: string): readonly { schema: string
       throw new PositionUnclear(`table ${answer.schema}.${table} has no column ${answer.column}`);
     }
     if (answer.status === 'too-many-rows') throw new PositionUnclear(`${answer.schema}.${table} has too many rows`);
-    return { schema: answer.schema, rows: answer.rows.filter(isNotEmpty) };
+    return { schema: answer.schema, rows: answer.rows.filter(hasNonNullColumn) };
   });
 }
 
 /** The single row of a table. Throws `PositionUnclear` if there is none or more than one. */
 export function requireSingleRow(facts: Facts, table: string): FactRow {
-  const [row, another] = getTableRows(facts, table);
+  const [row, another] = requireTableRows(facts, table);
   if (row === undefined) throw new PositionUnclear(`table ${table} is empty`);
   if (another !== undefined) throw new PositionUnclear(`table ${table} has more than one row`);
   return row;
@@ -86,11 +88,11 @@ export function requireText(row: FactRow, table: string, column: string): string
 export function requireInteger(row: FactRow, table: string, column: string): string {
   const value = requireText(row, table, column);
   if (!/^(?:0|-?[1-9]\d*)$/.test(value)) {
-    throw new PositionUnclear(`${table}.${column} is ${quoteValue(value)}, not a whole number`);
+    throw new PositionUnclear(`${table}.${column} is ${quoteAndTruncate(value)}, not a whole number`);
   }
   return value;
 }
 
 /** A value for a message: quoted and shortened. */
-export const quoteValue = (value: string): string =>
+export const quoteAndTruncate = (value: string): string =>
   JSON.stringify(value.length > 100 ? `${value.slice(0, 100)}…` : value);

@@ -7,7 +7,7 @@ import type { Vault } from '../core/vault.ts';
 import { freeChunksAfterUse } from '../io/chunks.ts';
 import { sha256 } from '../io/digest.ts';
 import { createCompressor, createDecompressor } from './compression.ts';
-import { parseDocument } from './documents.ts';
+import { parseCanonicalDocument } from './documents.ts';
 import { throttleStream } from './throttle.ts';
 
 const USE_ANOTHER_SET_REMEDY = 'Use another set; `ledgerhold verify --all` says which are good.';
@@ -93,10 +93,16 @@ async function* tapStream(
  * the stream fails with `ArtifactDamaged`, at its end at the latest. Throws `IdentityNeeded` at once if the artifact is
  * encrypted and `decrypt` is missing.
  */
-export function openArtifact(vault: Vault, artifact: Artifact, decrypt?: ByteFilter): AsyncIterable<Uint8Array> {
+export function openDecodedArtifactStream(
+  vault: Vault,
+  artifact: Artifact,
+  decrypt?: ByteFilter,
+): AsyncIterable<Uint8Array> {
   const { key, encodings, plain } = artifact;
   const filters = encodings.toReversed().map((encoding) => createDecoder(key, encoding, decrypt));
-  const stored = isChunked(artifact) ? concatChunks(vault, artifact, decrypt) : verifyStream(vault.read(key), artifact);
+  const stored = isChunked(artifact)
+    ? streamDecodedChunks(vault, artifact, decrypt)
+    : verifyStreamSizeAndDigest(vault.read(key), artifact);
   const hash = plain.sha256 === undefined ? undefined : createHash('sha256');
   let size = 0;
   const opened = filters.reduce<AsyncIterable<Uint8Array>>((bytes, filter) => filter(bytes), stored);
@@ -111,8 +117,12 @@ export function openArtifact(vault: Vault, artifact: Artifact, decrypt?: ByteFil
   });
 }
 
-async function* concatChunks(vault: Vault, artifact: Artifact, decrypt?: ByteFilter): AsyncGenerator<Uint8Array, void> {
-  for (const chunk of await readChunkList(vault, artifact)) yield* openArtifact(vault, chunk, decrypt);
+async function* streamDecodedChunks(
+  vault: Vault,
+  artifact: Artifact,
+  decrypt?: ByteFilter,
+): AsyncGenerator<Uint8Array, void> {
+  for (const chunk of await readChunkList(vault, artifact)) yield* openDecodedArtifactStream(vault, chunk, decrypt);
 }
 
 /** Enough for a list of 100,000 chunks. */
@@ -127,10 +137,13 @@ export async function readChunkList(
   const bytes = await vault.get(key, MAX_LIST_BYTES);
   if (bytes === undefined) throw new ArtifactDamaged(key, 'it is missing');
   if (sha256(bytes) !== sealed) throw new ArtifactDamaged(key, 'its SHA-256 is different');
-  return parseDocument(key, bytes, ChunkList).pieces;
+  return parseCanonicalDocument(key, bytes, ChunkList).pieces;
 }
 
-function verifyStream(source: AsyncIterable<Uint8Array>, { key, size, sha256 }: Artifact): AsyncIterable<Uint8Array> {
+function verifyStreamSizeAndDigest(
+  source: AsyncIterable<Uint8Array>,
+  { key, size, sha256 }: Artifact,
+): AsyncIterable<Uint8Array> {
   const hash = createHash('sha256');
   let read = 0;
   const hashAndCountBytes = (bytes: Uint8Array) => {

@@ -8,7 +8,7 @@ import {
   zstdCompressSync,
 } from 'node:zlib';
 import type { ByteFilter } from '../core/ports.ts';
-import { freeChunk } from '../io/chunks.ts';
+import { detachChunkBuffer } from '../io/chunks.ts';
 import { splitIntoBlocks } from './blocks.ts';
 
 /** Large enough that passing a block to another thread costs little compared to compressing it. */
@@ -32,7 +32,7 @@ const ZSTD_PARAMS = {
 const READ_AHEAD_OPTIONS = { readableObjectMode: true, readableHighWaterMark: 2 };
 
 /** Compresses a few kilobytes to zstd synchronously. For so little data, setting up a stream costs the most. */
-export const compressSmall = (bytes: Uint8Array): Uint8Array => zstdCompressSync(bytes, { params: ZSTD_PARAMS });
+export const compressZstdSync = (bytes: Uint8Array): Uint8Array => zstdCompressSync(bytes, { params: ZSTD_PARAMS });
 
 /** Compresses in Node's thread pool. */
 export const createCompressor = (format: 'zstd' | 'gzip'): ByteFilter =>
@@ -56,7 +56,7 @@ function createTransformFilter(make: () => Transform, wrapError = (cause: unknow
   return async function* (source) {
     const transform = make();
     let failure: { readonly cause: unknown } | undefined;
-    const fed = feedTransform(transform, source).catch((cause: unknown) => {
+    const fed = writeSourceToTransformInBlocks(transform, source).catch((cause: unknown) => {
       failure = { cause };
       transform.destroy();
     });
@@ -76,14 +76,14 @@ function createTransformFilter(make: () => Transform, wrapError = (cause: unknow
 }
 
 /** Gives the transform two blocks at a time, while a third is being filled. So its thread never waits. */
-async function feedTransform(transform: Transform, source: AsyncIterable<Uint8Array>): Promise<void> {
+async function writeSourceToTransformInBlocks(transform: Transform, source: AsyncIterable<Uint8Array>): Promise<void> {
   const buffers: Buffer[] = [];
   const getBuffer = (index: number) => (buffers[index % 3] ??= Buffer.allocUnsafeSlow(BLOCK_BYTES));
   const waiting = new Set<() => void>();
   // A destroyed transform does not call its write callbacks, so resolve all pending writes.
   transform.once('close', () => waiting.forEach((resolve) => resolve()));
   // Free the buffers only on success: after an error, the thread may still be reading one.
-  transform.once('finish', () => buffers.forEach(freeChunk));
+  transform.once('finish', () => buffers.forEach(detachChunkBuffer));
   let before = Promise.resolve();
   for await (const block of splitIntoBlocks(source, getBuffer, AbortSignal.any([]))) {
     if (transform.readableEnded) continue;

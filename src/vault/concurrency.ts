@@ -19,12 +19,16 @@ export async function mapConcurrent<T, R>(
 }
 
 /** Like `mapConcurrent`, but lazily in pages, for callers that may stop early. Page sizes double from `first`. */
-export async function* mapInPages<T, R>(
+export async function* mapLazilyInGrowingBatches<T, R>(
   items: readonly T[],
   work: (item: T) => Promise<R>,
-  first = DEFAULT_CONCURRENCY,
+  firstBatchSize = DEFAULT_CONCURRENCY,
 ): AsyncGenerator<R> {
-  for (let at = 0, size = first; at < items.length; at += size, size = Math.min(2 * size, DEFAULT_CONCURRENCY)) {
+  for (
+    let at = 0, size = firstBatchSize;
+    at < items.length;
+    at += size, size = Math.min(2 * size, DEFAULT_CONCURRENCY)
+  ) {
     yield* await Promise.all(items.slice(at, at + size).map(work));
   }
 }

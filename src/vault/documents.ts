@@ -33,14 +33,14 @@ export async function readDocument<S extends z.ZodType>(
   const bytes = await vault.get(key);
   return bytes === undefined
     ? undefined
-    : { key, bytes, sha256: sha256(bytes), value: parseDocument(key, bytes, schema) };
+    : { key, bytes, sha256: sha256(bytes), value: parseCanonicalDocument(key, bytes, schema) };
 }
 
-export function parseDocument<S extends z.ZodType>(key: string, bytes: Uint8Array, schema: S): z.infer<S> {
+export function parseCanonicalDocument<S extends z.ZodType>(key: string, bytes: Uint8Array, schema: S): z.infer<S> {
   const json = parseJson(key, bytes);
   const parsed = schema.safeParse(json);
   if (!parsed.success) {
-    assertKnownFormat(key, json, schema);
+    assertNotOtherFormatVersion(key, json, schema);
     const issue = parsed.error.issues[0];
     const where = issue === undefined ? '' : ` at ${issue.path.join('.') || 'its root'}: ${issue.message}`;
     throw new NotADocument(
@@ -62,7 +62,7 @@ function parseJson(key: string, bytes: Uint8Array): unknown {
 }
 
 /** A known `ledgerhold/<kind>/` with another version number was written by a newer release, and is not damage. */
-function assertKnownFormat(key: string, json: unknown, schema: z.ZodType): void {
+function assertNotOtherFormatVersion(key: string, json: unknown, schema: z.ZodType): void {
   const format = typeof json === 'object' && json !== null && 'format' in json ? json.format : undefined;
   const shape = 'shape' in schema ? (schema.shape as { format?: { value?: unknown } }) : {};
   const ours = shape.format?.value;
@@ -76,7 +76,7 @@ function assertKnownFormat(key: string, json: unknown, schema: z.ZodType): void 
 }
 
 /** Writes a document once. If the key is taken, writes nothing, and `won` is false. */
-export async function putDocument(
+export async function putDocumentIfAbsent(
   vault: Vault,
   key: string,
   value: unknown,

@@ -3,7 +3,7 @@ import { defineError } from '../core/errors.ts';
 import { NetworkName } from '../core/names.ts';
 import type { Finding } from '../core/proof.ts';
 import type { Vault } from '../core/vault.ts';
-import { putDocument, readDocument } from './documents.ts';
+import { putDocumentIfAbsent, readDocument } from './documents.ts';
 import { FORMAT_KEY } from './layout.ts';
 
 /** The first object in a vault: the version of its layout, and its network. */
@@ -17,10 +17,10 @@ export const readVaultFormat = async (vault: Vault): Promise<z.infer<typeof Vaul
   (await readDocument(vault, FORMAT_KEY, VaultFormat))?.value;
 
 /** Finds `format-<version>.json` markers. A later format leaves version 1 data intact, and marks where it starts. */
-export async function findNewerFormats(vault: Vault): Promise<Finding[]> {
+export async function findNewerFormatMarkers(vault: Vault): Promise<Finding[]> {
   const newer: Finding[] = [];
   for await (const { key } of vault.list('format-')) {
-    if (!isNewerFormat(key)) continue;
+    if (!isNewerFormatMarkerKey(key)) continue;
     const text = `${key} says that this vault continues in a newer format, which this version does not read: use a newer version of ledgerhold`;
     newer.push({ level: 'unknown', code: 'FORMAT_UNKNOWN', about: key, text });
   }
@@ -28,14 +28,14 @@ export async function findNewerFormats(vault: Vault): Promise<Finding[]> {
 }
 
 /** Whether a key is the marker of a later vault format, `format-<version>.json`. */
-export const isNewerFormat = (key: string): boolean => /^format-[1-9]\d*\.json$/.test(key);
+export const isNewerFormatMarkerKey = (key: string): boolean => /^format-[1-9]\d*\.json$/.test(key);
 
 /** Assigns an empty vault to `network`. Rejects with `ForeignVault` if it belongs to another network. */
-export async function claimVaultFormat(vault: Vault, network: NetworkName): Promise<void> {
+export async function initOrAssertVaultNetwork(vault: Vault, network: NetworkName): Promise<void> {
   const format = await readVaultFormat(vault);
   if (format === undefined) {
-    const { won } = await putDocument(vault, FORMAT_KEY, { format: 'ledgerhold/vault/1', network });
-    return won ? undefined : claimVaultFormat(vault, network);
+    const { won } = await putDocumentIfAbsent(vault, FORMAT_KEY, { format: 'ledgerhold/vault/1', network });
+    return won ? undefined : initOrAssertVaultNetwork(vault, network);
   }
   if (format.network === network) return;
   throw new ForeignVault(

@@ -22,15 +22,18 @@ export async function readSmallObject(
 }
 
 /** Limits a range to an object of `size` bytes. `from` is included, `to` is not. They are equal if nothing is left. */
-export function clampRange(size: number, range: { readonly start: number; readonly end: number } | undefined) {
+export function clampToHalfOpenRange(
+  size: number,
+  range: { readonly start: number; readonly end: number } | undefined,
+) {
   if (range === undefined) return { from: 0, to: size };
-  checkRange(range);
+  assertValidByteRange(range);
   const to = Math.min(range.end + 1, size);
   return { from: Math.min(range.start, to), to };
 }
 
 /** Throws `RangeError` unless `start` and `end` are integers, not negative, and in order. */
-export function checkRange({ start, end }: { readonly start: number; readonly end: number }): void {
+export function assertValidByteRange({ start, end }: { readonly start: number; readonly end: number }): void {
   if (Number.isSafeInteger(start) && Number.isSafeInteger(end) && 0 <= start && start <= end) return;
   throw new RangeError(`bytes ${start} to ${end} are not a valid range`);
 }

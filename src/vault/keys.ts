@@ -30,16 +30,16 @@ function findKeyError(key: string): string | undefined {
   return RESERVED.includes(segments[0] ?? '') ? `${segments[0]} is reserved` : undefined;
 }
 
-export const isKey = (key: string): boolean => findKeyError(key) === undefined;
+export const isValidKey = (key: string): boolean => findKeyError(key) === undefined;
 
 /** Throws `InvalidKey`. Does not find a key that is also a folder (`a` beside `a/b`): only folder vaults refuse it. */
-export function checkKey(key: string): void {
+export function assertValidKey(key: string): void {
   const why = findKeyError(key);
   if (why !== undefined) throw new InvalidKey(key, why);
 }
 
 /** Throws `InvalidKey` if no key can start with `prefix`. */
-export function checkPrefix(prefix: string): void {
+export function assertValidPrefix(prefix: string): void {
   const why = findKeyError(`${prefix}x`);
   if (why !== undefined) throw new InvalidKey(prefix, why);
 }

@@ -1,6 +1,6 @@
 /** The keys of all objects in a vault, version 1. `docs/formats/vault-v1.md` specifies them. */
 
-const padNumber = (n: number): string => String(n).padStart(8, '0');
+const padToEightDigits = (n: number): string => String(n).padStart(8, '0');
 
 export const FORMAT_KEY = 'format.json';
 
@@ -15,23 +15,23 @@ export function parseEndorsementKey(key: string): { readonly fingerprint: string
   return fingerprint === undefined || by === undefined ? undefined : { fingerprint, by };
 }
 
-export const getRunsPrefix = (node: string, slot: string): string => `sets/${node}/runs/${slot}/`;
-export const getRunPrefix = (node: string, slot: string, fence: number): string =>
-  `${getRunsPrefix(node, slot)}${fence}/`;
+export const getSlotRunsPrefix = (node: string, slot: string): string => `sets/${node}/runs/${slot}/`;
+export const getAttemptPrefix = (node: string, slot: string, fence: number): string =>
+  `${getSlotRunsPrefix(node, slot)}${fence}/`;
 export const getReceiptKey = (
   run: { readonly node: string; readonly slot: string; readonly fence: number },
   component: string,
   half: 'start' | 'end',
-): string => `${getRunPrefix(run.node, run.slot, run.fence)}receipts/${component}.${half}.json`;
+): string => `${getAttemptPrefix(run.node, run.slot, run.fence)}receipts/${component}.${half}.json`;
 
 /** Files of the task that dumps one component: numbered heartbeats, and a result. */
 export const getTaskPrefix = (run: { node: string; slot: string; fence: number }, component: string): string =>
-  `${getRunPrefix(run.node, run.slot, run.fence)}tasks/${component}/`;
+  `${getAttemptPrefix(run.node, run.slot, run.fence)}tasks/${component}/`;
 export const getHeartbeatKey = (
   run: { node: string; slot: string; fence: number },
   component: string,
   n: number,
-): string => `${getTaskPrefix(run, component)}${padNumber(n)}.json`;
+): string => `${getTaskPrefix(run, component)}${padToEightDigits(n)}.json`;
 export const getTaskResultKey = (run: { node: string; slot: string; fence: number }, component: string): string =>
   `${getTaskPrefix(run, component)}result.json`;
 
@@ -42,12 +42,13 @@ export const getChunkKey = (run: { node: string; slot: string; fence: number }, 
 
 /** Only in a second vault: says where the copy of a component's snapshot is. */
 export const getSnapshotCopyKey = (run: { node: string; slot: string; fence: number }, component: string): string =>
-  `${getRunPrefix(run.node, run.slot, run.fence)}copies/${component}.json`;
+  `${getAttemptPrefix(run.node, run.slot, run.fence)}copies/${component}.json`;
 
 export const getManifestsPrefix = (node: string): string => `sets/${node}/manifests/`;
 export const getManifestKey = (node: string, seq: number): string =>
-  `${getManifestsPrefix(node)}${padNumber(seq)}.json`;
-export const getTombstoneKey = (node: string, seq: number): string => `sets/${node}/tombstones/${padNumber(seq)}.json`;
+  `${getManifestsPrefix(node)}${padToEightDigits(seq)}.json`;
+export const getTombstoneKey = (node: string, seq: number): string =>
+  `sets/${node}/tombstones/${padToEightDigits(seq)}.json`;
 /** A document's signature is stored next to it. Its name has the digest of the signed bytes. */
 export const getSignatureKey = (documentKey: string, digest: string): string =>
   documentKey.replace(/\.json$/, `-${digest}.sig`);
@@ -62,7 +63,7 @@ export const getRecordsPrefix = (node: string, name = ''): string => `${getChain
 export const getRecordKey = (node: string, name: string): string => `${getRecordsPrefix(node, name)}.json`;
 export const getChainManifestsPrefix = (node: string): string => `${getChainPrefix(node)}manifests/`;
 export const getChainManifestKey = (node: string, seq: number): string =>
-  `${getChainManifestsPrefix(node)}${padNumber(seq)}.json`;
+  `${getChainManifestsPrefix(node)}${padToEightDigits(seq)}.json`;
 export const getChainRunsPrefix = (node: string, slot: string): string => `${getChainPrefix(node)}runs/${slot}/`;
 /** The end that an attempt agreed on before it read the first block. */
 export const getAgreementKey = (run: { node: string; slot: string; fence: number }): string =>
@@ -71,29 +72,33 @@ export const getAgreementKey = (run: { node: string; slot: string; fence: number
 export const getLeasesPrefix = (node: string, slot?: string): string =>
   slot === undefined ? `leases/${node}/` : `leases/${node}/${slot}/`;
 export const getLeaseKey = (node: string, slot: string, version: number): string =>
-  `${getLeasesPrefix(node, slot)}${padNumber(version)}.json`;
+  `${getLeasesPrefix(node, slot)}${padToEightDigits(version)}.json`;
 
 export const getDrillsPrefix = (node: string): string => `drills/${node}/`;
-export const getDrillKey = (node: string, n: number): string => `${getDrillsPrefix(node)}${padNumber(n)}.json`;
+export const getDrillKey = (node: string, n: number): string => `${getDrillsPrefix(node)}${padToEightDigits(n)}.json`;
 
 export const getHoldsPrefix = (node: string): string => `holds/${node}/`;
-export const getHoldKey = (node: string, n: number): string => `${getHoldsPrefix(node)}${padNumber(n)}.json`;
+export const getHoldKey = (node: string, n: number): string => `${getHoldsPrefix(node)}${padToEightDigits(n)}.json`;
 
 export const getTakeoversPrefix = (node: string): string => `takeovers/${node}/`;
-export const getTakeoverKey = (node: string, n: number): string => `${getTakeoversPrefix(node)}${padNumber(n)}.json`;
+export const getTakeoverKey = (node: string, n: number): string =>
+  `${getTakeoversPrefix(node)}${padToEightDigits(n)}.json`;
 
 export const getRestoresPrefix = (node: string): string => `restores/${node}/`;
-export const getRestoreKey = (node: string, n: number): string => `${getRestoresPrefix(node)}${padNumber(n)}.json`;
+export const getRestoreKey = (node: string, n: number): string =>
+  `${getRestoresPrefix(node)}${padToEightDigits(n)}.json`;
 
 export const getSettingsPrefix = (node: string): string => `settings/${node}/`;
 /** Version `n` of a chain's settings. */
-export const getSettingsKey = (node: string, n: number): string => `${getSettingsPrefix(node)}${padNumber(n)}.json`;
+export const getSettingsKey = (node: string, n: number): string =>
+  `${getSettingsPrefix(node)}${padToEightDigits(n)}.json`;
 
 export const getMembersPrefix = (member?: string): string => (member === undefined ? 'members/' : `members/${member}/`);
-export const getMemberKey = (member: string, n: number): string => `${getMembersPrefix(member)}${padNumber(n)}.json`;
+export const getMemberKey = (member: string, n: number): string =>
+  `${getMembersPrefix(member)}${padToEightDigits(n)}.json`;
 export const getDeliveriesPrefix = (member: string): string => `deliveries/${member}/`;
-export const getDeliveryKey = (member: string, seq: number): string =>
-  `${getDeliveriesPrefix(member)}${padNumber(seq)}.json`;
+export const getDeliveryReceiptKey = (member: string, seq: number): string =>
+  `${getDeliveriesPrefix(member)}${padToEightDigits(seq)}.json`;
 /**
  * Markers that this vault keeps about a destination that it cannot read. `begun`: this vault has started to deliver
  * there. `again`: a further delivery has continued there. `other`: another vault had delivered there first.
@@ -102,16 +107,18 @@ export type DestinationMarker = 'begun' | 'again' | 'other';
 /** `destinationId` is the first 16 hex digits of the SHA-256 of the destination's URL. */
 export const getDestinationMarkerKey = (member: string, destinationId: string, what: DestinationMarker): string =>
   `begun/${member}_${destinationId}_${what}.json`;
-export const getProofsPrefix = (member: string): string => `proofs/${member}/`;
+export const getReadBacksPrefix = (member: string): string => `proofs/${member}/`;
 /** The result of reading back a member's files once. */
-export const getProofKey = (member: string, seq: number): string => `${getProofsPrefix(member)}${padNumber(seq)}.json`;
+export const getReadBackKey = (member: string, seq: number): string =>
+  `${getReadBacksPrefix(member)}${padToEightDigits(seq)}.json`;
 
 /** The changes of a Core Lightning node's database. */
 export const getLightningPrefix = (node: string): string => `lightning/${node}/`;
-export const getLightningKey = (node: string, n: number): string => `${getLightningPrefix(node)}${padNumber(n)}.entry`;
+export const getLightningKey = (node: string, n: number): string =>
+  `${getLightningPrefix(node)}${padToEightDigits(n)}.entry`;
 
 /** The key of a record that a ledger's own commands store. `name` is a path below the ledger's folder. */
-export const getLedgerKey = (ledger: string, name: string): string => `${ledgersPrefix}${ledger}/${name}`;
+export const getLedgerRecordKey = (ledger: string, name: string): string => `${ledgersPrefix}${ledger}/${name}`;
 export const ledgersPrefix = 'ledgers/';
 
 /** The number in a key that ends in `<number>.json` or `<number>.entry`; undefined for any other key. */

@@ -2,10 +2,10 @@ import { toCanonicalBytes } from '../core/canonical.ts';
 import { Fence, NodeName, type Sha256, Slot, toInstant } from '../core/names.ts';
 import type { Clock } from '../core/ports.ts';
 import { Lease } from '../core/sets/manifest.ts';
-import { decideSlot, LEASE_SECONDS, needsRenewal, type SlotDecision, StaleFence } from '../core/sets/slot.ts';
+import { decideSlotClaim, LEASE_SECONDS, needsRenewal, type SlotDecision, StaleFence } from '../core/sets/slot.ts';
 import type { Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
-import { type Document, NotADocument, putDocument, readDocument } from './documents.ts';
+import { type Document, NotADocument, putDocumentIfAbsent, readDocument } from './documents.ts';
 import { getLeaseKey, getLeasesPrefix, parseKeyNumber } from './layout.ts';
 import { findSlotManifest, type ManifestFields, type ManifestLog, readHeadManifest } from './manifest-log.ts';
 
@@ -75,33 +75,38 @@ export async function claimSlotLease<M extends ManifestFields>(
     if (latest?.value.state === 'held' && latest.value.holder === holder) {
       return { outcome: 'taken', fence: latest.value.fence, why: 'ours already' };
     }
-    const decision: SlotDecision = decideSlot(false, latest?.value, ports.clock.now(), ports.isHolderGone);
+    const decision: SlotDecision = decideSlotClaim(false, latest?.value, ports.clock.now(), ports.isHolderGone);
     if (decision.outcome === 'running') return decision;
     if (decision.outcome === 'sealed') throw createLostManifestError(node, slot);
     const newestManifest = await readHeadManifest(ports.vault, log, node);
     const head = latest?.value.head ?? newestManifest?.value.seq ?? 0;
     // If leases were lost, the files may show a higher fence than the leases.
     const fence = Math.max(decision.fence, highestFence + 1);
-    const { won } = await putLease(ports.vault, { node, slot }, latest, buildHeldLease(ports, { fence, head, holder }));
+    const { won } = await putNextLeaseVersion(
+      ports.vault,
+      { node, slot },
+      latest,
+      buildHeldLease(ports, { fence, head, holder }),
+    );
     if (won) return { outcome: 'taken', fence, why: decision.why };
   }
 }
 
 /** Call this before every effect of a run. Rejects with `StaleFence` if the attempt no longer has the slot. */
-export async function assertLeaseHeld(ports: LeasePorts, attempt: Attempt): Promise<void> {
+export async function assertAndRenewLease(ports: LeasePorts, attempt: Attempt): Promise<void> {
   const latest = await readLatestLease(ports.vault, attempt.node, attempt.slot);
   if (latest === undefined || latest.value.fence !== attempt.fence || latest.value.state !== 'held') {
     throw createStaleFenceError(attempt, latest?.value);
   }
   if (!needsRenewal(latest.value, ports.clock.now())) return;
   const renewed = buildHeldLease(ports, latest.value);
-  const { won } = await putLease(ports.vault, attempt, latest, renewed);
+  const { won } = await putNextLeaseVersion(ports.vault, attempt, latest, renewed);
   // A parallel capture of the same run may have renewed the lease first. Only another fence means that we lost it.
-  if (!won) await assertLeaseHeld(ports, attempt);
+  if (!won) await assertAndRenewLease(ports, attempt);
 }
 
 /** Ends the lease. Does nothing if this attempt no longer holds it. */
-export async function endLease(
+export async function endLeaseIfHeld(
   ports: LeasePorts,
   attempt: Attempt,
   state: 'sealed' | 'failed',
@@ -111,14 +116,14 @@ export async function endLease(
     const latest = await readLatestLease(ports.vault, attempt.node, attempt.slot);
     if (latest === undefined || latest.value.fence !== attempt.fence || latest.value.state !== 'held') return;
     const lease: LeaseFields = { ...buildHeldLease(ports, latest.value), state, ...(error && { error }) };
-    if ((await putLease(ports.vault, attempt, latest, lease)).won) return;
+    if ((await putNextLeaseVersion(ports.vault, attempt, latest, lease)).won) return;
   }
 }
 
 /**
  * Records that an attempt was refused before it began. Does nothing if the newest attempt ended with the same error.
  */
-export async function recordRefusal(
+export async function recordRefusalAsFailedLease(
   ports: LeasePorts,
   log: ManifestLog<ManifestFields>,
   holder: string,
@@ -128,7 +133,7 @@ export async function recordRefusal(
   const latest = await readLatestLease(ports.vault, slotRef.node, slotRef.slot);
   if (latest?.value.state === 'failed' && latest.value.error?.name === error.name) return;
   const claimed = await claimSlotLease(ports, log, holder, slotRef);
-  if (claimed.outcome === 'taken') await endLease(ports, { ...slotRef, fence: claimed.fence }, 'failed', error);
+  if (claimed.outcome === 'taken') await endLeaseIfHeld(ports, { ...slotRef, fence: claimed.fence }, 'failed', error);
 }
 
 function buildHeldLease(
@@ -163,7 +168,7 @@ function computeLeaseChecksum({ check: _, ...lease }: Omit<Lease, 'check'> & { c
 }
 
 /** Writes `fields` as the lease version after `latest`. */
-function putLease(
+function putNextLeaseVersion(
   vault: Vault,
   slotRef: { readonly node: string; readonly slot: string },
   latest: Document<Lease> | undefined,
@@ -172,7 +177,7 @@ function putLease(
   const node = NodeName.parse(slotRef.node);
   const slot = Slot.parse(slotRef.slot);
   const lease = { ...fields, node, slot, n: (latest?.value.n ?? 0) + 1 };
-  return putDocument(vault, getLeaseKey(node, slot, lease.n), { ...lease, check: computeLeaseChecksum(lease) });
+  return putDocumentIfAbsent(vault, getLeaseKey(node, slot, lease.n), { ...lease, check: computeLeaseChecksum(lease) });
 }
 
 const createStaleFenceError = (attempt: Attempt, latest: Lease | undefined) =>

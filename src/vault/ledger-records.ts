@@ -4,11 +4,11 @@ import type { NetworkName, NodeName } from '../core/names.ts';
 import type { ByteFilter, Encryption, Signer } from '../core/ports.ts';
 import type { Vault, VaultJanitor } from '../core/vault.ts';
 import type { LedgerRecords } from '../protocols/ledger-records.ts';
-import { openArtifact, storeArtifact } from './artifact.ts';
-import { putDocument, putSigned, readDocument } from './documents.ts';
-import { claimVaultFormat } from './format.ts';
-import { getLedgerKey, getSignatureKey } from './layout.ts';
-import { checkTrustedSignature, publishKey, type Trust } from './trust.ts';
+import { openDecodedArtifactStream, storeArtifact } from './artifact.ts';
+import { putDocumentIfAbsent, putSigned, readDocument } from './documents.ts';
+import { initOrAssertVaultNetwork } from './format.ts';
+import { getLedgerRecordKey, getSignatureKey } from './layout.ts';
+import { checkTrustedSignature, storeSignerPublicKey, type Trust } from './trust.ts';
 
 export const RecordUntrusted = defineError('RecordUntrusted', 'violation', (key: string, why: string) => [
   `${key} ${why}; it was not used`,
@@ -38,10 +38,10 @@ interface RecordPorts {
 /** Returns the record operations that need no signing or encryption key. */
 export function createLedgerRecordReader(ledger: string, vault: Vault): Pick<LedgerRecords, 'read' | 'listNames'> {
   return {
-    read: async (name, schema) => (await readDocument(vault, getLedgerKey(ledger, name), schema))?.value,
+    read: async (name, schema) => (await readDocument(vault, getLedgerRecordKey(ledger, name), schema))?.value,
     listNames: async (folder) => {
-      const objects = await Array.fromAsync(vault.list(getLedgerKey(ledger, folder)));
-      return objects.map(({ key }) => key.slice(getLedgerKey(ledger, '').length));
+      const objects = await Array.fromAsync(vault.list(getLedgerRecordKey(ledger, folder)));
+      return objects.map(({ key }) => key.slice(getLedgerRecordKey(ledger, '').length));
     },
   };
 }
@@ -49,27 +49,27 @@ export function createLedgerRecordReader(ledger: string, vault: Vault): Pick<Led
 /** The records of `ledger` in a vault. */
 export function createLedgerRecords(ledger: string, ports: RecordPorts): LedgerRecords {
   const { vault, network, node, signal } = ports;
-  const getKey = (name: string): string => getLedgerKey(ledger, name);
+  const getKey = (name: string): string => getLedgerRecordKey(ledger, name);
   return {
     ...createLedgerRecordReader(ledger, vault),
     prepare: async () => {
-      await claimVaultFormat(vault, network);
-      await publishKey(vault, await ports.signer());
+      await initOrAssertVaultNetwork(vault, network);
+      await storeSignerPublicKey(vault, await ports.signer());
       await ports.encryption();
     },
     put: async (name, document) => {
-      await claimVaultFormat(vault, network);
-      return (await putDocument(vault, getKey(name), document)).won;
+      await initOrAssertVaultNetwork(vault, network);
+      return (await putDocumentIfAbsent(vault, getKey(name), document)).won;
     },
     putSigned: async (name, document) => {
-      await claimVaultFormat(vault, network);
+      await initOrAssertVaultNetwork(vault, network);
       const signer = await ports.signer();
-      await publishKey(vault, signer);
+      await storeSignerPublicKey(vault, signer);
       return (await putSigned(vault, signer, getKey(name), document)).won;
     },
-    readSigned: (name, schema) => readSigned(getKey(name), schema, ports),
+    readSigned: (name, schema) => readRecordRequiringTrustedSignature(getKey(name), schema, ports),
     store: async (name, bytes, content) => {
-      await claimVaultFormat(vault, network);
+      await initOrAssertVaultNetwork(vault, network);
       const encryption = await ports.encryption();
       return storeArtifact(vault, getKey(name), bytes, {
         content,
@@ -92,7 +92,7 @@ export function createLedgerRecords(ledger: string, ports: RecordPorts): LedgerR
   };
 }
 
-async function readSigned<S extends z.ZodType>(
+async function readRecordRequiringTrustedSignature<S extends z.ZodType>(
   key: string,
   schema: S,
   { vault, trust }: RecordPorts,
@@ -113,5 +113,5 @@ async function* openRecordArtifact(
   artifact: Parameters<LedgerRecords['open']>[0],
   { vault, decryption }: RecordPorts,
 ): AsyncGenerator<Uint8Array, void> {
-  yield* openArtifact(vault, artifact, await decryption());
+  yield* openDecodedArtifactStream(vault, artifact, await decryption());
 }

@@ -2,7 +2,7 @@ import type * as z from 'zod';
 import { ChainDamaged, Manifest } from '../core/sets/manifest.ts';
 import type { Vault } from '../core/vault.ts';
 import { type Document, NotADocument, readDocument } from './documents.ts';
-import { getManifestKey, getManifestsPrefix, getRunsPrefix, getSignatureKey, parseKeyNumber } from './layout.ts';
+import { getManifestKey, getManifestsPrefix, getSignatureKey, getSlotRunsPrefix, parseKeyNumber } from './layout.ts';
 
 /** The fields that manifests of all kinds have. */
 export interface ManifestFields {
@@ -25,7 +25,7 @@ export const SETS: ManifestLog<Manifest> = {
   schema: Manifest,
   getPrefix: getManifestsPrefix,
   getKey: getManifestKey,
-  getRunsPrefix: getRunsPrefix,
+  getRunsPrefix: getSlotRunsPrefix,
 };
 
 /**
@@ -38,20 +38,20 @@ export async function readSealedManifest<M extends ManifestFields>(
   node: string,
   seq: number,
 ): Promise<Document<M> | undefined> {
-  return (await readCheckedManifest(vault, log, node, seq, (key) => vault.stat(key)))?.link;
+  return (await readManifestRequiringSignatureFile(vault, log, node, seq, (key) => vault.stat(key)))?.link;
 }
 
 /** Like `readSealedManifest`, but also reads the signature, in the same number of requests. */
-export function readSealedWithSignature<M extends ManifestFields>(
+export function readSealedManifestWithSignature<M extends ManifestFields>(
   vault: Vault,
   log: ManifestLog<M>,
   node: string,
   seq: number,
 ): Promise<{ readonly link: Document<M>; readonly signature: Uint8Array } | undefined> {
-  return readCheckedManifest(vault, log, node, seq, (key) => vault.get(key));
+  return readManifestRequiringSignatureFile(vault, log, node, seq, (key) => vault.get(key));
 }
 
-async function readCheckedManifest<M extends ManifestFields, S>(
+async function readManifestRequiringSignatureFile<M extends ManifestFields, S>(
   vault: Vault,
   log: ManifestLog<M>,
   node: string,

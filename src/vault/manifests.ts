@@ -1,12 +1,12 @@
 import { defineError } from '../core/errors.ts';
 import { formatSetId } from '../core/names.ts';
-import { isAbsence } from '../core/sets/absent-identities.ts';
+import { isAbsentIdentitiesArtifact } from '../core/sets/absent-identities.ts';
 import { Manifest, Tombstone } from '../core/sets/manifest.ts';
 import type { ComponentReading } from '../core/sets/positions.ts';
 import { EndReceipt, StartReceipt } from '../core/sets/receipts.ts';
-import { isSnapshot } from '../core/snapshots/snapshots.ts';
+import { isRdsSnapshotArtifact } from '../core/snapshots/snapshots.ts';
 import type { Vault } from '../core/vault.ts';
-import { mapInPages } from './concurrency.ts';
+import { mapLazilyInGrowingBatches } from './concurrency.ts';
 import { type Document, NotADocument, readDocument, UnknownFormat } from './documents.ts';
 import { getManifestKey, getManifestsPrefix, getTombstoneKey, parseKeyNumber } from './layout.ts';
 import { findHeadSeq, SETS } from './manifest-log.ts';
@@ -20,21 +20,21 @@ export type StoredManifest = Document<Manifest>;
 export const NoSuchSet = defineError(
   'NoSuchSet',
   'usage',
-  (wanted: string, known: readonly string[] = [], candidates: readonly string[] = []) => {
+  (selector: string, known: readonly string[] = [], candidates: readonly string[] = []) => {
     if (candidates.length > 0) {
       return [
-        `${wanted} may mean any of these sets: ${candidates.join(', ')}`,
+        `${selector} may mean any of these sets: ${candidates.join(', ')}`,
         'Name one of them; `drill` and `restore` take it with --set.',
       ];
     }
     const some =
       known.length === 0 ? '' : `It has ${known.slice(-5).join(', ')}${known.length > 5 ? ' and older ones' : ''}. `;
-    return [`this vault has no set ${wanted}`, `${some}\`ledgerhold sets\` lists what it has.`];
+    return [`this vault has no set ${selector}`, `${some}\`ledgerhold sets\` lists what it has.`];
   },
 );
 
 /** The names in a top folder of the vault, sorted: nodes under `sets` and `chain`, members under the others. */
-export async function listVaultNodes(
+export async function listVaultSubfolderNames(
   vault: Vault,
   kind: 'sets' | 'chain' | 'deliveries' | 'proofs' | 'members' = 'sets',
 ): Promise<string[]> {
@@ -54,8 +54,8 @@ export async function listVaultNodes(
 }
 
 /** The chains that a member may choose: those in the config, and those that have a history in the vault. */
-export const listKnownChains = async (vault: Vault, configured: readonly string[]): Promise<string[]> => [
-  ...new Set([...configured, ...(await listVaultNodes(vault, 'chain'))]),
+export const listConfiguredAndStoredChains = async (vault: Vault, configured: readonly string[]): Promise<string[]> => [
+  ...new Set([...configured, ...(await listVaultSubfolderNames(vault, 'chain'))]),
 ];
 
 /** Numbers of a node's manifests, ascending. */
@@ -93,18 +93,21 @@ export interface UnreadableSet {
 export const isReadable = (set: StoredSet | UnreadableSet): set is StoredSet => !('fault' in set);
 
 /** A node's sets, oldest first, including those that cannot be read. */
-export async function* listSets(vault: Vault, node: string): AsyncIterable<StoredSet | UnreadableSet> {
-  const read = (seq: number): Promise<StoredSet | UnreadableSet> =>
+export async function* readSetsIncludingUnreadable(
+  vault: Vault,
+  node: string,
+): AsyncIterable<StoredSet | UnreadableSet> {
+  const readSetOrCaptureError = (seq: number): Promise<StoredSet | UnreadableSet> =>
     readSet(vault, node, seq).catch((error: unknown) => {
       if (!(error instanceof NotADocument || error instanceof UnknownFormat)) throw error;
       return { id: formatSetId(node, seq), fault: error };
     });
-  yield* mapInPages(await listManifestSeqs(vault, node), read);
+  yield* mapLazilyInGrowingBatches(await listManifestSeqs(vault, node), readSetOrCaptureError);
 }
 
-/** Like `listSets`, but rejects with `NotADocument` or `UnknownFormat` if a set cannot be read. */
-export async function* readSets(vault: Vault, node: string): AsyncIterable<StoredSet> {
-  yield* mapInPages(await listManifestSeqs(vault, node), (seq) => readSet(vault, node, seq));
+/** Like `readSetsIncludingUnreadable`, but rejects with `NotADocument` or `UnknownFormat` if a set cannot be read. */
+export async function* readAllSetsOrThrow(vault: Vault, node: string): AsyncIterable<StoredSet> {
+  yield* mapLazilyInGrowingBatches(await listManifestSeqs(vault, node), (seq) => readSet(vault, node, seq));
 }
 
 async function readSet(vault: Vault, node: string, seq: number): Promise<StoredSet> {
@@ -117,11 +120,15 @@ async function readSet(vault: Vault, node: string, seq: number): Promise<StoredS
  * Finds a set by what a person types: `<node>/<seq>`, or, if the vault has one node, `<seq>`, a slot or `latest`.
  * Rejects with `NoSuchSet`.
  */
-export async function findSet(vault: Vault, wanted: string, node?: string): Promise<StoredSet> {
-  const [first, second] = wanted.split('/');
+export async function requireSetBySelector(vault: Vault, selector: string, node?: string): Promise<StoredSet> {
+  const [first, second] = selector.split('/');
   const nodes =
-    second !== undefined && first !== undefined ? [first] : node !== undefined ? [node] : await listVaultNodes(vault);
-  const rest = second ?? wanted;
+    second !== undefined && first !== undefined
+      ? [first]
+      : node !== undefined
+        ? [node]
+        : await listVaultSubfolderNames(vault);
+  const rest = second ?? selector;
   const found: StoredSet[] = [];
   const known: string[] = [];
   for (const each of nodes) {
@@ -130,14 +137,14 @@ export async function findSet(vault: Vault, wanted: string, node?: string): Prom
     const seq = rest === 'latest' ? seqs.at(-1) : /^\d{1,8}$/.test(rest) ? Number(rest) : undefined;
     if (seq !== undefined && seqs.includes(seq)) found.push(await readSet(vault, each, seq));
     else if (seq === undefined)
-      for await (const set of listSets(vault, each))
+      for await (const set of readSetsIncludingUnreadable(vault, each))
         if (isReadable(set) && set.manifest.value.slot === rest) found.push(set);
   }
   const [only, another] = found;
-  if (only === undefined) throw new NoSuchSet(node === undefined ? wanted : `${wanted} of ${node}`, known);
+  if (only === undefined) throw new NoSuchSet(node === undefined ? selector : `${selector} of ${node}`, known);
   if (another !== undefined)
     throw new NoSuchSet(
-      wanted,
+      selector,
       known,
       found.map(({ id }) => id),
     );
@@ -168,6 +175,6 @@ export const toRecordedPosition = (
   component,
   role,
   reading: end?.reading,
-  ...(end?.reading === undefined && end?.artifacts.some(isSnapshot) === true && { inSnapshot: true }),
-  ...(end?.artifacts.some(isAbsence) === true && { absent: true }),
+  ...(end?.reading === undefined && end?.artifacts.some(isRdsSnapshotArtifact) === true && { inSnapshot: true }),
+  ...(end?.artifacts.some(isAbsentIdentitiesArtifact) === true && { absent: true }),
 });

@@ -3,7 +3,7 @@ import type { Vault } from '../core/vault.ts';
 import { parseKeyNumber } from './layout.ts';
 
 /** Documents that are numbered from 1 under one prefix, such as a node's manifests. */
-interface Numbered {
+interface NumberedKeys {
   readonly prefix: string;
   readonly keyOf: (n: number) => string;
 }
@@ -12,7 +12,7 @@ interface Numbered {
  * Lists the document numbers under a prefix, ascending. A gap is represented by its first missing number only, because
  * a single stray object may have an arbitrarily high number.
  */
-export async function listNumbersToVerify(vault: Vault, prefix: string): Promise<number[]> {
+export async function listDocumentNumbersAndGapStarts(vault: Vault, prefix: string): Promise<number[]> {
   const numbers: number[] = [];
   for await (const { key } of vault.list(prefix)) {
     const n = parseKeyNumber(key);
@@ -31,9 +31,9 @@ const DOCUMENTS_PER_PAGE = 256;
  * The newest number, or 0 if there is none. Needs few listings, even for long sequences. `near`: where the newest
  * number was before; then one listing is usually enough.
  */
-export async function findNewestNumber(vault: Vault, numbered: Numbered, near = 0): Promise<number> {
-  const still = near > 0 && (await hasLaterDocument(vault, numbered, near - 1));
-  const low = still ? near - 1 : await findLastPageStart(vault, numbered);
+export async function findNewestNumber(vault: Vault, numbered: NumberedKeys, previousNewest = 0): Promise<number> {
+  const still = previousNewest > 0 && (await hasLaterDocument(vault, numbered, previousNewest - 1));
+  const low = still ? previousNewest - 1 : await findLastPageStart(vault, numbered);
   let newest = low;
   for await (const { key } of vault.list(numbered.prefix, numbered.keyOf(low))) newest = parseKeyNumber(key) ?? newest;
   return newest;
@@ -43,7 +43,7 @@ export async function findNewestNumber(vault: Vault, numbered: Numbered, near = 
  * Finds a number at most one page before the newest: doubles the step until nothing follows, then halves it. Takes 8
  * listings for 2,000 documents, 12 for 20,000.
  */
-async function findLastPageStart(vault: Vault, numbered: Numbered): Promise<number> {
+async function findLastPageStart(vault: Vault, numbered: NumberedKeys): Promise<number> {
   let low = 0;
   let step = DOCUMENTS_PER_PAGE;
   // Keys have eight digits. A longer number would sort before them, and the loop would not end.
@@ -60,7 +60,7 @@ async function findLastPageStart(vault: Vault, numbered: Numbered): Promise<numb
 }
 
 /** Whether a document follows number `n`. A signature without its document does not count. */
-async function hasLaterDocument(vault: Vault, { prefix, keyOf }: Numbered, n: number): Promise<boolean> {
+async function hasLaterDocument(vault: Vault, { prefix, keyOf }: NumberedKeys, n: number): Promise<boolean> {
   for await (const { key } of vault.list(prefix, keyOf(n))) if (parseKeyNumber(key) !== undefined) return true;
   return false;
 }

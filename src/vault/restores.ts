@@ -8,7 +8,7 @@ import { sha256 } from '../io/digest.ts';
 import { type Document, putSigned, readDocument } from './documents.ts';
 import { getRestoreKey, getRestoresPrefix, getSignatureKey } from './layout.ts';
 import { findNewestNumber } from './numbered.ts';
-import { checkTrustedSignature, loadTrustedKeys, publishKey, type Trust } from './trust.ts';
+import { checkTrustedSignature, loadPinnedAndEndorsedKeys, storeSignerPublicKey, type Trust } from './trust.ts';
 import { readOrAddFinding } from './verify-log.ts';
 
 export const computePlanDigest = (plan: RestorePlan): Sha256 => sha256(toCanonicalBytes(plan));
@@ -16,14 +16,14 @@ export const computePlanDigest = (plan: RestorePlan): Sha256 => sha256(toCanonic
 const findNewestEntryNumber = (vault: Vault, node: string): Promise<number> =>
   findNewestNumber(vault, { prefix: getRestoresPrefix(node), keyOf: (n) => getRestoreKey(node, n) });
 
-export type NewEntry = Pick<RestoreEntry, 'act' | 'at' | 'user' | 'by' | 'until' | 'databases'>;
+export type RestoreEntryFields = Pick<RestoreEntry, 'act' | 'at' | 'user' | 'by' | 'until' | 'databases'>;
 
 /** Signs an entry about a plan, and stores it after the newest one. */
-export const recordRestore = (
+export const appendRestoreEntryForPlan = (
   vault: Vault,
   signer: Signer,
   plan: RestorePlan,
-  entry: NewEntry,
+  entry: RestoreEntryFields,
 ): Promise<RestoreEntry> => {
   const { network, node, set, manifest } = plan;
   return appendRestoreEntry(vault, signer, { network, node, set, manifest, plan: computePlanDigest(plan), ...entry });
@@ -36,7 +36,7 @@ export async function appendRestoreEntry(
   entry: Omit<RestoreEntry, 'format' | 'n' | 'signer'>,
 ): Promise<RestoreEntry> {
   const { node } = entry;
-  const about = { ...entry, signer: await publishKey(vault, signer) };
+  const about = { ...entry, signer: await storeSignerPublicKey(vault, signer) };
   for (let n = (await findNewestEntryNumber(vault, node)) + 1; ; n += 1) {
     const record = RestoreEntry.parse({ format: 'ledgerhold/restore/1', n, ...about });
     if ((await putSigned(vault, signer, getRestoreKey(node, n), record)).won) return record;
@@ -53,7 +53,7 @@ export async function* readRestoresNewestFirst(vault: Vault, node: string): Asyn
 }
 
 /** The newest restore of a node's databases, or its undoing. Undefined if there was none. */
-export async function findNewestRestore(vault: Vault, node: string): Promise<RestoreEntry | undefined> {
+export async function findNewestRestoreOrUndo(vault: Vault, node: string): Promise<RestoreEntry | undefined> {
   for await (const { value } of readRestoresNewestFirst(vault, node))
     if (value.act === 'restored' || value.act === 'undone') return value;
   return undefined;
@@ -63,12 +63,12 @@ export async function findNewestRestore(vault: Vault, node: string): Promise<Res
  * All restores of a node's databases, oldest first. An entry `undone` or `fits` counts only with a good signature: a forged
  * one would make events valid that a restore has undone.
  */
-export async function readRestoreEntries(
+export async function readRestoredOrTrustedEntries(
   vault: Vault,
   node: string,
   publicKeys: readonly string[],
 ): Promise<RestoreEntry[]> {
-  const trust = await loadTrustedKeys(vault, publicKeys);
+  const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
   const entries: RestoreEntry[] = [];
   for await (const { key, value, bytes } of readRestoresNewestFirst(vault, node)) {
     const isValid =
@@ -80,7 +80,12 @@ export async function readRestoreEntries(
 }
 
 /** Users with an unexpired approval of this exact plan that is validly signed by a trusted key. */
-export async function listApprovers(vault: Vault, plan: RestorePlan, trust: Trust, now: Date): Promise<string[]> {
+export async function listUsersWithValidApproval(
+  vault: Vault,
+  plan: RestorePlan,
+  trust: Trust,
+  now: Date,
+): Promise<string[]> {
   const digest = computePlanDigest(plan);
   const users = new Set<string>();
   for await (const { key, value, bytes } of readRestoresNewestFirst(vault, plan.node)) {

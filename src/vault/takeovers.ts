@@ -1,6 +1,6 @@
 import { Takeover } from '../core/restore/takeover.ts';
 import type { Vault } from '../core/vault.ts';
-import { NotADocument, putDocument, readDocument } from './documents.ts';
+import { NotADocument, putDocumentIfAbsent, readDocument } from './documents.ts';
 import { getTakeoverKey, getTakeoversPrefix } from './layout.ts';
 import { findNewestNumber } from './numbered.ts';
 
@@ -11,7 +11,7 @@ export async function recordTakeover(vault: Vault, takeover: Omit<Takeover, 'for
   const { node } = takeover;
   for (let n = (await findNewestTakeoverNumber(vault, node)) + 1; ; n += 1) {
     const record = Takeover.parse({ format: 'ledgerhold/takeover/1', n, ...takeover });
-    if ((await putDocument(vault, getTakeoverKey(node, n), record)).won) return record;
+    if ((await putDocumentIfAbsent(vault, getTakeoverKey(node, n), record)).won) return record;
   }
 }
 

@@ -23,9 +23,9 @@ export const toFingerprint = (key: string): string => (isFingerprint(key) ? key 
  * The given keys, and the keys in the vault that a trusted key endorses, directly or through others. A key can be given
  * as PEM or as a fingerprint, which selects the key in the vault. Being stored there does not make a key trusted.
  */
-export async function loadTrustedKeys(vault: Vault, given: readonly string[]): Promise<Trust> {
+export async function loadPinnedAndEndorsedKeys(vault: Vault, pemsOrFingerprints: readonly string[]): Promise<Trust> {
   const trust = new Map<string, string>();
-  for (const key of given) {
+  for (const key of pemsOrFingerprints) {
     const pem = isFingerprint(key) ? await readStoredPublicKey(vault, key) : key;
     if (pem !== undefined) trust.set(computeKeyFingerprint(pem), pem);
   }
@@ -56,7 +56,7 @@ async function readStoredPublicKey(vault: Vault, fingerprint: string): Promise<s
 }
 
 /** Stores a signer's public key. */
-export async function publishKey(vault: Vault, signer: Signer): Promise<Sha256> {
+export async function storeSignerPublicKey(vault: Vault, signer: Signer): Promise<Sha256> {
   const fingerprint = await signer.fingerprint();
   await vault.putOnce(getPublicKeyKey(fingerprint), Buffer.from(await signer.publicKeyPem()));
   return fingerprint;

@@ -1,7 +1,7 @@
 import { formatCount } from '../core/format-count.ts';
 import type { Finding } from '../core/proof.ts';
 import type { Vault } from '../core/vault.ts';
-import { isNewerFormat } from './format.ts';
+import { isNewerFormatMarkerKey } from './format.ts';
 import { FORMAT_KEY, getChainPrefix } from './layout.ts';
 
 /** All names that a history may have under `chain/<node>/`. */
@@ -65,18 +65,22 @@ const MAX_KEYS_SHOWN = 3;
  * Finds objects that are not part of a chain's history: files whose manifest has not arrived yet, leftovers of
  * interrupted runs, and foreign files. These are notes, because the history does not need them.
  */
-export function findUncitedObjects(node: string, keys: Iterable<string>, cited: ReadonlySet<string>): Finding[] {
+export function noteUncitedAndForeignChainObjects(
+  node: string,
+  keys: Iterable<string>,
+  cited: ReadonlySet<string>,
+): Finding[] {
   const uncited = [...keys].filter((key) => !cited.has(key) && !isObservationsKey(node, key));
   const belongsToChain = (key: string): boolean => isChainKey(node, key);
   const why = 'the manifest has not arrived yet, or the run was interrupted';
   return [
-    ...noteObjects(
+    ...summarizeKeysInOneNote(
       'OBJECT_UNCITED',
       getChainPrefix(node),
       uncited.filter(belongsToChain),
       `that no manifest of ${node} cites: ${why}`,
     ),
-    ...noteObjects(
+    ...summarizeKeysInOneNote(
       'OBJECT_FOREIGN',
       getChainPrefix(node),
       uncited.filter((key) => !belongsToChain(key)),
@@ -86,7 +90,7 @@ export function findUncitedObjects(node: string, keys: Iterable<string>, cited: 
 }
 
 /** Finds objects outside the folders of a vault. These are notes, because the vault does not need them. */
-export async function findForeignObjects(vault: Vault): Promise<Finding[]> {
+export async function noteObjectsOutsideVaultLayout(vault: Vault): Promise<Finding[]> {
   const foreign: string[] = [];
   for (let after: string | undefined = ''; after !== undefined; ) {
     const from: string = after;
@@ -98,14 +102,14 @@ export async function findForeignObjects(vault: Vault): Promise<Finding[]> {
         after = `${folder}0`;
         break;
       }
-      if (key !== FORMAT_KEY && !isNewerFormat(key)) foreign.push(key);
+      if (key !== FORMAT_KEY && !isNewerFormatMarkerKey(key)) foreign.push(key);
     }
   }
-  return noteObjects('OBJECT_FOREIGN', vault.url, foreign, 'outside the layout of a vault');
+  return summarizeKeysInOneNote('OBJECT_FOREIGN', vault.url, foreign, 'outside the layout of a vault');
 }
 
 /** Finds a vault in a folder below this one, as at a member's bucket. Undefined if there is none. */
-export async function findNestedVault(vault: Vault): Promise<string | undefined> {
+export async function findNestedVaultPrefix(vault: Vault): Promise<string | undefined> {
   for await (const { key } of vault.list('')) {
     const folders = key.split('/').slice(0, -1);
     for (const at of folders.keys()) {
@@ -117,7 +121,7 @@ export async function findNestedVault(vault: Vault): Promise<string | undefined>
   return undefined;
 }
 
-function noteObjects(code: string, about: string, keys: readonly string[], what: string): Finding[] {
+function summarizeKeysInOneNote(code: string, about: string, keys: readonly string[], what: string): Finding[] {
   if (keys.length === 0) return [];
   const more = keys.length > MAX_KEYS_SHOWN ? ` and ${keys.length - MAX_KEYS_SHOWN} more` : '';
   const text = `${formatCount(keys.length, 'object')} ${what} (${keys.slice(0, MAX_KEYS_SHOWN).join(', ')}${more})`;

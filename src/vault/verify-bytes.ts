@@ -10,7 +10,7 @@ export interface BytesOptions {
 }
 
 /** Reads a stored artifact as a stream and compares its digest. */
-export async function verifyBytes(
+export async function verifyStoredSha256(
   { key, sha256 }: Pick<Artifact, 'key' | 'sha256'>,
   options: BytesOptions,
 ): Promise<Finding[]> {

@@ -23,7 +23,7 @@ export async function readChunksOrAddFinding(
 }
 
 /** Returns the artifacts, each followed by its chunks. Chunks outside the node's chunk folder become findings. */
-export async function expandChunks<Part extends { readonly artifact: Artifact }>(
+export async function listArtifactsWithTheirChunks<Part extends { readonly artifact: Artifact }>(
   vault: Vault,
   parts: readonly Part[],
   findings: Finding[],

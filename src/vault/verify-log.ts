@@ -14,7 +14,7 @@ import {
 } from './layout.ts';
 import { type ManifestFields, type ManifestLog, SETS } from './manifest-log.ts';
 import { readTombstone, type StoredManifest } from './manifests.ts';
-import { listNumbersToVerify } from './numbered.ts';
+import { listDocumentNumbersAndGapStarts } from './numbered.ts';
 import { checkTrustedSignature, type Trust } from './trust.ts';
 
 /** One number of a log: its manifest, if it could be read, and what is wrong with it. */
@@ -33,7 +33,7 @@ interface VerifiedLog {
 }
 
 /** What an earlier verification has found valid. */
-export interface Known<T> {
+export interface CheckpointBaseline<T> {
   readonly log: T;
   /** Whether an object was written since then. */
   readonly isNew: (key: string) => boolean;
@@ -49,40 +49,40 @@ export async function verifyManifestLog(
   node: string,
   network: string | undefined,
   trust: Trust,
-  known?: Known<KnownLog>,
+  known?: CheckpointBaseline<KnownLog>,
 ): Promise<VerifiedLog> {
   const manifests = known?.log.manifests ?? [];
-  const seqs = await listNumbersToVerify(vault, getManifestsPrefix(node));
+  const seqs = await listDocumentNumbersAndGapStarts(vault, getManifestsPrefix(node));
   const head = seqs.at(-1) ?? 0;
   const entries: LogEntry[] = [];
-  const context: VerifyContext = { vault, node, network, trust, slots: indexSlots(manifests) };
+  const context: VerifyContext = { vault, node, network, trust, slots: mapSlotsToSeqs(manifests) };
   const after = seqs.filter((seq) => seq > manifests.length);
-  let before: Cited | undefined = manifests.at(-1);
-  for (const read of await mapConcurrent(after, (seq) => readEntry(context, seq))) {
-    entries.push(linkEntry(context, read, before));
+  let before: PreviousManifestDigest | undefined = manifests.at(-1);
+  for (const read of await mapConcurrent(after, (seq) => verifyManifestAndTombstone(context, seq))) {
+    entries.push(addLinkCheckToEntry(context, read, before));
     before = read.manifest;
   }
   const expired = seqs.filter((seq) => seq <= manifests.length && known?.isNew(getTombstoneKey(node, seq)) === true);
-  const ofExpired = await mapConcurrent(expired, (seq) => readEntry(context, seq));
+  const ofExpired = await mapConcurrent(expired, (seq) => verifyManifestAndTombstone(context, seq));
   const findings = ofExpired.flatMap(({ own, ofTombstone }) => [...own, ...ofTombstone]);
   findings.push(
-    ...verifyNumberingStart(seqs, getManifestKey(node, 0)),
+    ...reportManifestNumberZero(seqs, getManifestKey(node, 0)),
     ...(await findOrphanedTombstones(vault, node, head)),
   );
   return { entries, findings };
 }
 
 /** Reports a manifest with the number 0, because numbering starts at 1. `zeroKey` is that manifest's key. */
-export const verifyNumberingStart = (seqs: readonly number[], zero: string): Finding[] =>
+export const reportManifestNumberZero = (seqs: readonly number[], zeroKey: string): Finding[] =>
   seqs[0] === 0
-    ? [createViolation('MANIFEST_FOREIGN', zero, `${zero} is not a manifest: they are numbered from 1`)]
+    ? [createViolation('MANIFEST_FOREIGN', zeroKey, `${zeroKey} is not a manifest: they are numbered from 1`)]
     : [];
 
-export const indexSlots = (manifests: KnownLog['manifests']): Map<string, number> =>
+export const mapSlotsToSeqs = (manifests: KnownLog['manifests']): Map<string, number> =>
   new Map(manifests.map(({ slot }, n) => [slot, n + 1]));
 
 /** The manifest that the next one must cite. */
-type Cited = Pick<StoredManifest, 'sha256'>;
+type PreviousManifestDigest = Pick<StoredManifest, 'sha256'>;
 
 export interface VerifyContext {
   readonly vault: Vault;
@@ -99,7 +99,7 @@ export async function verifyLogEntry(
   seq: number,
   before: StoredManifest | undefined,
 ): Promise<LogEntry> {
-  return linkEntry(context, await readEntry(context, seq), before);
+  return addLinkCheckToEntry(context, await verifyManifestAndTombstone(context, seq), before);
 }
 
 type UnlinkedEntry = Omit<LogEntry, 'findings'> & {
@@ -108,31 +108,35 @@ type UnlinkedEntry = Omit<LogEntry, 'findings'> & {
 };
 
 /** Reads a manifest and its tombstone, and runs the checks that do not need the previous manifest. */
-async function readEntry(context: VerifyContext, seq: number): Promise<UnlinkedEntry> {
-  const { manifest, findings: own } = await verifyManifest(context, SETS, seq);
+async function verifyManifestAndTombstone(context: VerifyContext, seq: number): Promise<UnlinkedEntry> {
+  const { manifest, findings: own } = await verifyManifestLocationAndSignature(context, SETS, seq);
   if (manifest === undefined) return { seq, manifest, tombstone: undefined, own, ofTombstone: [] };
   return { seq, manifest, own, ...(await verifyTombstone(context, manifest)) };
 }
 
-function linkEntry(context: VerifyContext, read: UnlinkedEntry, before: Cited | undefined): LogEntry {
+function addLinkCheckToEntry(
+  context: VerifyContext,
+  read: UnlinkedEntry,
+  before: PreviousManifestDigest | undefined,
+): LogEntry {
   const { seq, manifest, tombstone, own, ofTombstone } = read;
   return {
     seq,
     manifest,
     tombstone,
-    findings: [...own, ...verifyManifestLink(context, manifest, seq, before), ...ofTombstone],
+    findings: [...own, ...verifyPreviousDigestAndUniqueSlot(context, manifest, seq, before), ...ofTombstone],
   };
 }
 
 /** Fields that say where a manifest belongs. */
-interface Chained extends ManifestFields {
+interface LinkedManifestFields extends ManifestFields {
   readonly network: string;
   readonly previous: string | null;
   readonly signer: string;
 }
 
 /** Verifies a manifest's number, node and signature. Does not check its link to the previous manifest. */
-export async function verifyManifest<M extends Chained>(
+export async function verifyManifestLocationAndSignature<M extends LinkedManifestFields>(
   context: VerifyContext,
   log: ManifestLog<M>,
   seq: number,
@@ -160,11 +164,11 @@ export async function verifyManifest<M extends Chained>(
 }
 
 /** Verifies that a manifest cites the one before it, and that no other has its slot. Call it oldest first. */
-export function verifyManifestLink<M extends Chained>(
+export function verifyPreviousDigestAndUniqueSlot<M extends LinkedManifestFields>(
   { slots }: Pick<VerifyContext, 'slots'>,
   manifest: Document<M> | undefined,
   seq: number,
-  before: Cited | undefined,
+  before: PreviousManifestDigest | undefined,
 ): Finding[] {
   if (manifest === undefined) return [];
   const { key, value } = manifest;

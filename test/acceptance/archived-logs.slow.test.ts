@@ -10,7 +10,7 @@ import type { NetworkPlan } from '../../src/core/restore/network-plan.ts';
 import { planRestore } from '../../src/features/restore/plan.ts';
 import type { ServerProcess } from '../../src/io/postgres/servers/process.ts';
 import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
-import { createKeyFile } from '../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { loadTestContext } from '../support/context.ts';
 import {
@@ -42,7 +42,7 @@ const suite = (): void => {
     for (const role of ROLES) old.set(role, network.server(role));
     await repository.archive(old);
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-logs-'));
-    await createKeyFile(join(folder, 'signing-key.pem'));
+    await generateSigningKeyFile(join(folder, 'signing-key.pem'));
     const component = (role: ToyRole) => {
       const data = join(network.server(role).socketDir, 'data');
       return `${role}: { postgres: { url: { env: ${role.toUpperCase()} }, pgbackrest: { stanza: ${role}, data: ${data} } } }`;

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { generateAgeIdentity } from '../../src/io/age.ts';
-import { createKeyFile } from '../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { PROGRAM, type ProgramResult, waitForResult } from '../support/cli/world.ts';
 
 interface Listener {
@@ -82,7 +82,7 @@ describe('a config that says what it may not', () => {
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-bad-'));
     there = await listener();
     await writeFile(join(folder, 'ledgerhold.yaml'), '');
-    await createKeyFile(join(folder, 'signing-key.pem'));
+    await generateSigningKeyFile(join(folder, 'signing-key.pem'));
     const at = `127.0.0.1:${there.port}`;
     good = `network: acme
 vault: { folder: ./vault }

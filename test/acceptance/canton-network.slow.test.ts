@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../src/io/age.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { getProtocol } from '../../src/protocols/registry.ts';
-import { readSets } from '../../src/vault/manifests.ts';
+import { readAllSetsOrThrow } from '../../src/vault/manifests.ts';
 import { verifySetContents } from '../../src/vault/verify/deep.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
@@ -125,7 +125,7 @@ ${COMPONENTS.map((each) => `      ${each}: { postgres: { url: { env: ${each.toUp
     expect(refused).toMatchObject({ name: 'OrderViolated', kind: 'violation' });
     expect(refused.message).toContain('2026-11-21T07:26:05.459317Z');
     expect(refused.message).toContain('2026-11-21T07:25:59.889441Z');
-    for await (const _ of readSets(vault, 'network-b')) throw new Error('a set appeared');
+    for await (const _ of readAllSetsOrThrow(vault, 'network-b')) throw new Error('a set appeared');
   });
 
   test('under a schema that is not known are sealed as unproven, and verify answers unknown', async () => {

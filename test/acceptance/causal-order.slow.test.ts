@@ -9,12 +9,12 @@ import { startOAuthServer } from '../../src/cli/demo/network/oauth-server.ts';
 import { startValidatorEndpoint } from '../../src/cli/demo/network/validator-endpoint.ts';
 import { Fence, Slot } from '../../src/core/names.ts';
 import { Captured } from '../../src/core/sets/receipts.ts';
-import { buildRun } from '../../src/features/shared/nodes.ts';
+import { buildBackupRunInput } from '../../src/features/shared/nodes.ts';
 import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../src/io/age.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
 import { getProtocol } from '../../src/protocols/registry.ts';
 import { splice } from '../../src/protocols/splice/splice.ts';
-import { getRunPrefix } from '../../src/vault/layout.ts';
+import { getAttemptPrefix } from '../../src/vault/layout.ts';
 import { verifySetContents } from '../../src/vault/verify/deep.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
@@ -138,7 +138,7 @@ nodes:
     const { loaded, prepared, captures } = await createFixtureCaptures({ ...world, vault });
     const slot = Slot.parse(slotText);
     const fence = Fence.parse(1);
-    const run = buildRun(loaded, prepared, slot, 'manual');
+    const run = buildBackupRunInput(loaded, prepared, slot, 'manual');
     const taken = new Map<string, Captured>();
     const ports = {
       vault,
@@ -167,7 +167,7 @@ nodes:
         slot,
         fence,
         predecessors: [],
-        prefix: getRunPrefix(run.node, slot, fence),
+        prefix: getAttemptPrefix(run.node, slot, fence),
       };
       const captured = await captures(component).take(order, {
         signal: AbortSignal.any([]),

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { NetworkPlan } from '../../src/core/restore/network-plan.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
-import { createKeyFile } from '../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { PROGRAM, waitForResult } from '../support/cli/world.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
@@ -43,7 +43,7 @@ describeHere('a synchronizer comes back by plan, and works on, after', () => {
   beforeAll(async () => {
     network = await startToySynchronizer();
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-disasters-'));
-    await createKeyFile(join(folder, 'signing-key.pem'));
+    await generateSigningKeyFile(join(folder, 'signing-key.pem'));
     const component = (role: ToyRole) => `${role}: { postgres: { url: { env: ${role.toUpperCase()} } } }`;
     const yaml = `network: acme
 vault: { folder: ./vault }

@@ -1,7 +1,7 @@
 import { cp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createKeyFile } from '../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { listFilesRecursively } from '../support/cli/standing.ts';
 import { type CliFixture, startCliFixture } from '../support/cli/world.ts';
@@ -73,7 +73,7 @@ describeWithPostgres('a stranger with a vault and a public key', () => {
   });
 
   test('with somebody else’s public key is not told that all is well', async () => {
-    await writeFile(path('other.pem'), await createKeyFile(path('other-key.pem')));
+    await writeFile(path('other.pem'), await generateSigningKeyFile(path('other-key.pem')));
     const { status, json } = await verify('--public-key', 'other.pem');
     expect([1, 3]).toContain(status);
     expect(json.ok).toBe(false);

@@ -12,14 +12,14 @@ import { bundleDumpTask } from '../../lib/bundle-step.ts';
 import { createEnvelopeDecryption, createKmsEncryption, createKmsUnwrapper } from '../../src/aws/kms-envelope.ts';
 import { createS3Client } from '../../src/aws/s3/client.ts';
 import { createS3Vault } from '../../src/aws/s3/vault.ts';
-import { createDeployedCaptures } from '../../src/aws/sets/deployed-captures.ts';
+import { createCaptureDispatcher } from '../../src/aws/sets/deployed-captures.ts';
 import { createDumpTaskSource } from '../../src/aws/sets/dump-captures.ts';
 import { createDumpTracker } from '../../src/aws/sets/dump-tracker.ts';
 import {
   createFinishedCaptureTracker,
   createLambdaSource,
   type LambdaSource,
-  type Store,
+  type StoreBytes,
 } from '../../src/aws/sets/lambda-captures.ts';
 import { startOAuthServer } from '../../src/cli/demo/network/oauth-server.ts';
 import { startValidatorEndpoint } from '../../src/cli/demo/network/validator-endpoint.ts';
@@ -31,12 +31,12 @@ import type { Vault } from '../../src/core/vault.ts';
 import { createBackupRuntime } from '../../src/features/backup/runtime/backup.ts';
 import { sha256 } from '../../src/io/digest.ts';
 import { createGuardedHttp } from '../../src/io/http.ts';
-import { allowOrigins } from '../../src/io/http-guard.ts';
-import { describeSource } from '../../src/io/postgres/connection.ts';
+import { createOriginAllowlist } from '../../src/io/http-guard.ts';
+import { formatSourceWithoutCredentials } from '../../src/io/postgres/connection.ts';
 import { getProtocol } from '../../src/protocols/registry.ts';
 import { captureIdentities } from '../../src/protocols/splice/identities.ts';
-import { getRunPrefix } from '../../src/vault/layout.ts';
-import { claimSlotLease, endLease, type LeasePorts } from '../../src/vault/leases.ts';
+import { getAttemptPrefix } from '../../src/vault/layout.ts';
+import { claimSlotLease, endLeaseIfHeld, type LeasePorts } from '../../src/vault/leases.ts';
 import { SETS } from '../../src/vault/manifest-log.ts';
 import { appendRestoreEntry } from '../../src/vault/restores.ts';
 import { readDumpResult } from '../../src/vault/sets/dump-records.ts';
@@ -153,7 +153,7 @@ describeWithPostgres('the program of the dump task', () => {
   }
 
   async function keysOf({ node, slot, fence }: Order): Promise<string[]> {
-    const prefix = getRunPrefix(node, slot, fence);
+    const prefix = getAttemptPrefix(node, slot, fence);
     const keys: string[] = [];
     for await (const { key } of vault.list(prefix)) keys.push(key.slice(prefix.length));
     return keys;
@@ -203,7 +203,7 @@ describeWithPostgres('the program of the dump task', () => {
     const order = await claimed(orderAt('stale', slow));
     const { ended } = start(order);
     await untilBeating(order, 2);
-    await endLease(ports, order, 'failed', { name: 'CaptureFailed', message: 'another capture failed' });
+    await endLeaseIfHeld(ports, order, 'failed', { name: 'CaptureFailed', message: 'another capture failed' });
     const { code, log } = await ended;
     expect({ code, log }).toMatchObject({ code: 5, log: expect.stringContaining('StaleFence') });
     expect((await keysOf(order)).filter((key) => !key.startsWith('tasks/participant/0'))).toEqual([]);
@@ -247,7 +247,7 @@ describeWithPostgres('the program of the dump task', () => {
 
   test('refuses a secret that still leads to the primary from before a failover', async () => {
     const order = await claimed(orderAt('replaced', { node: 'moved-1' }));
-    const replaces = [describeSource({ url: network.participantUrl })];
+    const replaces = [formatSourceWithoutCredentials({ url: network.participantUrl })];
     await appendRestoreEntry(vault, generateKeys().signer, {
       network: NetworkName.parse('acme'),
       node: NodeName.parse('moved-1'),
@@ -298,8 +298,8 @@ describeWithPostgres('the program of the dump task', () => {
       stop = [() => validator.stop(), () => oauth.stop()];
       const { url } = validator;
       const auth = { ...client, tokenUrl: oauth.tokenUrl, clientSecret: async () => clientSecret };
-      const http = createGuardedHttp(allowOrigins([url, oauth.tokenUrl]));
-      const take = (store: Store) => captureIdentities({ url, auth }, { http, now: clock.now }, store);
+      const http = createGuardedHttp(createOriginAllowlist([url, oauth.tokenUrl]));
+      const take = (store: StoreBytes) => captureIdentities({ url, auth }, { http, now: clock.now }, store);
       identities = { kind: 'identities', at: url, take };
     });
     afterAll(async () => {
@@ -311,7 +311,7 @@ describeWithPostgres('the program of the dump task', () => {
     function backup(slot: string) {
       const encryption = createKmsEncryption(clients.kms, 'alias/envelope');
       const place = { cluster: 'dumps', taskDefinition: 'dump:1', subnets: ['subnet-1'], securityGroups: ['sg-1'] };
-      const captures = createDeployedCaptures({
+      const captures = createCaptureDispatcher({
         ends: {
           identities: createFinishedCaptureTracker(),
           dump: createDumpTracker({ vault, ecs: clients.ecs, clock }),

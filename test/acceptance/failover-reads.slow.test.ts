@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { reserveFreePorts } from '../../src/io/process/supervised-program.ts';
-import { createKeyFile } from '../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { SCHEMA } from '../support/restore/toy-synchronizer.ts';
@@ -37,7 +37,7 @@ describeWithPostgres('a node has two participants, and an app that reads from th
       await tell(database, schema);
     }
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-reads-'));
-    await createKeyFile(join(folder, 'signing-key.pem'));
+    await generateSigningKeyFile(join(folder, 'signing-key.pem'));
     [gone] = await reserveFreePorts(1);
     const urls = Object.keys(DATABASES).map((database) => [database.toUpperCase(), server.url(database)]);
     env = { ...process.env, ...Object.fromEntries(urls) };

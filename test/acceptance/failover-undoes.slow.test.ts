@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { FailoverPlan } from '../../src/core/replication/failover-plan.ts';
 import type { NetworkPlan } from '../../src/core/restore/network-plan.ts';
-import { createKeyFile } from '../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { REPLICATES, type StandbyServer, startStandby } from '../support/postgres/standby.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
@@ -27,7 +27,7 @@ describeWithPostgres('a sequencer’s standby has taken over without the last ev
     network = await startToySynchronizer(REPLICATES);
     standby = await startStandby(network.server('sequencer'), 'sequencer_b');
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-undone-'));
-    await writeFile(join(folder, 'public-key.pem'), await createKeyFile(join(folder, 'signing-key.pem')));
+    await writeFile(join(folder, 'public-key.pem'), await generateSigningKeyFile(join(folder, 'signing-key.pem')));
     const sequencer =
       'sequencer: { postgres: { url: { env: SEQUENCER } }, replication: { standby: { url: { env: B } } } }';
     const yaml = `network: acme

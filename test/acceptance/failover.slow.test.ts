@@ -9,7 +9,7 @@ import type { FailoverPlan } from '../../src/core/replication/failover-plan.ts';
 import { planFailover } from '../../src/features/restore/failover.ts';
 import { FailoverJson, toFailoverJson } from '../../src/features/restore/plan/failover/json.ts';
 import { reserveFreePorts } from '../../src/io/process/supervised-program.ts';
-import { createKeyFile } from '../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { loadTestContext } from '../support/context.ts';
 import { assertMatchesSchema } from '../support/json-result.ts';
@@ -45,7 +45,7 @@ describeWithPostgres('a synchronizer with a second site', () => {
     for (const role of ['participant', 'sequencer'] as const) {
       standbys.set(role, await startStandby(network.server(role), `${role}_b`));
     }
-    await createKeyFile(join(folder, 'signing-key.pem'));
+    await generateSigningKeyFile(join(folder, 'signing-key.pem'));
     const yaml = `network: acme
 vault: { folder: ./vault }
 encryption: none

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { NetworkPlan } from '../../src/core/restore/network-plan.ts';
 import { generateAgeIdentity } from '../../src/io/age.ts';
-import { createKeyFile } from '../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
@@ -21,7 +21,7 @@ describeWithPostgres('a synchronizer at work loses databases, and comes back by 
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-lost-'));
     const { identity, recipient } = await generateAgeIdentity();
     await writeFile(join(folder, 'identity.txt'), identity);
-    await writeFile(join(folder, 'public-key.pem'), await createKeyFile(join(folder, 'signing-key.pem')));
+    await writeFile(join(folder, 'public-key.pem'), await generateSigningKeyFile(join(folder, 'signing-key.pem')));
     const yaml = `network: acme
 vault: { folder: ./vault }
 encryption: { recipients: [${recipient}] }

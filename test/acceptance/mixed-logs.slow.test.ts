@@ -6,11 +6,11 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { NetworkPlan } from '../../src/core/restore/network-plan.ts';
 import type { RestorePlan } from '../../src/core/restore/plan.ts';
-import { buildServerSteps } from '../../src/core/restore/server-steps.ts';
+import { buildPgBackRestRestoreSteps } from '../../src/core/restore/server-steps.ts';
 import type { ServerProcess } from '../../src/io/postgres/servers/process.ts';
 import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
-import { readArchive } from '../../src/io/postgres/wal/archive.ts';
-import { openBackrest } from '../../src/io/postgres/wal/backrest.ts';
+import { readArchiveRecoverableSpans } from '../../src/io/postgres/wal/archive.ts';
+import { createPgBackRestClient } from '../../src/io/postgres/wal/backrest.ts';
 import { runCli } from '../support/cli/cli.ts';
 import {
   type BackrestRepository,
@@ -104,9 +104,14 @@ const suite = (): void => {
         const role = component as string as ToyRole;
         const at = Date.parse((target.kind === 'rds' && target.log?.to) || '');
         const data = join(toy.server(role).socketDir, 'data');
-        const archive = await readArchive(openBackrest({ stanza: role, via: [] }, process.env));
+        const archive = await readArchiveRecoverableSpans(
+          createPgBackRestClient({ stanza: role, via: [] }, process.env),
+        );
         const recovery = await archive.planRecovery(at);
-        await restore(role, buildServerSteps({ stanza: role, data, recovery, parts: [], at }).restore[1]?.run);
+        await restore(
+          role,
+          buildPgBackRestRestoreSteps({ stanza: role, data, recovery, parts: [], at }).restore[1]?.run,
+        );
       }
       const applied = await pollUntilDefined(async () => {
         const found = await cli('apply', plan, '--fenced');

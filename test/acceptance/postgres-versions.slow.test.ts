@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
-import { createKeyFile } from '../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { describeWithEveryPostgres, isOnlyInCache } from '../support/postgres-versions.ts';
 import { connectPostgres } from '../support/sets/demo-network.ts';
@@ -32,7 +32,7 @@ describeWithEveryPostgres('databases of several versions of PostgreSQL', () => {
         await client.end();
       }
     }
-    await createKeyFile(join(folder, 'signing-key.pem'));
+    await generateSigningKeyFile(join(folder, 'signing-key.pem'));
     await writeFile(
       join(folder, 'ledgerhold.yaml'),
       `network: lab

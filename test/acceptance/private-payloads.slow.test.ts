@@ -4,11 +4,11 @@ import { ComponentName, Fence, NetworkName, Slot } from '../../src/core/names.ts
 import type { Artifact } from '../../src/core/sets/receipts.ts';
 import { captureDatabase } from '../../src/features/backup/capture/database-capture.ts';
 import { noEncryption } from '../../src/io/no-encryption.ts';
-import { readDump } from '../../src/io/postgres/dumps/reader.ts';
+import { readDumpSummaryAndFacts } from '../../src/io/postgres/dumps/reader.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { tessera } from '../../src/protocols/tessera/tessera.ts';
-import { openArtifact } from '../../src/vault/artifact.ts';
-import { getChainFileKey, getRunPrefix } from '../../src/vault/layout.ts';
+import { openDecodedArtifactStream } from '../../src/vault/artifact.ts';
+import { getAttemptPrefix, getChainFileKey } from '../../src/vault/layout.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { collect } from '../support/bytes.ts';
 import {
@@ -50,7 +50,7 @@ describeWithPostgres(`a node of a chain with private transactions, ${ROUNDS} tim
       fence: Fence.parse(1),
       component: ComponentName.parse('tessera'),
       role: 'tessera',
-      prefix: getRunPrefix(CHAIN_NODE, slot, 1),
+      prefix: getAttemptPrefix(CHAIN_NODE, slot, 1),
     };
     const ports = { vault, encryption: noEncryption, clock: { now: () => new Date() }, env: process.env };
     const database = {
@@ -66,7 +66,9 @@ describeWithPostgres(`a node of a chain with private transactions, ${ROUNDS} tim
   const heldBy = async (vault: MemoryVault, [artifact]: readonly Artifact[]): Promise<Set<string>> => {
     if (artifact === undefined) throw new Error('the dump left no artifact');
     const query = { table: 'encrypted_transaction', columns: ['hash'], max: 'timestamp' };
-    const { facts } = await readDump(artifact.content, openArtifact(vault, artifact), [query]);
+    const { facts } = await readDumpSummaryAndFacts(artifact.content, openDecodedArtifactStream(vault, artifact), [
+      query,
+    ]);
     const [answer] = facts['encrypted_transaction'] ?? [];
     if (answer?.status !== 'rows') throw new Error(`the dump answers ${answer?.status}`);
     return new Set(answer.rows.map(({ hash }) => (hash ?? '').replace(/^\\x/, '')));

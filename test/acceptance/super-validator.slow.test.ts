@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { generateAgeIdentity } from '../../src/io/age.ts';
-import { createKeyFile } from '../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { type Loopback, serve } from '../support/loopback.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
@@ -27,7 +27,7 @@ describeWithPostgres('a super validator', () => {
     ]);
     sv = await serve((_, response) => void response.end(JSON.stringify(buildSvIdentities(owner))));
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-sv-'));
-    await createKeyFile(join(folder, 'signing-key.pem'));
+    await generateSigningKeyFile(join(folder, 'signing-key.pem'));
     const { identity, recipient } = await generateAgeIdentity();
     await writeFile(join(folder, 'identity.txt'), identity);
     await writeFile(

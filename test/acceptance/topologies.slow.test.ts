@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { generateAgeIdentity } from '../../src/io/age.ts';
-import { createKeyFile } from '../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { startTopology, type Topology, type TopologyPart } from '../support/sets/topology.ts';
@@ -35,7 +35,7 @@ describeWithPostgres('eleven components of one node', () => {
   beforeAll(async () => {
     network = await startTopology([...PARTS, ...OTHERS]);
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-topology-'));
-    await writeFile(join(folder, 'public-key.pem'), await createKeyFile(join(folder, 'signing-key.pem')));
+    await writeFile(join(folder, 'public-key.pem'), await generateSigningKeyFile(join(folder, 'signing-key.pem')));
     const { identity, recipient } = await generateAgeIdentity();
     await writeFile(join(folder, 'identity.txt'), identity);
     await config('ledgerhold.yaml', recipient, network.components(OWN));

@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import { run as planWaves } from '../../lambdas/plan-waves/run.ts';
 import { run as startCapture } from '../../lambdas/start-capture/run.ts';
-import { openExecutions } from '../../src/aws/executions.ts';
+import { createDeploymentExecutionsClient } from '../../src/aws/executions.ts';
 import { getBackupMachineName } from '../../src/core/deployed-names.ts';
-import { buildExecutionName, type Executions, isExecution } from '../../src/core/executions.ts';
+import { buildExecutionName, type Executions, isExecutionArn } from '../../src/core/executions.ts';
 import { Fence } from '../../src/core/names.ts';
 import { type FakeStepFunctions, startFakeStepFunctions } from '../fakes/aws/step-functions.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
@@ -13,7 +13,7 @@ import { buildToyRun, generateKeys, runToyBackup } from '../support/sets/toy-set
 
 async function opened(): Promise<FakeStepFunctions & { readonly executions: never } & { readonly ours: Executions }> {
   const fake = await startFakeStepFunctions(MACHINE);
-  const ours = openExecutions(DEPLOYMENT, getBackupMachineName('toy-net'), {
+  const ours = createDeploymentExecutionsClient(DEPLOYMENT, getBackupMachineName('toy-net'), {
     maxAttempts: 3,
     endpoint: fake.endpoint,
     credentials: { accessKeyId: 'key', secretAccessKey: 'secret' },
@@ -36,9 +36,9 @@ test('an execution is named by its node, slot and moment, in what Step Functions
 });
 
 test('a holder is told to be an execution by its ARN alone', () => {
-  expect(isExecution('arn:aws:states:eu-central-1:111111111111:execution:ledgerhold-a_Backup:x')).toBe(true);
-  expect(isExecution('arn:aws-us-gov:states:us-gov-west-1:111111111111:execution:m:x')).toBe(true);
-  expect(isExecution('host/boot/pid:[4026531836]/7/123/nonce')).toBe(false);
+  expect(isExecutionArn('arn:aws:states:eu-central-1:111111111111:execution:ledgerhold-a_Backup:x')).toBe(true);
+  expect(isExecutionArn('arn:aws-us-gov:states:us-gov-west-1:111111111111:execution:m:x')).toBe(true);
+  expect(isExecutionArn('host/boot/pid:[4026531836]/7/123/nonce')).toBe(false);
 });
 
 describe('executions', () => {

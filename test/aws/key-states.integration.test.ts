@@ -1,7 +1,7 @@
 import { DescribeKeyCommand, type KeyState, KMSClient } from '@aws-sdk/client-kms';
 import { describe, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
-import { createKeyInspector, findKeyProblem } from '../../src/aws/key-states.ts';
+import { createKeyInspector, findKeyUnusableReason } from '../../src/aws/key-states.ts';
 
 const ARN = 'arn:aws:kms:eu-central-1:111111111111:key/1';
 
@@ -14,7 +14,7 @@ test.each<[KeyState, string | undefined]>([
 ])('a key that is %s is in danger: %s', async (KeyState, fault) => {
   const kms = mockClient(KMSClient);
   kms.on(DescribeKeyCommand, { KeyId: ARN }).resolves({ KeyMetadata: { KeyId: '1', KeyState } });
-  expect(await findKeyProblem(new KMSClient({ region: 'eu-central-1' }), ARN)).toBe(fault);
+  expect(await findKeyUnusableReason(new KMSClient({ region: 'eu-central-1' }), ARN)).toBe(fault);
   kms.restore();
 });
 

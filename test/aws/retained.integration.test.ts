@@ -7,7 +7,7 @@ import {
   findRetainedResources,
   findRetainedSecondVault,
   findRetainedSecrets,
-  isDeployed,
+  isVaultStackDeployed,
 } from '../../src/aws/retained.ts';
 
 const keyNumber = (n: number) => `arn:aws:kms:eu-central-1:111111111111:key/00000000-0000-4000-8000-00000000000${n}`;
@@ -82,7 +82,10 @@ describe('in a deployed network', () => {
 
   test('only the secrets of nodes are left', async () => {
     const clients = clientsWith(deployed(keyNumber(4)));
-    expect([await isDeployed(clients, 'acme'), await isDeployed(clientsWith({}), 'acme')]).toEqual([true, false]);
+    expect([await isVaultStackDeployed(clients, 'acme'), await isVaultStackDeployed(clientsWith({}), 'acme')]).toEqual([
+      true,
+      false,
+    ]);
     expect(await findRetainedSecrets(clients, 'acme')).toEqual({ keys: {}, secrets: ['arn:secret'] });
   });
 
@@ -91,7 +94,7 @@ describe('in a deployed network', () => {
       nextToken === undefined
         ? { stateMachines: [], nextToken: 'more' }
         : { stateMachines: [{ name: 'ledgerhold-acme_Backup' }] };
-    expect(await isDeployed(clientsWith({ ListStateMachinesCommand }), 'acme')).toBe(true);
+    expect(await isVaultStackDeployed(clientsWith({ ListStateMachinesCommand }), 'acme')).toBe(true);
   });
 
   test('the key of the secrets is left, if no stack has one', async () => {

@@ -5,7 +5,7 @@ import { createBackupStacks } from '../../lib/backup-stacks.ts';
 import { createMemberApiStack } from '../../lib/members/api-stack.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
 import { countDeployedResources } from '../../src/config/deployed.ts';
-import { parseForDeployment } from '../../src/config/for-deployment.ts';
+import { parseConfigForCdkDeploy } from '../../src/config/for-deployment.ts';
 
 const AWS = "aws: { account: '111111111111', region: eu-central-1 }";
 const SECRET = "{ secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:x-AbCdEf' }";
@@ -41,7 +41,7 @@ test.each([
   ['more alarms that page than fit into one rule', many(16), ''],
 ])('plan counts what the template has: %s', (_, nodes, more) => {
   const text = `network: acme\n${more === DRILLS ? '' : AWS}\n${more}\nnodes:\n${nodes.map((node) => `  - ${node}\n`).join('')}`;
-  const config = parseForDeployment('ledgerhold.yaml', text);
+  const config = parseConfigForCdkDeploy('ledgerhold.yaml', text);
   const app = new App({ context: { [UNBUNDLED]: true } });
   const stacks = createBackupStacks(app, config);
   const api = createMemberApiStack(app, config, stacks[0].backup.storage);

@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
-import { parseForDeployment } from '../../src/config/for-deployment.ts';
+import { parseConfigForCdkDeploy } from '../../src/config/for-deployment.ts';
 import { type ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
 
 const NODE = 'nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a }, mediator: { rds: b } } }]';
 
 test('a deployment needs no vault, signing and encryption; the command line names each as missing', () => {
   const text = `network: acme\n${NODE}\n`;
-  expect(parseForDeployment('ledgerhold.yaml', text)).toMatchObject({ network: 'acme' });
+  expect(parseConfigForCdkDeploy('ledgerhold.yaml', text)).toMatchObject({ network: 'acme' });
   const problems = (): readonly string[] => {
     try {
       parseConfig('ledgerhold.yaml', text);
@@ -20,18 +20,20 @@ test('a deployment needs no vault, signing and encryption; the command line name
 
 test('what is written there is checked all the same', () => {
   const text = `network: acme\nencryption: nine\n${NODE}\n`;
-  expect(() => parseForDeployment('ledgerhold.yaml', text)).toThrow(/ledgerhold.yaml:2:13 encryption: /);
+  expect(() => parseConfigForCdkDeploy('ledgerhold.yaml', text)).toThrow(/ledgerhold.yaml:2:13 encryption: /);
 });
 
 test.each(['', 'a text', '[1, 2]'])('a file with "%s" is no config', (text) => {
-  expect(() => parseForDeployment('ledgerhold.yaml', text)).toThrow(expect.objectContaining({ name: 'ConfigInvalid' }));
+  expect(() => parseConfigForCdkDeploy('ledgerhold.yaml', text)).toThrow(
+    expect.objectContaining({ name: 'ConfigInvalid' }),
+  );
 });
 
 test('a member that registers its bucket itself needs none here, and half of one is refused', () => {
   const member = (more: string) =>
     `network: acme\n${NODE}\nmembers: [{ id: bank-a, account: '222222222222'${more} }]\n`;
-  expect(parseForDeployment('ledgerhold.yaml', member('')).members).toHaveLength(1);
-  expect(() => parseForDeployment('ledgerhold.yaml', member(', bucket: bank-a-files'))).toThrow(
+  expect(parseConfigForCdkDeploy('ledgerhold.yaml', member('')).members).toHaveLength(1);
+  expect(() => parseConfigForCdkDeploy('ledgerhold.yaml', member(', bucket: bank-a-files'))).toThrow(
     'write both bucket and region, or neither',
   );
 });
@@ -46,7 +48,7 @@ nodes:
   - { name: p-2, protocol: canton, every: 90 minutes, components: { participant: { rds: b } } }
 `;
   expect(parseConfig('ledgerhold.yaml', text).nodes).toHaveLength(2);
-  expect(() => parseForDeployment('ledgerhold.yaml', text)).toThrow(
+  expect(() => parseConfigForCdkDeploy('ledgerhold.yaml', text)).toThrow(
     /ledgerhold.yaml:7:43 nodes\[1\].every: .* one schedule of EventBridge.*\(it says "90 minutes"\)/,
   );
 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { groupNodes } from '../../src/config/node-groups.ts';
+import { groupNodesIntoStacks } from '../../src/config/node-groups.ts';
 import { Config } from '../../src/config/schema.ts';
 import { computeCaptureEnvironmentBytes, ENVIRONMENT_LIMIT } from '../../src/core/snapshots/capture-environment.ts';
 
@@ -25,7 +25,7 @@ function node(name: string, place?: ReturnType<typeof vpc>, count = 3) {
 const config = (nodes: readonly object[]) =>
   Config.parse({ network: 'acme', vault: { folder: 'v' }, encryption: 'none', signing: { kms: 'k' }, nodes });
 const named = (nodes: readonly object[]) =>
-  groupNodes(config(nodes)).map((group) => group.nodes.map(({ run }) => run.node));
+  groupNodesIntoStacks(config(nodes)).map((group) => group.nodes.map(({ run }) => run.node));
 
 describe('groups of nodes', () => {
   test('are one for a small network', () => {
@@ -35,7 +35,7 @@ describe('groups of nodes', () => {
   test('hold nodes of one private network only', () => {
     const nodes = [node('a'), node('b', vpc('1')), node('c', vpc('2')), node('d', vpc('1')), node('e')];
     expect(named(nodes)).toEqual([['a', 'e'], ['b', 'd'], ['c']]);
-    expect(groupNodes(config(nodes)).map((group) => group.vpc?.id)).toEqual([
+    expect(groupNodesIntoStacks(config(nodes)).map((group) => group.vpc?.id)).toEqual([
       undefined,
       'vpc-11111111',
       'vpc-22222222',
@@ -50,7 +50,7 @@ describe('groups of nodes', () => {
     const after = named(nodes);
     for (const [index, names] of before.entries()) expect(after[index]?.slice(0, names.length)).toEqual(names);
     expect(after.flat().toSorted()).toEqual(nodes.map(({ name }) => name).toSorted());
-    for (const { captures, nodes: own } of groupNodes(config(nodes))) {
+    for (const { captures, nodes: own } of groupNodesIntoStacks(config(nodes))) {
       expect(computeCaptureEnvironmentBytes('acme', captures)).toBeLessThanOrEqual(ENVIRONMENT_LIMIT);
       expect(Object.keys(captures)).toEqual(own.map(({ run }) => run.node));
     }

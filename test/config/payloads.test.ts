@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { getIntervalSeconds } from '../../src/config/every.ts';
 import { ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
-import { getPayloadNodes } from '../../src/config/payloads.ts';
-import { getNode, selectNodes } from '../../src/features/shared/config.ts';
+import { listChainCompanionNodes } from '../../src/config/payloads.ts';
+import { requireNamedOrOnlyNode, selectNamedOrEnabledNodes } from '../../src/features/shared/config.ts';
 
 const config = ({ name = 'consortium', client = 'quorum', more = '', second = '' } = {}) =>
   parseConfig(
@@ -26,16 +26,21 @@ ${second}`,
 
 describe('the payloads beside a chain', () => {
   test('are a node of their own name, which runs when the chain does', () => {
-    const [payloads, another] = getPayloadNodes(config());
+    const [payloads, another] = listChainCompanionNodes(config());
     expect(payloads).toMatchObject({ name: 'consortium-tessera', protocol: 'tessera', enabled: true });
     expect(another).toBeUndefined();
     expect(payloads && getIntervalSeconds(payloads)).toBe(12 * 3600);
   });
 
   test('are meant together with the chain, and can be named alone', () => {
-    expect(selectNodes(config(), undefined).map(({ name }) => name)).toEqual(['consortium', 'consortium-tessera']);
-    expect(getNode(config(), undefined).name).toBe('consortium');
-    expect(selectNodes(config(), 'consortium-tessera').map(({ name }) => name)).toEqual(['consortium-tessera']);
+    expect(selectNamedOrEnabledNodes(config(), undefined).map(({ name }) => name)).toEqual([
+      'consortium',
+      'consortium-tessera',
+    ]);
+    expect(requireNamedOrOnlyNode(config(), undefined).name).toBe('consortium');
+    expect(selectNamedOrEnabledNodes(config(), 'consortium-tessera').map(({ name }) => name)).toEqual([
+      'consortium-tessera',
+    ]);
   });
 
   test.each([

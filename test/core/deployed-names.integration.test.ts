@@ -12,13 +12,13 @@ import {
   getDashboardName,
   getGroupNamePart,
   getIdentitiesSecretName,
-  getSecondSnapshotsRoleName,
-  getSecondStackName,
+  getSecondAccountCopyRoleName,
   getSecondVaultKeyAlias,
   getSecondVaultRoleName,
+  getSecondVaultStackName,
   getSnapshotCopyPattern,
-  getSnapshotKeeperRoleName,
   getSnapshotPrefix,
+  getSnapshotSharingRoleName,
   getStackName,
 } from '../../src/core/deployed-names.ts';
 import { ComponentName, Fence, NetworkName, NodeName, Slot } from '../../src/core/names.ts';
@@ -61,7 +61,7 @@ describe('two things that are deployed never have one name', () => {
     haveNamesOfTheirOwn(
       called('group', fc.tuple(network, group), ([of, n]) => getStackName(of, { group: n })),
       called('chain', pair, ([of, chain]) => getStackName(of, { chain })),
-      called('second vault', placed, (parts) => getSecondStackName(...parts)),
+      called('second vault', placed, (parts) => getSecondVaultStackName(...parts)),
     );
   });
 
@@ -89,8 +89,8 @@ describe('two things that are deployed never have one name', () => {
   test('as roles, which IAM does not tell apart by capital letters', () => {
     haveNamesOfTheirOwn(
       called('filler', placed, (parts) => getSecondVaultRoleName(...parts).toLowerCase()),
-      called('teller', placed, (parts) => getSecondSnapshotsRoleName(...parts).toLowerCase()),
-      called('keeper', placed, (parts) => getSnapshotKeeperRoleName(...parts).toLowerCase()),
+      called('teller', placed, (parts) => getSnapshotSharingRoleName(...parts).toLowerCase()),
+      called('keeper', placed, (parts) => getSecondAccountCopyRoleName(...parts).toLowerCase()),
     );
   });
 
@@ -173,7 +173,7 @@ test('the longest names of a config make names that each service takes', () => {
   expect(getStackName(longNetwork, { group: 1000 })).toMatch(/^[A-Za-z][A-Za-z0-9-]{0,127}$/);
   for (const machine of [getBackupMachineName(longNetwork, 1000), getChainMachineName(longNetwork, longNode)])
     expect(machine).toMatch(/^[\w-]{1,80}$/);
-  for (const role of [getSecondVaultRoleName, getSecondSnapshotsRoleName, getSnapshotKeeperRoleName])
+  for (const role of [getSecondVaultRoleName, getSnapshotSharingRoleName, getSecondAccountCopyRoleName])
     expect(role(longNetwork)).toMatch(/^[\w+=,.@-]{1,64}$/);
   for (const alarm of Object.keys(ALARMS))
     expect(getAlarmName(longNetwork, longNode, longComponent, alarm, 'ExecutionsTimedOut')).toMatch(/^[\w-]{1,255}$/);

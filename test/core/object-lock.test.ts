@@ -2,12 +2,12 @@ import { describe, expect, test } from '@jest/globals';
 import { DEFAULT_LOCK, getLockDays } from '../../src/core/object-lock.ts';
 import {
   FORMAT_KEY,
+  getAttemptPrefix,
   getDrillKey,
   getLeaseKey,
   getManifestKey,
   getPublicKeyKey,
   getReceiptKey,
-  getRunPrefix,
   getSignatureKey,
   getTombstoneKey,
 } from '../../src/vault/layout.ts';
@@ -28,13 +28,13 @@ describe('an object is locked by its class', () => {
   ])('as a record: %s', (key) => expect(getLockDays(key, DEFAULT_LOCK)).toBe(DEFAULT_LOCK.recordDays));
 
   test.each(['participant.dump.zst.sealed', 'participant.snapshot.json'])('as an artifact: %s', (name) => {
-    const key = `${getRunPrefix(run.node, run.slot, run.fence)}${name}`;
+    const key = `${getAttemptPrefix(run.node, run.slot, run.fence)}${name}`;
     expect(getLockDays(key, DEFAULT_LOCK)).toBe(DEFAULT_LOCK.artifactDays);
   });
 
   test('and what coordinates is not', () => {
     expect(getLockDays(getLeaseKey(run.node, run.slot, 1), DEFAULT_LOCK)).toBeUndefined();
-    const heartbeat = `${getRunPrefix(run.node, run.slot, run.fence)}tasks/participant/00000001.json`;
+    const heartbeat = `${getAttemptPrefix(run.node, run.slot, run.fence)}tasks/participant/00000001.json`;
     expect(getLockDays(heartbeat, DEFAULT_LOCK)).toBeUndefined();
   });
 });

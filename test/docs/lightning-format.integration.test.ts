@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from '@jest/globals';
-import { buildNextEntry } from '../../src/features/lightning/vault/log.ts';
+import { buildNextEncryptedEntry } from '../../src/features/lightning/vault/log.ts';
 import { createAgeEncryption, generateAgeIdentity } from '../../src/io/age.ts';
-import { createKeyFile, createKeyFileSigner } from '../../src/local/key-file-signer.ts';
+import { createKeyFileSigner, generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 
 test('an entry in the vault can be checked by hand, as its page says', async () => {
@@ -14,13 +14,13 @@ test('an entry in the vault can be checked by hand, as its page says', async () 
   try {
     const page = readFileSync(join(import.meta.dirname, '../../docs/formats/lightning-vault-v1.md'), 'utf8');
     const [, commands = ''] = /```sh\n([^`]*openssl[^`]*)```/.exec(page) ?? [];
-    await createKeyFile(join(cwd, 'key-file.pem'));
+    await generateSigningKeyFile(join(cwd, 'key-file.pem'));
     const signer = await createKeyFileSigner(join(cwd, 'key-file.pem'));
     const encryption = createAgeEncryption([(await generateAgeIdentity()).recipient]);
     const writer = { vault: new MemoryVault(), node: 'shop', signer, encryption, clock: { now: () => new Date() } };
     const replica = { log: 1, position: 9 };
     const addition = { kind: 'writes', version: 7, replica, beginsState: true, payload: Buffer.from('any') } as const;
-    const { bytes, header } = await buildNextEntry(writer, undefined, addition);
+    const { bytes, header } = await buildNextEncryptedEntry(writer, undefined, addition);
     const check = async (entry: Uint8Array) => {
       writeFileSync(join(cwd, '00000001.entry'), entry);
       return (await promisify(execFile)('/bin/sh', ['-eu', '-c', commands], { cwd })).stdout;

@@ -8,9 +8,9 @@ import {
 } from '@aws-sdk/client-rds';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createDrillJanitor } from '../../src/aws/drills/janitor.ts';
-import { createSnapshotCopies } from '../../src/aws/snapshots/restores.ts';
-import { buildDrillTags, buildDrillTarget } from '../../src/core/drills/copies.ts';
-import { getNextCopyStep, type RdsTarget } from '../../src/core/restore/rds.ts';
+import { createSnapshotRestorer } from '../../src/aws/snapshots/restores.ts';
+import { buildDrillTags, buildIsolatedRestoreTarget } from '../../src/core/drills/copies.ts';
+import { getNextRdsRestoreStep, type RdsTarget } from '../../src/core/restore/rds.ts';
 import { sha256 } from '../../src/io/digest.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
@@ -64,16 +64,16 @@ describeWithEmulator('moto', 'copies of drills, by Moto', (python) => {
   /** Moto has neither the subnet group nor the security group of the stack. */
   async function targetOf(kind: 'instance' | 'cluster', id: string): Promise<RdsTarget> {
     const { snapshot } = await captureRestoreTarget({ kind, id }, id, place());
-    const target = buildDrillTarget(snapshot, { subnetGroup: '', securityGroup: '' }, sha256);
+    const target = buildIsolatedRestoreTarget(snapshot, { subnetGroup: '', securityGroup: '' }, sha256);
     const { subnetGroup: _, ...settings } = target.snapshot.settings;
     return { ...target, snapshot: { ...target.snapshot, settings: { ...settings, securityGroups: [] } } };
   }
 
   async function restored(target: RdsTarget): Promise<void> {
-    const copies = createSnapshotCopies(client);
+    const copies = createSnapshotRestorer(client);
     const tags = buildDrillTags(DRILL);
     for (let looks = 0; looks < 10; looks += 1) {
-      const step = getNextCopyStep(target, tags, await copies.find(target));
+      const step = getNextRdsRestoreStep(target, tags, await copies.find(target));
       if (step.next === 'restore') await copies.restore(target, tags);
       else if (step.next === 'add-instance') await copies.addInstance(target, tags);
       else return expect(step.next).toBe('done');

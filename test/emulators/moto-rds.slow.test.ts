@@ -6,10 +6,10 @@ import {
   RDSClient,
 } from '@aws-sdk/client-rds';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createLogWindowReader } from '../../src/aws/snapshots/logs.ts';
-import { createSnapshotCopies } from '../../src/aws/snapshots/restores.ts';
+import { createRestoreWindowReader } from '../../src/aws/snapshots/logs.ts';
+import { createSnapshotRestorer } from '../../src/aws/snapshots/restores.ts';
 import { formatIsoSeconds, Instant } from '../../src/core/names.ts';
-import { hasSnapshotTags } from '../../src/core/restore/rds.ts';
+import { matchesSnapshotReferenceTags } from '../../src/core/restore/rds.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { type Moto, startMoto } from '../support/emulators/moto.ts';
@@ -79,8 +79,8 @@ describeWithEmulator('moto', 'snapshots of RDS and their restores, by Moto', (py
   ] as const)('%s %s is captured, known by its tags and restored beside itself', async (kind, id, engine, steps) => {
     const target = await captureRestoreTarget({ kind, id }, `${id}-node-1-1`, place());
     expect(target.snapshot).toMatchObject({ kind, source: id, engine, arn: expect.stringContaining('snapshot:') });
-    const found = await createSnapshotCopies(client).snapshot(target);
-    expect([found?.status, hasSnapshotTags(target, found?.tags ?? {})]).toEqual(['available', true]);
+    const found = await createSnapshotRestorer(client).snapshot(target);
+    expect([found?.status, matchesSnapshotReferenceTags(target, found?.tags ?? {})]).toEqual(['available', true]);
     const copy = await runRestoreSteps(target, place());
     expect(copy).toMatchObject({ steps, step: { endpoint: { host: expect.stringContaining(target.beside) } } });
     expect((await runRestoreSteps(target, place())).steps).toEqual(['done']);
@@ -92,7 +92,7 @@ describeWithEmulator('moto', 'snapshots of RDS and their restores, by Moto', (py
     ['cluster', 'multi-az', ['restore', 'done']],
   ] as const)('%s %s goes back to a time in its log, beside itself', async (kind, id, steps) => {
     const asked = Date.now();
-    const reach = await createLogWindowReader(client)({ kind, id });
+    const reach = await createRestoreWindowReader(client)({ kind, id });
     if (reach === undefined) throw new Error(`${id} has a log`);
     // The server's clock is this one, told in whole seconds.
     expect(reach.now).toBeGreaterThan(asked - 1000);
@@ -110,7 +110,7 @@ describeWithEmulator('moto', 'snapshots of RDS and their restores, by Moto', (py
     const target = await captureRestoreTarget({ kind: 'cluster', id: 'aurora' }, 'aurora-again', place());
     const { id } = target.snapshot;
     await client.send(new DeleteDBClusterSnapshotCommand({ DBClusterSnapshotIdentifier: id }));
-    expect(await createSnapshotCopies(client).snapshot(target)).toBeUndefined();
+    expect(await createSnapshotRestorer(client).snapshot(target)).toBeUndefined();
     await expect(runRestoreSteps(target, place())).rejects.toMatchObject({ code: 'DBClusterSnapshotNotFound' });
   });
 });

@@ -10,8 +10,8 @@ import { getSecondVaultKeyAlias } from '../../src/core/deployed-names.ts';
 import { ComponentName, NetworkName, NodeName } from '../../src/core/names.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { canton } from '../../src/protocols/canton/canton.ts';
-import { copyVault } from '../../src/vault/copies/copy-vault.ts';
-import { claimVaultFormat } from '../../src/vault/format.ts';
+import { copyMissingVaultObjects } from '../../src/vault/copies/copy-vault.ts';
+import { initOrAssertVaultNetwork } from '../../src/vault/format.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { createCdkApp, runStateMachine } from '../support/emulators/deployed-app.ts';
 import { buildRunRequest, createDatabase } from '../support/emulators/deployed-network.ts';
@@ -51,7 +51,7 @@ describeWithEmulator('ministack', 'a network whose Region is lost', (python) => 
     clients = { s3, kms: new KMSClient(connection), rds: new RDSClient(connection), sfn: new SFNClient(connection) };
     second = createS3Vault({ client: s3, bucket: BUCKET, prefix: 'acme' });
     await secondBucket();
-    await copyVault(await firstVault(keys), second);
+    await copyMissingVaultObjects(await firstVault(keys), second);
     await writeFile(join(ministack.home, 'old-public-key.pem'), keys.publicKey);
   });
   afterAll(async () => {
@@ -100,7 +100,7 @@ async function firstVault(keys: Keys): Promise<Vault> {
   const vault = new MemoryVault();
   const network = NetworkName.parse('acme');
   const node = NodeName.parse('synchronizer-1');
-  await claimVaultFormat(vault, network);
+  await initOrAssertVaultNetwork(vault, network);
   const now = (): Date => new Date('2026-11-10T00:00:00Z');
   const components = ['participant', 'mediator'].map((role) => ({ component: ComponentName.parse(role), role }));
   const run = buildToyRun('2026-11-10T00:00:00Z', { network, node, protocol: 'canton', components });

@@ -9,8 +9,8 @@ import {
   type VaultJanitor,
 } from '../../src/core/vault.ts';
 import { splitIntoBlocks } from '../../src/vault/blocks.ts';
-import { clampRange, readSmallObject } from '../../src/vault/get-small.ts';
-import { checkKey, checkPrefix } from '../../src/vault/keys.ts';
+import { clampToHalfOpenRange, readSmallObject } from '../../src/vault/get-small.ts';
+import { assertValidKey, assertValidPrefix } from '../../src/vault/keys.ts';
 
 /** An in-memory `Vault`. Tests can corrupt its contents through `objects`. */
 export class MemoryVault implements Vault, VaultJanitor {
@@ -20,7 +20,7 @@ export class MemoryVault implements Vault, VaultJanitor {
   readonly modifiedAt = new Date();
 
   async putOnce(key: string, body: Uint8Array): Promise<boolean> {
-    checkKey(key);
+    assertValidKey(key);
     if (this.objects.has(key)) return false;
     this.objects.set(key, Uint8Array.from(body));
     return true;
@@ -40,21 +40,21 @@ export class MemoryVault implements Vault, VaultJanitor {
   }
 
   async *read(key: string, range?: ByteRange): AsyncIterable<Uint8Array> {
-    checkKey(key);
+    assertValidKey(key);
     const body = this.objects.get(key);
     if (body === undefined) throw new NoSuchKey(key);
-    const { from, to } = clampRange(body.length, range);
+    const { from, to } = clampToHalfOpenRange(body.length, range);
     if (from < to) yield body.subarray(from, to);
   }
 
   async stat(key: string): Promise<StoredObject | undefined> {
-    checkKey(key);
+    assertValidKey(key);
     const body = this.objects.get(key);
     return body === undefined ? undefined : this.stored(key, body);
   }
 
   async *list(prefix: string, startAfter = ''): AsyncIterable<StoredObject> {
-    checkPrefix(prefix);
+    assertValidPrefix(prefix);
     const keys = [...this.objects.keys()].filter((key) => key.startsWith(prefix) && key > startAfter);
     for (const key of keys.sort()) {
       const body = this.objects.get(key);
@@ -63,7 +63,7 @@ export class MemoryVault implements Vault, VaultJanitor {
   }
 
   async remove(key: string): Promise<boolean> {
-    checkKey(key);
+    assertValidKey(key);
     return this.objects.delete(key);
   }
 

@@ -1,7 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { AddressRefused, OriginNotAllowed } from '../../src/io/http-errors.ts';
-import { allowOrigins, classifyAddress, createGuardedLookup, parseAllowedUrl } from '../../src/io/http-guard.ts';
+import {
+  classifyAddress,
+  createGuardedLookup,
+  createOriginAllowlist,
+  parseAllowedUrl,
+} from '../../src/io/http-guard.ts';
 
 const byte = fc.nat(255);
 
@@ -79,7 +84,7 @@ describe('parseAllowedUrl', () => {
     );
     fc.assert(
       fc.property(names, literal4, (host, other) => {
-        const opened = allowOrigins([`http://${host}:81/`]);
+        const opened = createOriginAllowlist([`http://${host}:81/`]);
         expect(parseAllowedUrl(`http://${host}:81/path`, opened).hostname).toBe(host);
         expect(() => parseAllowedUrl(`http://${other}:81/path`, opened)).toThrow(
           other === host ? /never/ : OriginNotAllowed,
@@ -91,7 +96,7 @@ describe('parseAllowedUrl', () => {
   test.each(['http://169.254.169.254/latest', 'http://0.0.0.0/', 'http://[fe80::1]/', 'http://[fd00:ec2::254]/'])(
     '%s stays refused even where it is named',
     (url) => {
-      expect(() => parseAllowedUrl(url, allowOrigins([url]))).toThrow(AddressRefused);
+      expect(() => parseAllowedUrl(url, createOriginAllowlist([url]))).toThrow(AddressRefused);
     },
   );
 });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from '@jest/globals';
 import { createGuardedHttp, type HttpSettings } from '../../src/io/http.ts';
-import { allowOrigins } from '../../src/io/http-guard.ts';
+import { createOriginAllowlist } from '../../src/io/http-guard.ts';
 import { readRequestBody, serve, serveTcp, serveTls } from '../support/loopback.ts';
 import { captureRejection, dumpError } from '../support/said.ts';
 
@@ -13,7 +13,7 @@ const SENTINEL = 'sentinel-0123456789';
 const secret = { authorization: `Bearer ${SENTINEL}` };
 
 const callTo = (url: string, settings?: HttpSettings) =>
-  createGuardedHttp(allowOrigins([url]), settings)(url, { headers: secret });
+  createGuardedHttp(createOriginAllowlist([url]), settings)(url, { headers: secret });
 
 /** The named error that a call ends in; it must not show the token, nor the query. */
 async function failure(url: string, settings?: HttpSettings) {
@@ -29,7 +29,7 @@ describe('a guarded call', () => {
         .writeHead(418, { 'x-kind': 'teapot' })
         .end(`${request.method} ${request.headers.authorization} ${await readRequestBody(request)}`);
     });
-    const http = createGuardedHttp(allowOrigins([server.origin]));
+    const http = createGuardedHttp(createOriginAllowlist([server.origin]));
     const answer = await http(`${server.origin}/a`, { method: 'POST', headers: secret, body: 'a=b' });
     expect(answer.status).toBe(418);
     expect(answer.headers.get('x-kind')).toBe('teapot');
@@ -104,7 +104,7 @@ describe('a guarded call', () => {
         pieces.push(piece);
       }
     };
-    const answer = await createGuardedHttp(allowOrigins([server.origin]), { maxBytes: 10 })(server.origin, {
+    const answer = await createGuardedHttp(createOriginAllowlist([server.origin]), { maxBytes: 10 })(server.origin, {
       consumeBody: take,
     });
     expect({ size, rest: answer.body.length }).toEqual({ size: 300_000, rest: 0 });
@@ -115,7 +115,7 @@ describe('a guarded call', () => {
     await using server = await serve((request, response) =>
       response.writeHead(request.url === '/' ? 200 : 429).end('busy'),
     );
-    const http = createGuardedHttp(allowOrigins([server.origin]));
+    const http = createGuardedHttp(createOriginAllowlist([server.origin]));
     const take = () => Promise.reject(new Error('full'));
     expect((await http(`${server.origin}/x`, { consumeBody: take })).body.toString()).toBe('busy');
     await expect(http(`${server.origin}/`, { consumeBody: take })).rejects.toThrow('full');
@@ -146,7 +146,7 @@ describe('a host that does not answer as it should', () => {
   test('is called by the name that it is given, where its path is a secret', async () => {
     await using server = await serve((_, response) => response.destroy());
     const url = `${server.origin}/v2/${SENTINEL}`;
-    const error = await captureRejection(createGuardedHttp(allowOrigins([url]))(url, { name: 'validator-1' }));
+    const error = await captureRejection(createGuardedHttp(createOriginAllowlist([url]))(url, { name: 'validator-1' }));
     expect(error).toMatchObject({ name: 'HostUnreachable', message: 'validator-1 cannot be reached: ECONNRESET' });
     expect(dumpError(error)).not.toContain(SENTINEL);
   });
@@ -195,12 +195,12 @@ describe('a host that does not answer as it should', () => {
   test('is left at once when the caller gives up, with the reason of the caller', async () => {
     await using server = await serve(() => undefined);
     const abort = new AbortController();
-    const call = createGuardedHttp(allowOrigins([server.origin]))(server.origin, { signal: abort.signal });
+    const call = createGuardedHttp(createOriginAllowlist([server.origin]))(server.origin, { signal: abort.signal });
     const reason = new Error('stopped');
     setTimeout(() => abort.abort(reason), 30);
     await expect(call).rejects.toBe(reason);
     await expect(
-      createGuardedHttp(allowOrigins([server.origin]))(server.origin, { signal: abort.signal }),
+      createGuardedHttp(createOriginAllowlist([server.origin]))(server.origin, { signal: abort.signal }),
     ).rejects.toBe(reason);
   });
 });

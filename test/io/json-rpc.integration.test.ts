@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { createGuardedHttp } from '../../src/io/http.ts';
-import { allowOrigins } from '../../src/io/http-guard.ts';
+import { createOriginAllowlist } from '../../src/io/http-guard.ts';
 import { createJsonRpcClient, type RpcBatch } from '../../src/io/json-rpc.ts';
 import { readRequestBody, serve } from '../support/loopback.ts';
 import { captureRejection, dumpError } from '../support/said.ts';
@@ -19,7 +19,7 @@ async function asked(
     const answer = reply(JSON.parse(await readRequestBody(request)) as Request | Request[]);
     response.writeHead(status).end(typeof answer === 'string' ? answer : JSON.stringify(answer));
   });
-  const http = createGuardedHttp(allowOrigins([server.origin]), { maxBytes });
+  const http = createGuardedHttp(createOriginAllowlist([server.origin]), { maxBytes });
   const rpc = createJsonRpcClient({
     name: 'validator-1',
     url: `${server.origin}/key/secret-path`,
@@ -122,7 +122,7 @@ describe('calls over JSON-RPC', () => {
     const rpc = createJsonRpcClient({
       name: 'n',
       url: server.origin,
-      http: createGuardedHttp(allowOrigins([server.origin])),
+      http: createGuardedHttp(createOriginAllowlist([server.origin])),
     });
     const call = [{ method: 'm', params: [] }];
     expect(outcomesOf(await rpc(call))).toEqual([{ result: 'm' }]);

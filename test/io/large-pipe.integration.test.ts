@@ -2,10 +2,10 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
-import { openLargePipe } from '../../src/io/process/large-pipe.ts';
+import { openBufferedNamedPipe } from '../../src/io/process/large-pipe.ts';
 
 async function writer(script: string) {
-  const pipe = await openLargePipe();
+  const pipe = await openBufferedNamedPipe();
   const child = spawn(process.execPath, ['-e', script], { stdio: ['ignore', pipe.writeEnd, 'ignore'] });
   await pipe.closeWriteEnd();
   return { pipe, child, ended: once(child, 'exit') };

@@ -2,8 +2,8 @@ import { createHmac, generateKeyPairSync, verify } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { describe, expect, test } from '@jest/globals';
 import { createGuardedHttp } from '../../src/io/http.ts';
-import { allowOrigins } from '../../src/io/http-guard.ts';
-import { createTokenProvider, getAuthWarning, UnsafeAuthRefused } from '../../src/io/oauth.ts';
+import { createOriginAllowlist } from '../../src/io/http-guard.ts';
+import { createTokenProvider, getUnsafeAuthWarning, UnsafeAuthRefused } from '../../src/io/oauth.ts';
 import { readRequestBody, serve } from '../support/loopback.ts';
 import { captureRejection, dumpError } from '../support/said.ts';
 
@@ -26,7 +26,7 @@ async function tokenServer(...answers: { status?: number; body: unknown; type?: 
     asked,
     headers,
     auth,
-    http: createGuardedHttp(allowOrigins([tokenUrl])),
+    http: createGuardedHttp(createOriginAllowlist([tokenUrl])),
     [Symbol.asyncDispose]: server[Symbol.asyncDispose],
   };
 }
@@ -174,7 +174,7 @@ describe('unsafe auth', () => {
   );
 
   test('comes with a warning, and client credentials do not', () => {
-    expect(getAuthWarning({ unsafe })).toMatch(/anybody can make/);
-    expect(getAuthWarning({ tokenUrl: API, clientId: 'a', clientSecret: async () => 'b' })).toBeUndefined();
+    expect(getUnsafeAuthWarning({ unsafe })).toMatch(/anybody can make/);
+    expect(getUnsafeAuthWarning({ tokenUrl: API, clientId: 'a', clientSecret: async () => 'b' })).toBeUndefined();
   });
 });

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { readBundledList } from '../../lambdas/bundled-list.ts';
+import { readBundledListFile } from '../../lambdas/bundled-list.ts';
 import { DeliveryList } from '../../lambdas/deliver-member/contract.ts';
 import { ApiList } from '../../lambdas/member-api/contract.ts';
 
@@ -17,10 +17,10 @@ describe('the list beside a Lambda’s code', () => {
   test('is who the members are, by their accounts', () => {
     const list = { members: { 'bank-a': '333333333333' }, chains: { consortium: { enabled: true, timesADay: 4 } } };
     write(JSON.stringify(list));
-    expect(readBundledList(folder, ApiList)).toEqual(list);
+    expect(readBundledListFile(folder, ApiList)).toEqual(list);
     const delivery = { members: list.members, off: ['bank-a'] };
     write(JSON.stringify(delivery));
-    expect(readBundledList(folder, DeliveryList)).toEqual(delivery);
+    expect(readBundledListFile(folder, DeliveryList)).toEqual(delivery);
   });
 
   test.each([
@@ -34,7 +34,7 @@ describe('the list beside a Lambda’s code', () => {
     ['has more than it may', '{"members":{},"off":[],"accounts":{"bank-a":"333333333333"}}'],
   ])('that %s is refused by name, and nobody is served', (_, text) => {
     if (text !== undefined) write(text);
-    expect(() => readBundledList(folder, DeliveryList)).toThrow(
+    expect(() => readBundledListFile(folder, DeliveryList)).toThrow(
       expect.objectContaining({
         name: 'MemberListUnreadable',
         message: expect.not.stringContaining('333'),

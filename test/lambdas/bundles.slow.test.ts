@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { bundleStep, listStepNames } from '../../lib/bundle-step.ts';
+import { ensureStepBundleFolder, listStepNames } from '../../lib/bundle-step.ts';
 import { startFaultyS3 } from '../fakes/aws/faulty-s3.ts';
 
 // Each starts programs, on a machine that may have others to do.
@@ -27,7 +27,7 @@ const LISTS = {
 };
 
 beforeAll(() => {
-  bundleStep('claim-slot', folder);
+  ensureStepBundleFolder('claim-slot', folder);
   for (const [step, list] of Object.entries(LISTS)) writeFileSync(listOf(step), JSON.stringify(list));
 });
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
-import { loadEarlierKeys } from '../../lib/earlier-keys.ts';
-import { parseForDeployment } from '../../src/config/for-deployment.ts';
+import { loadEarlierKeyFingerprints } from '../../lib/earlier-keys.ts';
+import { parseConfigForCdkDeploy } from '../../src/config/for-deployment.ts';
 import { generateKeys } from '../support/sets/toy-sets.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-earlier-keys-'));
@@ -20,6 +20,6 @@ test('an earlier key is a file beside the config, PEM, or a fingerprint', async 
 signing: ${JSON.stringify(signing)}
 nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a } } }]
 `;
-  const config = parseForDeployment(join(folder, 'ledgerhold.yaml'), text);
-  expect(loadEarlierKeys(config)).toEqual({ fingerprints, remarks: [] });
+  const config = parseConfigForCdkDeploy(join(folder, 'ledgerhold.yaml'), text);
+  expect(loadEarlierKeyFingerprints(config)).toEqual({ fingerprints, remarks: [] });
 });

@@ -3,7 +3,7 @@ import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { createBackupStacks } from '../../lib/backup-stacks.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
-import { groupNodes } from '../../src/config/node-groups.ts';
+import { groupNodesIntoStacks } from '../../src/config/node-groups.ts';
 import { Config } from '../../src/config/schema.ts';
 
 /** That CloudFormation takes in one stack. */
@@ -26,7 +26,7 @@ test.each([
   const config = network(count, components);
   const stacks = createBackupStacks(new App({ context: { [UNBUNDLED]: true } }), config);
   expect(stacks.length).toBeGreaterThan(1);
-  expect(stacks.length).toBe(groupNodes(config).length);
+  expect(stacks.length).toBe(groupNodesIntoStacks(config).length);
   const resources = stacks.map((stack) => Object.keys(Template.fromStack(stack).toJSON()['Resources']).length);
   process.stdout.write(`resources of the stacks: ${resources.join(', ')}\n`);
   for (const each of resources) expect(each).toBeLessThanOrEqual(RESOURCES);

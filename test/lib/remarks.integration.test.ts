@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { buildBackupProps } from '../../lib/backup-props.ts';
-import { parseForDeployment } from '../../src/config/for-deployment.ts';
+import { parseConfigForCdkDeploy } from '../../src/config/for-deployment.ts';
 
 const AWS = "aws: { account: '111111111111', region: eu-central-1 }\n";
 const MEMBERS = "members: [{ id: bank-a, account: '222222222222' }]\n";
@@ -8,7 +8,7 @@ const RDS = '{ name: p-1, protocol: canton, components: { participant: { rds: a 
 
 /** The warnings that an app of one's own gets with the props of this config. */
 const warned = (more: string, node = RDS) =>
-  buildBackupProps(parseForDeployment('ledgerhold.yaml', `network: acme\n${more}nodes: [${node}]\n`)).flatMap(
+  buildBackupProps(parseConfigForCdkDeploy('ledgerhold.yaml', `network: acme\n${more}nodes: [${node}]\n`)).flatMap(
     ({ remarks = [] }) => remarks.filter(({ warns }) => warns).map(({ text }) => text),
   );
 
@@ -39,7 +39,7 @@ test('an earlier signing key that cannot be read is named, and retention gets th
   const signing = `signing: { kms: key, earlier: [missing.pem, ${fingerprint}] }\n`;
   expect(warned(signing)).toEqual([expect.stringMatching(/`signing.earlier` is ignored.*missing.pem/)]);
   const [{ earlierKeys }] = buildBackupProps(
-    parseForDeployment('ledgerhold.yaml', `network: acme\n${signing}nodes: [${RDS}]\n`),
+    parseConfigForCdkDeploy('ledgerhold.yaml', `network: acme\n${signing}nodes: [${RDS}]\n`),
   );
   expect(earlierKeys).toEqual([fingerprint]);
 });

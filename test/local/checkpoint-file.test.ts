@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { Checkpoint } from '../../src/core/checkpoint.ts';
-import { createCheckpointStore } from '../../src/local/checkpoint-file.ts';
+import { createSignedCheckpointStore } from '../../src/local/checkpoint-file.ts';
 import { generateKeys } from '../support/sets/toy-sets.ts';
 
 const VAULT = 'file:///vault';
@@ -28,11 +28,11 @@ beforeEach(() => {
 afterEach(() => rmSync(state, { recursive: true }));
 
 test('a checkpoint is kept for its vault and its signer alone', async () => {
-  expect(await createCheckpointStore(state, VAULT, signer).read()).toBeUndefined();
-  await createCheckpointStore(state, VAULT, signer).write(checkpoint);
-  expect(await createCheckpointStore(state, VAULT, signer).read()).toEqual(checkpoint);
-  expect(await createCheckpointStore(state, 'file:///other', signer).read()).toBeUndefined();
-  expect(await createCheckpointStore(state, VAULT, generateKeys().signer).read()).toBeUndefined();
+  expect(await createSignedCheckpointStore(state, VAULT, signer).read()).toBeUndefined();
+  await createSignedCheckpointStore(state, VAULT, signer).write(checkpoint);
+  expect(await createSignedCheckpointStore(state, VAULT, signer).read()).toEqual(checkpoint);
+  expect(await createSignedCheckpointStore(state, 'file:///other', signer).read()).toBeUndefined();
+  expect(await createSignedCheckpointStore(state, VAULT, generateKeys().signer).read()).toBeUndefined();
 });
 
 test.each([
@@ -40,8 +40,8 @@ test.each([
   ['is cut', (text: string) => text.slice(0, -9)],
   ['is of a later format', (text: string) => text.replace('checkpoint/1', 'checkpoint/2')],
 ])('one that %s counts as absent', async (_, change) => {
-  await createCheckpointStore(state, VAULT, signer).write(checkpoint);
+  await createSignedCheckpointStore(state, VAULT, signer).write(checkpoint);
   const file = join(state, 'checkpoints', readdirSync(join(state, 'checkpoints'))[0] ?? '');
   writeFileSync(file, change(readFileSync(file, 'utf8')));
-  expect(await createCheckpointStore(state, VAULT, signer).read()).toBeUndefined();
+  expect(await createSignedCheckpointStore(state, VAULT, signer).read()).toBeUndefined();
 });

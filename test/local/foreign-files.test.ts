@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { assertNoForeignFiles } from '../../src/local/foreign-files.ts';
+import { assertOnlyVaultFiles } from '../../src/local/foreign-files.ts';
 import * as layout from '../../src/vault/layout.ts';
 
 let folder: string;
@@ -24,9 +24,9 @@ const document = layout.getManifestKey('node-1', 1);
 
 describe('a vault may begin in a folder', () => {
   test('that is not there, or has only what an operating system leaves on a disk', async () => {
-    await assertNoForeignFiles(join(folder, 'not/yet'));
+    await assertOnlyVaultFiles(join(folder, 'not/yet'));
     await put('lost+found/x', '.Trash-1000/info/x', 'System Volume Information/x', '.DS_Store');
-    await assertNoForeignFiles(folder);
+    await assertOnlyVaultFiles(folder);
   });
 
   test('whose files are a vault’s, whatever part of it has been copied there', async () => {
@@ -47,12 +47,12 @@ describe('a vault may begin in a folder', () => {
       layout.getHoldKey('node-1', 1),
       layout.getSettingsKey('chain', 1),
       layout.getMemberKey('bank-a', 1),
-      layout.getDeliveryKey('bank-a', 1),
-      layout.getProofKey('bank-a', 1),
+      layout.getDeliveryReceiptKey('bank-a', 1),
+      layout.getReadBackKey('bank-a', 1),
       layout.getChunkKey(run, 'app-000001.tar'),
       'canary/folder.txt',
     );
-    await assertNoForeignFiles(folder);
+    await assertOnlyVaultFiles(folder);
   });
 });
 
@@ -61,7 +61,7 @@ describe('a vault may not begin', () => {
     'beside %s',
     async (name) => {
       await put(name);
-      await expect(assertNoForeignFiles(folder)).rejects.toMatchObject({
+      await expect(assertOnlyVaultFiles(folder)).rejects.toMatchObject({
         name: 'FolderTaken',
         message: expect.stringContaining(name),
         remedy: expect.stringContaining('only for the vault'),
@@ -71,6 +71,6 @@ describe('a vault may not begin', () => {
 
   test('among the sources of this software', async () => {
     const sources = join(import.meta.dirname, '../../src/vault');
-    await expect(assertNoForeignFiles(sources)).rejects.toMatchObject({ name: 'FolderTaken' });
+    await expect(assertOnlyVaultFiles(sources)).rejects.toMatchObject({ name: 'FolderTaken' });
   });
 });

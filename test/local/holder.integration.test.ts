@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { createHolderId, isHolderDead } from '../../src/local/holder.ts';
+import { createLeaseHolderId, isHolderProcessCertainlyDead } from '../../src/local/holder.ts';
 
 const linux = existsSync('/proc/self/stat');
 const onLinux = linux ? test : test.skip;
@@ -10,13 +10,13 @@ const named = (what: string) => (linux ? what : `${what} (this system has no /pr
 
 describe('a lease’s holder', () => {
   test('is another each time, and is not gone while it runs', () => {
-    expect(createHolderId()).not.toBe(createHolderId());
-    expect(isHolderDead(createHolderId())).toBe(false);
+    expect(createLeaseHolderId()).not.toBe(createLeaseHolderId());
+    expect(isHolderProcessCertainlyDead(createLeaseHolderId())).toBe(false);
   });
 
   onLinux(named('is gone when its process is, also before it has been waited for'), async () => {
     const child = spawn(process.execPath, ['-e', 'setTimeout(() => {}, 60_000)']);
-    const parts = createHolderId().split('/');
+    const parts = createLeaseHolderId().split('/');
     const { stdout } = spawn('cat', [`/proc/${child.pid}/stat`]);
     const [stat] = (await once(stdout, 'data')) as [Buffer];
     const start = stat
@@ -24,15 +24,15 @@ describe('a lease’s holder', () => {
       .replace(/^.*\) /s, '')
       .split(' ')[19];
     const holder = [...parts.slice(0, 3), child.pid, start, 'nonce'].join('/');
-    expect(isHolderDead(holder)).toBe(false);
+    expect(isHolderProcessCertainlyDead(holder)).toBe(false);
     child.kill('SIGKILL');
     await once(child, 'exit');
-    expect(isHolderDead(holder)).toBe(true);
+    expect(isHolderProcessCertainlyDead(holder)).toBe(true);
   });
 
   onLinux(named('is gone when another process has its number'), () => {
-    const [host, boot, namespace, pid] = createHolderId().split('/');
-    expect(isHolderDead([host, boot, namespace, pid, '1', 'nonce'].join('/'))).toBe(true);
+    const [host, boot, namespace, pid] = createLeaseHolderId().split('/');
+    expect(isHolderProcessCertainlyDead([host, boot, namespace, pid, '1', 'nonce'].join('/'))).toBe(true);
   });
 
   test.each([
@@ -40,15 +40,15 @@ describe('a lease’s holder', () => {
     ['another boot', (parts: string[]) => [parts[0] ?? '', 'other-boot', ...parts.slice(2)]],
     ['another container', (parts: string[]) => [...parts.slice(0, 2), 'pid:[1]', ...parts.slice(3)]],
   ])('is never called gone on the word of %s', (_where, change) => {
-    const parts = createHolderId().split('/');
+    const parts = createLeaseHolderId().split('/');
     parts[3] = '999999999';
-    expect(isHolderDead(change(parts).join('/'))).toBe(false);
+    expect(isHolderProcessCertainlyDead(change(parts).join('/'))).toBe(false);
   });
 
   test.each(['', 'arn:aws:states:eu-central-1:1:execution:x:y', 'a/b/c'])(
     'of another form (%j) is not gone',
     (holder) => {
-      expect(isHolderDead(holder)).toBe(false);
+      expect(isHolderProcessCertainlyDead(holder)).toBe(false);
     },
   );
 });

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { computeKeyFingerprint, verifySignature } from '../../src/io/signatures.ts';
 import {
-  createKeyFile,
   createKeyFileSigner,
+  generateSigningKeyFile,
   isAccessibleToOthers,
   KeyFileExposed,
   KeyFileUnusable,
@@ -22,17 +22,17 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-describe('createKeyFile', () => {
+describe('generateSigningKeyFile', () => {
   test('writes a key that only its owner can read, and gives the public half', async () => {
-    const publicKey = await createKeyFile(path);
+    const publicKey = await generateSigningKeyFile(path);
     expect(statSync(path).mode & 0o777).toBe(0o600);
     expect(await (await createKeyFileSigner(path)).fingerprint()).toBe(computeKeyFingerprint(publicKey));
   });
 
   test('never overwrites', async () => {
-    await createKeyFile(path);
+    await generateSigningKeyFile(path);
     const before = readFileSync(path);
-    await expect(createKeyFile(path)).rejects.toThrow(KeyFileUnusable);
+    await expect(generateSigningKeyFile(path)).rejects.toThrow(KeyFileUnusable);
     expect(readFileSync(path)).toEqual(before);
   });
 });
@@ -48,13 +48,13 @@ describe('createKeyFileSigner', () => {
   });
 
   test('reads what Windows saved as UTF-16', async () => {
-    const publicKey = await createKeyFile(path);
+    const publicKey = await generateSigningKeyFile(path);
     writeFileSync(path, Buffer.from(`\ufeff${readFileSync(path, 'utf8')}`, 'utf16le'));
     expect(await (await createKeyFileSigner(path)).publicKeyPem()).toBe(publicKey);
   });
 
   test.each([0o640, 0o604, 0o620])('refuses a key of mode %o', async (mode) => {
-    await createKeyFile(path);
+    await generateSigningKeyFile(path);
     chmodSync(path, mode);
     await expect(createKeyFileSigner(path)).rejects.toThrow(KeyFileExposed);
   });
@@ -77,7 +77,10 @@ describe('createKeyFileSigner', () => {
 
   test('refuses what is no key of its kind, without a word of what it holds', async () => {
     const rsa = generateKeyPairSync('rsa', { modulusLength: 1024 }).privateKey.export({ type: 'pkcs8', format: 'pem' });
-    const cut = readFileSync((await createKeyFile(path), path), 'utf8').replace(/.{20}\n-----END/, '\n-----END');
+    const cut = readFileSync((await generateSigningKeyFile(path), path), 'utf8').replace(
+      /.{20}\n-----END/,
+      '\n-----END',
+    );
     for (const content of ['', 'MIGHAgEAMBMGByqGSM49AgEG-secret', rsa.toString(), cut, 'x'.repeat(20_000)]) {
       writeFileSync(path, content);
       const error = await captureRejection(createKeyFileSigner(path));
@@ -93,7 +96,7 @@ const withOpenssl = hasOpenssl ? describe : describe.skip;
 
 withOpenssl(`openssl alone${hasOpenssl ? '' : ' (skipped: no openssl)'}`, () => {
   test('checks what was signed', async () => {
-    const publicKey = await createKeyFile(path);
+    const publicKey = await generateSigningKeyFile(path);
     const file = (name: string, content: string | Uint8Array) => {
       writeFileSync(join(folder, name), content);
       return join(folder, name);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { createFolderDestination } from '../../src/local/members/folder-destination.ts';
-import { probeDisk } from '../../src/local/probe-disk.ts';
+import { assertFileSystemSupportsVault } from '../../src/local/probe-disk.ts';
 
 const run = promisify(execFile);
 
@@ -16,18 +16,20 @@ beforeEach(async () => {
 afterEach(() => rm(home, { recursive: true }));
 
 test('a disk that can hold a vault is left as it was, whether the vault is there or not', async () => {
-  await probeDisk(join(home, 'vault'));
+  await assertFileSystemSupportsVault(join(home, 'vault'));
   expect(await readdir(home)).toEqual([]);
   await mkdir(join(home, 'vault/.ledgerhold-tmp'), { recursive: true });
-  await probeDisk(join(home, 'vault'));
+  await assertFileSystemSupportsVault(join(home, 'vault'));
   expect(await readdir(join(home, 'vault/.ledgerhold-tmp'))).toEqual([]);
 });
 
 test('a file, and a link to a disk that is not mounted, are told as what they are', async () => {
   await writeFile(join(home, 'file'), '');
   await symlink(join(home, 'unmounted/disk'), join(home, 'link'));
-  await expect(probeDisk(join(home, 'file/vault'))).rejects.toThrow(`${join(home, 'file')} is a file, not a folder`);
-  await expect(probeDisk(join(home, 'link'))).rejects.toThrow(
+  await expect(assertFileSystemSupportsVault(join(home, 'file/vault'))).rejects.toThrow(
+    `${join(home, 'file')} is a file, not a folder`,
+  );
+  await expect(assertFileSystemSupportsVault(join(home, 'link'))).rejects.toThrow(
     /link is a symbolic link to .*unmounted\/disk, which does not exist/,
   );
   expect(await readdir(home)).toEqual(['file', 'link']);
@@ -58,7 +60,7 @@ test('a disk that takes no colon in names is refused, for a vault and for a memb
   if (unmount === undefined) return;
   try {
     const colon = expect.stringContaining('no colon');
-    await expect(probeDisk(folder)).rejects.toMatchObject({ name: 'VaultUnfit', message: colon });
+    await expect(assertFileSystemSupportsVault(folder)).rejects.toMatchObject({ name: 'VaultUnfit', message: colon });
     const found = await createFolderDestination(folder, 'acme', 'bank-a').check();
     expect(found).toMatchObject([{ name: 'NOT_WRITABLE', message: colon }]);
   } finally {

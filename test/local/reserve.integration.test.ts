@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createFolderJanitor, createFolderVault } from '../../src/local/folder-vault.ts';
-import { refillReserve, withReserve } from '../../src/local/reserve.ts';
+import { refillReserveFile, withReserveReleaseOnDiskFull } from '../../src/local/reserve.ts';
 import { describeWithMount, withSmallDisk } from '../support/small-disk.ts';
 
 let folder = '';
@@ -24,19 +24,19 @@ describeWithMount('the reserve of a vault', () => {
       const path = join(disk, 'vault');
       const vault = createFolderVault(path);
       await vault.putOnce('a/first', Buffer.from('x'));
-      await refillReserve(path);
+      await refillReserveFile(path);
       await fill(disk);
       await expect(vault.putOnce('b/second', Buffer.from('x'))).rejects.toThrow(/ENOSPC/);
-      const writing = withReserve(vault, path);
+      const writing = withReserveReleaseOnDiskFull(vault, path);
       for (let n = 0; n < 8; n += 1) expect(await writing.putOnce(`b/${n}`, Buffer.alloc(2000))).toBe(true);
       expect(await writing.putOnce('b/1', Buffer.alloc(2))).toBe(false);
 
       const kept = async () => (await stat(join(path, '.ledgerhold-tmp/reserve'))).size;
       const left = await kept();
-      await refillReserve(path);
+      await refillReserveFile(path);
       expect(await kept()).toBe(left);
       await rm(join(disk, 'filler'));
-      await refillReserve(path);
+      await refillReserveFile(path);
       expect(await kept()).toBeGreaterThan(left);
       // It is no unfinished write.
       expect(await createFolderJanitor(path).sweepUnfinished(new Date(Date.now() + 60_000))).toBe(0);
@@ -50,7 +50,9 @@ describeWithMount('the reserve of a vault', () => {
       const path = join(disk, 'vault');
       await createFolderVault(path).putOnce('a', Buffer.from('x'));
       await fill(disk);
-      await expect(withReserve(createFolderVault(path), path).putOnce('b', Buffer.from('x'))).rejects.toThrow(/ENOSPC/);
+      await expect(
+        withReserveReleaseOnDiskFull(createFolderVault(path), path).putOnce('b', Buffer.from('x')),
+      ).rejects.toThrow(/ENOSPC/);
     });
   });
 });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { connectReplica } from '../../src/features/lightning/connect.ts';
-import { computePin, generatePrivateKey } from '../../src/features/lightning/identity.ts';
+import { computePublicKeyPin, generatePrivateKey } from '../../src/features/lightning/identity.ts';
 import { startReplica } from '../fakes/lightning/replica.ts';
 import { runCli } from '../support/cli/cli.ts';
 
@@ -66,7 +66,7 @@ describe('what the releases stored', () => {
     const file = join(folder, 'lightningd.sqlite3');
     const replica = await startReplica({ folder: join(folder, 'second/lightning-replica'), key, nodeKey });
     try {
-      const address = { host: '127.0.0.1', port: replica.port, pin: computePin(key) };
+      const address = { host: '127.0.0.1', port: replica.port, pin: computePublicKeyPin(key) };
       const connection = await connectReplica({ ...address, node: 'alice', key: nodeKey, lease: 0 });
       await connection.download(file);
       await connection.close();

@@ -1,7 +1,7 @@
 import type { NodeName } from '../../src/core/names.ts';
 import type { Artifact } from '../../src/core/sets/receipts.ts';
 import { createGuardedHttp } from '../../src/io/http.ts';
-import { allowOrigins } from '../../src/io/http-guard.ts';
+import { createOriginAllowlist } from '../../src/io/http-guard.ts';
 import type { LocalFetchPorts } from '../../src/protocols/fetched.ts';
 import { MultiChainNode } from '../../src/protocols/multichain/schema.ts';
 import type { Network } from '../fakes/multichain/network.ts';
@@ -34,7 +34,7 @@ const artifact = { key: 'keys.json' } as Artifact;
 /** Ports whose `store` keeps what it is given in `stored`. */
 export function createFetchPorts(stored: Buffer[], given: string = password): LocalFetchPorts {
   return {
-    http: (urls, settings) => createGuardedHttp(allowOrigins(urls), settings),
+    http: (urls, settings) => createGuardedHttp(createOriginAllowlist(urls), settings),
     secret: async () => given,
     now: () => new Date('2026-11-21T08:00:00Z'),
     environment: {},

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { generateAgeIdentity } from '../../src/io/age.ts';
 import { reserveFreePorts } from '../../src/io/process/supervised-program.ts';
 import { isLocked } from '../../src/io/services/file-locks.ts';
-import { createKeyFile } from '../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { makeReplica } from '../fakes/multichain/replica.ts';
 import { type CliResult, runCli } from './cli/cli.ts';
 import { pollUntilDefined } from './processes.ts';
@@ -44,7 +44,7 @@ export async function startReplicaFixture(largeFile: Uint8Array): Promise<Replic
   await mkdir(data);
   await makeReplica(data, { port, password, keys: 5 });
   await writeFile(join(data, 'blocks', 'blk00000.dat'), largeFile);
-  await writeFile(join(cwd, 'public-key.pem'), await createKeyFile(join(cwd, 'signing-key.pem')));
+  await writeFile(join(cwd, 'public-key.pem'), await generateSigningKeyFile(join(cwd, 'signing-key.pem')));
   const { identity, recipient } = await generateAgeIdentity();
   await writeFile(join(cwd, 'identity.txt'), identity);
   const buildArgv = (verb: string) => ['--disable-warning=ExperimentalWarning', PROGRAM, verb, data];

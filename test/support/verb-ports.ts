@@ -5,12 +5,12 @@ import type { NetworkName, NodeName } from '../../src/core/names.ts';
 import type { Manifest } from '../../src/core/sets/manifest.ts';
 import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../src/io/age.ts';
 import { createGuardedHttp } from '../../src/io/http.ts';
-import { allowOrigins } from '../../src/io/http-guard.ts';
-import { createKeyFile, createKeyFileSigner } from '../../src/local/key-file-signer.ts';
+import { createOriginAllowlist } from '../../src/io/http-guard.ts';
+import { createKeyFileSigner, generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import type { DumpCommandPorts, LedgerCommandPorts } from '../../src/protocols/ledger-command.ts';
 import { createLedgerRecords } from '../../src/vault/ledger-records.ts';
 import { NoSuchSet } from '../../src/vault/manifests.ts';
-import { loadTrustedKeys } from '../../src/vault/trust.ts';
+import { loadPinnedAndEndorsedKeys } from '../../src/vault/trust.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 
 type RecordPorts = Parameters<typeof createLedgerRecords>[1];
@@ -36,7 +36,7 @@ export async function createCommandFixture(
   const vault = new MemoryVault();
   const said: string[] = [];
   const { recipient, identity } = await generateAgeIdentity();
-  await createKeyFile(join(folder, 'signing-key.pem'));
+  await generateSigningKeyFile(join(folder, 'signing-key.pem'));
   const signer = await createKeyFileSigner(join(folder, 'signing-key.pem'));
   const { signal } = new AbortController();
   const usual: RecordPorts = {
@@ -45,7 +45,7 @@ export async function createCommandFixture(
     network: 'acme' as NetworkName,
     node: 'validator-1' as NodeName,
     signer: async () => signer,
-    trust: async () => loadTrustedKeys(vault, [await signer.publicKeyPem()]),
+    trust: async () => loadPinnedAndEndorsedKeys(vault, [await signer.publicKeyPem()]),
     encryption: async () => createAgeEncryption([recipient]),
     decryption: async () => createAgeDecryption(identity),
     deletion: async () => ({ places: [{ vault, janitor: vault }], remains: [] }),
@@ -66,7 +66,7 @@ export async function createCommandFixture(
       now,
       records,
       person: 'op on night-machine',
-      http: (urls, settings) => createGuardedHttp(allowOrigins(urls), settings),
+      http: (urls, settings) => createGuardedHttp(createOriginAllowlist(urls), settings),
       secret: failUnexpectedCall,
       formatCommand: (words) => `ledgerhold ${words}`,
       readDumpRows: async function* () {},

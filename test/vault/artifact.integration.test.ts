@@ -10,7 +10,7 @@ import { createFolderVault } from '../../src/local/folder-vault.ts';
 import {
   ArtifactDamaged,
   IdentityNeeded,
-  openArtifact,
+  openDecodedArtifactStream,
   type StoreOptions,
   storeArtifact,
 } from '../../src/vault/artifact.ts';
@@ -43,7 +43,9 @@ describe('an artifact', () => {
       const encodings = [...(compress === 'none' ? [] : [compress]), ...(secret ? ['age'] : [])];
       expect(artifact).toMatchObject({ content: 'bytes', encodings, plain: { size } });
       expect(await vault.stat(artifact.key)).toMatchObject({ size: artifact.size });
-      expect((await collect(openArtifact(vault, artifact, createAgeDecryption(identity)))).equals(bytes)).toBe(true);
+      expect(
+        (await collect(openDecodedArtifactStream(vault, artifact, createAgeDecryption(identity)))).equals(bytes),
+      ).toBe(true);
     }
   });
 
@@ -58,7 +60,9 @@ describe('an artifact', () => {
         const changed = Buffer.from(whole);
         changed[at] = (changed[at] ?? 0) ^ (1 << (at % 8));
         await writeFile(join(folder, artifact.key), changed);
-        await expect(collect(openArtifact(vault, artifact, createAgeDecryption(identity)))).rejects.toMatchObject({
+        await expect(
+          collect(openDecodedArtifactStream(vault, artifact, createAgeDecryption(identity))),
+        ).rejects.toMatchObject({
           kind: expect.stringMatching(/violation|usage|unknown/),
         });
       }
@@ -79,7 +83,7 @@ describe('an artifact', () => {
         swapped,
       ]) {
         await writeFile(join(folder, artifact.key), bytes);
-        await expect(collect(openArtifact(vault, artifact))).rejects.toThrow(ArtifactDamaged);
+        await expect(collect(openDecodedArtifactStream(vault, artifact))).rejects.toThrow(ArtifactDamaged);
       }
     },
   );
@@ -87,7 +91,7 @@ describe('an artifact', () => {
   test('that is encrypted is not opened without what opens it', async () => {
     const { recipient } = await generateAgeIdentity();
     const artifact = await stored(createSampleBytes(10), { encryption: createAgeEncryption([recipient]) });
-    expect(() => openArtifact(vault, artifact)).toThrow(IdentityNeeded);
+    expect(() => openDecodedArtifactStream(vault, artifact)).toThrow(IdentityNeeded);
   });
 
   test.each(['zstd', 'gzip', 'none'] as const)(
@@ -152,7 +156,9 @@ describe('an artifact', () => {
         compress,
         encryption,
       });
-      expect((await collect(openArtifact(vault, artifact, createAgeDecryption(identity)))).equals(expected)).toBe(true);
+      expect(
+        (await collect(openDecodedArtifactStream(vault, artifact, createAgeDecryption(identity)))).equals(expected),
+      ).toBe(true);
     }
   });
 });

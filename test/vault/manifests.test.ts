@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { NodeName } from '../../src/core/names.ts';
-import { findSet } from '../../src/vault/manifests.ts';
+import { requireSetBySelector } from '../../src/vault/manifests.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { generateKeys, runToyBackup } from '../support/sets/toy-sets.ts';
 
@@ -9,18 +9,18 @@ test('a word that fits sets of two nodes names them, and does not deny that ther
   for (const node of ['toy-1', 'toy-2'])
     await runToyBackup(world, '2026-11-01T00:00:00Z', { node: NodeName.parse(node) });
   for (const word of ['latest', '1', '2026-11-01T00:00:00Z']) {
-    await expect(findSet(world.vault, word)).rejects.toMatchObject({
+    await expect(requireSetBySelector(world.vault, word)).rejects.toMatchObject({
       name: 'NoSuchSet',
       message: `${word} may mean any of these sets: toy-1/1, toy-2/1`,
     });
   }
-  expect(await findSet(world.vault, 'latest', 'toy-2')).toMatchObject({ id: 'toy-2/1' });
+  expect(await requireSetBySelector(world.vault, 'latest', 'toy-2')).toMatchObject({ id: 'toy-2/1' });
 });
 
 test('a wrong name does not make the vault look empty', async () => {
   const world = { vault: new MemoryVault(), keys: generateKeys() };
   await runToyBackup(world, '2026-11-01T00:00:00Z');
-  await expect(findSet(world.vault, 'latest', 'toy-9')).rejects.toMatchObject({
+  await expect(requireSetBySelector(world.vault, 'latest', 'toy-9')).rejects.toMatchObject({
     message: 'this vault has no set latest of toy-9',
     remedy: '`ledgerhold sets` lists what it has.',
   });

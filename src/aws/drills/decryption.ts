@@ -8,7 +8,7 @@ import { KmsKeyUnusable } from '../kms-errors.ts';
 const KEY_GONE_ERRORS = ['DisabledException', 'KMSInvalidStateException', 'NotFoundException'];
 
 /** Decrypts files written by a backup on AWS. Rejects with `BackupKeyGone` if the key is disabled or deleted. */
-export function createDrillDecryption(client: KMSClient = new KMSClient()): ByteFilter {
+export function createDrillKmsDecryption(client: KMSClient = new KMSClient()): ByteFilter {
   const unwrap = createKmsUnwrapper(client);
   return createEnvelopeDecryption((header) =>
     unwrap(header).catch((error: unknown) => {

@@ -7,7 +7,7 @@ import {
   type RDSClient,
   type Tag,
 } from '@aws-sdk/client-rds';
-import { canDeleteCopy, DRILL_PREFIX } from '../../core/drills/copies.ts';
+import { DRILL_PREFIX, isOwnOrExpiredDrillCopy } from '../../core/drills/copies.ts';
 import type { DrillJanitor } from '../../core/drills/ports.ts';
 import type { Clock } from '../../core/ports.ts';
 import { toTagRecord } from '../snapshots/describe.ts';
@@ -30,40 +30,46 @@ interface DrillCopy {
 export function createDrillJanitor(rds: RDSClient, network: string, clock: Clock): DrillJanitor {
   return {
     sweep: async (node) => {
-      const shouldDelete = (tags: readonly Tag[]) => canDeleteCopy(toTagRecord(tags), { network, node }, clock.now());
-      const copies = await callRds('the copies of drills', () => listDrillCopies(rds, shouldDelete));
-      for (const each of copies) if (each.status !== 'deleting') await deleteDrillCopy(each);
+      const shouldDelete = (tags: readonly Tag[]) =>
+        isOwnOrExpiredDrillCopy(toTagRecord(tags), { network, node }, clock.now());
+      const copies = await callRds('the copies of drills', () => listDeletableDrillCopies(rds, shouldDelete));
+      for (const each of copies) if (each.status !== 'deleting') await deleteDrillCopyUnlessBusy(each);
       return copies.map(({ id }) => id);
     },
   };
 }
 
 /** RDS refuses to delete a single instance of a Multi-AZ cluster. Deleting the cluster deletes its instances. */
-const isDeletedWithCluster = ({ DBClusterIdentifier, Engine = '' }: DBInstance): boolean =>
+const isNonAuroraClusterMember = ({ DBClusterIdentifier, Engine = '' }: DBInstance): boolean =>
   DBClusterIdentifier !== undefined && !Engine.startsWith('aurora');
 
 /** Lists instances before clusters, because an Aurora cluster that still has instances cannot be deleted. */
-async function listDrillCopies(rds: RDSClient, shouldDelete: (tags: readonly Tag[]) => boolean): Promise<DrillCopy[]> {
-  const isOurs = (id: string, tags: readonly Tag[] = []): boolean => id.startsWith(DRILL_PREFIX) && shouldDelete(tags);
+async function listDeletableDrillCopies(
+  rds: RDSClient,
+  shouldDelete: (tags: readonly Tag[]) => boolean,
+): Promise<DrillCopy[]> {
+  const isDeletableDrillCopy = (id: string, tags: readonly Tag[] = []): boolean =>
+    id.startsWith(DRILL_PREFIX) && shouldDelete(tags);
   const copies: DrillCopy[] = [];
   for await (const { DBInstances = [] } of paginateDescribeDBInstances({ client: rds }, {})) {
-    const standalone = DBInstances.filter((each) => !isDeletedWithCluster(each));
+    const standalone = DBInstances.filter((each) => !isNonAuroraClusterMember(each));
     for (const { DBInstanceIdentifier: id = '', DBInstanceStatus: status, TagList } of standalone) {
       const command = { DBInstanceIdentifier: id, SkipFinalSnapshot: true, DeleteAutomatedBackups: true };
-      if (isOurs(id, TagList))
+      if (isDeletableDrillCopy(id, TagList))
         copies.push({ id, status, remove: () => rds.send(new DeleteDBInstanceCommand(command)) });
     }
   }
   for await (const { DBClusters = [] } of paginateDescribeDBClusters({ client: rds }, {})) {
     for (const { DBClusterIdentifier: id = '', Status: status, TagList } of DBClusters) {
       const command = { DBClusterIdentifier: id, SkipFinalSnapshot: true };
-      if (isOurs(id, TagList)) copies.push({ id, status, remove: () => rds.send(new DeleteDBClusterCommand(command)) });
+      if (isDeletableDrillCopy(id, TagList))
+        copies.push({ id, status, remove: () => rds.send(new DeleteDBClusterCommand(command)) });
     }
   }
   return copies;
 }
 
-async function deleteDrillCopy(copy: DrillCopy): Promise<void> {
+async function deleteDrillCopyUnlessBusy(copy: DrillCopy): Promise<void> {
   try {
     await callRds(copy.id, copy.remove);
   } catch (error) {

@@ -37,16 +37,19 @@ const PASSWORD_PENDING_ERRORS = ['WrongPassword', 'LoginRefused', 'DatabaseUnava
 const MAX_WAKE_UP_CALLS = 24;
 
 /** Queries restored copies after setting a random master password on each. Production secrets are not used. */
-export const createCopyReader = (deps: ReaderDeps): CopyReader => ({
+export const createRestoredDatabaseReader = (deps: ReaderDeps): CopyReader => ({
   read: async (target, queries) => {
     const password = randomBytes(24).toString('base64url');
     await setMasterPassword(target, password, deps);
     let reason = 'its new password was never in force';
     for (let attempt = 0; attempt < MAX_POLLS; attempt += 1) {
       await (deps.pause ?? sleep)(PAUSE_MS);
-      const login = await fetchReadyLogin(target, deps);
+      const login = await fetchLoginIfReady(target, deps);
       if (login === undefined) continue;
-      const response = await invokeReaderLambda({ ...login, password, queries: queries.map(toReaderQuery) }, deps);
+      const response = await invokeReaderLambda(
+        { ...login, password, queries: queries.map(cloneQueryWithMutableColumns) },
+        deps,
+      );
       if ('databases' in response) return response.databases;
       reason = `${response.errorType}: ${response.errorMessage}`;
       if (!PASSWORD_PENDING_ERRORS.includes(response.errorType)) break;
@@ -55,7 +58,7 @@ export const createCopyReader = (deps: ReaderDeps): CopyReader => ({
   },
 });
 
-const toReaderQuery = ({ columns, ...query }: Parameters<CopyReader['read']>[1][number]) => ({
+const cloneQueryWithMutableColumns = ({ columns, ...query }: Parameters<CopyReader['read']>[1][number]) => ({
   ...query,
   columns: [...columns],
 });
@@ -72,7 +75,7 @@ const setMasterPassword = (
   });
 
 /** Returns undefined while RDS is still modifying the copy. */
-async function fetchReadyLogin({ snapshot: { kind }, beside }: RdsTarget, { rds }: ReaderDeps) {
+async function fetchLoginIfReady({ snapshot: { kind }, beside }: RdsTarget, { rds }: ReaderDeps) {
   const found = await callRds(beside, () =>
     kind === 'cluster' ? fetchClusterLogin(rds, beside) : fetchInstanceLogin(rds, beside),
   );
@@ -81,20 +84,22 @@ async function fetchReadyLogin({ snapshot: { kind }, beside }: RdsTarget, { rds 
 }
 
 /** A restore ends in either status. `storage-optimization` can last for hours, but the database is usable. */
-const isReady = (status = '', pending: { readonly MasterUserPassword?: string | undefined } = {}): boolean =>
-  ['available', 'storage-optimization'].includes(status) && pending.MasterUserPassword === undefined;
+const isAvailableWithPasswordApplied = (
+  status = '',
+  pending: { readonly MasterUserPassword?: string | undefined } = {},
+): boolean => ['available', 'storage-optimization'].includes(status) && pending.MasterUserPassword === undefined;
 
 async function fetchInstanceLogin(rds: RDSClient, id: string) {
   const { DBInstances } = await rds.send(new DescribeDBInstancesCommand({ DBInstanceIdentifier: id }));
   const { Endpoint, MasterUsername: user, DBInstanceStatus, PendingModifiedValues } = DBInstances?.[0] ?? {};
-  const ready = isReady(DBInstanceStatus, PendingModifiedValues);
+  const ready = isAvailableWithPasswordApplied(DBInstanceStatus, PendingModifiedValues);
   return { host: Endpoint?.Address, port: Endpoint?.Port, user, ready };
 }
 
 async function fetchClusterLogin(rds: RDSClient, id: string) {
   const { DBClusters } = await rds.send(new DescribeDBClustersCommand({ DBClusterIdentifier: id }));
   const { Endpoint: host, Port: port, MasterUsername: user, Status, PendingModifiedValues } = DBClusters?.[0] ?? {};
-  return { host, port, user, ready: isReady(Status, PendingModifiedValues) };
+  return { host, port, user, ready: isAvailableWithPasswordApplied(Status, PendingModifiedValues) };
 }
 
 const ReaderResponse = z.union([

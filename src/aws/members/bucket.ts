@@ -1,9 +1,9 @@
 import type { S3Client } from '@aws-sdk/client-s3';
 import { validateSubmittedBucket } from '../../core/members/bucket-names.ts';
 import { type Deliverable, MemberRefused, type Stored } from '../../core/members/delivery.ts';
-import { checkKey } from '../../vault/keys.ts';
+import { assertValidKey } from '../../vault/keys.ts';
 import type { S3VaultOptions } from '../s3/bucket.ts';
-import { createWrongKeyFault } from './faults.ts';
+import { createWrongEncryptionKeyFault } from './faults.ts';
 
 export interface S3DestinationOptions {
   /** From `createMemberS3Client`, for the bucket's Region, with only the permissions of this delivery. */
@@ -60,7 +60,7 @@ export const getBucketParams = ({ bucket, account }: MemberBucket) => ({
 
 /** Parameters of a call about one object. Throws `InvalidKey`. */
 export function getObjectParams(target: MemberBucket, key: string) {
-  checkKey(key);
+  assertValidKey(key);
   return { ...getBucketParams(target), Key: target.prefix + key };
 }
 
@@ -94,9 +94,13 @@ export const toBase64Digest = ({ sha256 }: Pick<Deliverable, 'sha256'>): string 
  * Converts S3's response to a `Stored` result. Throws `MemberRefused` if S3 did not encrypt as requested. Pass `sent`
  * if the item was uploaded in one request together with its digest.
  */
-export function toWriteResult(target: MemberBucket, response: WriteResponse, sent?: Deliverable): Stored {
+export function verifyResponseAndBuildWriteResult(
+  target: MemberBucket,
+  response: WriteResponse,
+  sent?: Deliverable,
+): Stored {
   const { ChecksumCRC64NVME: crc64nvme, ChecksumCRC32: crc32, VersionId: versionId } = response;
-  const encryption = verifyEncryption(target, response);
+  const encryption = requireRegisteredEncryption(target, response);
   return {
     outcome: 'written',
     ...(sent === undefined || response.ChecksumSHA256 !== toBase64Digest(sent) ? {} : { attested: 'sha256' }),
@@ -111,18 +115,18 @@ export function toWriteResult(target: MemberBucket, response: WriteResponse, sen
  * Returns the encryption that S3 reports, or undefined if a non-AWS server reports none. Throws `MemberRefused` if it
  * differs from the registered encryption.
  */
-export function verifyEncryption(
+export function requireRegisteredEncryption(
   target: MemberBucket,
   { ServerSideEncryption: algorithm, SSEKMSKeyId: key }: WriteResponse,
 ) {
   const encryption = algorithm === 'aws:kms' ? (key ?? 'a key that S3 does not name') : algorithm;
   if (encryption === (target.kmsKey ?? 'AES256')) return encryption;
   if (encryption === undefined && target.otherServer === true) return undefined;
-  throw new MemberRefused(createWrongKeyFault(target, encryption));
+  throw new MemberRefused(createWrongEncryptionKeyFault(target, encryption));
 }
 
 /** Throws `MemberRefused` if the registered values are invalid. Makes no request. */
-export function assertValidRegistration(target: MemberBucket): void {
+export function assertValidBucketSettings(target: MemberBucket): void {
   const [fault] = validateSubmittedBucket(target);
   if (fault !== undefined) throw new MemberRefused(fault);
 }

@@ -12,9 +12,9 @@ import { sha256 } from '../../io/digest.ts';
 import type { S3Bucket } from '../s3/bucket.ts';
 import { getHttpStatus } from '../s3/errors.ts';
 import { getBucketParams, getNewObjectParams, getObjectParams, type MemberBucket, toBase64Digest } from './bucket.ts';
-import { copyVaultObject } from './copy.ts';
-import { formatS3Error, translateMemberError, withS3Retry } from './errors.ts';
-import { createEmptiedFault, createExcessPermissionFault, createUnreachableFault } from './faults.ts';
+import { copyVaultObjectIfPresent } from './copy.ts';
+import { formatS3Error, translateMemberS3Error, withS3Retry } from './errors.ts';
+import { createBucketEmptiedFault, createExcessPermissionFault, createUnreachableFault } from './faults.ts';
 import { uploadIfAbsent } from './stream.ts';
 
 /** The folder for canary objects. It is the only place where our role may attempt a delete. */
@@ -45,14 +45,22 @@ interface CheckOptions {
  * Tests which operations the member's bucket allows and denies. Rejects with `MemberUnavailable`, with errors caused on
  * our side, or with the reason of `signal`.
  */
-export async function checkBucket(target: MemberBucket, options: CheckOptions): Promise<readonly MemberFault[]> {
+export async function probeMemberBucketForFaults(
+  target: MemberBucket,
+  options: CheckOptions,
+): Promise<readonly MemberFault[]> {
   const { wasSound } = options;
   const registrationFaults = validateSubmittedBucket(target);
   if (registrationFaults.length > 0) return registrationFaults;
   try {
-    const faults = [...(await findExcessPermissions(target, options)), ...(await findCopyFaults(target, options))];
+    const faults = [
+      ...(await probeForExcessPermissions(target, options)),
+      ...(await probeServerSideCopy(target, options)),
+    ];
     if (!wasSound && faults.length > 0) return faults;
-    return (await isFirstCanaryMissing(target, options)) ? [createEmptiedFault(target), ...faults] : faults;
+    return (await writeFirstCanariesAndDetectLoss(target, options))
+      ? [createBucketEmptiedFault(target), ...faults]
+      : faults;
   } catch (error) {
     if (error instanceof MemberRefused) return [error.fault];
     // If the bucket worked before, a DNS failure is temporary. For a new bucket the Region may be wrong, which
@@ -70,7 +78,7 @@ const isHostNotFound = (error: unknown): boolean => (error as { readonly code?: 
  * Tries to overwrite a canary, to delete it, and to write outside the prefix. Rejects with `MemberRefused` if the
  * canary cannot be written.
  */
-async function findExcessPermissions(
+async function probeForExcessPermissions(
   target: MemberBucket,
   { now, signal }: CheckOptions,
 ): Promise<readonly MemberFault[]> {
@@ -82,28 +90,30 @@ async function findExcessPermissions(
     Body: testCanary.bytes,
     ChecksumSHA256: toBase64Digest(testCanary),
   };
-  const expectDenied = (name: ExcessPermission, attempt: () => Promise<unknown>) =>
-    checkAccessDenied(target, name, attempt, signal);
+  const attemptForbiddenOperation = (name: ExcessPermission, attempt: () => Promise<unknown>) =>
+    reportFaultUnlessDenied(target, name, attempt, signal);
   const faults = [
-    await expectDenied('OVERWRITABLE', () => overwriteCanary(target, new PutObjectCommand(overwriteRequest))),
-    await expectDenied('DELETABLE', () => target.client.send(new DeleteObjectCommand(object))),
-    await expectDenied('WIDE_OPEN', () => startUploadOutsidePrefix(target)),
+    await attemptForbiddenOperation('OVERWRITABLE', () =>
+      overwriteCanaryAndThrowIfVersioned(target, new PutObjectCommand(overwriteRequest)),
+    ),
+    await attemptForbiddenOperation('DELETABLE', () => target.client.send(new DeleteObjectCommand(object))),
+    await attemptForbiddenOperation('WIDE_OPEN', () => startAndAbortUploadOutsidePrefix(target)),
   ];
   return faults.filter((fault) => fault !== undefined);
 }
 
 /** Deliveries copy chain files within S3, which uses other API calls than an upload. This tests those calls. */
-async function findCopyFaults(
+async function probeServerSideCopy(
   target: MemberBucket,
   { from, now, signal = AbortSignal.any([]) }: CheckOptions,
 ): Promise<MemberFault[]> {
   if (from === undefined) return [];
   const item = { ...createTimestampedCanary(now), key: `${CANARY_PREFIX}${now.toISOString()}.copied.json` };
   try {
-    await copyVaultObject(target, from, COPY_TEST_KEY, { item, signal });
+    await copyVaultObjectIfPresent(target, from, COPY_TEST_KEY, { item, signal });
     return [];
   } catch (error) {
-    const translated = translateMemberError(target, error);
+    const translated = translateMemberS3Error(target, error);
     if (translated instanceof MemberRefused) return [translated.fault];
     // S3 denies us access to the vault's object. The member cannot fix that, so the delivery reports it instead.
     if (translated instanceof VaultUnavailable && getHttpStatus(translated.cause) === 403) return [];
@@ -115,7 +125,10 @@ async function findCopyFaults(
  * Writes the first-check canaries, and returns true if one was missing although an earlier check wrote it. Stops at the
  * first missing canary, so that the next check still finds one missing if this check's result is lost.
  */
-async function isFirstCanaryMissing(target: MemberBucket, { wasSound, signal }: CheckOptions): Promise<boolean> {
+async function writeFirstCanariesAndDetectLoss(
+  target: MemberBucket,
+  { wasSound, signal }: CheckOptions,
+): Promise<boolean> {
   for (const each of FIRST_CANARIES) {
     const { outcome } = await writeCanary(target, each, signal);
     if (wasSound && outcome === 'written') return true;
@@ -129,12 +142,12 @@ export function writeCanary(target: MemberBucket, item: Canary, signal = AbortSi
     yield item.bytes;
   };
   return uploadIfAbsent(target, { item, signal }, body).catch((error: unknown) => {
-    throw translateMemberError(target, error);
+    throw translateMemberS3Error(target, error);
   });
 }
 
 /** Starting a multipart upload requires write permission but creates no object. */
-async function startUploadOutsidePrefix(target: MemberBucket): Promise<void> {
+async function startAndAbortUploadOutsidePrefix(target: MemberBucket): Promise<void> {
   const outside = { ...getNewObjectParams(target, 'x'), Key: getKeyOutsidePrefix(target.prefix) };
   const { UploadId } = await target.client.send(new CreateMultipartUploadCommand(outside));
   const upload = { ...getBucketParams(target), Key: outside.Key, UploadId };
@@ -142,7 +155,10 @@ async function startUploadOutsidePrefix(target: MemberBucket): Promise<void> {
 }
 
 /** Policies on non-AWS servers cannot deny overwriting. There it is enough that versioning keeps the old object. */
-async function overwriteCanary(target: MemberBucket, overwriteRequest: PutObjectCommand): Promise<void> {
+async function overwriteCanaryAndThrowIfVersioned(
+  target: MemberBucket,
+  overwriteRequest: PutObjectCommand,
+): Promise<void> {
   const { VersionId } = await target.client.send(overwriteRequest);
   if (target.otherServer === true && VersionId !== undefined && VersionId !== 'null') throw new OldVersionRetained();
 }
@@ -154,7 +170,7 @@ class OldVersionRetained extends Error {
 type ExcessPermission = Parameters<typeof createExcessPermissionFault>[1];
 
 /** Returns a fault unless the attempt fails with 403. Any other error does not show that the policy denies it. */
-async function checkAccessDenied(
+async function reportFaultUnlessDenied(
   target: MemberBucket,
   name: ExcessPermission,
   attempt: () => Promise<unknown>,
@@ -165,7 +181,7 @@ async function checkAccessDenied(
     return createExcessPermissionFault(target, name, '');
   } catch (error) {
     if (error instanceof OldVersionRetained) return undefined;
-    const translated = translateMemberError(target, error);
+    const translated = translateMemberS3Error(target, error);
     if (!(translated instanceof MemberRefused)) throw translated;
     return getHttpStatus(error) === 403 ? undefined : createExcessPermissionFault(target, name, formatS3Error(error));
   }

@@ -3,13 +3,13 @@ import pLimit from 'p-limit';
 import { HistoryDamaged } from '../../core/chain/chain.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { type Deliverable, MemberUnavailable, type Stored } from '../../core/members/delivery.ts';
-import { awaitAllOrAbort } from '../await-all.ts';
+import { awaitAllAndAbortOnFailure } from '../await-all.ts';
 import { type CopySource, getCopySourceParams, type S3Bucket, getObjectParams as sourceKey } from '../s3/bucket.ts';
 import { callS3IgnoringError, getHttpStatus, hasErrorName } from '../s3/errors.ts';
 import { type Part, splitIntoParts } from '../s3/part-sizes.ts';
 import { getNewObjectParams, type MemberBucket, type PutRequest, toBase64Digest } from './bucket.ts';
 import { withS3Retry } from './errors.ts';
-import { completeUpload, type Upload, withMultipartUpload } from './upload.ts';
+import { completeUploadIfKeyAbsent, type Upload, withMultipartUpload } from './upload.ts';
 
 /** S3 copies the parts server-side, so eight concurrent copies use none of our bandwidth or memory. */
 const PART_CONCURRENCY = 8;
@@ -21,13 +21,13 @@ const PART_CONCURRENCY = 8;
  */
 export async function copySealedObject(target: MemberBucket, from: S3Bucket, request: PutRequest): Promise<Stored> {
   const { item } = request;
-  const source = await statSealedObject(target, from, item);
+  const source = await statAndVerifySealedObject(target, from, item);
   try {
-    return await copyParts(target, source, request);
+    return await copyViaMultipartUpload(target, source, request);
   } catch (error) {
     if (hasErrorName(error, 'NoSuchKey')) throw createMissingObjectError(item, { cause: error });
     if (getHttpStatus(error) !== 412) throw error;
-    // A 412 here means that the source changed. `completeUpload` handles the condition on the member's key.
+    // A 412 here means that the source changed. `completeUploadIfKeyAbsent` handles the condition on the member's key.
     throw createChangedObjectError(item);
   }
 }
@@ -36,19 +36,23 @@ export async function copySealedObject(target: MemberBucket, from: S3Bucket, req
  * Copies an object of the vault as deliveries do, to another key at the member. Resolves to false if the vault does not
  * have the object.
  */
-export async function copyVaultObject(
+export async function copyVaultObjectIfPresent(
   target: MemberBucket,
   from: S3Bucket,
   key: string,
   { item, signal }: PutRequest,
 ): Promise<boolean> {
   const source = await statVaultObject(target, from, key);
-  if (source !== undefined) await copyParts(target, source, { item, signal });
+  if (source !== undefined) await copyViaMultipartUpload(target, source, { item, signal });
   return source !== undefined;
 }
 
 /** Rejects with `HistoryDamaged` if the object is missing, or if its size or digest is not the sealed one. */
-async function statSealedObject(target: MemberBucket, bucket: S3Bucket, item: Deliverable): Promise<CopySource> {
+async function statAndVerifySealedObject(
+  target: MemberBucket,
+  bucket: S3Bucket,
+  item: Deliverable,
+): Promise<CopySource> {
   const found = await statVaultObject(target, bucket, item.key);
   if (found === undefined) throw createMissingObjectError(item);
   const sealed = toBase64Digest(item);
@@ -80,7 +84,11 @@ async function statVaultObject(
  * S3 User Guide), or takes `If-None-Match` (CopyObject, S3 API reference). CopyObject also copies annotations, which
  * needs more permissions.
  */
-async function copyParts(target: MemberBucket, source: CopySource, { item, signal }: PutRequest): Promise<Stored> {
+async function copyViaMultipartUpload(
+  target: MemberBucket,
+  source: CopySource,
+  { item, signal }: PutRequest,
+): Promise<Stored> {
   const checksumParams = { ChecksumAlgorithm: 'CRC64NVME', ChecksumType: 'FULL_OBJECT' } as const;
   const begin = new CreateMultipartUploadCommand({ ...getNewObjectParams(target, item.key), ...checksumParams });
   const timeout = target.copyWithin === undefined ? undefined : AbortSignal.timeout(target.copyWithin);
@@ -91,9 +99,9 @@ async function copyParts(target: MemberBucket, source: CopySource, { item, signa
     const parts = splitIntoParts(source.size).map((part) =>
       limit(() => copyPart(target, source, { upload, part }, stopSignal)),
     );
-    const copied = await awaitAllOrAbort(parts, failed);
+    const copied = await awaitAllAndAbortOnFailure(parts, failed);
     signal.throwIfAborted();
-    return completeUpload(target, upload, copied);
+    return completeUploadIfKeyAbsent(target, upload, copied);
   }).catch((error: unknown) => {
     throw timeout !== undefined && error === timeout.reason ? createCopyTimeoutError(target, item) : error;
   });

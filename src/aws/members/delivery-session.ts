@@ -44,7 +44,7 @@ export function buildSessionPolicy({
     `arn:${parseArnPartition(roleArn)}:s3:::${of}${key === undefined ? '' : `/${key}`}`;
   const buildViaS3Condition = (at: string) => ({ StringLike: { 'kms:ViaService': buildViaServicePattern('s3', at) } });
   const owned = { StringEquals: { 's3:ResourceAccount': account } };
-  const allow = (Action: readonly string[], Resource: readonly string[], Condition?: object) => ({
+  const buildAllowStatement = (Action: readonly string[], Resource: readonly string[], Condition?: object) => ({
     Effect: 'Allow',
     Action,
     Resource,
@@ -58,28 +58,30 @@ export function buildSessionPolicy({
   return {
     Version: '2012-10-17',
     Statement: [
-      allow(
+      buildAllowStatement(
         add,
         [isRead ? canaries : share, ...(isCheck ? [buildS3Arn(bucket, getKeyOutsidePrefix(prefix))] : [])],
         owned,
       ),
-      ...(isRead ? [allow(['s3:GetObject'], [share], owned)] : []),
-      ...(isCheck ? [allow(['s3:DeleteObject'], [canaries], owned)] : []),
+      ...(isRead ? [buildAllowStatement(['s3:GetObject'], [share], owned)] : []),
+      ...(isCheck ? [buildAllowStatement(['s3:DeleteObject'], [canaries], owned)] : []),
       ...(kmsKey === undefined
         ? []
-        : [allow(['kms:GenerateDataKey', 'kms:Decrypt'], [kmsKey], buildViaS3Condition(region))]),
+        : [buildAllowStatement(['kms:GenerateDataKey', 'kms:Decrypt'], [kmsKey], buildViaS3Condition(region))]),
       ...(source === undefined
         ? []
         : [
-            allow(
+            buildAllowStatement(
               ['s3:GetObject'],
               SHARED_KEYS.map((key) => buildS3Arn(source.bucket, source.prefix + key)),
             ),
             // Without s3:ListBucket, S3 answers 403 for a missing object (HeadObject, S3 API reference).
-            allow(['s3:ListBucket'], [buildS3Arn(source.bucket)]),
+            buildAllowStatement(['s3:ListBucket'], [buildS3Arn(source.bucket)]),
           ]),
       // The vault may be in another Region than the member's bucket.
-      ...(source?.kmsKey === undefined ? [] : [allow(['kms:Decrypt'], [source.kmsKey], buildViaS3Condition('*'))]),
+      ...(source?.kmsKey === undefined
+        ? []
+        : [buildAllowStatement(['kms:Decrypt'], [source.kmsKey], buildViaS3Condition('*'))]),
     ],
   };
 }

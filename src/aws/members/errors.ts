@@ -65,7 +65,7 @@ const CALLER_ERRORS = [
 const isCredentialsOrClockError = (error: unknown): boolean => hasErrorName(error, ...CALLER_ERRORS);
 
 /** Translates an error from a call to a member's bucket. Errors that are not from S3 are returned unchanged. */
-export function translateMemberError(target: MemberBucket, error: unknown): unknown {
+export function translateMemberS3Error(target: MemberBucket, error: unknown): unknown {
   if (!isS3OrNetworkError(error)) return error;
   const detail = formatS3Error(error);
   if (isCredentialsOrClockError(error))

@@ -31,7 +31,7 @@ export const createNoSuchBucketFault = ({ bucket }: BucketInfo): MemberFault =>
       'another one now, register it again: everything is delivered anew.',
   );
 
-export const createEmptiedFault = ({ url }: BucketInfo): MemberFault =>
+export const createBucketEmptiedFault = ({ url }: BucketInfo): MemberFault =>
   createFault(
     EMPTIED,
     `the files of our first check in ${url} are gone: the bucket was emptied or created again`,
@@ -60,7 +60,10 @@ export const createKeyUnusableFault = ({ url, kmsKey }: BucketInfo, detail: stri
   );
 
 /** `encryption` is the encryption that S3 reported, if any. */
-export const createWrongKeyFault = ({ url, kmsKey }: BucketInfo, encryption: string | undefined): MemberFault =>
+export const createWrongEncryptionKeyFault = (
+  { url, kmsKey }: BucketInfo,
+  encryption: string | undefined,
+): MemberFault =>
   createFault(
     'ANOTHER_KEY',
     `${url} encrypts with ${encryption ?? 'nothing that it names'} and not with ${kmsKey ?? 'SSE-S3'}`,

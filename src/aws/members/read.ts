@@ -4,13 +4,13 @@ import { sha256 } from '../../io/digest.ts';
 import { getHttpStatus, hasErrorName } from '../s3/errors.ts';
 import { getObjectParams, type MemberBucket } from './bucket.ts';
 import { createTimestampedCanary, writeCanary } from './check.ts';
-import { formatS3Error, translateMemberError, withS3Retry } from './errors.ts';
+import { formatS3Error, translateMemberS3Error, withS3Retry } from './errors.ts';
 
 /**
  * Streams an object from the member's bucket. Returns undefined for 404, and for 403, which S3 returns for a missing
  * object if we may not list. A broken stream is not resumed: the caller hashes the bytes, so it starts over.
  */
-export async function readMemberObject(
+export async function streamMemberObjectIfReadable(
   target: MemberBucket,
   key: string,
   signal: AbortSignal,
@@ -22,7 +22,7 @@ export async function readMemberObject(
     return translateStreamErrors(target, Body as unknown as AsyncIterable<Uint8Array>, signal);
   } catch (error) {
     signal.throwIfAborted();
-    const translated = translateMemberError(target, error);
+    const translated = translateMemberS3Error(target, error);
     const isMissingOrDenied = translated instanceof MemberRefused && [403, 404].includes(getHttpStatus(error) ?? 0);
     if (isMissingOrDenied && !hasErrorName(error, 'NoSuchBucket')) return undefined;
     throw translated;
@@ -30,10 +30,14 @@ export async function readMemberObject(
 }
 
 /** Whether we can read a canary back as it was written. */
-export async function canReadCanary(target: MemberBucket, now: Date, signal: AbortSignal): Promise<boolean> {
+export async function writeCanaryAndCheckReadBack(
+  target: MemberBucket,
+  now: Date,
+  signal: AbortSignal,
+): Promise<boolean> {
   const canary = createTimestampedCanary(now);
   await writeCanary(target, canary, signal);
-  const chunks = await readMemberObject(target, canary.key, signal);
+  const chunks = await streamMemberObjectIfReadable(target, canary.key, signal);
   if (chunks === undefined) return false;
   return sha256(Buffer.concat(await Array.fromAsync(chunks))) === canary.sha256;
 }

@@ -1,12 +1,12 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Deliverable, Destination, Stored } from '../../core/members/delivery.ts';
 import type { Clock } from '../../core/ports.ts';
-import { createS3Bucket, type S3Bucket } from '../s3/bucket.ts';
-import { assertValidRegistration, type MemberBucket, type RetryPacing, type S3DestinationOptions } from './bucket.ts';
-import { checkBucket } from './check.ts';
+import { createS3BucketContext, type S3Bucket } from '../s3/bucket.ts';
+import { assertValidBucketSettings, type MemberBucket, type RetryPacing, type S3DestinationOptions } from './bucket.ts';
+import { probeMemberBucketForFaults } from './check.ts';
 import { copySealedObject } from './copy.ts';
-import { translateMemberError } from './errors.ts';
-import { canReadCanary, readMemberObject } from './read.ts';
+import { translateMemberS3Error } from './errors.ts';
+import { streamMemberObjectIfReadable, writeCanaryAndCheckReadBack } from './read.ts';
 import { type Body, MAX_SINGLE_PUT_BYTES, uploadIfAbsent } from './stream.ts';
 
 export type { RetryPacing, S3DestinationOptions } from './bucket.ts';
@@ -28,13 +28,14 @@ export function createS3Destination(options: S3DestinationOptions, clock: Clock)
   const { source, prober = options.client, reader = options.client, wasSound = false, ...rest } = options;
   const { bucket, prefix, pace = DEFAULT_PACING, partsFrom = MAX_SINGLE_PUT_BYTES } = rest;
   const target: MemberBucket = { ...rest, pace, partsFrom, url: `s3://${bucket}/${prefix}` };
-  const from = source === undefined ? undefined : createS3Bucket(source);
+  const from = source === undefined ? undefined : createS3BucketContext(source);
   return {
     url: target.url,
-    put: (item, body, signal) => putMemberObject(target, from, { item, body, signal }),
-    check: (signal) => checkBucket({ ...target, client: prober }, { from, now: clock.now(), wasSound, signal }),
-    read: (key, signal) => readMemberObject({ ...target, client: reader }, key, signal),
-    mayRead: (signal) => canReadCanary({ ...target, client: reader }, clock.now(), signal),
+    put: (item, body, signal) => uploadOrCopyToMember(target, from, { item, body, signal }),
+    check: (signal) =>
+      probeMemberBucketForFaults({ ...target, client: prober }, { from, now: clock.now(), wasSound, signal }),
+    read: (key, signal) => streamMemberObjectIfReadable({ ...target, client: reader }, key, signal),
+    mayRead: (signal) => writeCanaryAndCheckReadBack({ ...target, client: reader }, clock.now(), signal),
   };
 }
 
@@ -44,14 +45,14 @@ interface PutWithBody {
   readonly signal: AbortSignal;
 }
 
-async function putMemberObject(
+async function uploadOrCopyToMember(
   target: MemberBucket,
   from: S3Bucket | undefined,
   request: PutWithBody,
 ): Promise<Stored> {
   const { item, body, signal } = request;
   signal.throwIfAborted();
-  assertValidRegistration(target);
+  assertValidBucketSettings(target);
   try {
     // In-memory bytes are uploaded with their digest, which a server-side copy would not check. An empty object has no
     // parts to copy.
@@ -60,7 +61,7 @@ async function putMemberObject(
     return await copySealedObject(target, from, request);
   } catch (error) {
     if (error instanceof BodyStreamError) throw error.cause;
-    throw error === signal.reason ? error : translateMemberError(target, error);
+    throw error === signal.reason ? error : translateMemberS3Error(target, error);
   }
 }
 

@@ -3,11 +3,17 @@ import { Readable } from 'node:stream';
 import { CreateMultipartUploadCommand, PutObjectCommand, UploadPartCommand } from '@aws-sdk/client-s3';
 import { createChangedObjectError, type Deliverable, type Stored } from '../../core/members/delivery.ts';
 import { getHttpStatus } from '../s3/errors.ts';
-import { type Part, sendParts } from '../s3/multipart.ts';
+import { type Part, splitAndUploadParts } from '../s3/multipart.ts';
 import { MAX_PARTS } from '../s3/part-sizes.ts';
-import { getNewObjectParams, type MemberBucket, type PutRequest, toBase64Digest, toWriteResult } from './bucket.ts';
+import {
+  getNewObjectParams,
+  type MemberBucket,
+  type PutRequest,
+  toBase64Digest,
+  verifyResponseAndBuildWriteResult,
+} from './bucket.ts';
 import { withS3Retry } from './errors.ts';
-import { completeUpload, withMultipartUpload } from './upload.ts';
+import { completeUploadIfKeyAbsent, withMultipartUpload } from './upload.ts';
 
 export type Body = () => AsyncIterable<Uint8Array>;
 
@@ -54,25 +60,32 @@ async function uploadInOneRequest(
     }
   }
   // Once the last byte is sent, an abort is ignored: only S3's response shows whether the object was written.
-  const stop = () => bodySent || broken.abort(signal.reason);
-  signal.addEventListener('abort', stop, { once: true });
+  const abortUnlessBodySent = () => bodySent || broken.abort(signal.reason);
+  signal.addEventListener('abort', abortUnlessBodySent, { once: true });
   const stream = Readable.from(streamVerifiedBody());
   // The error is reported through `broken`.
   stream.on('error', () => {});
   try {
     const object = { ...getNewObjectParams(target, item.key), ChecksumSHA256: toBase64Digest(item), IfNoneMatch: '*' };
-    const command = addPayloadDigest(new PutObjectCommand({ ...object, Body: stream, ContentLength: item.size }), item);
-    return toWriteResult(target, await target.client.send(command, { abortSignal: broken.signal }), item);
+    const command = addContentSha256Header(
+      new PutObjectCommand({ ...object, Body: stream, ContentLength: item.size }),
+      item,
+    );
+    return verifyResponseAndBuildWriteResult(
+      target,
+      await target.client.send(command, { abortSignal: broken.signal }),
+      item,
+    );
   } catch (error) {
     throw broken.signal.aborted ? broken.signal.reason : error;
   } finally {
-    signal.removeEventListener('abort', stop);
+    signal.removeEventListener('abort', abortUnlessBodySent);
     stream.destroy();
   }
 }
 
 /** S3 checks the body against this digest before it makes the object. */
-function addPayloadDigest(command: PutObjectCommand, { sha256 }: Deliverable): PutObjectCommand {
+function addContentSha256Header(command: PutObjectCommand, { sha256 }: Deliverable): PutObjectCommand {
   command.middlewareStack.add(
     (next) => (args) => {
       (args.request as { headers: Record<string, string> }).headers['x-amz-content-sha256'] = sha256;
@@ -117,13 +130,18 @@ async function uploadInParts(target: MemberBucket, { item, signal }: PutRequest,
     ...FULL_OBJECT_CHECKSUM,
   });
   return withMultipartUpload(target, begin, signal, async (upload) => {
-    const send = (part: Part, stopSignal: AbortSignal) => {
+    const uploadPartWithRetry = (part: Part, stopSignal: AbortSignal) => {
       const request = new UploadPartCommand({ ...upload.at, ...part });
       return withS3Retry(target, stopSignal, () => target.client.send(request, { abortSignal: stopSignal }));
     };
-    const { Parts, ChecksumCRC32 } = await sendParts(verifyBodyStream(item, body(), true), () => length, signal, send);
+    const { Parts, ChecksumCRC32 } = await splitAndUploadParts(
+      verifyBodyStream(item, body(), true),
+      () => length,
+      signal,
+      uploadPartWithRetry,
+    );
     // An `asClaim` item is a single part, already verified on upload. Some servers reject a full-object checksum for it.
-    return completeUpload(
+    return completeUploadIfKeyAbsent(
       target,
       upload,
       Parts,

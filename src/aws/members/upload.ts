@@ -7,7 +7,7 @@ import {
 } from '@aws-sdk/client-s3';
 import type { Stored } from '../../core/members/delivery.ts';
 import { getHttpStatus, hasErrorName } from '../s3/errors.ts';
-import { type MemberBucket, toWriteResult, verifyEncryption } from './bucket.ts';
+import { type MemberBucket, requireRegisteredEncryption, verifyResponseAndBuildWriteResult } from './bucket.ts';
 import { isRetryableS3Error, withS3Retry } from './errors.ts';
 
 /** A multipart upload in progress. The object is not visible yet. */
@@ -25,7 +25,7 @@ export const withMultipartUpload = (
   signal: AbortSignal,
   work: (upload: Upload) => Promise<Stored>,
 ): Promise<Stored> =>
-  withS3Retry(target, signal, () => attemptUpload(target, begin, signal, work), isConditionalConflict);
+  withS3Retry(target, signal, () => runMultipartUploadOnce(target, begin, signal, work), isConditionalConflict);
 
 /**
  * "On a 409 failure you should re-initiate the multipart upload with CreateMultipartUpload and re-upload each part"
@@ -33,7 +33,7 @@ export const withMultipartUpload = (
  */
 const isConditionalConflict = (error: unknown): boolean => hasErrorName(error, 'ConditionalRequestConflict');
 
-async function attemptUpload(
+async function runMultipartUploadOnce(
   target: MemberBucket,
   begin: CreateMultipartUploadCommand,
   signal: AbortSignal,
@@ -43,7 +43,7 @@ async function attemptUpload(
   const response = await withS3Retry(target, signal, () => target.client.send(begin, { abortSignal: signal }));
   const upload = { Bucket, Key, ExpectedBucketOwner: target.account, UploadId: response.UploadId };
   try {
-    return await work({ at: upload, encryption: verifyEncryption(target, response) });
+    return await work({ at: upload, encryption: requireRegisteredEncryption(target, response) });
   } catch (error) {
     // If the abort fails, the bucket's lifecycle rule removes the upload. The caller must get the original error.
     await target.client.send(new AbortMultipartUploadCommand(upload)).catch(() => {});
@@ -56,7 +56,7 @@ async function attemptUpload(
  * lost response finds the key taken, we may not read the object, so the upload shows who wrote it: if the upload still
  * exists, another writer did; if it is gone, it became the object. `checksum` covers the full object.
  */
-export async function completeUpload(
+export async function completeUploadIfKeyAbsent(
   target: MemberBucket,
   upload: Upload,
   Parts: CompletedPart[],
@@ -65,20 +65,20 @@ export async function completeUpload(
   let sent = 0;
   try {
     const request = { ...upload.at, ...checksum, IfNoneMatch: '*', MultipartUpload: { Parts } };
-    const complete = () => {
+    const sendCompleteRequest = () => {
       sent += 1;
       return target.client.send(new CompleteMultipartUploadCommand(request));
     };
     const response = await withS3Retry(
       target,
       undefined,
-      complete,
+      sendCompleteRequest,
       (error) => isRetryableS3Error(error) && !isConditionalConflict(error),
     );
-    return toWriteResult(target, response);
+    return verifyResponseAndBuildWriteResult(target, response);
   } catch (error) {
     if (getHttpStatus(error) !== 412) throw error;
-    const gone = await abortAndCheckIfGone(target, upload);
+    const gone = await abortUploadAndCheckIfAlreadyGone(target, upload);
     if (sent === 1 || !gone) return { outcome: 'there' };
     const { encryption } = upload;
     return { outcome: 'written', ...(encryption === undefined ? {} : { encryption }) };
@@ -86,7 +86,7 @@ export async function completeUpload(
 }
 
 /** Aborts an upload, and returns true if it was already gone. Never retries: a retry would see the first abort. */
-async function abortAndCheckIfGone(target: MemberBucket, { at }: Upload): Promise<boolean> {
+async function abortUploadAndCheckIfAlreadyGone(target: MemberBucket, { at }: Upload): Promise<boolean> {
   try {
     await target.client.send(new AbortMultipartUploadCommand(at));
     return false;

@@ -14,9 +14,7 @@ export type ReadRdsTopology = (source: RdsSource) => Promise<RdsReplicationInfo>
 export const createTopologyReader =
   (client: RDSClient): ReadRdsTopology =>
   async ({ kind, id }) => {
-    const found = await (kind === 'cluster'
-      ? describeClusterTopology(client, id)
-      : describeInstanceTopology(client, id));
+    const found = await (kind === 'cluster' ? fetchClusterTopology(client, id) : fetchInstanceTopology(client, id));
     if (found !== undefined) return found;
     throw new SourceUnusable(`RDS has no ${kind} ${id} in this account and Region`, 'Correct its name in the config.');
   };
@@ -24,7 +22,7 @@ export const createTopologyReader =
 /** The SDK's default chain supplies credentials, and the Region if absent. */
 export const openTopologyReader = (region?: string): ReadRdsTopology => createTopologyReader(createRdsClient(region));
 
-async function describeInstanceTopology(client: RDSClient, id: string): Promise<RdsReplicationInfo | undefined> {
+async function fetchInstanceTopology(client: RDSClient, id: string): Promise<RdsReplicationInfo | undefined> {
   const command = new DescribeDBInstancesCommand({ DBInstanceIdentifier: id });
   const found = (await callRdsIgnoringError(id, 'DBInstanceNotFound', () => client.send(command)))?.DBInstances?.[0];
   if (found === undefined) return undefined;
@@ -32,7 +30,7 @@ async function describeInstanceTopology(client: RDSClient, id: string): Promise<
   return { engine, multiAz: MultiAZ === true, replicas };
 }
 
-async function describeClusterTopology(client: RDSClient, id: string): Promise<RdsReplicationInfo | undefined> {
+async function fetchClusterTopology(client: RDSClient, id: string): Promise<RdsReplicationInfo | undefined> {
   const command = new DescribeDBClustersCommand({ DBClusterIdentifier: id });
   const found = (await callRdsIgnoringError(id, 'DBClusterNotFound', () => client.send(command)))?.DBClusters?.[0];
   if (found === undefined) return undefined;

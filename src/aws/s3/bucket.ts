@@ -1,5 +1,5 @@
 import type { ObjectLockMode, S3Client } from '@aws-sdk/client-s3';
-import { checkKey, checkPrefix } from '../../vault/keys.ts';
+import { assertValidKey, assertValidPrefix } from '../../vault/keys.ts';
 import { getUploadPartSize, type Part } from './part-sizes.ts';
 
 /** How long an object is locked against deletion and change. */
@@ -33,7 +33,7 @@ export interface S3Bucket extends S3VaultOptions {
   readonly at: { readonly Bucket: string; readonly ExpectedBucketOwner?: string };
 }
 
-export function createS3Bucket(options: S3VaultOptions): S3Bucket {
+export function createS3BucketContext(options: S3VaultOptions): S3Bucket {
   const { bucket, account, prefix = '', partSize = getUploadPartSize } = options;
   const folder = prefix === '' || prefix.endsWith('/') ? prefix : `${prefix}/`;
   return {
@@ -47,7 +47,7 @@ export function createS3Bucket(options: S3VaultOptions): S3Bucket {
 
 /** Parameters of a call about one object. Throws `InvalidKey`. */
 export function getObjectParams(bucket: S3Bucket, key: string) {
-  checkKey(key);
+  assertValidKey(key);
   return { ...bucket.at, Key: bucket.prefix + key };
 }
 
@@ -76,6 +76,6 @@ export function getCopySourceParams({ bucket, key, size, etag }: CopySource, { s
 
 /** Prepends the vault's folder to a listing prefix. Throws `InvalidKey`. */
 export function getListPrefix(bucket: S3Bucket, prefix: string): string {
-  checkPrefix(prefix);
+  assertValidPrefix(prefix);
   return bucket.prefix + prefix;
 }

@@ -1,5 +1,5 @@
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
-import { createRequestHandler } from '../request-handler.ts';
+import { createProxyAwareRequestHandler } from '../request-handler.ts';
 import { hasErrorName } from './errors.ts';
 
 export interface S3Connection {
@@ -44,7 +44,7 @@ const EXTRA_RETRYABLE_ERRORS: readonly string[] = ['ConditionalRequestConflict',
 
 const buildClientConfig = ({ region, endpoint, credentials }: S3Connection) => ({
   ...S3_LIMITS,
-  requestHandler: createRequestHandler(S3_LIMITS.requestHandler),
+  requestHandler: createProxyAwareRequestHandler(S3_LIMITS.requestHandler),
   ...(region === undefined ? {} : { region }),
   ...(endpoint === undefined ? {} : { endpoint, forcePathStyle: true }),
   ...(credentials === undefined ? {} : { credentials }),

@@ -22,7 +22,12 @@ export function getNewObjectParams(bucket: S3Bucket, key: string, writeId: strin
  * Runs the call that makes an object visible under its key. Resolves to false if another writer owns the key. After a
  * lost response, the SDK's retry may collide with our own object, so in unclear cases the stored write id decides.
  */
-export async function commitWrite(bucket: S3Bucket, key: string, writeId: string, call: () => Promise<unknown>) {
+export async function tryCommitConditionalWrite(
+  bucket: S3Bucket,
+  key: string,
+  writeId: string,
+  call: () => Promise<unknown>,
+) {
   try {
     await call();
     return true;

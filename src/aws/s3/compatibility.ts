@@ -7,9 +7,9 @@ import {
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
 import { VaultUnfit } from '../../core/vault.ts';
-import { createS3Bucket, getListPrefix, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
+import { createS3BucketContext, getListPrefix, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
 import { getNewObjectParams } from './commit.ts';
-import { callS3, getHttpStatus } from './errors.ts';
+import { awaitS3AndTranslateErrors, getHttpStatus } from './errors.ts';
 import { listObjects, statObject } from './read.ts';
 import { putObjectOnce } from './write.ts';
 
@@ -28,8 +28,8 @@ const buildCanaryBody = (text: string): Uint8Array => Buffer.from(`Written by Le
  * objects. On AWS it tests nothing and resolves to false. With `retest`, a bucket that passed before is tested again.
  * Rejects with `VaultUnfit` or `VaultUnavailable`.
  */
-export async function testS3Compatibility(options: S3VaultOptions, retest = false): Promise<boolean> {
-  const bucket = createS3Bucket(options);
+export async function testCompatibilityIfNotAws(options: S3VaultOptions, retest = false): Promise<boolean> {
+  const bucket = createS3BucketContext(options);
   const passedBefore = (await statObject(bucket, PASSED_KEY)) !== undefined;
   // The SDK sets `isCustomEndpoint` during the first request, however the endpoint was configured.
   if (bucket.client.config.isCustomEndpoint !== true) return false;
@@ -92,14 +92,14 @@ async function assertMultipartIsWriteOnce(bucket: S3Bucket): Promise<void> {
 /** Checks that listings return all new objects in order, honor a start key, and paginate correctly. */
 async function assertListingsComplete(bucket: S3Bucket): Promise<void> {
   const expected = [FIRST_TEST_KEY, SECOND_TEST_KEY].join();
-  const joinKeys = async (found: AsyncIterable<{ readonly key: string }>): Promise<string> =>
+  const joinKeysExceptPassedMarker = async (found: AsyncIterable<{ readonly key: string }>): Promise<string> =>
     (await Array.fromAsync(found, ({ key }) => key)).filter((key) => key !== PASSED_KEY).join();
-  const listed = await joinKeys(listObjects(bucket, FOLDER));
+  const listed = await joinKeysExceptPassedMarker(listObjects(bucket, FOLDER));
   if (listed !== expected)
     throw createVaultUnfitError(bucket, 'lists fewer objects than there are, or in the wrong order');
-  if ((await joinKeys(listObjects(bucket, FOLDER, FIRST_TEST_KEY))) !== SECOND_TEST_KEY)
+  if ((await joinKeysExceptPassedMarker(listObjects(bucket, FOLDER, FIRST_TEST_KEY))) !== SECOND_TEST_KEY)
     throw createVaultUnfitError(bucket, 'cannot begin a listing after a key');
-  if ((await joinKeys(listOneKeyPerPage(bucket))) !== expected)
+  if ((await joinKeysExceptPassedMarker(listOneKeyPerPage(bucket))) !== expected)
     throw createVaultUnfitError(bucket, 'repeats or skips objects on the next page of a listing');
 }
 
@@ -116,7 +116,10 @@ async function* listOneKeyPerPage(bucket: S3Bucket): AsyncGenerator<{ readonly k
       MaxKeys: 1,
       ...next,
     });
-    const { Contents = [], NextContinuationToken } = await callS3(bucket, bucket.client.send(command));
+    const { Contents = [], NextContinuationToken } = await awaitS3AndTranslateErrors(
+      bucket,
+      bucket.client.send(command),
+    );
     for (const { Key = '' } of Contents) yield { key: Key.slice(bucket.prefix.length) };
     if (NextContinuationToken === undefined) return;
     token = NextContinuationToken;

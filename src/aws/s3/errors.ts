@@ -60,7 +60,11 @@ const remedies: Readonly<Record<string, string>> = {
 };
 
 /** Awaits a call to S3. Throws `VaultUnavailable` with a remedy if it fails, or the reason of `signal`. */
-export async function callS3<T>(bucket: S3Bucket, request: Promise<T>, signal?: AbortSignal): Promise<T> {
+export async function awaitS3AndTranslateErrors<T>(
+  bucket: S3Bucket,
+  request: Promise<T>,
+  signal?: AbortSignal,
+): Promise<T> {
   try {
     return await request;
   } catch (error) {
@@ -69,7 +73,7 @@ export async function callS3<T>(bucket: S3Bucket, request: Promise<T>, signal?: 
   }
 }
 
-/** Like `callS3`, but resolves to undefined if the error has the given `name`. */
+/** Like `awaitS3AndTranslateErrors`, but resolves to undefined if the error has the given `name`. */
 export async function callS3IgnoringError<T>(
   bucket: S3Bucket,
   name: string,

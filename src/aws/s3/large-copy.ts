@@ -4,18 +4,24 @@ import { CompleteMultipartUploadCommand, HeadObjectCommand, UploadPartCopyComman
 import pLimit from 'p-limit';
 import { KeyTaken, NoSuchKey } from '../../core/vault.ts';
 import type { LargeCopy } from '../../vault/copies/copy-object.ts';
-import { awaitAllOrAbort } from '../await-all.ts';
+import { awaitAllAndAbortOnFailure } from '../await-all.ts';
 import {
   type CopySource,
-  createS3Bucket,
+  createS3BucketContext,
   getCopySourceParams,
   getObjectParams,
   type S3Bucket,
   type S3VaultOptions,
 } from './bucket.ts';
-import { commitWrite } from './commit.ts';
-import { callS3, callS3IgnoringError, hasErrorName } from './errors.ts';
-import { abortUpload, beginUpload, encodeCrc32, getCompleteUploadParams, type Upload } from './multipart.ts';
+import { tryCommitConditionalWrite } from './commit.ts';
+import { awaitS3AndTranslateErrors, callS3IgnoringError, hasErrorName } from './errors.ts';
+import {
+  abortUploadIgnoringErrors,
+  beginUploadIfKeyAbsent,
+  encodeCrc32AsBase64,
+  getCompleteUploadParams,
+  type Upload,
+} from './multipart.ts';
 import { type Part, splitIntoParts } from './part-sizes.ts';
 import { readObject } from './read.ts';
 
@@ -33,14 +39,16 @@ interface Digests {
  * copies neither tags nor metadata. We read the object once to hash it, and S3 compares the copy with our CRC-32 before
  * completing the upload. The client of `to` must be in its bucket's Region and have permission to read `from`.
  */
-export function createS3LargeCopy(from: S3VaultOptions, to: S3VaultOptions, partBytes?: number): LargeCopy {
-  const bucket = createS3Bucket(from);
-  const target = createS3Bucket(to);
+export function createS3MultipartCopier(from: S3VaultOptions, to: S3VaultOptions, partBytes?: number): LargeCopy {
+  const bucket = createS3BucketContext(from);
+  const target = createS3BucketContext(to);
   return {
     atLeast: target.partSize(0),
     copy: async (key, sha256, signal) => {
       const source = await statCopySource(bucket, key);
-      return (await copyAndVerify(source, target, { sha256, partBytes, aborted: signal })) ? source.size : undefined;
+      return (await copyIfDigestMatches(source, target, { sha256, partBytes, aborted: signal }))
+        ? source.size
+        : undefined;
     },
   };
 }
@@ -60,7 +68,7 @@ async function computeDigests({ bucket, key }: CopySource, signal: AbortSignal):
     hash.update(chunk);
     crc = crc32(chunk, crc);
   }
-  return { sha256: hash.digest('hex'), crc32: encodeCrc32(crc) };
+  return { sha256: hash.digest('hex'), crc32: encodeCrc32AsBase64(crc) };
 }
 
 interface CopyOptions {
@@ -70,7 +78,7 @@ interface CopyOptions {
 }
 
 /** Reads and copies at the same time. Resolves to false, and aborts the copy, if the digest differs. */
-async function copyAndVerify(
+async function copyIfDigestMatches(
   source: CopySource,
   target: S3Bucket,
   { sha256, partBytes, aborted }: CopyOptions,
@@ -78,23 +86,23 @@ async function copyAndVerify(
   const writeId = randomUUID();
   const failed = new AbortController();
   const signal = AbortSignal.any([aborted, failed.signal]);
-  const upload = await beginUpload(target, source.key, writeId, signal);
+  const upload = await beginUploadIfKeyAbsent(target, source.key, writeId, signal);
   let committed = false;
   try {
     const limit = pLimit(PART_CONCURRENCY);
     const copying = splitIntoParts(source.size, partBytes).map((part) =>
       limit(() => copyPart(source, target, upload, part, signal)),
     );
-    const [digests, ...Parts] = await awaitAllOrAbort([computeDigests(source, signal), ...copying], failed);
+    const [digests, ...Parts] = await awaitAllAndAbortOnFailure([computeDigests(source, signal), ...copying], failed);
     if (sha256 !== undefined && digests.sha256 !== sha256) return false;
     const request = getCompleteUploadParams(upload, { Parts, size: source.size, ChecksumCRC32: digests.crc32 });
-    committed = await commitWrite(target, source.key, writeId, () =>
+    committed = await tryCommitConditionalWrite(target, source.key, writeId, () =>
       target.client.send(new CompleteMultipartUploadCommand(request)),
     );
     if (!committed) throw new KeyTaken(source.key);
     return true;
   } finally {
-    if (!committed) await abortUpload(target, upload);
+    if (!committed) await abortUploadIgnoringErrors(target, upload);
   }
 }
 
@@ -105,6 +113,6 @@ async function copyPart(source: CopySource, target: S3Bucket, upload: Upload, pa
   const response = sent.catch((error) => {
     throw hasErrorName(error, 'NoSuchKey') ? new NoSuchKey(source.key, { cause: error }) : error;
   });
-  const { CopyPartResult: { ETag, ChecksumCRC32 } = {} } = await callS3(target, response, signal);
+  const { CopyPartResult: { ETag, ChecksumCRC32 } = {} } = await awaitS3AndTranslateErrors(target, response, signal);
   return { PartNumber: part.number, ETag, ChecksumCRC32 };
 }

@@ -4,7 +4,7 @@ import { KeyTaken } from '../../core/vault.ts';
 import { splitIntoBlocks } from '../../vault/blocks.ts';
 import { getObjectParams, type S3Bucket } from './bucket.ts';
 import { getNewObjectParams } from './commit.ts';
-import { callS3 } from './errors.ts';
+import { awaitS3AndTranslateErrors } from './errors.ts';
 import { statObject } from './read.ts';
 
 /** Two parts in flight keep the connection busy while the next is buffered, so three parts are in memory. */
@@ -29,7 +29,7 @@ export interface SentParts {
  * `@aws-sdk/lib-storage` is not used, because it does not grow the part size for a body of unknown length, and because
  * it completes uploads without a full-object checksum.
  */
-export async function sendParts(
+export async function splitAndUploadParts(
   body: AsyncIterable<Uint8Array>,
   partSize: (index: number) => number,
   aborted: AbortSignal,
@@ -50,7 +50,7 @@ export async function sendParts(
     for await (const Body of splitIntoBlocks(body, acquireBuffer, signal)) {
       while (sending.size === PART_CONCURRENCY) await Promise.race(sending);
       signal.throwIfAborted();
-      const part = { PartNumber: Parts.length + 1, ChecksumCRC32: encodeCrc32(crc32(Body)) };
+      const part = { PartNumber: Parts.length + 1, ChecksumCRC32: encodeCrc32AsBase64(crc32(Body)) };
       const completed: CompletedPart = part;
       Parts.push(completed);
       size += Body.length;
@@ -66,7 +66,7 @@ export async function sendParts(
     }
     await Promise.all(sending);
     signal.throwIfAborted();
-    return { Parts, size, ChecksumCRC32: encodeCrc32(crc) };
+    return { Parts, size, ChecksumCRC32: encodeCrc32AsBase64(crc) };
   } finally {
     failed.abort();
     await Promise.all(sending);
@@ -77,7 +77,7 @@ export async function sendParts(
 export type Upload = ReturnType<typeof getObjectParams> & { readonly UploadId: string | undefined };
 
 /** Starts a multipart upload. Throws `KeyTaken` if the key already exists. */
-export async function beginUpload(
+export async function beginUploadIfKeyAbsent(
   bucket: S3Bucket,
   key: string,
   writeId: string,
@@ -90,7 +90,7 @@ export async function beginUpload(
     ChecksumType: 'FULL_OBJECT',
   } as const;
   const response = bucket.client.send(new CreateMultipartUploadCommand(request), { abortSignal: signal });
-  const { UploadId } = await callS3(bucket, response, signal);
+  const { UploadId } = await awaitS3AndTranslateErrors(bucket, response, signal);
   return { ...getObjectParams(bucket, key), UploadId };
 }
 
@@ -105,11 +105,11 @@ export const getCompleteUploadParams = (upload: Upload, { Parts, size, ChecksumC
 });
 
 /** Ignores errors, so that the caller reports the original failure. A later sweep removes a leftover upload. */
-export async function abortUpload(bucket: S3Bucket, upload: Upload): Promise<void> {
+export async function abortUploadIgnoringErrors(bucket: S3Bucket, upload: Upload): Promise<void> {
   await bucket.client.send(new AbortMultipartUploadCommand(upload)).catch(() => {});
 }
 
-export function encodeCrc32(crc: number): string {
+export function encodeCrc32AsBase64(crc: number): string {
   const bytes = Buffer.alloc(4);
   bytes.writeUInt32BE(crc);
   return bytes.toString('base64');

@@ -1,16 +1,16 @@
 import { types } from 'node:util';
 import { type _Object, GetObjectCommand, ListObjectsV2Command } from '@aws-sdk/client-s3';
 import { type ByteRange, NoSuchKey, type StoredObject, VaultUnavailable } from '../../core/vault.ts';
-import { checkRange } from '../../vault/get-small.ts';
-import { isKey } from '../../vault/keys.ts';
+import { assertValidByteRange } from '../../vault/get-small.ts';
+import { isValidKey } from '../../vault/keys.ts';
 import { getListPrefix, getObjectParams, type S3Bucket } from './bucket.ts';
-import { callS3, hasErrorName, translateS3Error } from './errors.ts';
+import { awaitS3AndTranslateErrors, hasErrorName, translateS3Error } from './errors.ts';
 
 /** A broken stream is resumed at its last offset. Reading gives up after this many attempts without a new byte. */
 const MAX_STALLED_ATTEMPTS = 3;
 
 export async function* readObject(bucket: S3Bucket, key: string, range?: ByteRange): AsyncGenerator<Uint8Array> {
-  if (range !== undefined) checkRange(range);
+  if (range !== undefined) assertValidByteRange(range);
   const start = range?.start ?? 0;
   let from = start;
   let etag: string | undefined;
@@ -71,7 +71,7 @@ async function openObjectRange(
 export async function statObject(bucket: S3Bucket, key: string): Promise<StoredObject | undefined> {
   const { Bucket, Key, ...owner } = getObjectParams(bucket, key);
   const response = bucket.client.send(new ListObjectsV2Command({ Bucket, ...owner, Prefix: Key, MaxKeys: 1 }));
-  const { Contents: [first] = [] } = await callS3(bucket, response);
+  const { Contents: [first] = [] } = await awaitS3AndTranslateErrors(bucket, response);
   return first?.Key === Key ? toStoredObject(bucket, first) : undefined;
 }
 
@@ -84,12 +84,12 @@ export async function* listObjects(bucket: S3Bucket, prefix: string, startAfter 
   let next: string | undefined;
   do {
     const page = { ...request, ...(next === undefined ? {} : { ContinuationToken: next }) };
-    const { Contents = [], NextContinuationToken } = await callS3(
+    const { Contents = [], NextContinuationToken } = await awaitS3AndTranslateErrors(
       bucket,
       bucket.client.send(new ListObjectsV2Command(page)),
     );
     // Skips keys that we never write, such as a console's `folder/`.
-    yield* Contents.map((object) => toStoredObject(bucket, object)).filter(({ key }) => isKey(key));
+    yield* Contents.map((object) => toStoredObject(bucket, object)).filter(({ key }) => isValidKey(key));
     next = NextContinuationToken;
   } while (next !== undefined);
 }

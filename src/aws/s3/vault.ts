@@ -6,9 +6,9 @@ import {
 } from '@aws-sdk/client-s3';
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import { readSmallObject } from '../../vault/get-small.ts';
-import { checkKey } from '../../vault/keys.ts';
-import { createS3Bucket, getListPrefix, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
-import { callS3, callS3IgnoringError } from './errors.ts';
+import { assertValidKey } from '../../vault/keys.ts';
+import { createS3BucketContext, getListPrefix, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
+import { awaitS3AndTranslateErrors, callS3IgnoringError } from './errors.ts';
 import { listObjects, readObject, statObject } from './read.ts';
 import { putObjectOnce, streamObjectOnce } from './write.ts';
 
@@ -16,7 +16,7 @@ export type { ObjectLock, S3VaultOptions } from './bucket.ts';
 
 /** A vault in a bucket or a folder of it, on S3 or a server with S3's conditional writes. */
 export function createS3Vault(options: S3VaultOptions): Vault {
-  const bucket = createS3Bucket(options);
+  const bucket = createS3BucketContext(options);
   return {
     url: bucket.url,
     putOnce: async (key, body) => putObjectOnce(bucket, key, body),
@@ -30,7 +30,7 @@ export function createS3Vault(options: S3VaultOptions): Vault {
 
 /** Deletes from the vault. In a versioned bucket a deleted object is only hidden until a lifecycle rule expires it. */
 export function createS3Janitor(options: S3VaultOptions): VaultJanitor {
-  const bucket = createS3Bucket(options);
+  const bucket = createS3BucketContext(options);
   return {
     remove: (key) => deleteObject(bucket, key),
     sweepUnfinished: (before) => abortStaleUploads(bucket, before),
@@ -40,12 +40,12 @@ export function createS3Janitor(options: S3VaultOptions): VaultJanitor {
 async function deleteObject(bucket: S3Bucket, key: string): Promise<boolean> {
   // HeadObject would require permission to read the object.
   if (!(await hasObject(bucket, key))) return false;
-  await callS3(bucket, bucket.client.send(new DeleteObjectCommand(getObjectParams(bucket, key))));
+  await awaitS3AndTranslateErrors(bucket, bucket.client.send(new DeleteObjectCommand(getObjectParams(bucket, key))));
   return true;
 }
 
 async function hasObject(bucket: S3Bucket, key: string): Promise<boolean> {
-  checkKey(key);
+  assertValidKey(key);
   // A key that equals the prefix sorts first in the listing.
   for await (const first of listObjects(bucket, key)) return first.key === key;
   return false;
@@ -66,7 +66,10 @@ async function* listUploads(bucket: S3Bucket) {
   let marker: Pick<Uploads, 'KeyMarker' | 'UploadIdMarker'> | undefined = {};
   while (marker !== undefined) {
     const request = { ...bucket.at, Prefix: getListPrefix(bucket, ''), ...marker };
-    const page: Uploads = await callS3(bucket, bucket.client.send(new ListMultipartUploadsCommand(request)));
+    const page: Uploads = await awaitS3AndTranslateErrors(
+      bucket,
+      bucket.client.send(new ListMultipartUploadsCommand(request)),
+    );
     yield* page.Uploads ?? [];
     const { IsTruncated, NextKeyMarker: KeyMarker, NextUploadIdMarker: UploadIdMarker } = page;
     marker = IsTruncated === true ? { KeyMarker, UploadIdMarker } : undefined;

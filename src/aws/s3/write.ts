@@ -3,9 +3,16 @@ import { CompleteMultipartUploadCommand, PutObjectCommand, UploadPartCommand } f
 import type { Sha256 } from '../../core/names.ts';
 import { KeyTaken, type WrittenObject } from '../../core/vault.ts';
 import type { S3Bucket } from './bucket.ts';
-import { commitWrite, getNewObjectParams } from './commit.ts';
-import { callS3 } from './errors.ts';
-import { abortUpload, beginUpload, getCompleteUploadParams, type Part, sendParts, type Upload } from './multipart.ts';
+import { getNewObjectParams, tryCommitConditionalWrite } from './commit.ts';
+import { awaitS3AndTranslateErrors } from './errors.ts';
+import {
+  abortUploadIgnoringErrors,
+  beginUploadIfKeyAbsent,
+  getCompleteUploadParams,
+  type Part,
+  splitAndUploadParts,
+  type Upload,
+} from './multipart.ts';
 
 /** Writes an object once, in one request. Resolves to false if the key is taken. `digest`: SHA-256 of `body`. */
 export function putObjectOnce(
@@ -22,7 +29,7 @@ export function putObjectOnce(
     // S3 verifies the same SHA-256 that the manifest records.
     ChecksumSHA256: digest.toString('base64'),
   };
-  return commitWrite(bucket, key, writeId, () => bucket.client.send(new PutObjectCommand(request)));
+  return tryCommitConditionalWrite(bucket, key, writeId, () => bucket.client.send(new PutObjectCommand(request)));
 }
 
 /** Writes an object once, in bounded memory: in one request if it is small, else in parts. */
@@ -37,29 +44,29 @@ export async function streamObjectOnce(
   let small: Uint8Array = new Uint8Array();
   let upload: Promise<Upload> | undefined;
   let committed = false;
-  const send = async (part: Part, signal: AbortSignal) => {
+  const uploadPartOrBufferSmallBody = async (part: Part, signal: AbortSignal) => {
     hash.update(part.Body);
     // Only a last part can be shorter, so this is the whole body.
     if (part.PartNumber === 1 && part.Body.length < bucket.partSize(0)) {
       small = part.Body;
       return {};
     }
-    upload ??= beginUpload(bucket, key, writeId, signal);
+    upload ??= beginUploadIfKeyAbsent(bucket, key, writeId, signal);
     const request = new UploadPartCommand({ ...(await upload), ...part });
-    return callS3(bucket, bucket.client.send(request, { abortSignal: signal }), signal);
+    return awaitS3AndTranslateErrors(bucket, bucket.client.send(request, { abortSignal: signal }), signal);
   };
   try {
-    const sent = await sendParts(body, bucket.partSize, aborted, send);
+    const sent = await splitAndUploadParts(body, bucket.partSize, aborted, uploadPartOrBufferSmallBody);
     const digest = hash.digest();
     if (upload === undefined) committed = await putObjectOnce(bucket, key, small, digest);
     else {
       const complete = new CompleteMultipartUploadCommand(getCompleteUploadParams(await upload, sent));
-      committed = await commitWrite(bucket, key, writeId, () => bucket.client.send(complete));
+      committed = await tryCommitConditionalWrite(bucket, key, writeId, () => bucket.client.send(complete));
     }
     if (!committed) throw new KeyTaken(key);
     return { key, size: sent.size, sha256: digest.toString('hex') as Sha256 };
   } finally {
-    if (!committed) await upload?.then((begun) => abortUpload(bucket, begun)).catch(() => {});
+    if (!committed) await upload?.then((begun) => abortUploadIgnoringErrors(bucket, begun)).catch(() => {});
   }
 }
 

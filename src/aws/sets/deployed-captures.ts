@@ -18,7 +18,7 @@ export interface DeployedCapturesProps {
 export const NotInLambda = defineCaptureFailure('NotInLambda', 'usage');
 
 /** Dispatches captures on AWS by kind of source. Handles have the form `<tracker kind> <tracker's handle>`. */
-export function createDeployedCaptures({ ends, findSource }: DeployedCapturesProps): Captures {
+export function createCaptureDispatcher({ ends, findSource }: DeployedCapturesProps): Captures {
   const requireSource = ({ node, component }: CaptureOrder): DeployedSource => {
     const found = findSource(node, component);
     if (found !== undefined) return found;
@@ -36,7 +36,7 @@ export function createDeployedCaptures({ ends, findSource }: DeployedCapturesPro
     },
     start: async (order) => {
       const { kind, at, start, end = kind } = requireSource(order);
-      if (start === undefined) throw createNotInLambdaError(order, kind, at);
+      if (start === undefined) throw createSourceUnsupportedInLambdaError(order, kind, at);
       return `${end} ${await start(order)}`;
     },
   };
@@ -45,7 +45,7 @@ export function createDeployedCaptures({ ends, findSource }: DeployedCapturesPro
 /** Routes each handle to the tracker of its kind. Needs no source configuration. */
 export function combineCaptureTrackers(trackersByKind: CaptureTrackers): CaptureTracker {
   const ends: CaptureTrackers = { ...trackersByKind, [ENDED]: createFinishedCaptureTracker() };
-  const resolveHandle = (handle: string) => {
+  const splitIntoTrackerAndHandle = (handle: string) => {
     const space = handle.indexOf(' ');
     const end = ends[handle.slice(0, space)];
     if (end !== undefined) return { end, own: handle.slice(space + 1) };
@@ -56,11 +56,11 @@ export function combineCaptureTrackers(trackersByKind: CaptureTrackers): Capture
   };
   return {
     poll: async (handle, waitSeconds) => {
-      const { end, own } = resolveHandle(handle);
+      const { end, own } = splitIntoTrackerAndHandle(handle);
       return end.poll(own, waitSeconds);
     },
     finish: async (handle) => {
-      const { end, own } = resolveHandle(handle);
+      const { end, own } = splitIntoTrackerAndHandle(handle);
       return end.finish(own);
     },
     attest: async (predecessor) => {
@@ -69,7 +69,7 @@ export function combineCaptureTrackers(trackersByKind: CaptureTrackers): Capture
   };
 }
 
-const createNotInLambdaError = ({ component, node }: CaptureOrder, kind: string, at: string) =>
+const createSourceUnsupportedInLambdaError = ({ component, node }: CaptureOrder, kind: string, at: string) =>
   new NotInLambda(
     `${component} of ${node} is a ${kind} source (${at}), and no Lambda can dump it`,
     'Back it up with `ledgerhold backup` on a machine that reaches it; its vault may be this bucket.',

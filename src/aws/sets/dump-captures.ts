@@ -54,7 +54,7 @@ export const createDumpTaskSource = (
   at,
   start: async (order) => {
     const dumpOrder = buildDumpOrder(order, database, ports);
-    const task = await withRetry(() => runTask(dumpOrder, placement, ports.ecs), {
+    const task = await withRetry(() => startFargateDumpTask(dumpOrder, placement, ports.ecs), {
       delays: CAPACITY_BACKOFF_SECONDS,
       pause: ports.pause ?? sleep,
       isRetryable: (error) => error instanceof NoTaskCapacity,
@@ -76,7 +76,7 @@ function buildDumpOrder(order: CaptureOrder, source: DumpSource, { heartbeatSeco
   return DumpOrder.parse({ network, node, slot, fence, component, protocol, role, source, heartbeatSeconds });
 }
 
-async function runTask(order: DumpOrder, placement: DumpTaskPlacement, ecs: ECSClient): Promise<string> {
+async function startFargateDumpTask(order: DumpOrder, placement: DumpTaskPlacement, ecs: ECSClient): Promise<string> {
   const { node, slot, fence, component } = order;
   const command = new RunTaskCommand({
     cluster: placement.cluster,

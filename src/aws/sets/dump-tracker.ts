@@ -17,7 +17,7 @@ import {
 import { type Artifact, type Captured, CaptureFailed } from '../../core/sets/receipts.ts';
 import { getPollIntervalSeconds } from '../../core/snapshots/rds.ts';
 import type { Vault } from '../../core/vault.ts';
-import { getRunPrefix } from '../../vault/layout.ts';
+import { getAttemptPrefix } from '../../vault/layout.ts';
 import { readDumpResult, readNewestHeartbeat } from '../../vault/sets/dump-records.ts';
 import type { CaptureTracker } from './deployed-source.ts';
 import { callEcs, createNoCapacityError, isCapacityFailure } from './ecs-errors.ts';
@@ -63,7 +63,7 @@ export function createDumpTracker(ports: DumpTrackerPorts): CaptureTracker {
       const { of } = parseDumpHandle(text);
       const result = await readDumpResult(ports.vault, of);
       if (result === undefined) throw createMissingResultError(of);
-      const captured = requireCaptured(of, result);
+      const captured = requireSuccessfulCapture(of, result);
       for (const artifact of captured.artifacts) await assertArtifactStored(ports.vault, of, artifact);
       return captured;
     },
@@ -74,12 +74,12 @@ export function createDumpTracker(ports: DumpTrackerPorts): CaptureTracker {
 
 async function pollDumpProgress({ of, task, cluster, startedAt }: Handle, ports: DumpTrackerPorts) {
   const result = await readDumpResult(ports.vault, of);
-  if (result !== undefined) return toFinalProgress(of, result);
-  const described = await describeTask(ports.ecs, cluster, task, of);
+  if (result !== undefined) return toFinalProgressOrThrow(of, result);
+  const described = await fetchEcsTask(ports.ecs, cluster, task, of);
   if (described?.lastStatus === 'STOPPED') {
     // The task may have written its result since the read above.
     const late = await readDumpResult(ports.vault, of);
-    if (late !== undefined) return toFinalProgress(of, late);
+    if (late !== undefined) return toFinalProgressOrThrow(of, late);
     throw createTaskStoppedError(of, described);
   }
   const age = (ports.clock.now().getTime() - Date.parse(startedAt)) / 1000;
@@ -89,13 +89,14 @@ async function pollDumpProgress({ of, task, cluster, startedAt }: Handle, ports:
   const heartbeat = await readNewestHeartbeat(ports.vault, of);
   const seenAt = heartbeat?.seenAt ?? new Date(startedAt);
   const seconds = (ports.clock.now().getTime() - seenAt.getTime()) / 1000;
-  if (seconds > HEARTBEAT_TIMEOUT_SECONDS) throw createTaskSilentError(of, task, seconds, heartbeat !== undefined);
+  if (seconds > HEARTBEAT_TIMEOUT_SECONDS)
+    throw createHeartbeatTimeoutError(of, task, seconds, heartbeat !== undefined);
   // Back off with age: polling every 30 s for hours would exceed an execution's limit of 25,000 history events.
   return { ended: false, progress: { bytes: heartbeat?.bytes ?? 0 }, lookAgainSeconds: getPollIntervalSeconds(age) };
 }
 
-function toFinalProgress(of: DumpRef, result: DumpResult['outcome']) {
-  const bytes = requireCaptured(of, result).artifacts.reduce((sum, { plain }) => sum + plain.size, 0);
+function toFinalProgressOrThrow(of: DumpRef, result: DumpResult['outcome']) {
+  const bytes = requireSuccessfulCapture(of, result).artifacts.reduce((sum, { plain }) => sum + plain.size, 0);
   return { ended: true, progress: { bytes } };
 }
 
@@ -110,7 +111,7 @@ const ACTIVE_TASK_STATES: readonly string[] = [
   'DEPROVISIONING',
 ];
 
-async function describeTask(
+async function fetchEcsTask(
   ecs: DumpTrackerPorts['ecs'],
   cluster: string,
   task: string,
@@ -123,7 +124,7 @@ async function describeTask(
 
 /** Uses a listing, because this role has no permission to read the file. */
 async function assertArtifactStored(vault: Vault, of: DumpRef, { key, size }: Artifact): Promise<void> {
-  if (!key.startsWith(`${getRunPrefix(of.node, of.slot, of.fence)}${of.component}.dump`))
+  if (!key.startsWith(`${getAttemptPrefix(of.node, of.slot, of.fence)}${of.component}.dump`))
     throw createForeignArtifactError(of, key);
   for await (const found of vault.list(key)) if (found.key === key && found.size === size) return;
   const remedy = 'Run the whole backup again, and find out who removes objects from the vault.';
@@ -133,7 +134,7 @@ async function assertArtifactStored(vault: Vault, of: DumpRef, { key, size }: Ar
   );
 }
 
-function requireCaptured({ component, node }: DumpRef, result: DumpResult['outcome']): Captured {
+function requireSuccessfulCapture({ component, node }: DumpRef, result: DumpResult['outcome']): Captured {
   if (result.status === 'captured') return result.captured;
   const { name, message, remedy } = result;
   throw new DumpFailed(`the dump of ${component} of ${node} failed in its task: ${name}: ${message}`, remedy);
@@ -165,7 +166,12 @@ const createTaskUnknownError = ({ component, node }: DumpRef, task: string, stat
     'Look at the task in the ECS console, then run the backup again.',
   );
 
-function createTaskSilentError({ component, node }: DumpRef, task: string, seconds: number, hasHeartbeat: boolean) {
+function createHeartbeatTimeoutError(
+  { component, node }: DumpRef,
+  task: string,
+  seconds: number,
+  hasHeartbeat: boolean,
+) {
   const minutes = Math.floor(seconds / 60);
   const since = hasHeartbeat ? 'given no sign of life' : 'not begun';
   return new DumpTaskSilent(

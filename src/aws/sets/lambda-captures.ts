@@ -5,13 +5,13 @@ import { storeArtifact } from '../../vault/artifact.ts';
 import type { CaptureTracker, DeployedSource } from './deployed-source.ts';
 
 /** Stores bytes compressed and encrypted. */
-export type Store = (bytes: Uint8Array, form: { readonly content: string }) => Promise<Artifact>;
+export type StoreBytes = (bytes: Uint8Array, form: { readonly content: string }) => Promise<Artifact>;
 
 /** A component that one call of a Lambda can capture. */
 export interface LambdaSource {
   readonly kind: string;
   readonly at: string;
-  readonly take: (store: Store, order: CaptureOrder) => Promise<Captured>;
+  readonly take: (store: StoreBytes, order: CaptureOrder) => Promise<Captured>;
 }
 
 export interface LambdaStorage {

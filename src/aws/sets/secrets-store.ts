@@ -17,7 +17,7 @@ import {
 } from '../../core/sets/identities-secret.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
 import { sha256 } from '../../io/digest.ts';
-import { callSecrets } from '../secrets-errors.ts';
+import { callSecretsManager } from '../secrets-errors.ts';
 
 /** The size limit of a secret in Secrets Manager. */
 const MAX_SECRET_BYTES = 65_536;
@@ -42,15 +42,15 @@ type VaultFileRef = Pick<Artifact, 'key' | 'sha256'>;
  * Stores validated identities as a candidate, and leaves AWSCURRENT as it is. `artifact`: their file in the vault.
  * Rejects with an error of `src/core/sets/identities-secret.ts`.
  */
-export async function storeCandidate(
+export async function storeCandidateSecretVersion(
   client: SecretsManagerClient,
   secretId: string,
   run: StoringRun,
   body: Uint8Array,
   artifact: VaultFileRef,
 ): Promise<StoredSecret> {
-  const replaces = await ensureCurrentVersion(client, secretId);
-  const { form, text } = await encodeSecretValue(body, artifact);
+  const replaces = await getCurrentVersionOrStorePlaceholder(client, secretId);
+  const { form, text } = await encodeAsGzipOrVaultPointer(body, artifact);
   const versionId = computeVersionId(run, artifact);
   const command = new PutSecretValueCommand({
     SecretId: secretId,
@@ -59,7 +59,7 @@ export async function storeCandidate(
     VersionStages: [CANDIDATE],
   });
   // ResourceExistsException means that an earlier call already stored this version.
-  await callSecrets(secretId, () => client.send(command), 'ResourceExistsException');
+  await callSecretsManager(secretId, () => client.send(command), 'ResourceExistsException');
   return { secretId, versionId, replaces, form };
 }
 
@@ -71,14 +71,14 @@ export async function promoteSecretVersion(
   client: SecretsManagerClient,
   { secretId, versionId, replaces }: Omit<StoredSecret, 'form'>,
 ): Promise<void> {
-  if (await moveCurrentLabel(client, secretId, replaces, versionId)) return;
+  if (await tryMoveCurrentLabel(client, secretId, replaces, versionId)) return;
   // An earlier call may have succeeded but lost its response. This move works only if the version is already current.
-  if (await moveCurrentLabel(client, secretId, versionId, versionId)) return;
+  if (await tryMoveCurrentLabel(client, secretId, versionId, versionId)) return;
   throw new PromotionOvertaken(secretId, versionId);
 }
 
 /** Moves the AWSCURRENT label between versions. Returns false, and changes nothing, if `from` does not have it. */
-async function moveCurrentLabel(
+async function tryMoveCurrentLabel(
   client: SecretsManagerClient,
   secretId: string,
   from: string,
@@ -94,18 +94,18 @@ async function moveCurrentLabel(
     await client.send(command);
     return true;
   };
-  return (await callSecrets(secretId, moveLabel, 'InvalidParameterException')) === true;
+  return (await callSecretsManager(secretId, moveLabel, 'InvalidParameterException')) === true;
 }
 
 /** Returns the id of the AWSCURRENT version. A newly created secret has no version, so it gets a placeholder first. */
-async function ensureCurrentVersion(client: SecretsManagerClient, secretId: string): Promise<string> {
+async function getCurrentVersionOrStorePlaceholder(client: SecretsManagerClient, secretId: string): Promise<string> {
   const describe = new DescribeSecretCommand({ SecretId: secretId });
-  const found = await callSecrets(secretId, () => client.send(describe));
+  const found = await callSecretsManager(secretId, () => client.send(describe));
   if (found?.DeletedDate !== undefined) throw new SecretBeingDeleted(secretId, 'it is scheduled for deletion');
   const versions = Object.entries(found?.VersionIdsToStages ?? {});
   if (versions.length === 0) {
     const request = { SecretId: secretId, ClientRequestToken: PLACEHOLDER_ID, SecretString: PLACEHOLDER };
-    await callSecrets(secretId, () => client.send(new PutSecretValueCommand(request)));
+    await callSecretsManager(secretId, () => client.send(new PutSecretValueCommand(request)));
     return PLACEHOLDER_ID;
   }
   const current = versions.find(([, stages]) => stages.includes('AWSCURRENT'));
@@ -113,7 +113,7 @@ async function ensureCurrentVersion(client: SecretsManagerClient, secretId: stri
   return current[0];
 }
 
-async function encodeSecretValue(body: Uint8Array, { key, sha256: stored }: VaultFileRef) {
+async function encodeAsGzipOrVaultPointer(body: Uint8Array, { key, sha256: stored }: VaultFileRef) {
   const packed = await promisify(gzip)(body);
   const inline = { format: IDENTITIES_SECRET_FORMAT, sha256: sha256(body), gzip: packed.toString('base64') };
   packed.fill(0);

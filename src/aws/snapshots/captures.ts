@@ -5,18 +5,18 @@ import { buildSnapshotName } from '../../core/deployed-names.ts';
 import { Instant, toInstant } from '../../core/names.ts';
 import type { CaptureOrder, Polled } from '../../core/ports.ts';
 import { type Artifact, Captured, type EndReceipt, PredecessorNotEnded } from '../../core/sets/receipts.ts';
-import { parseReferenceComponent } from '../../core/snapshots/janitor.ts';
+import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
 import {
-  assertSnapshotNotStuck,
+  assertSnapshotWithinTimeLimit,
   getPollIntervalSeconds,
-  isAvailable,
+  isSnapshotAvailableOrThrow,
   SnapshotFailed,
   STALL_WARNING_SECONDS,
 } from '../../core/snapshots/rds.ts';
 import {
   buildSnapshotTags,
   formatRdsAddress,
-  isOurTag,
+  isLedgerholdTag,
   SNAPSHOT_CONTENT,
   SnapshotKind,
   SnapshotReference,
@@ -24,11 +24,11 @@ import {
 } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
-import { readLongestStall, recordProgress } from '../../vault/copies/seen-progress.ts';
+import { readLongestStallSeconds, recordPercentAndGetStallSeconds } from '../../vault/copies/seen-progress.ts';
 import { readDocument } from '../../vault/documents.ts';
 import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
 import type { CaptureTracker, DeployedSource } from '../sets/deployed-source.ts';
-import { describeSnapshot, type SnapshotFacts, toRdsTags } from './describe.ts';
+import { fetchSnapshotFacts, type SnapshotFacts, toRdsTags } from './describe.ts';
 import { callRds, RdsRefused } from './errors.ts';
 import { type RdsDeps, type RdsSource, requireUsableSource, translateSnapshotRefusal } from './source.ts';
 
@@ -55,12 +55,15 @@ type Handle = z.infer<typeof Handle>;
 export const createRdsSource = (source: RdsSource, deps: RdsDeps): DeployedSource => ({
   kind: 'rds',
   at: formatRdsAddress(source),
-  start: (order) => startSnapshot(source, order, deps),
+  start: (order) => startSnapshotAndSerializeHandle(source, order, deps),
 });
 
 /** Requests a snapshot, or finds one that an earlier call made. Resolves to the handle for `createRdsTracker`. */
-export const startSnapshot = async (source: RdsSource, order: CaptureOrder, deps: RdsDeps): Promise<string> =>
-  JSON.stringify(await ensureSnapshotStarted(source, order, deps));
+export const startSnapshotAndSerializeHandle = async (
+  source: RdsSource,
+  order: CaptureOrder,
+  deps: RdsDeps,
+): Promise<string> => JSON.stringify(await ensureSnapshotStarted(source, order, deps));
 
 async function ensureSnapshotStarted(
   { kind, id: source }: RdsSource,
@@ -115,14 +118,17 @@ async function findOwnSnapshot(
   expected: Pick<Handle, 'kind' | 'id' | 'source' | 'tags'>,
   rds: RDSClient,
 ): Promise<SnapshotFacts | undefined> {
-  const found = await describeSnapshot(rds, expected.kind, expected.id);
-  if (found !== undefined) assertOwnSnapshot(expected, found);
+  const found = await fetchSnapshotFacts(rds, expected.kind, expected.id);
+  if (found !== undefined) assertSnapshotSourceAndTagsMatch(expected, found);
   return found;
 }
 
 /** Compares the tags, which name the slot, the attempt and the digests of its predecessors. */
-function assertOwnSnapshot({ id, source, tags }: Pick<Handle, 'id' | 'source' | 'tags'>, found: SnapshotFacts): void {
-  const names = new Set([...Object.keys(tags), ...Object.keys(found.tags).filter(isOurTag)]);
+function assertSnapshotSourceAndTagsMatch(
+  { id, source, tags }: Pick<Handle, 'id' | 'source' | 'tags'>,
+  found: SnapshotFacts,
+): void {
+  const names = new Set([...Object.keys(tags), ...Object.keys(found.tags).filter(isLedgerholdTag)]);
   const other = [...names].filter((name) => found.tags[name] !== tags[name]);
   if (found.source === source && other.length === 0) return;
   const what = found.source === source ? `with other tags (${other.join(', ')})` : `of ${found.source}`;
@@ -137,7 +143,7 @@ export function createRdsTracker(deps: Pick<RdsDeps, 'rds' | 'vault' | 'clock'>)
   const parseHandle = (handle: string) => Handle.parse(JSON.parse(handle));
   return {
     poll: async (handle) => pollSnapshot(parseHandle(handle), deps),
-    finish: async (handle) => finishSnapshot(parseHandle(handle), deps),
+    finish: async (handle) => storeFinishedSnapshotReference(parseHandle(handle), deps),
     attest: async (predecessor) => verifyPredecessorSnapshots(predecessor, deps),
   };
 }
@@ -149,9 +155,9 @@ async function pollSnapshot(
   const found = await requireOwnSnapshot(handle, rds);
   const now = clock.now();
   const elapsed = (now.getTime() - Date.parse(handle.startedAt)) / 1000;
-  const ended = isAvailable(handle.id, found.status);
-  if (!ended) assertSnapshotNotStuck(handle.id, elapsed);
-  const stalledSeconds = ended ? 0 : await recordProgress(vault, handle, found.percent, now);
+  const ended = isSnapshotAvailableOrThrow(handle.id, found.status);
+  if (!ended) assertSnapshotWithinTimeLimit(handle.id, elapsed);
+  const stalledSeconds = ended ? 0 : await recordPercentAndGetStallSeconds(vault, handle, found.percent, now);
   const warning = `snapshot ${handle.id} is at ${found.percent} %, without progress for ${Math.floor(stalledSeconds / 60)} minutes`;
   return {
     ended,
@@ -161,13 +167,16 @@ async function pollSnapshot(
   };
 }
 
-async function finishSnapshot(handle: Handle, { rds, vault, clock }: Pick<RdsDeps, 'rds' | 'vault' | 'clock'>) {
+async function storeFinishedSnapshotReference(
+  handle: Handle,
+  { rds, vault, clock }: Pick<RdsDeps, 'rds' | 'vault' | 'clock'>,
+) {
   const found = await requireOwnSnapshot(handle, rds);
-  if (!isAvailable(handle.id, found.status)) {
+  if (!isSnapshotAvailableOrThrow(handle.id, found.status)) {
     throw new SnapshotFailed(`snapshot ${handle.id} is not available any more`, 'Run the backup again.');
   }
   const { engine, engineVersion } = found;
-  const stalledSeconds = await readLongestStall(vault, handle, clock.now());
+  const stalledSeconds = await readLongestStallSeconds(vault, handle, clock.now());
   return Captured.parse({
     startedAt: handle.startedAt,
     endedAt: clock.now().toISOString(),
@@ -183,14 +192,14 @@ async function finishSnapshot(handle: Handle, { rds, vault, clock }: Pick<RdsDep
 }
 
 async function requireOwnSnapshot(handle: Handle, rds: RDSClient): Promise<SnapshotFacts> {
-  const found = await describeSnapshot(rds, handle.kind, handle.id);
+  const found = await fetchSnapshotFacts(rds, handle.kind, handle.id);
   if (found === undefined) {
     throw new SnapshotFailed(
       `snapshot ${handle.id} was deleted during the run`,
       'Find out who deleted it (CloudTrail: DeleteDBSnapshot); the next run makes a new one.',
     );
   }
-  assertOwnSnapshot(handle, found);
+  assertSnapshotSourceAndTagsMatch(handle, found);
   return found;
 }
 
@@ -230,17 +239,19 @@ async function verifyPredecessorSnapshots(
     if (artifact.content !== SNAPSHOT_CONTENT) continue;
     const { kind, id, arn, source, tags, ...about } = await readSnapshotReference(vault, artifact);
     const fields = ['network', 'node', 'slot', 'fence', 'component'] as const;
-    const made = { ...predecessor, component: parseReferenceComponent(artifact.key) };
+    const made = { ...predecessor, component: parseComponentFromReferenceKey(artifact.key) };
     const foreign = fields.some((field) => about[field] !== made[field]);
-    if (foreign) throw createNotEndedError(predecessor, `${artifact.key} is about another capture`);
-    const found = await describeSnapshot(rds, kind, id);
-    if (found === undefined || found.arn !== arn) throw createNotEndedError(predecessor, `its snapshot ${id} is gone`);
-    if (found.status !== 'available') throw createNotEndedError(predecessor, `its snapshot ${id} is ${found.status}`);
-    assertOwnSnapshot({ id, source, tags }, found);
+    if (foreign) throw createPredecessorNotEndedError(predecessor, `${artifact.key} is about another capture`);
+    const found = await fetchSnapshotFacts(rds, kind, id);
+    if (found === undefined || found.arn !== arn)
+      throw createPredecessorNotEndedError(predecessor, `its snapshot ${id} is gone`);
+    if (found.status !== 'available')
+      throw createPredecessorNotEndedError(predecessor, `its snapshot ${id} is ${found.status}`);
+    assertSnapshotSourceAndTagsMatch({ id, source, tags }, found);
   }
 }
 
-const createNotEndedError = ({ component }: EndReceipt, why: string) =>
+const createPredecessorNotEndedError = ({ component }: EndReceipt, why: string) =>
   new PredecessorNotEnded(
     `${component} has ended by its receipt, but ${why}`,
     'Find out who deletes snapshots or writes to the vault; then run the whole backup again.',

@@ -1,11 +1,11 @@
 import { RDSClient, type RDSClientConfig } from '@aws-sdk/client-rds';
-import { createRequestHandler } from '../request-handler.ts';
+import { createProxyAwareRequestHandler } from '../request-handler.ts';
 
 /** Creates an RDS client with timeouts and few retries, because the workflow can wait and retry at no cost. */
 export const createRdsClient = (region?: string, credentials?: RDSClientConfig['credentials']): RDSClient =>
   new RDSClient({
     maxAttempts: 3,
-    requestHandler: createRequestHandler({ connectionTimeout: 5_000, socketTimeout: 20_000 }),
+    requestHandler: createProxyAwareRequestHandler({ connectionTimeout: 5_000, socketTimeout: 20_000 }),
     ...(region === undefined || region === '' ? {} : { region }),
     ...(credentials === undefined ? {} : { credentials }),
   });

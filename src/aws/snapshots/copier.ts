@@ -6,7 +6,7 @@ import {
   type RDSClient,
 } from '@aws-sdk/client-rds';
 import { buildCopyTags, type CopyOrder, type SnapshotCopier, SnapshotNotCopied } from '../../core/snapshots/copies.ts';
-import { describeSnapshot, toRdsTags } from './describe.ts';
+import { fetchSnapshotFacts, toRdsTags } from './describe.ts';
 import { callRds, RdsRefused } from './errors.ts';
 import { fetchSnapshotQuotas } from './quotas.ts';
 
@@ -28,21 +28,26 @@ export interface CopierDeps {
 export function createRdsCopier(deps: CopierDeps): SnapshotCopier {
   const { here, there, shareWith } = deps;
   return {
-    source: ({ kind, source }) => describeSnapshot(here, kind, source.id),
-    copy: ({ kind, id }) => describeSnapshot(there, kind, id),
-    share: async (order) => shareWith === undefined || updateSnapshotSharing(here, order, { ValuesToAdd: [shareWith] }),
+    source: ({ kind, source }) => fetchSnapshotFacts(here, kind, source.id),
+    copy: ({ kind, id }) => fetchSnapshotFacts(there, kind, id),
+    share: async (order) =>
+      shareWith === undefined || updateSnapshotSharingUnlessBusy(here, order, { ValuesToAdd: [shareWith] }),
     unshare: async (order) =>
-      shareWith === undefined || updateSnapshotSharing(here, order, { ValuesToRemove: [shareWith] }),
-    begin: (order, now) => startSnapshotCopy(order, now, deps),
+      shareWith === undefined || updateSnapshotSharingUnlessBusy(here, order, { ValuesToRemove: [shareWith] }),
+    begin: (order, now) => startSnapshotCopyUnlessBusy(order, now, deps),
     quotas: () => fetchSnapshotQuotas(there),
   };
 }
 
-type Change = { readonly ValuesToAdd: string[] } | { readonly ValuesToRemove: string[] };
+type SharingChange = { readonly ValuesToAdd: string[] } | { readonly ValuesToRemove: string[] };
 
-async function updateSnapshotSharing(here: RDSClient, { kind, source }: CopyOrder, change: Change): Promise<boolean> {
+async function updateSnapshotSharingUnlessBusy(
+  here: RDSClient,
+  { kind, source }: CopyOrder,
+  change: SharingChange,
+): Promise<boolean> {
   const AttributeName = 'restore';
-  const outcome = await callAndClassifyResult(source.id, () =>
+  const outcome = await callRdsAndClassifyOutcome(source.id, () =>
     kind === 'cluster'
       ? here.send(
           new ModifyDBClusterSnapshotAttributeCommand({
@@ -57,10 +62,14 @@ async function updateSnapshotSharing(here: RDSClient, { kind, source }: CopyOrde
   return outcome !== 'busy';
 }
 
-async function startSnapshotCopy(order: CopyOrder, now: Date, { there, key: KmsKeyId }: CopierDeps): Promise<boolean> {
+async function startSnapshotCopyUnlessBusy(
+  order: CopyOrder,
+  now: Date,
+  { there, key: KmsKeyId }: CopierDeps,
+): Promise<boolean> {
   const { kind, id, source } = order;
   const common = { KmsKeyId, Tags: toRdsTags(buildCopyTags(order, now)), CopyTags: false };
-  const outcome = await callAndClassifyResult(source.id, () =>
+  const outcome = await callRdsAndClassifyOutcome(source.id, () =>
     kind === 'cluster'
       ? there.send(
           new CopyDBClusterSnapshotCommand({
@@ -82,7 +91,10 @@ async function startSnapshotCopy(order: CopyOrder, now: Date, { there, key: KmsK
 }
 
 /** Runs an RDS call and classifies its outcome. Throws `SnapshotNotCopied` if a retry cannot help. */
-async function callAndClassifyResult(source: string, call: () => Promise<unknown>): Promise<'done' | 'busy' | 'gone'> {
+async function callRdsAndClassifyOutcome(
+  source: string,
+  call: () => Promise<unknown>,
+): Promise<'done' | 'busy' | 'gone'> {
   try {
     await callRds(source, call);
     return 'done';

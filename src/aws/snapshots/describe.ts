@@ -10,7 +10,7 @@ import {
 } from '@aws-sdk/client-rds';
 import type { SnapshotKind, SourceSettings } from '../../core/snapshots/snapshots.ts';
 import { callRds, callRdsIgnoringError } from './errors.ts';
-import { readClusterSettings, readInstanceSettings } from './settings.ts';
+import { extractClusterSettings, extractInstanceSettings } from './settings.ts';
 
 /** The properties of an RDS instance or cluster that a capture needs. */
 export interface RdsSourceFacts {
@@ -44,14 +44,14 @@ export interface SnapshotFacts {
 }
 
 /** Returns undefined if no instance or cluster has that name. */
-export const describeSource = (
+export const fetchRdsSourceFacts = (
   client: RDSClient,
   kind: SnapshotKind,
   id: string,
 ): Promise<RdsSourceFacts | undefined> =>
-  kind === 'cluster' ? describeCluster(client, id) : describeInstance(client, id);
+  kind === 'cluster' ? fetchClusterFacts(client, id) : fetchInstanceFacts(client, id);
 
-async function describeInstance(client: RDSClient, id: string): Promise<RdsSourceFacts | undefined> {
+async function fetchInstanceFacts(client: RDSClient, id: string): Promise<RdsSourceFacts | undefined> {
   const command = new DescribeDBInstancesCommand({ DBInstanceIdentifier: id });
   const response = await callRdsIgnoringError(id, 'DBInstanceNotFound', () => client.send(command));
   const found = response?.DBInstances?.[0];
@@ -65,11 +65,11 @@ async function describeInstance(client: RDSClient, id: string): Promise<RdsSourc
     kmsKey: found.KmsKeyId,
     replicaOf: found.ReadReplicaSourceDBInstanceIdentifier ?? found.ReadReplicaSourceDBClusterIdentifier,
     memberOf: found.DBClusterIdentifier,
-    settings: readInstanceSettings(found),
+    settings: extractInstanceSettings(found),
   };
 }
 
-async function describeCluster(client: RDSClient, id: string): Promise<RdsSourceFacts | undefined> {
+async function fetchClusterFacts(client: RDSClient, id: string): Promise<RdsSourceFacts | undefined> {
   const command = new DescribeDBClustersCommand({ DBClusterIdentifier: id });
   const response = await callRdsIgnoringError(id, 'DBClusterNotFound', () => client.send(command));
   const found = response?.DBClusters?.[0];
@@ -83,12 +83,12 @@ async function describeCluster(client: RDSClient, id: string): Promise<RdsSource
     kmsKey: found.KmsKeyId,
     replicaOf: found.ReplicationSourceIdentifier,
     memberOf: undefined,
-    settings: readClusterSettings(found, await describeAuroraWriter(client, found)),
+    settings: extractClusterSettings(found, await fetchAuroraWriterInstance(client, found)),
   };
 }
 
 /** Undefined for a Multi-AZ cluster, and for a cluster without instances. */
-async function describeAuroraWriter(client: RDSClient, cluster: DBCluster): Promise<DBInstance | undefined> {
+async function fetchAuroraWriterInstance(client: RDSClient, cluster: DBCluster): Promise<DBInstance | undefined> {
   const id = cluster.DBClusterMembers?.find(({ IsClusterWriter }) => IsClusterWriter === true)?.DBInstanceIdentifier;
   if (id === undefined || cluster.DBClusterInstanceClass !== undefined) return undefined;
   const command = new DescribeDBInstancesCommand({ DBInstanceIdentifier: id });
@@ -97,21 +97,21 @@ async function describeAuroraWriter(client: RDSClient, cluster: DBCluster): Prom
 }
 
 /** Returns undefined if no snapshot has that name. */
-export const describeSnapshot = (
+export const fetchSnapshotFacts = (
   client: RDSClient,
   kind: SnapshotKind,
   id: string,
 ): Promise<SnapshotFacts | undefined> =>
-  kind === 'cluster' ? describeClusterSnapshot(client, id) : describeInstanceSnapshot(client, id);
+  kind === 'cluster' ? fetchClusterSnapshotFacts(client, id) : fetchInstanceSnapshotFacts(client, id);
 
-async function describeInstanceSnapshot(client: RDSClient, id: string): Promise<SnapshotFacts | undefined> {
+async function fetchInstanceSnapshotFacts(client: RDSClient, id: string): Promise<SnapshotFacts | undefined> {
   const command = new DescribeDBSnapshotsCommand({ DBSnapshotIdentifier: id });
   const response = await callRdsIgnoringError(id, 'DBSnapshotNotFound', () => client.send(command));
   const found = response?.DBSnapshots?.[0];
   return found && toSnapshotFacts({ ...found, arn: found.DBSnapshotArn, source: found.DBInstanceIdentifier });
 }
 
-async function describeClusterSnapshot(client: RDSClient, id: string): Promise<SnapshotFacts | undefined> {
+async function fetchClusterSnapshotFacts(client: RDSClient, id: string): Promise<SnapshotFacts | undefined> {
   const command = new DescribeDBClusterSnapshotsCommand({ DBClusterSnapshotIdentifier: id });
   const response = await callRdsIgnoringError(id, 'DBClusterSnapshotNotFound', () => client.send(command));
   const found = response?.DBClusterSnapshots?.[0];

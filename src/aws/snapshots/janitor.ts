@@ -30,7 +30,7 @@ export function createSnapshotJanitor(client: RDSClient, network: string): Snaps
     list: async (node) => {
       const found: ManagedSnapshot[] = [];
       for await (const each of listManualSnapshots(client)) {
-        const own = toOwnSnapshot(each, network, node);
+        const own = toManagedSnapshotIfOwned(each, network, node);
         if (own !== undefined) found.push(own);
       }
       return found;
@@ -85,7 +85,7 @@ export function parseAttemptFromTags({ kind, id, tags }: ManualSnapshot): Attemp
 
 const TaggedAttempt = z.object({ ...attemptFields, component: ComponentName });
 
-function toOwnSnapshot(found: ManualSnapshot, network: string, node: string): ManagedSnapshot | undefined {
+function toManagedSnapshotIfOwned(found: ManualSnapshot, network: string, node: string): ManagedSnapshot | undefined {
   const { kind, id: name, status } = found;
   const attempt = parseAttemptFromTags(found);
   if (name === undefined || status === undefined) return undefined;
@@ -109,17 +109,18 @@ async function deleteSnapshot(client: RDSClient, network: string, snapshot: Mana
     await (command instanceof DeleteDBSnapshotCommand ? client.send(command) : client.send(command));
     return 'removed';
   } catch (error) {
-    const code = getErrorCode(error);
+    const code = getErrorNameWithoutFaultSuffix(error);
     if (NOT_FOUND_CODES.includes(code)) return 'gone';
     if (BUSY_CODES.includes(code)) return 'busy';
     throw createUnavailableError(`delete the snapshot ${id}`, error);
   }
 }
 
-const getErrorCode = (error: unknown): string => (error instanceof Error ? error.name.replace(/Fault$/, '') : '');
+const getErrorNameWithoutFaultSuffix = (error: unknown): string =>
+  error instanceof Error ? error.name.replace(/Fault$/, '') : '';
 
 function createUnavailableError(what: string, cause: unknown) {
-  const why = getErrorCode(cause) || 'no answer';
+  const why = getErrorNameWithoutFaultSuffix(cause) || 'no answer';
   const remedy = /^(AccessDenied|Unauthorized)/.test(why)
     ? 'On AWS, deploy the stack again: only its retention role may do this. On your own machine, grant its user this permission.'
     : 'Wait for the next hour: retention resumes where it stopped.';

@@ -14,65 +14,67 @@ import { callRdsIgnoringError } from './errors.ts';
 const DAY_MS = 86_400_000;
 
 /** Reads point-in-time restore windows. Rejects with `SourceUnusable` if neither the database nor its log exists. */
-export const createLogWindowReader =
+export const createRestoreWindowReader =
   (client: RDSClient): ReadLogWindow =>
   async ({ kind, id }) => {
-    const range = await (kind === 'cluster' ? readClusterWindow(client, id) : readInstanceWindow(client, id));
+    const range = await (kind === 'cluster'
+      ? fetchClusterRestoreWindow(client, id)
+      : fetchInstanceRestoreWindow(client, id));
     // The SDK tracks the offset to AWS's clock from each response, for request signing. Use it to get AWS's time.
     return range && { ...range, now: Date.now() + client.config.systemClockOffset };
   };
 
 type RestoreRange = Omit<LogWindow, 'now'>;
 
-async function readClusterWindow(client: RDSClient, id: string): Promise<RestoreRange | undefined> {
+async function fetchClusterRestoreWindow(client: RDSClient, id: string): Promise<RestoreRange | undefined> {
   const command = new DescribeDBClustersCommand({ DBClusterIdentifier: id });
   const response = await callRdsIgnoringError(id, 'DBClusterNotFound', () => client.send(command));
   const found = response?.DBClusters?.[0];
-  if (found === undefined) return readDeletedClusterWindow(client, id);
+  if (found === undefined) return fetchDeletedClusterRestoreWindow(client, id);
   const { EarliestRestorableTime: from, LatestRestorableTime: to } = found;
   return from === undefined || to === undefined ? undefined : { from: from.getTime(), to: to.getTime() };
 }
 
-async function readInstanceWindow(client: RDSClient, id: string): Promise<RestoreRange | undefined> {
+async function fetchInstanceRestoreWindow(client: RDSClient, id: string): Promise<RestoreRange | undefined> {
   const command = new DescribeDBInstancesCommand({ DBInstanceIdentifier: id });
   const response = await callRdsIgnoringError(id, 'DBInstanceNotFound', () => client.send(command));
   const found = response?.DBInstances?.[0];
-  if (found === undefined) return readDeletedInstanceWindow(client, id);
+  if (found === undefined) return fetchDeletedInstanceRestoreWindow(client, id);
   const to = found.LatestRestorableTime;
   if (to === undefined || found.BackupRetentionPeriod === 0) return undefined;
   return { from: await fetchEarliestRestoreTime(client, id, found, to), to: to.getTime() };
 }
 
 /** A deleted instance can still be restored if its automated backups were retained. */
-async function readDeletedInstanceWindow(client: RDSClient, id: string): Promise<RestoreRange> {
+async function fetchDeletedInstanceRestoreWindow(client: RDSClient, id: string): Promise<RestoreRange> {
   const command = new DescribeDBInstanceAutomatedBackupsCommand({ DBInstanceIdentifier: id });
   const response = await callRdsIgnoringError(id, 'DBInstanceAutomatedBackupNotFound', () => client.send(command));
   const all = response?.DBInstanceAutomatedBackups ?? [];
-  return selectNewestWindow(
+  return requireNewestRestoreWindow(
     'instance',
     id,
     all.map((each) => ({ ...each, deleted: each.DbiResourceId })),
   );
 }
 
-async function readDeletedClusterWindow(client: RDSClient, id: string): Promise<RestoreRange> {
+async function fetchDeletedClusterRestoreWindow(client: RDSClient, id: string): Promise<RestoreRange> {
   const command = new DescribeDBClusterAutomatedBackupsCommand({ DBClusterIdentifier: id });
   const response = await callRdsIgnoringError(id, 'DBClusterAutomatedBackupNotFound', () => client.send(command));
   const all = response?.DBClusterAutomatedBackups ?? [];
-  return selectNewestWindow(
+  return requireNewestRestoreWindow(
     'cluster',
     id,
     all.map((each) => ({ ...each, deleted: each.DbClusterResourceId })),
   );
 }
 
-interface Retained {
+interface RetainedBackup {
   readonly deleted?: string | undefined;
   readonly RestoreWindow?: RestoreWindow | undefined;
 }
 
 /** Several deleted databases may have had the same name. Picks the one whose restore window ends last. */
-function selectNewestWindow(kind: string, id: string, retained: readonly Retained[]): RestoreRange {
+function requireNewestRestoreWindow(kind: string, id: string, retained: readonly RetainedBackup[]): RestoreRange {
   const ranges = retained.flatMap(({ deleted, RestoreWindow: window }): RestoreRange[] => {
     const { EarliestTime: from, LatestTime: to } = window ?? {};
     if (deleted === undefined || from === undefined || to === undefined) return [];

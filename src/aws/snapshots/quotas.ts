@@ -9,7 +9,7 @@ export async function fetchSnapshotQuotas(client: RDSClient): Promise<SnapshotQu
 }
 
 /** The percentage used of the instance or cluster quota, whichever is higher. Rejects with `SnapshotsUnavailable`. */
-export async function fetchSnapshotQuotaUsage(client: RDSClient): Promise<number> {
+export async function fetchHighestSnapshotQuotaPercent(client: RDSClient): Promise<number> {
   const quotas = Object.values(await fetchSnapshotQuotas(client));
   return Math.max(...quotas.map(({ used, max }) => (max === 0 ? 100 : (100 * used) / max)));
 }

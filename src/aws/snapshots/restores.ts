@@ -12,34 +12,35 @@ import {
 } from '@aws-sdk/client-rds';
 import {
   type FoundCopy,
+  isAuroraClusterTarget,
   type NamedInRds,
-  needsInstance,
   type RdsTarget,
   type SnapshotCopies,
 } from '../../core/restore/rds.ts';
 import {
-  listRequestedSettings,
+  describeRequestedStorageAndLogExports,
+  getSourceTagsUpToLimit,
   REFUSED_SETTINGS_TAG,
-  selectOwnerTags,
-  selectStorage,
+  selectRequestableStorageSettings,
 } from '../../core/restore/rds-settings.ts';
-import { describeSnapshot, toRdsTags, toTagRecord } from './describe.ts';
+import { fetchSnapshotFacts, toRdsTags, toTagRecord } from './describe.ts';
 import { callRds, callRdsIgnoringError, RdsRefused } from './errors.ts';
 
 /** Restores RDS snapshots and points in time. Modifies only databases that it restored, and deletes nothing. */
-export function createSnapshotCopies(client: RDSClient): SnapshotCopies {
+export function createSnapshotRestorer(client: RDSClient): SnapshotCopies {
   return {
-    snapshot: ({ snapshot: { kind, id } }) => describeSnapshot(client, kind, id),
-    find: (target) => (isClusterSnapshot(target) ? findCluster(client, target) : findInstance(client, target)),
-    restore: (target, tags) => restoreWithFallback(client, target, tags),
-    addInstance: (target, tags) => addInstance(client, target, tags),
-    enableAutoscaling: (target) => enableAutoscaling(client, target),
+    snapshot: ({ snapshot: { kind, id } }) => fetchSnapshotFacts(client, kind, id),
+    find: (target) =>
+      isClusterSnapshot(target) ? findRestoredCluster(client, target) : findRestoredInstance(client, target),
+    restore: (target, tags) => restoreAndRetryWithoutRefusedSettings(client, target, tags),
+    addInstance: (target, tags) => addInstanceToRestoredCluster(client, target, tags),
+    enableAutoscaling: (target) => tryEnableStorageAutoscaling(client, target),
   };
 }
 
 const isClusterSnapshot = ({ snapshot }: NamedInRds): boolean => snapshot.kind === 'cluster';
 
-async function findInstance(client: RDSClient, { beside }: NamedInRds): Promise<FoundCopy | undefined> {
+async function findRestoredInstance(client: RDSClient, { beside }: NamedInRds): Promise<FoundCopy | undefined> {
   const command = new DescribeDBInstancesCommand({ DBInstanceIdentifier: beside });
   const response = await callRdsIgnoringError(beside, 'DBInstanceNotFound', () => client.send(command));
   const found = response?.DBInstances?.[0];
@@ -55,7 +56,7 @@ async function findInstance(client: RDSClient, { beside }: NamedInRds): Promise<
   };
 }
 
-async function findCluster(client: RDSClient, { beside }: NamedInRds): Promise<FoundCopy | undefined> {
+async function findRestoredCluster(client: RDSClient, { beside }: NamedInRds): Promise<FoundCopy | undefined> {
   const command = new DescribeDBClustersCommand({ DBClusterIdentifier: beside });
   const response = await callRdsIgnoringError(beside, 'DBClusterNotFoundFault', () => client.send(command));
   const found = response?.DBClusters?.[0];
@@ -92,7 +93,7 @@ const SETTINGS_REFUSED = [
  * Retries without the storage and log export settings if RDS refuses them: another Region may not support them, and the
  * source may have changed since the set was taken. A tag records the refusal, so that later calls can report it too.
  */
-async function restoreWithFallback(
+async function restoreAndRetryWithoutRefusedSettings(
   client: RDSClient,
   target: RdsTarget,
   tags: Readonly<Record<string, string>>,
@@ -103,7 +104,7 @@ async function restoreWithFallback(
     await restore(client, target, tags);
   } catch (error) {
     if (!(error instanceof RdsRefused) || !SETTINGS_REFUSED.includes(error.code)) throw error;
-    if (listRequestedSettings(snapshot).length === 0) throw error;
+    if (describeRequestedStorageAndLogExports(snapshot).length === 0) throw error;
     const { storageType: _storageType, logExports: _logExports, ...settings } = snapshot.settings;
     const plain = { ...target, snapshot: { ...snapshot, settings } };
     await restore(client, plain, { ...tags, [REFUSED_SETTINGS_TAG]: error.code });
@@ -126,9 +127,9 @@ async function restoreInstance(
     VpcSecurityGroupIds: settings.securityGroups,
     Port: settings.port,
     MultiAZ: settings.multiAz,
-    StorageThroughput: selectStorage(target.snapshot).storageThroughput,
+    StorageThroughput: selectRequestableStorageSettings(target.snapshot).storageThroughput,
     PubliclyAccessible: false,
-    ...buildSharedRequest(target, tags),
+    ...buildCommonRestoreParams(target, tags),
   };
   await callRdsIgnoringError(beside, 'DBInstanceAlreadyExists', async () => {
     if (log === undefined) {
@@ -153,13 +154,16 @@ async function restoreCluster(
     DBClusterIdentifier: beside,
     // A Multi-AZ cluster creates its own instances, so it needs their class.
     // They would be public in a VPC with an internet gateway (RestoreDBClusterFromSnapshot, RDS API reference).
-    ...(!needsInstance(target) && { DBClusterInstanceClass: settings.instanceClass, PubliclyAccessible: false }),
+    ...(!isAuroraClusterTarget(target) && {
+      DBClusterInstanceClass: settings.instanceClass,
+      PubliclyAccessible: false,
+    }),
     DBSubnetGroupName: settings.subnetGroup,
     DBClusterParameterGroupName: settings.parameterGroup,
     VpcSecurityGroupIds: settings.securityGroups,
     Port: settings.port,
     ServerlessV2ScalingConfiguration: getServerlessScaling(target),
-    ...buildSharedRequest(target, tags),
+    ...buildCommonRestoreParams(target, tags),
   };
   await callRdsIgnoringError(beside, 'DBClusterAlreadyExistsFault', async () => {
     if (log === undefined) {
@@ -187,12 +191,12 @@ function getServerlessScaling(target: RdsTarget): ServerlessV2ScalingConfigurati
     const { min, max, pauseAfterSeconds } = serverless;
     return { MinCapacity: min, MaxCapacity: max, SecondsUntilAutoPause: pauseAfterSeconds };
   }
-  return needsInstance(target) && getInstanceClass(target) === SERVERLESS
+  return isAuroraClusterTarget(target) && getInstanceClass(target) === SERVERLESS
     ? { MinCapacity: 0.5, MaxCapacity: 128 }
     : undefined;
 }
 
-async function addInstance(
+async function addInstanceToRestoredCluster(
   client: RDSClient,
   target: RdsTarget,
   tags: Readonly<Record<string, string>>,
@@ -205,13 +209,16 @@ async function addInstance(
     Engine: snapshot.engine,
     DBParameterGroupName: snapshot.settings.writerParameterGroup,
     PubliclyAccessible: false,
-    Tags: toRdsTags({ ...selectOwnerTags(target.snapshot), ...tags }),
+    Tags: toRdsTags({ ...getSourceTagsUpToLimit(target.snapshot), ...tags }),
   });
   await callRdsIgnoringError(beside, 'DBInstanceAlreadyExists', () => client.send(command));
 }
 
 /** A separate call: restoring a snapshot has no such parameter, and a refused limit must not fail the restore. */
-async function enableAutoscaling(client: RDSClient, { beside, snapshot }: RdsTarget): Promise<string | undefined> {
+async function tryEnableStorageAutoscaling(
+  client: RDSClient,
+  { beside, snapshot }: RdsTarget,
+): Promise<string | undefined> {
   const command = new ModifyDBInstanceCommand({
     DBInstanceIdentifier: beside,
     MaxAllocatedStorage: snapshot.settings.maxStorageGibibytes,
@@ -227,9 +234,9 @@ async function enableAutoscaling(client: RDSClient, { beside, snapshot }: RdsTar
 }
 
 /** The parameters that instances and clusters have in common. */
-function buildSharedRequest(target: RdsTarget, tags: Readonly<Record<string, string>>) {
+function buildCommonRestoreParams(target: RdsTarget, tags: Readonly<Record<string, string>>) {
   const { iamAuthentication, deletionProtection, logExports = [] } = target.snapshot.settings;
-  const { storageType, iops } = selectStorage(target.snapshot);
+  const { storageType, iops } = selectRequestableStorageSettings(target.snapshot);
   return {
     EnableIAMDatabaseAuthentication: iamAuthentication,
     DeletionProtection: deletionProtection,
@@ -238,6 +245,6 @@ function buildSharedRequest(target: RdsTarget, tags: Readonly<Record<string, str
     EnableCloudwatchLogsExports: logExports.length === 0 ? undefined : logExports,
     // The copy's tags mark it as restored. Its snapshots belong to no set, so they must not inherit those tags.
     CopyTagsToSnapshot: false,
-    Tags: toRdsTags({ ...selectOwnerTags(target.snapshot), ...tags }),
+    Tags: toRdsTags({ ...getSourceTagsUpToLimit(target.snapshot), ...tags }),
   };
 }

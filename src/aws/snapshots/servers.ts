@@ -1,8 +1,8 @@
 import type { CaptureOrder } from '../../core/ports.ts';
-import { assertStopWithinLimit } from '../../core/sets/quiesce.ts';
+import { assertWritersNotStoppedTooLong } from '../../core/sets/quiesce.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import { RdsUnavailable } from '../../core/snapshots/rds.ts';
-import { createRdsTracker, startSnapshot } from './captures.ts';
+import { createRdsTracker, startSnapshotAndSerializeHandle } from './captures.ts';
 import type { RdsDeps, RdsSource } from './source.ts';
 
 /** An RDS instance or cluster, and the order for its snapshot. The order is named after one of its components. */
@@ -18,7 +18,7 @@ export type OnSnapshotProgress = (progress: string) => Promise<void>;
  * Snapshots instances and clusters concurrently, while their writers are stopped. Resolves, in the given order, when
  * all snapshots are available. Retries on `RdsUnavailable`. Rejects with `StoppedTooLong` or a snapshot step's error.
  */
-export async function captureServers(
+export async function takeRdsSnapshotsAndWait(
   orders: readonly ServerOrder[],
   deps: RdsDeps,
   onProgress: OnSnapshotProgress,
@@ -34,7 +34,7 @@ export async function captureServers(
   for (;;) {
     for (const job of jobs.filter(({ captured }) => captured === undefined)) {
       try {
-        if (job.handle === '') job.handle = await startSnapshot(job.source, job.order, deps);
+        if (job.handle === '') job.handle = await startSnapshotAndSerializeHandle(job.source, job.order, deps);
         const { ended, progress } = await tracker.poll(job.handle, 0);
         job.percent = progress.message ?? job.percent;
         if (ended) job.captured = await tracker.finish(job.handle);
@@ -44,7 +44,7 @@ export async function captureServers(
     }
     const pending = jobs.filter(({ captured }) => captured === undefined);
     if (pending.length === 0) return jobs.flatMap(({ captured }) => captured ?? []);
-    assertStopWithinLimit(
+    assertWritersNotStoppedTooLong(
       pending.map(({ source }) => source.id),
       (deps.clock.now().getTime() - since) / 1000,
     );

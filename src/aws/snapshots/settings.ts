@@ -1,38 +1,38 @@
 import type { DBCluster, DBInstance } from '@aws-sdk/client-rds';
-import { isOurTag, type SourceSettings } from '../../core/snapshots/snapshots.ts';
+import { isLedgerholdTag, type SourceSettings } from '../../core/snapshots/snapshots.ts';
 
-export const readInstanceSettings = (instance: DBInstance): SourceSettings =>
+export const extractInstanceSettings = (instance: DBInstance): SourceSettings =>
   dropUndefined({
-    ...readSharedSettings(instance),
+    ...extractCommonSettings(instance),
     instanceClass: instance.DBInstanceClass,
     subnetGroup: instance.DBSubnetGroup?.DBSubnetGroupName,
     parameterGroup: instance.DBParameterGroups?.[0]?.DBParameterGroupName,
     optionGroup: instance.OptionGroupMemberships?.[0]?.OptionGroupName,
     port: instance.Endpoint?.Port,
     maxStorageGibibytes: instance.MaxAllocatedStorage,
-    notRestored: listNotRestored(instance, instance.ReadReplicaDBInstanceIdentifiers),
+    notRestored: listFeaturesNotRestored(instance, instance.ReadReplicaDBInstanceIdentifiers),
   });
 
 /** Pass `writer` for an Aurora cluster, whose instances may differ. A Multi-AZ cluster has its instances' settings. */
-export function readClusterSettings(cluster: DBCluster, writer: DBInstance | undefined): SourceSettings {
+export function extractClusterSettings(cluster: DBCluster, writer: DBInstance | undefined): SourceSettings {
   const readers = (cluster.DBClusterMembers ?? []).filter(({ IsClusterWriter }) => IsClusterWriter !== true);
   const replicas = [
     ...(writer === undefined ? [] : readers.flatMap(({ DBInstanceIdentifier: id }) => id ?? [])),
     ...(cluster.ReadReplicaIdentifiers ?? []),
   ];
   return dropUndefined({
-    ...readSharedSettings(cluster),
+    ...extractCommonSettings(cluster),
     instanceClass: cluster.DBClusterInstanceClass ?? writer?.DBInstanceClass,
     subnetGroup: cluster.DBSubnetGroup,
     parameterGroup: cluster.DBClusterParameterGroup,
     writerParameterGroup: writer?.DBParameterGroups?.[0]?.DBParameterGroupName,
     port: cluster.Port,
-    serverless: readServerlessRange(cluster),
-    notRestored: listNotRestored(writer ?? cluster, replicas),
+    serverless: extractServerlessCapacityRange(cluster),
+    notRestored: listFeaturesNotRestored(writer ?? cluster, replicas),
   });
 }
 
-function readSharedSettings(source: DBInstance | DBCluster) {
+function extractCommonSettings(source: DBInstance | DBCluster) {
   const tags = (source.TagList ?? []).map(({ Key = '', Value = '' }) => [Key, Value] as const);
   return {
     securityGroups: (source.VpcSecurityGroups ?? []).flatMap(({ VpcSecurityGroupId: group }) => group ?? []),
@@ -43,13 +43,16 @@ function readSharedSettings(source: DBInstance | DBCluster) {
     iops: source.Iops,
     storageThroughput: source.StorageThroughput,
     // Drop `aws:` and `rds:` tags, which only AWS may set.
-    tags: Object.fromEntries(tags.filter(([name]) => !isOurTag(name) && !/^(aws|rds):/i.test(name))),
+    tags: Object.fromEntries(tags.filter(([name]) => !isLedgerholdTag(name) && !/^(aws|rds):/i.test(name))),
     logExports: source.EnabledCloudwatchLogsExports,
   };
 }
 
 /** Lists the features that a restore omits: they need their own role, key or instances, or are off on purpose. */
-function listNotRestored(source: DBInstance | DBCluster, replicas: readonly string[] = []): string[] | undefined {
+function listFeaturesNotRestored(
+  source: DBInstance | DBCluster,
+  replicas: readonly string[] = [],
+): string[] | undefined {
   const names = [
     ...(replicas.length > 0 ? [`its readers and replicas (${replicas.join(', ')})`] : []),
     ...((source.MonitoringInterval ?? 0) > 0 ? [`Enhanced Monitoring every ${source.MonitoringInterval} s`] : []),
@@ -61,11 +64,13 @@ function listNotRestored(source: DBInstance | DBCluster, replicas: readonly stri
   return names.length === 0 ? undefined : names;
 }
 
-function readServerlessRange({ ServerlessV2ScalingConfiguration: range }: DBCluster): SourceSettings['serverless'] {
+function extractServerlessCapacityRange({
+  ServerlessV2ScalingConfiguration: range,
+}: DBCluster): SourceSettings['serverless'] {
   const { MinCapacity: min, MaxCapacity: max, SecondsUntilAutoPause: pauseAfterSeconds } = range ?? {};
   if (min === undefined || max === undefined) return undefined;
   return { min, max, ...(pauseAfterSeconds === undefined ? {} : { pauseAfterSeconds }) };
 }
 
-const dropUndefined = (given: SourceSettings): SourceSettings =>
-  Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined)) as SourceSettings;
+const dropUndefined = (sourceSettings: SourceSettings): SourceSettings =>
+  Object.fromEntries(Object.entries(sourceSettings).filter(([, value]) => value !== undefined)) as SourceSettings;

@@ -3,7 +3,7 @@ import type { Clock } from '../../core/ports.ts';
 import { assertReadyForSnapshot, DatabaseBusy, SourceUnusable } from '../../core/snapshots/rds.ts';
 import type { SnapshotKind } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
-import { describeSource, type RdsSourceFacts } from './describe.ts';
+import { fetchRdsSourceFacts, type RdsSourceFacts } from './describe.ts';
 import type { RdsRefused } from './errors.ts';
 
 export interface RdsSource {
@@ -25,9 +25,9 @@ export async function requireUsableSource(
   id: string,
   { rds, isDefaultKey }: Pick<RdsDeps, 'rds' | 'isDefaultKey'>,
   /** True if this attempt's snapshot has already started, which is why the source is busy. */
-  begun = false,
+  isSnapshotStarted = false,
 ): Promise<RdsSourceFacts> {
-  const found = await describeSource(rds, kind, id);
+  const found = await fetchRdsSourceFacts(rds, kind, id);
   if (found === undefined) throw createMissingSourceError(kind, id);
   if (found.memberOf !== undefined) {
     const remedy = `Write rdsCluster: ${found.memberOf} in place of rds: ${id}.`;
@@ -44,7 +44,7 @@ export async function requireUsableSource(
     );
   }
   // Check the status last, so that problems that waiting cannot fix are reported first.
-  if (!begun) assertReadyForSnapshot(id, found.status);
+  if (!isSnapshotStarted) assertReadyForSnapshot(id, found.status);
   return found;
 }
 

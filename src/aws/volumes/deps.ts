@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EC2Client, type EC2ClientConfig } from '@aws-sdk/client-ec2';
-import { createRequestHandler } from '../request-handler.ts';
+import { createProxyAwareRequestHandler } from '../request-handler.ts';
 
 /** The EC2 clients for one Region. */
 export interface Ec2Deps {
@@ -14,7 +14,7 @@ export interface Ec2Deps {
 
 /** The SDK's default chain supplies credentials. `overrides` is for tests. */
 export function createEc2Deps(region: string, overrides: EC2ClientConfig = {}): Ec2Deps {
-  const handler = createRequestHandler({ connectionTimeout: 5_000, socketTimeout: 60_000 });
+  const handler = createProxyAwareRequestHandler({ connectionTimeout: 5_000, socketTimeout: 60_000 });
   const createClient = (maxAttempts: number) =>
     new EC2Client({ region, maxAttempts, requestHandler: handler, ...overrides });
   return {

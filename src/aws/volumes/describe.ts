@@ -4,19 +4,19 @@ import type { Ec2Deps } from './deps.ts';
 import { callEc2, VolumeDetached } from './errors.ts';
 
 /** Returns volumes by id. Rejects with `Ec2Refused` if one does not exist, or `VolumeDetached` if one is detached. */
-export async function describeVolumes(
+export async function fetchAttachedVolumes(
   ids: readonly string[],
   { ec2, region }: Pick<Ec2Deps, 'ec2' | 'region'>,
 ): Promise<ReadonlyMap<string, EbsVolume>> {
   const what = `to describe ${ids.join(', ')} in ${region}`;
   const { Volumes = [] } = await callEc2(what, () => ec2.send(new DescribeVolumesCommand({ VolumeIds: [...ids] })));
-  return new Map(Volumes.map((volume) => [volume.VolumeId ?? '', toEbsVolume(volume, region)]));
+  return new Map(Volumes.map((volume) => [volume.VolumeId ?? '', toEbsVolumeOrThrowIfDetached(volume, region)]));
 }
 
 /** The volume types with configurable IOPS. EC2 also reports IOPS for other types, but they cannot be set. */
 const PROVISIONED_IOPS_TYPES = ['gp3', 'io1', 'io2'];
 
-function toEbsVolume({ Attachments = [], ...volume }: Volume, region: string): EbsVolume {
+function toEbsVolumeOrThrowIfDetached({ Attachments = [], ...volume }: Volume, region: string): EbsVolume {
   const attached = Attachments.find(({ State }) => State !== 'detached' && State !== 'detaching');
   if (attached === undefined) throw new VolumeDetached(volume.VolumeId ?? '');
   return EbsVolume.parse({

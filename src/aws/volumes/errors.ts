@@ -1,5 +1,5 @@
 import { LedgerholdError } from '../../core/errors.ts';
-import { toPrintableLine } from '../../core/printable.ts';
+import { escapeAndTruncateLine } from '../../core/printable.ts';
 import { defineCaptureFailure } from '../../core/sets/receipts.ts';
 
 export const Ec2Refused = defineCaptureFailure('Ec2Refused', 'external', (what: string, why: string) => [
@@ -62,15 +62,15 @@ const THROTTLED = ['RequestLimitExceeded', 'Throttling', 'ThrottlingException', 
 const PER_VOLUME_RATE_CODE = 'SnapshotCreationPerVolumeRateExceeded';
 const QUOTA_CODES = ['SnapshotLimitExceeded', 'PendingSnapshotLimitExceeded', 'ResourceLimitExceeded'];
 
-const getErrorCode = (error: unknown): string => (error instanceof Error ? error.name : '');
+const getErrorName = (error: unknown): string => (error instanceof Error ? error.name : '');
 
 export const isRateLimited = (error: unknown): boolean =>
-  [...THROTTLED, PER_VOLUME_RATE_CODE].includes(getErrorCode(error));
+  [...THROTTLED, PER_VOLUME_RATE_CODE].includes(getErrorName(error));
 
-export const isSnapshotNotFound = (error: unknown): boolean => getErrorCode(error) === 'InvalidSnapshot.NotFound';
+export const isSnapshotNotFound = (error: unknown): boolean => getErrorName(error) === 'InvalidSnapshot.NotFound';
 
 /** The snapshot cannot be deleted because an AMI uses it. */
-export const isSnapshotInUse = (error: unknown): boolean => getErrorCode(error) === 'InvalidSnapshot.InUse';
+export const isSnapshotInUse = (error: unknown): boolean => getErrorName(error) === 'InvalidSnapshot.InUse';
 
 /** Calls EC2, and translates its errors to those of this file. `what` describes the call for error messages. */
 export async function callEc2<Output>(what: string, call: () => Promise<Output>): Promise<Output> {
@@ -89,13 +89,13 @@ export function translateEc2Error(
 ): unknown {
   // Our own errors, such as a credentials failure, already explain the cause.
   if (!(error instanceof Error) || error instanceof LedgerholdError) return error;
-  const code = getErrorCode(error);
+  const code = getErrorName(error);
   if (about !== undefined && code === 'ConcurrentSnapshotLimitExceeded') return new VolumeBusy(about.volume);
   if (about !== undefined && QUOTA_CODES.includes(code)) return new EbsSnapshotsFull(about.volume, about.region);
   const status = '$metadata' in error ? (error.$metadata as { httpStatusCode?: number }).httpStatusCode : undefined;
   // An authorization failure may end with a long encoded message that only AWS can decode. Drop it.
   const [message = ''] = error.message.split(/\.? ?Encoded authorization failure message/);
-  const why = toPrintableLine(message === '' ? code : `${message} (${code})`);
+  const why = escapeAndTruncateLine(message === '' ? code : `${message} (${code})`);
   const isTransient = status === undefined || status >= 500 || isRateLimited(error);
   return new (isTransient ? Ec2Unavailable : Ec2Refused)(what, why);
 }

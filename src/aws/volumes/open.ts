@@ -7,7 +7,7 @@ import type {
 } from '../../core/sets/volumes.ts';
 import { TAG } from '../../core/snapshots/snapshots.ts';
 import { createEc2Deps, type Ec2Deps } from './deps.ts';
-import { describeVolumes, listInstanceVolumes } from './describe.ts';
+import { fetchAttachedVolumes, listInstanceVolumes } from './describe.ts';
 import { BootVolume, translateEc2Error } from './errors.ts';
 import { createEbsJanitor } from './janitor.ts';
 import { type ConfiguredVolume, startEbsSnapshots } from './snapshots.ts';
@@ -17,7 +17,7 @@ export interface RegionalVolume extends ConfiguredVolume {
 }
 
 /** Checks, takes and deletes EBS snapshots. The SDK's default chain supplies credentials. */
-export function openEbs(createDeps: (region: string) => Ec2Deps = createEc2Deps) {
+export function createEbsSnapshotOperations(createDeps: (region: string) => Ec2Deps = createEc2Deps) {
   return {
     /**
      * Checks that a volume can be snapshotted. Rejects with `Ec2Refused` if it does not exist or permission is missing,
@@ -25,7 +25,7 @@ export function openEbs(createDeps: (region: string) => Ec2Deps = createEc2Deps)
      */
     look: async ({ ebs, region }: RegionalVolume): Promise<void> => {
       const deps = createDeps(region);
-      const instance = (await describeVolumes([ebs], deps)).get(ebs)?.instance;
+      const instance = (await fetchAttachedVolumes([ebs], deps)).get(ebs)?.instance;
       if (instance !== undefined && (await listInstanceVolumes(instance, deps)).boot === ebs)
         throw new BootVolume(ebs, instance);
       // The dry run includes a tag, because tagging needs a separate permission.
@@ -40,14 +40,14 @@ export function openEbs(createDeps: (region: string) => Ec2Deps = createEc2Deps)
     /** Starts a snapshot of each volume. Both maps are keyed by component. See `startEbsSnapshots`. */
     cut: async (
       volumes: ReadonlyMap<string, RegionalVolume>,
-      cutting: VolumeSnapshotContext,
+      context: VolumeSnapshotContext,
     ): Promise<ReadonlyMap<string, PendingSnapshot>> => {
       const begun = new Map<string, PendingSnapshot>();
       for (const [region, regionVolumes] of Map.groupBy(volumes, ([, each]) => each.region)) {
         const snapshots = await startEbsSnapshots(
           regionVolumes.map(([, each]) => each),
           createDeps(region),
-          cutting,
+          context,
         );
         for (const [component, { ebs }] of regionVolumes) {
           const snapshot = snapshots.get(ebs);

@@ -15,7 +15,7 @@ import {
 import { EBS_FACT, EBS_VOLUME, type EbsFile, type EbsVolume } from '../../core/sets/volumes-ebs.ts';
 import { TAG } from '../../core/snapshots/snapshots.ts';
 import type { Ec2Deps } from './deps.ts';
-import { describeVolumes, listInstanceVolumes } from './describe.ts';
+import { fetchAttachedVolumes, listInstanceVolumes } from './describe.ts';
 import {
   callEc2,
   EbsSnapshotFailed,
@@ -52,7 +52,7 @@ export async function startEbsSnapshots(
   { attempt, signal, onBegun }: Pick<VolumeSnapshotContext, 'attempt' | 'signal' | 'onBegun'>,
 ): Promise<ReadonlyMap<string, PendingSnapshot>> {
   const readyWithin = new Map(wanted.map((each) => [each.ebs, each.readyWithin]));
-  const volumes = await describeVolumes([...readyWithin.keys()], deps);
+  const volumes = await fetchAttachedVolumes([...readyWithin.keys()], deps);
   const begun = new Map<string, PendingSnapshot>();
   for (const [instance, group] of Map.groupBy(volumes.values(), (volume) => volume.instance)) {
     for (const { VolumeId = '', SnapshotId = '' } of await requestSnapshots(instance, group, deps, attempt, signal)) {
@@ -88,7 +88,7 @@ async function requestSnapshots(
   if (ids.length === 1 || others.length > MAX_EXCLUDED_VOLUMES) {
     const all: SnapshotInfo[] = [];
     for (const VolumeId of ids) {
-      const buildCommand = () => new CreateSnapshotCommand({ VolumeId, ...buildSnapshotMetadata(attempt) });
+      const buildCommand = () => new CreateSnapshotCommand({ VolumeId, ...buildSnapshotDescriptionAndTags(attempt) });
       all.push(await withRateLimitRetry([VolumeId], deps, signal, () => deps.ec2WithoutRetries.send(buildCommand())));
     }
     return all;
@@ -98,7 +98,8 @@ async function requestSnapshots(
     ExcludeBootVolume: true,
     ...(others.length > 0 && { ExcludeDataVolumeIds: others }),
   };
-  const buildCommand = () => new CreateSnapshotsCommand({ InstanceSpecification, ...buildSnapshotMetadata(attempt) });
+  const buildCommand = () =>
+    new CreateSnapshotsCommand({ InstanceSpecification, ...buildSnapshotDescriptionAndTags(attempt) });
   const { Snapshots = [] } = await withRateLimitRetry(ids, deps, signal, () =>
     deps.ec2WithoutRetries.send(buildCommand()),
   );
@@ -106,7 +107,7 @@ async function requestSnapshots(
 }
 
 /** Builds a snapshot's description, and the tags by which retention finds it. */
-const buildSnapshotMetadata = ({ network, node, slot, fence }: VolumeAttempt) => ({
+const buildSnapshotDescriptionAndTags = ({ network, node, slot, fence }: VolumeAttempt) => ({
   Description: `Ledgerhold: ${network}, ${node}, slot ${slot}`,
   TagSpecifications: [
     {

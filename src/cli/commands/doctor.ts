@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { parseForDeployment } from '../../config/for-deployment.ts';
-import { type DoctorRequest, runDeployDoctor, runDoctor } from '../../features/doctor/doctor.ts';
+import { parseConfigForCdkDeploy } from '../../config/for-deployment.ts';
+import { type DoctorRequest, runDoctor, runPreDeployChecks } from '../../features/doctor/doctor.ts';
 import { DoctorJson, toDoctorJson } from '../../features/doctor/json.ts';
 import { loadConfig } from '../../features/shared/config.ts';
 import { createContext, type VaultAccess } from '../../features/shared/context.ts';
@@ -24,14 +24,14 @@ export function define(command: Command, act: HandlerFactory): void {
       'compare with the copy of the public key that you keep elsewhere: PEM file or fingerprint',
     )
     .option('--before-deploy', 'check what would make the first `cdk deploy` on AWS fail')
-    .action(act<Options>(runCommand));
+    .action(act<Options>(runDoctorCommand));
 }
 
-async function runCommand(cli: CliContext, options: Options): Promise<CommandResult> {
+async function runDoctorCommand(cli: CliContext, options: Options): Promise<CommandResult> {
   const report =
     options.beforeDeploy === true
-      ? await runDeployDoctor(
-          createContext(createBaseContext(cli), await loadConfig(cli.flags.config, cli, parseForDeployment)),
+      ? await runPreDeployChecks(
+          createContext(createBaseContext(cli), await loadConfig(cli.flags.config, cli, parseConfigForCdkDeploy)),
           options,
         )
       : await runDoctor(await loadContext(cli, options), options);

@@ -1,7 +1,11 @@
 import { type Command, Option } from 'commander';
-import { adoptRetainedResources, toAdoptedResourcesJson } from '../../features/setup/adopt-retained.ts';
-import { createConfig, PROTOCOLS_WITH_EXAMPLE, toNewConfigJson } from '../../features/setup/create-config.ts';
-import { importStackOutputs, toStackOutputsJson } from '../../features/setup/import-outputs.ts';
+import { toAdoptedResourcesJson, writeRetainedResourcesIntoConfig } from '../../features/setup/adopt-retained.ts';
+import {
+  PROTOCOLS_WITH_EXAMPLE,
+  toNewConfigJson,
+  writeExampleConfigAndGitignore,
+} from '../../features/setup/create-config.ts';
+import { toStackOutputsJson, writeStackOutputsIntoConfig } from '../../features/setup/import-outputs.ts';
 import { AdoptedResourcesJson, NewConfigJson, StackOutputsJson } from '../../features/setup/json.ts';
 import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
@@ -20,22 +24,25 @@ export function define(command: Command, act: HandlerFactory): void {
     .addOption(protocol.default(PROTOCOLS_WITH_EXAMPLE[0]))
     .option('--outputs <file>', 'write a stack’s vault and keys into the config, from `cdk deploy --outputs-file`')
     .option('--retained', 'before redeploying: write what the earlier deployment has left on AWS into the config')
-    .action(act(runInit));
+    .action(act(createOrUpdateConfigFile));
 }
 
-async function runInit(cli: CliContext, { protocol, outputs, retained }: Flags): Promise<CommandResult> {
+async function createOrUpdateConfigFile(
+  cli: CliContext,
+  { protocol, outputs, retained }: Flags,
+): Promise<CommandResult> {
   const configFile = cli.flags.config;
   if (retained === true) {
-    const result = await adoptRetainedResources(await loadContext(cli));
+    const result = await writeRetainedResourcesIntoConfig(await loadContext(cli));
     const text = formatAdoptedResources(result, configFile);
     return { exit: 0, code: 'WRITTEN', data: toAdoptedResourcesJson(result), schema: AdoptedResourcesJson, text };
   }
   if (outputs !== undefined) {
-    const result = await importStackOutputs(createBaseContext(cli), { configFile, outputs });
+    const result = await writeStackOutputsIntoConfig(createBaseContext(cli), { configFile, outputs });
     const text = formatImportedOutputs(result, configFile);
     return { exit: 0, code: 'WRITTEN', data: toStackOutputsJson(result), schema: StackOutputsJson, text };
   }
-  const result = await createConfig(createBaseContext(cli), { configFile, protocol });
+  const result = await writeExampleConfigAndGitignore(createBaseContext(cli), { configFile, protocol });
   const text = formatNewConfig(result, configFile);
   return { exit: 0, code: 'WRITTEN', data: toNewConfigJson(result), schema: NewConfigJson, text };
 }

@@ -1,9 +1,9 @@
 import { type Command, Option } from 'commander';
 import { SigningKeyJson, toSigningKeyJson } from '../../features/keys/json.ts';
-import { rotateSigningKey, type SigningKeyRequest } from '../../features/keys/rotate-signing-key.ts';
+import { createAndEndorseNextSigningKey, type SigningKeyRequest } from '../../features/keys/rotate-signing-key.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
-import { formatSigningKeyResult } from '../render/keys.ts';
+import { formatKeyRotationNextSteps } from '../render/keys.ts';
 
 export function define(command: Command, act: HandlerFactory): void {
   command
@@ -16,12 +16,12 @@ export function define(command: Command, act: HandlerFactory): void {
 
 async function runKeysRotate(cli: CliContext, flags: SigningKeyRequest): Promise<CommandResult> {
   const ctx = await loadContext(cli);
-  const result = await rotateSigningKey(ctx, flags);
+  const result = await createAndEndorseNextSigningKey(ctx, flags);
   return {
     exit: 0,
     code: 'ENDORSED',
     data: toSigningKeyJson(result),
     schema: SigningKeyJson,
-    text: formatSigningKeyResult(result, ctx.configFile),
+    text: formatKeyRotationNextSteps(result, ctx.configFile),
   };
 }

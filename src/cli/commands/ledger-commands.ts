@@ -17,11 +17,13 @@ export function define(parent: Command, act: HandlerFactory): void {
       if (isRequired === true) subcommand.requiredOption(flags, about);
       else subcommand.option(flags, about);
     }
-    subcommand.action(act<LedgerCommandRequest['options']>((cli, options) => run(cli, { ledger, command, options })));
+    subcommand.action(
+      act<LedgerCommandRequest['options']>((cli, options) => runLedgerSubcommand(cli, { ledger, command, options })),
+    );
   }
 }
 
-async function run(cli: CliContext, request: LedgerCommandRequest): Promise<CommandResult> {
+async function runLedgerSubcommand(cli: CliContext, request: LedgerCommandRequest): Promise<CommandResult> {
   const { node, set, publicKey } = request.options;
   assertSetBelongsToNode(node, typeof set === 'string' ? set : undefined);
   const ctx = await loadContext(cli, typeof publicKey === 'object' ? { publicKey } : {});

@@ -18,7 +18,7 @@ export function define(command: Command, act: HandlerFactory): void {
 }
 
 async function runServe(cli: CliContext, { once }: Options): Promise<CommandResult> {
-  const ctx = await loadContext(withTimestamps(cli));
+  const ctx = await loadContext(withTimestampedLogLines(cli));
   if (once !== true) return serveUntilAborted(ctx);
   const result = await serveOnce(ctx);
   const { errors, shortcomings } = result;
@@ -34,7 +34,11 @@ async function runServe(cli: CliContext, { once }: Options): Promise<CommandResu
 }
 
 /** Adds the time to each line on stderr, for the log of a service. */
-function withTimestamps(cli: CliContext): CliContext {
-  const addTime = (line: string) => `${toSlot(cli.clock.now())} ${line}`;
-  return { ...cli, note: (line) => cli.note(addTime(line)), warn: (line) => cli.warn(addTime(line)) };
+function withTimestampedLogLines(cli: CliContext): CliContext {
+  const prefixCurrentTime = (line: string) => `${toSlot(cli.clock.now())} ${line}`;
+  return {
+    ...cli,
+    note: (line) => cli.note(prefixCurrentTime(line)),
+    warn: (line) => cli.warn(prefixCurrentTime(line)),
+  };
 }

@@ -1,6 +1,6 @@
 import { UsageError } from '../../features/shared/usage-error.ts';
 import { DumpsJson, toDumpsJson } from '../../features/verify/dumps-json.ts';
-import { verifyDumps } from '../../features/verify/verify-dumps.ts';
+import { verifyDumpFilesRestorableTogether } from '../../features/verify/verify-dumps.ts';
 import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult } from '../command.ts';
 import { formatDumpsResult } from '../render/sets/dumps.ts';
@@ -14,11 +14,11 @@ export async function runVerifyDumps(
   sets: readonly string[],
 ): Promise<CommandResult> {
   // Commander sets `chainFiles` if `--no-chain-files` is absent.
-  const isGiven = ([name, value]: [string, unknown]) => !(name === 'chainFiles' && value === true);
-  if (sets.length > 0 || Object.entries(otherFlags).some(isGiven)) {
+  const isFlagSetByUser = ([name, value]: [string, unknown]) => !(name === 'chainFiles' && value === true);
+  if (sets.length > 0 || Object.entries(otherFlags).some(isFlagSetByUser)) {
     throw new UsageError('--dumps cannot be used with sets or other options of verify', 'Give only the files.');
   }
-  const result = await verifyDumps(createBaseContext(cli), { files });
+  const result = await verifyDumpFilesRestorableTogether(createBaseContext(cli), { files });
   return {
     ...STATUS_CODES[result.status],
     ...(result.status === 'proven' && { code: 'ORDERED' }),

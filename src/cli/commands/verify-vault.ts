@@ -4,7 +4,7 @@ import { toVerifyJson, VerifyJson } from '../../features/verify/backups-json.ts'
 import { type VerifyMode, type VerifyRequest, verifyBackups } from '../../features/verify/verify-backups.ts';
 import type { CliContext, CommandResult } from '../command.ts';
 import { loadVaultContext } from '../context.ts';
-import { createFileTracker } from '../render/chain/verify-progress.ts';
+import { createFileProgressTracker } from '../render/chain/verify-progress.ts';
 import { formatVerifyResult } from '../render/verify.ts';
 import { STATUS_CODES } from '../status-codes.ts';
 
@@ -26,7 +26,10 @@ const SUCCESS_CODES: Readonly<Record<VerifyMode, string>> = {
 export async function runVerify(cli: CliContext, flags: VerifyFlags, sets: readonly string[]): Promise<CommandResult> {
   assertValidFlags(flags, sets);
   const ctx = await loadVaultContext(cli, flags);
-  const result = await verifyBackups(ctx, { ...toRequest(flags, sets), trackFiles: createFileTracker(cli) });
+  const result = await verifyBackups(ctx, {
+    ...toVerifyRequest(flags, sets),
+    trackFiles: createFileProgressTracker(cli),
+  });
   const { status } = result.report;
   return {
     ...STATUS_CODES[status],
@@ -58,7 +61,10 @@ function assertValidFlags(flags: VerifyFlags, sets: readonly string[]): void {
   }
 }
 
-function toRequest({ all, quick, deep, chainFiles, ...rest }: VerifyFlags, sets: readonly string[]): VerifyRequest {
+function toVerifyRequest(
+  { all, quick, deep, chainFiles, ...rest }: VerifyFlags,
+  sets: readonly string[],
+): VerifyRequest {
   const unnamed = all === true || rest.genesis !== undefined ? 'all' : 'newest';
   const shallow = quick === true ? 'structure' : chainFiles === false ? 'without-chain-files' : 'bytes';
   return { ...rest, sets: sets.length > 0 ? sets : unnamed, mode: deep === true ? 'deep' : shallow };

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { withoutNewSpaceGrowth } from '../../io/new-space.ts';
+import { withoutV8NewSpaceGrowth } from '../../io/new-space.ts';
 import type { HandlerFactory } from '../command.ts';
 import { IDENTITY_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../options.ts';
 import type { VerifyFlags } from './verify-vault.ts';
@@ -31,7 +31,7 @@ export function define(command: Command, act: HandlerFactory): void {
     .action(
       act<VerifyFlags & DumpsFlag>(async (cli, { dumps, ...flags }, sets) => {
         if (dumps !== undefined) return (await import('./verify-dumps.ts')).runVerifyDumps(cli, dumps, flags, sets);
-        const handler = await withoutNewSpaceGrowth(() => import('./verify-vault.ts'));
+        const handler = await withoutV8NewSpaceGrowth(() => import('./verify-vault.ts'));
         return handler.runVerify(cli, flags, sets);
       }),
     );

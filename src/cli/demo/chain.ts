@@ -1,18 +1,18 @@
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { ConsensusStalled } from '../../core/chain/chain.ts';
-import { findClient } from '../../features/restore/apply/chain/client.ts';
+import { requireClientBinary } from '../../features/restore/apply/chain/client.ts';
 import { ClientMissing } from '../../features/restore/apply/chain/errors.ts';
 import { startProgram } from '../../io/process/program.ts';
 import { findHomeFolder } from '../../io/system/user.ts';
 import type { CliContext, CommandResult } from '../command.ts';
 import { runDrillCommand } from '../commands/restore/drill.ts';
-import { backup } from '../commands/sets/backup.ts';
+import { runBackupCommand } from '../commands/sets/backup.ts';
 import { runVerify } from '../commands/verify-vault.ts';
 import { getExitCode } from '../exit-codes.ts';
 import { formatFailure, toFailureJson } from '../render/failure.ts';
 import { FailureJson } from './json.ts';
-import { showMembers, showMembersJoin } from './members.ts';
+import { registerFirstMembersAndDeliver, runMemberOutageAndLateJoinDemo } from './members.ts';
 import { CHAIN_NODE } from './network/config.ts';
 import { formatChainDrillSkipped, formatChainSkipped } from './render.ts';
 import type { ChainResults, RunStep } from './results.ts';
@@ -22,34 +22,37 @@ import { DEMO_FILES, type DemoSetup } from './setup.ts';
 const HEIGHTS = { first: 100, second: 150 };
 
 /** Runs the chain part of the demo. Prints a note and returns undefined if anvil is not installed. */
-export async function showChain({ cli, chain }: DemoSetup, show: RunStep): Promise<ChainResults | undefined> {
+export async function runChainBackupDemo(
+  { cli, chain }: DemoSetup,
+  runStep: RunStep,
+): Promise<ChainResults | undefined> {
   if (chain === undefined) {
     for (const line of formatChainSkipped()) cli.note(line);
     return undefined;
   }
-  const run = (slot: string) => backup(cli, { node: CHAIN_NODE, slot, reason: 'manual' });
+  const run = (slot: string) => runBackupCommand(cli, { node: CHAIN_NODE, slot, reason: 'manual' });
   await chain.grow(HEIGHTS.first);
-  const first = await show('chain: agree on a block, export, seal', 0, () => run('demo-1'));
-  await showMembersJoin(cli, show);
+  const first = await runStep('chain: agree on a block, export, seal', 0, () => run('demo-1'));
+  await registerFirstMembersAndDeliver(cli, runStep);
   const [, last] = chain.validators;
   if (last === undefined) throw new TypeError('the demo’s chain has two validators');
   await chain.stopNode(last.name);
   await chain.grow(HEIGHTS.second);
-  const stalled = await show(`chain: the same with ${last.name} stopped`, 4, () =>
-    expectStalledBackup(() => run('demo-2')),
+  const stalled = await runStep(`chain: the same with ${last.name} stopped`, 4, () =>
+    captureStallErrorAsResult(() => run('demo-2')),
   );
   await chain.startNode(last.name);
-  const second = await show(`chain: the same slot again, ${last.name} is back`, 0, () => run('demo-2'));
-  const members = await showMembers(cli, show);
+  const second = await runStep(`chain: the same slot again, ${last.name} is back`, 0, () => run('demo-2'));
+  const members = await runMemberOutageAndLateJoinDemo(cli, runStep);
   const verifyFlags = { vault: DEMO_FILES.vault, publicKey: [DEMO_FILES.publicKey], identity: DEMO_FILES.identity };
-  const verify = await show('verify --deep: every position, every block', 0, () =>
+  const verify = await runStep('verify --deep: every position, every block', 0, () =>
     runVerify(cli, { ...verifyFlags, all: true, deep: true }, []),
   );
-  return { first, stalled, second, members, verify, drill: await showDrill(cli, show) };
+  return { first, stalled, second, members, verify, drill: await runChainDrillIfGethFound(cli, runStep) };
 }
 
 /** Runs a backup that is expected to stall, and returns `ConsensusStalled` as a result. Rethrows other errors. */
-async function expectStalledBackup(run: () => Promise<CommandResult>): Promise<CommandResult> {
+async function captureStallErrorAsResult(run: () => Promise<CommandResult>): Promise<CommandResult> {
   try {
     return await run();
   } catch (error) {
@@ -60,10 +63,10 @@ async function expectStalledBackup(run: () => Promise<CommandResult>): Promise<C
   }
 }
 
-async function showDrill(cli: CliContext, show: RunStep): Promise<CommandResult | undefined> {
-  const binary = await findGeth(cli);
+async function runChainDrillIfGethFound(cli: CliContext, runStep: RunStep): Promise<CommandResult | undefined> {
+  const binary = await findCancunCapableGeth(cli);
   if (binary !== undefined) {
-    return show('drill: geth executes every block, and gets the same state', 0, () =>
+    return runStep('drill: geth executes every block, and gets the same state', 0, () =>
       runDrillCommand(cli, { node: CHAIN_NODE, binary }),
     );
   }
@@ -72,14 +75,14 @@ async function showDrill(cli: CliContext, show: RunStep): Promise<CommandResult 
 }
 
 /** The path of a suitable geth: on PATH, or installed by `scripts/install-geth.sh`. */
-async function findGeth({ env }: Pick<CliContext, 'env'>): Promise<string | undefined> {
+async function findCancunCapableGeth({ env }: Pick<CliContext, 'env'>): Promise<string | undefined> {
   const built = join(
     env['LEDGERHOLD_CACHE'] ?? join(findHomeFolder() ?? '/', '.cache', 'ledgerhold'),
     'bin',
     'geth-1.17.8',
   );
   for (const program of ['geth', built]) {
-    const found = await findClient(program, env).catch((error: unknown) => {
+    const found = await requireClientBinary(program, env).catch((error: unknown) => {
       if (error instanceof ClientMissing) return undefined;
       throw error;
     });

@@ -2,15 +2,15 @@ import type { Command } from 'commander';
 import { defineError } from '../../core/errors.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { runDrillCommand } from '../commands/restore/drill.ts';
-import { backup } from '../commands/sets/backup.ts';
-import { runPlan } from '../commands/sets/plan.ts';
+import { runBackupCommand } from '../commands/sets/backup.ts';
+import { runBackupPlanCommand } from '../commands/sets/plan.ts';
 import { runVerify } from '../commands/verify-vault.ts';
-import { showChain } from './chain.ts';
-import { verifyFlippedBit, verifyReversedOrder } from './damage.ts';
+import { runChainBackupDemo } from './chain.ts';
+import { backUpInWrongOrderAndVerify, flipBitInVaultCopyAndVerify } from './damage.ts';
 import { DemoJson, toDemoJson } from './json.ts';
 import { VALIDATOR_NODE } from './network/config.ts';
-import { formatDamage, formatDemoSetup, formatDemoSummary } from './render.ts';
-import { showRestore } from './restore.ts';
+import { formatDamageAndViolations, formatDemoSetup, formatDemoSummary } from './render.ts';
+import { runDamageAndRestoreDemo } from './restore.ts';
 import type { Damage, DemoResults, RunStep } from './results.ts';
 import { DEMO_FILES, type DemoSetup, startDemo } from './setup.ts';
 
@@ -29,10 +29,10 @@ export interface DemoFlags {
 export async function runDemo(cli: CliContext, flags: DemoFlags): Promise<CommandResult> {
   const startedAt = performance.now();
   cli.note('Starting a toy Splice validator and the nodes of a chain …');
-  const world = await startDemo(cli, flags.pglite === true);
+  const setup = await startDemo(cli, flags.pglite === true);
   try {
-    for (const line of formatDemoSetup(world)) cli.note(line);
-    const parts = await runDemoParts(world);
+    for (const line of formatDemoSetup(setup)) cli.note(line);
+    const parts = await runDemoParts(setup);
     const results = { ...parts, milliseconds: performance.now() - startedAt };
     return {
       exit: 0,
@@ -42,29 +42,33 @@ export async function runDemo(cli: CliContext, flags: DemoFlags): Promise<Comman
       text: formatDemoSummary(results),
     };
   } finally {
-    await world.stop();
+    await setup.stop();
   }
 }
 
-async function runDemoParts(world: DemoSetup): Promise<Omit<DemoResults, 'milliseconds'>> {
-  const { cli, dumper } = world;
-  const show = createStepRunner(cli);
+async function runDemoParts(setup: DemoSetup): Promise<Omit<DemoResults, 'milliseconds'>> {
+  const { cli, dumper } = setup;
+  const show = createPrintingStepRunner(cli);
   const parts = dumper === undefined ? {} : { dumper };
-  await show('plan: the order, and the reason', 0, () => runPlan(cli, { node: VALIDATOR_NODE }, parts));
+  await show('plan: the order, and the reason', 0, () => runBackupPlanCommand(cli, { node: VALIDATOR_NODE }, parts));
   const request = { node: VALIDATOR_NODE, reason: 'manual' } as const;
-  const sealed = await show('backup: capture in that order, seal', 0, () => backup(cli, request, parts));
+  const sealed = await show('backup: capture in that order, seal', 0, () => runBackupCommand(cli, request, parts));
   const verifyFlags = { vault: DEMO_FILES.vault, publicKey: [DEMO_FILES.publicKey], all: true };
   const verified = await show('verify: every byte, only with the public key', 0, () => runVerify(cli, verifyFlags, []));
-  const flipped = await showDamage('a copy of the vault with one wrong bit', cli, () => verifyFlippedBit(world));
-  const reversed = await showDamage('a set captured in the wrong order', cli, () => verifyReversedOrder(world));
+  const flipped = await runDamageStepExpectingFailure('a copy of the vault with one wrong bit', cli, () =>
+    flipBitInVaultCopyAndVerify(setup),
+  );
+  const reversed = await runDamageStepExpectingFailure('a set captured in the wrong order', cli, () =>
+    backUpInWrongOrderAndVerify(setup),
+  );
   const drillFlags = { identity: DEMO_FILES.identity };
   const drilled = await show('drill: restore it in isolation', 0, () => runDrillCommand(cli, drillFlags));
-  const chain = await showChain(world, show);
-  const restored = await showRestore(world, show);
+  const chain = await runChainBackupDemo(setup, show);
+  const restored = await runDamageAndRestoreDemo(setup, show);
   return { backup: sealed, verify: verified, flipped, reversed, drill: drilled, chain, restore: restored };
 }
 
-function createStepRunner(cli: CliContext): RunStep {
+function createPrintingStepRunner(cli: CliContext): RunStep {
   return async (title, exit, command) => {
     cli.note('');
     cli.note(`— ${title}`);
@@ -74,11 +78,15 @@ function createStepRunner(cli: CliContext): RunStep {
   };
 }
 
-async function showDamage(title: string, cli: CliContext, work: () => Promise<Damage>): Promise<Damage> {
+async function runDamageStepExpectingFailure(
+  title: string,
+  cli: CliContext,
+  damageAndVerify: () => Promise<Damage>,
+): Promise<Damage> {
   cli.note('');
   cli.note(`— ${title}`);
-  const damage = await work();
-  for (const line of formatDamage(damage)) cli.note(`  ${line}`);
+  const damage = await damageAndVerify();
+  for (const line of formatDamageAndViolations(damage)) cli.note(`  ${line}`);
   assertExitCode(title, 1, damage.found);
   return damage;
 }

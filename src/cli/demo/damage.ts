@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { toSlot } from '../../core/schedule.ts';
 import { type Dumper, PG_DUMP } from '../../features/backup/capture/database-capture.ts';
-import { runBackup } from '../../features/backup/run-backup.ts';
-import { getNode } from '../../features/shared/config.ts';
-import { prepareNode } from '../../features/shared/nodes.ts';
+import { runSetBackupLocally } from '../../features/backup/run-backup.ts';
+import { requireNamedOrOnlyNode } from '../../features/shared/config.ts';
+import { prepareNodeDatabasesAndOrder } from '../../features/shared/nodes.ts';
 import { createFolderVault } from '../../local/folder-vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { getProtocol } from '../../protocols/registry.ts';
-import { findSet } from '../../vault/manifests.ts';
+import { requireSetBySelector } from '../../vault/manifests.ts';
 import type { CliContext, CommandResult } from '../command.ts';
 import { runVerify } from '../commands/verify-vault.ts';
 import { loadContext } from '../context.ts';
@@ -18,15 +18,15 @@ import type { Damage } from './results.ts';
 import { DEMO_FILES, type DemoSetup } from './setup.ts';
 
 /** Flips one bit in the middle of the participant's dump, in a copy of the vault. */
-export async function verifyFlippedBit({ cli }: DemoSetup): Promise<Damage> {
-  return withScratchVault(async (vault) => {
+export async function flipBitInVaultCopyAndVerify({ cli }: DemoSetup): Promise<Damage> {
+  return withTemporaryVaultPath(async (vault) => {
     await cp(join(cli.cwd, DEMO_FILES.vault), vault, { recursive: true });
-    const { manifest } = await findSet(createFolderVault(vault), 'latest');
+    const { manifest } = await requireSetBySelector(createFolderVault(vault), 'latest');
     const [artifact] = manifest.value.components.find(({ role }) => role === 'participant')?.artifacts ?? [];
     if (artifact === undefined) throw new TypeError('the set has no participant');
-    const at = Math.floor(artifact.size / 2);
-    await flipBit(join(vault, artifact.key), at);
-    return { what: `one bit of byte ${at} of ${artifact.key}`, found: await verifyScratchVault(cli, vault) };
+    const byteOffset = Math.floor(artifact.size / 2);
+    await flipBit(join(vault, artifact.key), byteOffset);
+    return { what: `one bit of byte ${byteOffset} of ${artifact.key}`, found: await verifyScratchVault(cli, vault) };
   });
 }
 
@@ -34,24 +34,27 @@ export async function verifyFlippedBit({ cli }: DemoSetup): Promise<Damage> {
  * Captures a set in the wrong order while the app keeps writing, like a tool that ignores the order. Sealing
  * succeeds, and `verify` must find the violation.
  */
-export async function verifyReversedOrder({ cli, network, dumper = PG_DUMP }: DemoSetup): Promise<Damage> {
-  return withScratchVault(async (vault) => {
+export async function backUpInWrongOrderAndVerify({ cli, network, dumper = PG_DUMP }: DemoSetup): Promise<Damage> {
+  return withTemporaryVaultPath(async (vault) => {
     const ctx = await loadContext(cli);
     const elsewhere = { ...ctx, config: { ...ctx.config, vault: { folder: vault } } };
-    const prepared = await prepareNode(elsewhere, getNode(ctx.config, VALIDATOR_NODE));
+    const prepared = await prepareNodeDatabasesAndOrder(elsewhere, requireNamedOrOnlyNode(ctx.config, VALIDATOR_NODE));
     const { clock, env, signal } = cli;
     const dumpAfterNextUpdate: Dumper['dump'] = async (...dump) => {
       await network.load.waitForOffset(network.load.ingested + 1n);
       return dumper.dump(...dump);
     };
-    const deps = { clock, env, signal, onCapture: () => {}, lookupProtocol: getReversedProtocol };
+    const deps = { clock, env, signal, onCapture: () => {}, lookupProtocol: getProtocolWithReversedOrder };
     const request = { slot: toSlot(clock.now()), reason: 'manual' } as const;
-    await runBackup(elsewhere, prepared, request, { ...deps, dumper: { ...dumper, dump: dumpAfterNextUpdate } });
+    await runSetBackupLocally(elsewhere, prepared, request, {
+      ...deps,
+      dumper: { ...dumper, dump: dumpAfterNextUpdate },
+    });
     return { what: 'the participant first, then the app', found: await verifyScratchVault(cli, vault) };
   });
 }
 
-const getReversedProtocol = (name: string): Protocol => {
+const getProtocolWithReversedOrder = (name: string): Protocol => {
   const real = getProtocol(name);
   return { ...real, order: real.order.map(([before, after]) => [after, before] as const), laws: [] };
 };
@@ -59,7 +62,7 @@ const getReversedProtocol = (name: string): Protocol => {
 const verifyScratchVault = (cli: CliContext, vault: string): Promise<CommandResult> =>
   runVerify(cli, { vault, publicKey: [DEMO_FILES.publicKey], all: true }, []);
 
-async function withScratchVault<T>(work: (vault: string) => Promise<T>): Promise<T> {
+async function withTemporaryVaultPath<T>(work: (vault: string) => Promise<T>): Promise<T> {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-demo-'));
   try {
     return await work(join(folder, 'vault'));
@@ -68,11 +71,11 @@ async function withScratchVault<T>(work: (vault: string) => Promise<T>): Promise
   }
 }
 
-async function flipBit(path: string, at: number): Promise<void> {
+async function flipBit(path: string, byteOffset: number): Promise<void> {
   const file = await open(path, 'r+');
   try {
-    const { buffer } = await file.read(Buffer.alloc(1), 0, 1, at);
-    await file.write(Buffer.from([(buffer[0] ?? 0) ^ 1]), 0, 1, at);
+    const { buffer } = await file.read(Buffer.alloc(1), 0, 1, byteOffset);
+    await file.write(Buffer.from([(buffer[0] ?? 0) ^ 1]), 0, 1, byteOffset);
   } finally {
     await file.close();
   }

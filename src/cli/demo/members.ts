@@ -2,7 +2,7 @@ import { mkdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { CliContext, CommandResult } from '../command.ts';
 import { runDeliver } from '../commands/members/deliver.ts';
-import { runAdd, runResume } from '../commands/members/members.ts';
+import { runAddMember, runResumeMember } from '../commands/members/members.ts';
 import { runVerify } from '../commands/verify-vault.ts';
 import type { MemberResults, RunStep } from './results.ts';
 import { DEMO_FILES, getMemberFolder, getMemberVaultFolder } from './setup.ts';
@@ -10,35 +10,39 @@ import { DEMO_FILES, getMemberFolder, getMemberVaultFolder } from './setup.ts';
 const FIRST = ['bank-a', 'bank-b'] as const;
 const LATE = 'bank-c';
 
-async function registerMember(cli: CliContext, show: RunStep, member: string): Promise<void> {
+async function registerMember(cli: CliContext, runStep: RunStep, member: string): Promise<void> {
   await mkdir(join(cli.cwd, getMemberFolder(member)), { recursive: true });
   const flags = { folder: `./members/${member}`, deliver: true };
-  await show(`members: ${member} registers its own folder, which is checked`, 0, () => runAdd(cli, flags, [member]));
+  await runStep(`members: ${member} registers its own folder, which is checked`, 0, () =>
+    runAddMember(cli, flags, [member]),
+  );
 }
 
 /** Registers the first two members, and delivers all files to them. */
-export async function showMembersJoin(cli: CliContext, show: RunStep): Promise<void> {
-  for (const member of FIRST) await registerMember(cli, show, member);
-  await show('deliver: every file of the chain, to both', 0, () => runDeliver(cli, {}));
+export async function registerFirstMembersAndDeliver(cli: CliContext, runStep: RunStep): Promise<void> {
+  for (const member of FIRST) await registerMember(cli, runStep, member);
+  await runStep('deliver: every file of the chain, to both', 0, () => runDeliver(cli, {}));
 }
 
 /** One member fails and later catches up. Another one joins late. Each member verifies its files. */
-export async function showMembers(cli: CliContext, show: RunStep): Promise<MemberResults> {
+export async function runMemberOutageAndLateJoinDemo(cli: CliContext, runStep: RunStep): Promise<MemberResults> {
   const [, failing] = FIRST;
   const folder = join(cli.cwd, getMemberFolder(failing));
   const away = join(cli.cwd, `${getMemberFolder(failing)}-away`);
   await rename(folder, away);
-  const failed = await show(`deliver: the same while the disk of ${failing} is unavailable`, 5, () =>
+  const failed = await runStep(`deliver: the same while the disk of ${failing} is unavailable`, 5, () =>
     runDeliver(cli, {}),
   );
   await rename(away, folder);
-  await registerMember(cli, show, LATE);
-  await show(`members: the disk of ${failing} is back`, 0, () => runResume(cli, {}, [failing]));
-  const whole = await show(`deliver: ${failing} catches up, and ${LATE} gets all files`, 0, () => runDeliver(cli, {}));
+  await registerMember(cli, runStep, LATE);
+  await runStep(`members: the disk of ${failing} is back`, 0, () => runResumeMember(cli, {}, [failing]));
+  const whole = await runStep(`deliver: ${failing} catches up, and ${LATE} gets all files`, 0, () =>
+    runDeliver(cli, {}),
+  );
   const verified: Record<string, CommandResult> = {};
   for (const member of [...FIRST, LATE]) {
     const share = { vault: getMemberVaultFolder(member), publicKey: [DEMO_FILES.publicKey], all: true };
-    verified[member] = await show(`verify: ${member} verifies its own files, only with the public key`, 0, () =>
+    verified[member] = await runStep(`verify: ${member} verifies its own files, only with the public key`, 0, () =>
       runVerify(cli, share, []),
     );
   }

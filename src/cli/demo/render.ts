@@ -51,14 +51,14 @@ export const formatRestoreSkipped = (): string[] => [
   '  PostgreSQL, `npx ledgerhold demo` shows the restore too.',
 ];
 
-export const formatNodeDamaged = (damage: string): string[] => [
+export const formatDroppedTablesNotice = (damage: string): string[] => [
   '',
   '— damage: the node is stopped, and its participant’s tables are dropped',
   `  a query of the node now fails with: ${damage}`,
   '  The restore prints steps for a person and commands to paste. Here the demo runs them itself.',
 ];
 
-export const formatNodeRestarted = ({ lost, restored, reached }: RestoreResults['offsets']): string[] => [
+export const formatOffsetsAfterRestart = ({ lost, restored, reached }: RestoreResults['offsets']): string[] => [
   '',
   '— the node is started again',
   `  it is at offset ${restored}, as in the set, and works again: it has reached ${reached}`,
@@ -66,7 +66,7 @@ export const formatNodeRestarted = ({ lost, restored, reached }: RestoreResults[
   '  if it still has them. This toy makes new updates.',
 ];
 
-export const formatDamage = ({ what, found }: Damage): string[] => [
+export const formatDamageAndViolations = ({ what, found }: Damage): string[] => [
   `${what}:`,
   ...listViolations(found).map((text) => `  found: ${text}`),
 ];

@@ -2,7 +2,7 @@ import { getErrorMessage } from '../../core/errors.ts';
 import { runApply } from '../commands/restore/apply.ts';
 import { runRestorePlan } from '../commands/restore/plan.ts';
 import { PARTICIPANT_DATABASE, type PostgresEngine } from './network/engines.ts';
-import { formatNodeDamaged, formatNodeRestarted, formatRestoreSkipped } from './render.ts';
+import { formatDroppedTablesNotice, formatOffsetsAfterRestart, formatRestoreSkipped } from './render.ts';
 import type { RestoreResults, RunStep } from './results.ts';
 import { DEMO_FILES, DEMO_FOLDER, type DemoSetup } from './setup.ts';
 
@@ -10,7 +10,10 @@ import { DEMO_FILES, DEMO_FOLDER, type DemoSetup } from './setup.ts';
 const ENOUGH_UPDATES = 20n;
 
 /** Drops the node's tables, restores the newest set, and restarts the node. Skipped with a note on PGlite. */
-export async function showRestore({ cli, network }: DemoSetup, show: RunStep): Promise<RestoreResults | undefined> {
+export async function runDamageAndRestoreDemo(
+  { cli, network }: DemoSetup,
+  runStep: RunStep,
+): Promise<RestoreResults | undefined> {
   const { engine } = network;
   if (engine.kind === 'pglite') {
     for (const line of formatRestoreSkipped()) cli.note(line);
@@ -19,20 +22,20 @@ export async function showRestore({ cli, network }: DemoSetup, show: RunStep): P
   await network.halt();
   const lost = network.load.ledgerEnd;
   const damage = await dropParticipantTables(engine);
-  for (const line of formatNodeDamaged(damage)) cli.note(line);
+  for (const line of formatDroppedTablesNotice(damage)) cli.note(line);
   const file = `${DEMO_FOLDER}/restore.json`;
   const { identity } = DEMO_FILES;
-  const plan = await show('restore plan: what is restored, what is lost, and the steps', 0, () =>
+  const plan = await runStep('restore plan: what is restored, what is lost, and the steps', 0, () =>
     runRestorePlan(cli, { identity, out: file }),
   );
-  const apply = await show('restore apply: over the damaged node', 0, () =>
+  const apply = await runStep('restore apply: over the damaged node', 0, () =>
     runApply(cli, { identity, fenced: true }, [file]),
   );
   await network.resume();
   const restored = network.load.ledgerEnd;
   await network.load.waitForOffset(restored + ENOUGH_UPDATES);
   const offsets = { lost, restored, reached: network.load.ingested };
-  for (const line of formatNodeRestarted(offsets)) cli.note(line);
+  for (const line of formatOffsetsAfterRestart(offsets)) cli.note(line);
   return { plan, apply, damage, offsets };
 }
 

@@ -6,9 +6,9 @@ import { generateAgeIdentity } from '../../io/age.ts';
 import { parseConnection } from '../../io/postgres/connection.ts';
 import { dumpPglite, PLAIN_DUMP } from '../../io/postgres/dumps/pglite-dump.ts';
 import { NoPostgresTools } from '../../io/postgres/tool-folder.ts';
-import { createKeyFile } from '../../local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../local/key-file-signer.ts';
 import type { CliContext } from '../command.ts';
-import { findAnvil } from './network/anvil.ts';
+import { findAnvilBinary } from './network/anvil.ts';
 import { type DemoChain, startDemoChain } from './network/chain.ts';
 import {
   APP_URL_VARIABLE,
@@ -61,8 +61,8 @@ const LOAD = { postgres: { megabytes: 32, updatesPerSecond: 100 }, pglite: { meg
 /** Starts the toy validator and the chain, on PGlite if PostgreSQL is missing. Deletes an earlier demo's files. */
 export async function startDemo(cli: CliContext, withoutPostgres: boolean): Promise<DemoSetup> {
   const folder = join(cli.cwd, DEMO_FOLDER);
-  const recipient = await resetDemoFolder(cli, folder);
-  const engine = withoutPostgres ? await startPgliteEngine() : await startEngine(cli);
+  const recipient = await resetDemoFolderWithNewKeys(cli, folder);
+  const engine = withoutPostgres ? await startPgliteEngine() : await startPostgresOrFallBackToPglite(cli);
   const network = await startDemoNetwork({ engine, ...LOAD[engine.kind], now: () => cli.clock.now() });
   let chain: DemoChain | undefined;
   const stop = async () => {
@@ -73,7 +73,7 @@ export async function startDemo(cli: CliContext, withoutPostgres: boolean): Prom
     }
   };
   try {
-    chain = await startChain(cli, join(folder, GENESIS_FILE));
+    chain = await startChainIfAnvilInstalled(cli, join(folder, GENESIS_FILE));
     await writeFile(join(cli.cwd, DEMO_FILES.config), renderDemoConfig(network, recipient, chain));
   } catch (error) {
     await stop();
@@ -89,12 +89,12 @@ export async function startDemo(cli: CliContext, withoutPostgres: boolean): Prom
 }
 
 /** Empties the demo's folder and generates new keys in it. Resolves to the age recipient. */
-async function resetDemoFolder({ cwd }: CliContext, folder: string): Promise<string> {
+async function resetDemoFolderWithNewKeys({ cwd }: CliContext, folder: string): Promise<string> {
   await rm(folder, { recursive: true, force: true });
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const { identity, recipient } = await generateAgeIdentity();
   await writeFile(join(cwd, DEMO_FILES.identity), `${identity}\n`, { mode: 0o600 });
-  await writeFile(join(cwd, DEMO_FILES.publicKey), await createKeyFile(join(folder, 'signing-key.pem')));
+  await writeFile(join(cwd, DEMO_FILES.publicKey), await generateSigningKeyFile(join(folder, 'signing-key.pem')));
   return recipient;
 }
 
@@ -104,12 +104,12 @@ const withDemoConfig = (cli: CliContext, network: DemoNetwork): CliContext => ({
   env: { ...cli.env, ...buildSecretVariables(network) },
 });
 
-async function startChain({ signal }: CliContext, genesis: string): Promise<DemoChain | undefined> {
-  const binary = findAnvil(import.meta.url);
+async function startChainIfAnvilInstalled({ signal }: CliContext, genesis: string): Promise<DemoChain | undefined> {
+  const binary = findAnvilBinary(import.meta.url);
   return binary === undefined ? undefined : startDemoChain({ binary, genesis, signal });
 }
 
-async function startEngine({ signal }: CliContext): Promise<Engine> {
+async function startPostgresOrFallBackToPglite({ signal }: CliContext): Promise<Engine> {
   try {
     return await startPostgresEngine(signal);
   } catch (error) {
@@ -120,12 +120,12 @@ async function startEngine({ signal }: CliContext): Promise<Engine> {
 
 function buildSecretVariables({ engine, client }: DemoNetwork): Record<string, string> {
   // PGlite has no URL. The placeholder URL appears in receipts, and is never connected to.
-  const getUrl = (database: string) =>
+  const getDatabaseUrl = (database: string) =>
     engine.kind === 'postgres' ? engine.server.url(database) : `postgres://demo@in-this-process/${database}`;
   return {
     [SECRET_VARIABLE]: client.clientSecret,
-    [APP_URL_VARIABLE]: getUrl(APP_DATABASE),
-    [PARTICIPANT_URL_VARIABLE]: getUrl(PARTICIPANT_DATABASE),
+    [APP_URL_VARIABLE]: getDatabaseUrl(APP_DATABASE),
+    [PARTICIPANT_URL_VARIABLE]: getDatabaseUrl(PARTICIPANT_DATABASE),
   };
 }
 

@@ -1,6 +1,6 @@
 import type { WriteStream } from 'node:tty';
 import { DefaultRenderer, Listr, ListrLogger, type ListrTask, ListrTaskState, ProcessOutput } from 'listr2';
-import { toPrintableLine } from '../../core/printable.ts';
+import { escapeAndTruncateLine } from '../../core/printable.ts';
 import { formatProgress, type ProgressView } from './progress.ts';
 import type { Sink } from './screen.ts';
 
@@ -10,7 +10,7 @@ class Bars extends DefaultRenderer {
 }
 
 /** A line for listr2, and the promise that ends its task. */
-interface Line {
+interface ProgressLine {
   readonly task: ListrTask;
   begin(): void;
   draw(text: string): void;
@@ -21,7 +21,7 @@ interface Line {
 
 /** Progress bars for a terminal, one line for each name. */
 export function createBarProgress(stderr: Sink, names: readonly string[]): ProgressView {
-  const lines = new Map(names.map((name) => [name, createLine(name)]));
+  const lines = new Map(names.map((name) => [name, createProgressLine(name)]));
   const stream = stderr as unknown as WriteStream;
   const logger = new ListrLogger({ processOutput: new ProcessOutput(stream, stream) });
   const list = new Listr(
@@ -44,36 +44,36 @@ export function createBarProgress(stderr: Sink, names: readonly string[]): Progr
   };
 }
 
-function createLine(name: string): Line {
+function createProgressLine(name: string): ProgressLine {
   const ended = Promise.withResolvers<void>();
   // The task may fail before listr2 awaits it.
   ended.promise.catch(() => {});
-  let title = toPrintableLine(name);
+  let title = escapeAndTruncateLine(name);
   let begun = false;
   let wrapper: Parameters<ListrTask['task']>[1] | undefined;
-  const show = () => {
+  const syncTaskTitleAndState = () => {
     if (wrapper === undefined) return;
     wrapper.title = title;
     // Listr2 starts all tasks at once, so the displayed state is set here.
     wrapper.task.state$ = begun ? ListrTaskState.STARTED : ListrTaskState.WAITING;
   };
-  const draw = (text: string) => {
-    [title, begun] = [toPrintableLine(`${name}  ${text}`), true];
-    show();
+  const setLineText = (text: string) => {
+    [title, begun] = [escapeAndTruncateLine(`${name}  ${text}`), true];
+    syncTaskTitleAndState();
   };
   return {
     task: {
       title,
       task: async (_context, taskWrapper) => {
         wrapper = taskWrapper;
-        show();
+        syncTaskTitleAndState();
         await ended.promise;
         if (!begun) taskWrapper.skip();
       },
     },
-    draw,
-    begin: () => draw('started'),
+    draw: setLineText,
+    begin: () => setLineText('started'),
     end: ended.resolve,
-    fail: (why) => ended.reject(new Error(toPrintableLine(`${name}: ${why}`))),
+    fail: (why) => ended.reject(new Error(escapeAndTruncateLine(`${name}: ${why}`))),
   };
 }

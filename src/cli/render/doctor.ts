@@ -9,12 +9,12 @@ export function formatDoctorReport({ checks }: DoctorReport): string[] {
       ...(remedy === undefined ? [] : [`${' '.repeat(8 + width)}    → ${remedy}`]),
     ]),
   );
-  return [...lines, '', formatSummary(checks.flatMap(({ findings }) => findings))];
+  return [...lines, '', formatFindingCountsByLevel(checks.flatMap(({ findings }) => findings))];
 }
 
 const SUMMARY_LABELS = { fail: 'to fix', unknown: 'unknown', warn: 'to review', ok: 'fine' };
 
-function formatSummary(findings: readonly Finding[]): string {
+function formatFindingCountsByLevel(findings: readonly Finding[]): string {
   const parts = Object.entries(SUMMARY_LABELS).flatMap(([level, label]) => {
     const count = findings.filter((finding) => finding.level === level).length;
     return count === 0 ? [] : [`${count} ${label}`];

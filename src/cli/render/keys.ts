@@ -1,6 +1,6 @@
 import type { SigningKeyResult } from '../../features/keys/rotate-signing-key.ts';
 
-export const formatSigningKeyResult = (result: SigningKeyResult, configFile: string): string[] => [
+export const formatKeyRotationNextSteps = (result: SigningKeyResult, configFile: string): string[] => [
   `The signing key ${result.from} has signed the next one, ${result.to}, in ${result.vault}`,
   'What to do now:',
   `  1. Write in ${configFile}, under signing: ${result.signing}`,

@@ -16,7 +16,7 @@ export interface ProgressView {
 const LINE_EVERY_MS = 10_000;
 
 /** Progress as lines, if there is no terminal. */
-export function createPlainProgress(
+export function createLineBasedProgressView(
   writeLine: (writeTaskLine: string) => void,
   names: readonly string[],
   now: () => number = performance.now.bind(performance),

@@ -2,16 +2,19 @@ import { formatSetId } from '../../core/names.ts';
 import type { RotationCheck } from '../../features/keys/check-rotation.ts';
 import { formatTable } from '../../features/shared/format.ts';
 
-export const formatNoRotation = (node: string): string[] => [
+export const formatNoRotationBackupWarning = (node: string): string[] => [
   `No set of ${node} was made for a rotation. DO NOT REVOKE a key.`,
   'Generate the new key, then run `ledgerhold rotation begin --key NEW_KEY`.',
 ];
 
 /** `key`: the new key, if it is known. */
 export const formatRotationCheck = (check: RotationCheck, key?: string): string[] =>
-  check.blockers.length === 0 ? formatSafe(check, key) : formatUnsafe(check);
+  check.blockers.length === 0 ? formatSafeToRevokeSteps(check, key) : formatRevocationBlockers(check);
 
-function formatSafe({ set: { value, sha256 }, verifiedIn }: RotationCheck, key: string | undefined): string[] {
+function formatSafeToRevokeSteps(
+  { set: { value, sha256 }, verifiedIn }: RotationCheck,
+  key: string | undefined,
+): string[] {
   const set = formatSetId(value.node, value.seq);
   return [
     `SAFE_TO_REVOKE: ${set} has ${key === undefined ? `every key of ${value.node}` : `the new key ${key}`}`,
@@ -29,7 +32,7 @@ function formatSafe({ set: { value, sha256 }, verifiedIn }: RotationCheck, key: 
   ];
 }
 
-const formatUnsafe = ({ set: { value }, blockers }: RotationCheck): string[] => [
+const formatRevocationBlockers = ({ set: { value }, blockers }: RotationCheck): string[] => [
   `DO NOT REVOKE a key of ${value.node} yet. What is missing:`,
   ...blockers.flatMap(({ what, remedy }) => [`  - ${what}`, `    ${remedy}`]),
 ];

@@ -1,7 +1,7 @@
-import { escapeInvisible, toPrintableLine } from '../../core/printable.ts';
+import { escapeAndTruncateLine, escapeInvisible } from '../../core/printable.ts';
 import type { CommandResult, GlobalFlags } from '../command.ts';
 import { formatFailure, toFailureJson } from './failure.ts';
-import { createPlainProgress, type ProgressView } from './progress.ts';
+import { createLineBasedProgressView, type ProgressView } from './progress.ts';
 
 /** The part of a process stream that the screen needs. */
 export interface Sink {
@@ -30,18 +30,18 @@ export interface Screen {
 }
 
 export function createScreen({ stdout, stderr }: Streams, flags: GlobalFlags): Screen {
-  const writeStderr = (line: string) => void stderr.write(`${toPrintableLine(line)}\n`);
+  const writeStderr = (line: string) => void stderr.write(`${escapeAndTruncateLine(line)}\n`);
   const note = (line: string) => (flags.quiet ? undefined : writeStderr(line));
   const writeJson = (value: object) => void stdout.write(`${escapeInvisible(JSON.stringify(value, replaceBigint))}\n`);
   return {
     note,
     warn: (line) => writeStderr(`warning: ${line}`),
     redraw: (lines) => {
-      const text = `${stdout.isTTY === true ? CLEAR : ''}${lines.map(toPrintableLine).join('\n')}\n`;
+      const text = `${stdout.isTTY === true ? CLEAR : ''}${lines.map(escapeAndTruncateLine).join('\n')}\n`;
       return new Promise((resolve) => stdout.write(text, (error) => resolve(error === undefined || error === null)));
     },
     progress: async (names) => {
-      if (flags.quiet || stderr.isTTY !== true) return createPlainProgress(note, names);
+      if (flags.quiet || stderr.isTTY !== true) return createLineBasedProgressView(note, names);
       // Loaded only for terminals.
       const { createBarProgress } = await import('./bars.ts');
       return createBarProgress(stderr, names);
@@ -50,7 +50,7 @@ export function createScreen({ stdout, stderr }: Streams, flags: GlobalFlags): S
       if (flags.json) writeJson({ ok: exit === 0, code, ...data });
       else
         for (const line of text)
-          stdout.write(`${isDocument === true ? escapeInvisible(line) : toPrintableLine(line)}\n`);
+          stdout.write(`${isDocument === true ? escapeInvisible(line) : escapeAndTruncateLine(line)}\n`);
     },
     failure: (error, exit) => {
       for (const line of formatFailure(error, exit)) writeStderr(line);

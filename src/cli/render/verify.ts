@@ -1,6 +1,6 @@
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
-import { type Finding, getFindingsStatus } from '../../core/proof.ts';
+import { type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import type { Comparison } from '../../core/sets/positions.ts';
 import type { VerifyResult } from '../../features/verify/verify-backups.ts';
 import type { HistoryReport } from '../../vault/chain/verify-history.ts';
@@ -12,20 +12,20 @@ export function formatVerifyResult(result: VerifyResult): string[] {
   const { heads, sets, chains, members, findings, claimed, skipped } = result.report;
   const { mode } = result;
   return [
-    ...sets.flatMap((set) => formatSet(set, mode === 'structure')),
-    ...chains.flatMap((chain) => formatChain(chain, mode === 'structure' || mode === 'without-chain-files')),
-    ...members.flatMap(formatMember),
+    ...sets.flatMap((set) => formatSetReport(set, mode === 'structure')),
+    ...chains.flatMap((chain) => formatChainReport(chain, mode === 'structure' || mode === 'without-chain-files')),
+    ...members.flatMap(formatMemberReport),
     ...findings.map(formatFinding),
     ...(sets.length + chains.length + findings.length === 0 ? [] : ['']),
     ...heads.map(({ node, seq, sha256 }) => `head of ${node}: ${seq}, ${sha256}`),
-    ...formatBaselines(result),
-    ...formatLimits('only claimed', claimed),
-    ...formatLimits('not looked at', skipped),
-    formatSummary(result),
+    ...formatComparedAndRememberedLines(result),
+    ...formatVerificationCaveats('only claimed', claimed),
+    ...formatVerificationCaveats('not looked at', skipped),
+    formatOverallVerdictLine(result),
   ];
 }
 
-function formatBaselines({ compared, remembered }: VerifyResult): string[] {
+function formatComparedAndRememberedLines({ compared, remembered }: VerifyResult): string[] {
   const lines = compared.flatMap((other) =>
     other.chains.map(({ node, seq }) => `compared with ${other.with}: ${node} up to manifest ${seq}`),
   );
@@ -42,7 +42,7 @@ const SUCCESS_LABELS = {
   deep: 'PROVEN',
 } as const;
 
-function formatSummary({ vault, mode, report: { status, sets, chains, members } }: VerifyResult): string {
+function formatOverallVerdictLine({ vault, mode, report: { status, sets, chains, members } }: VerifyResult): string {
   const bytes = formatBytes([...sets, ...chains].reduce((sum, each) => sum + each.bytes, 0));
   const extent = {
     structure: 'no bytes were read: run it without --quick',
@@ -51,26 +51,29 @@ function formatSummary({ vault, mode, report: { status, sets, chains, members } 
     deep: `${bytes} read and opened`,
   }[mode];
   const counts = [
-    ...(sets.length === 0 && chains.length > 0 ? [] : [formatShare(sets, 'set')]),
-    ...(chains.length === 0 ? [] : [formatShare(chains, 'chain')]),
-    ...(members.length === 0 ? [] : [formatShare(members, 'member')]),
+    ...(sets.length === 0 && chains.length > 0 ? [] : [formatProvenOutOfTotal(sets, 'set')]),
+    ...(chains.length === 0 ? [] : [formatProvenOutOfTotal(chains, 'chain')]),
+    ...(members.length === 0 ? [] : [formatProvenOutOfTotal(members, 'member')]),
   ];
   // Findings about an earlier manifest, a key or a lease belong to none of the checked sets.
-  const countedStatus = getFindingsStatus([...sets, ...chains, ...members].flatMap((each) => each.findings));
+  const countedStatus = getWorstFindingStatus([...sets, ...chains, ...members].flatMap((each) => each.findings));
   const rest = status === countedStatus ? '' : ', but not other parts of the vault,';
   const label = status === 'proven' ? SUCCESS_LABELS[mode] : status.toUpperCase();
   return `${label}: ${counts.join(', ')}${rest} in ${vault} (${extent})`;
 }
 
 /** Formats how many reports are proven, such as `2 of 3 sets`. */
-const formatShare = (reports: readonly { readonly status: string }[], noun: string): string =>
+const formatProvenOutOfTotal = (reports: readonly { readonly status: string }[], noun: string): string =>
   `${reports.filter(({ status }) => status === 'proven').length} of ${formatCount(reports.length, noun)}`;
 
-const formatLimits = (title: string, limits: readonly Limit[]): string[] =>
+const formatVerificationCaveats = (title: string, limits: readonly Limit[]): string[] =>
   limits.length === 0 ? [] : [`${title}:`, ...limits.map(({ text }) => `          ${text}`)];
 
-function formatSet({ set, slot, status, expired, comparisons, findings }: SetReport, isUnread: boolean): string[] {
-  const state = status !== 'proven' ? status : expired ? 'expired' : isUnread ? 'in order' : 'proven';
+function formatSetReport(
+  { set, slot, status, expired, comparisons, findings }: SetReport,
+  wasContentSkipped: boolean,
+): string[] {
+  const state = status !== 'proven' ? status : expired ? 'expired' : wasContentSkipped ? 'in order' : 'proven';
   return [
     `${state.padEnd(8)}  ${set}${slot === undefined ? '' : `  slot ${slot}`}`,
     ...comparisons.map(formatComparison),
@@ -78,8 +81,11 @@ function formatSet({ set, slot, status, expired, comparisons, findings }: SetRep
   ];
 }
 
-function formatChain({ node, status, files, orphaned, head, findings }: HistoryReport, isUnread: boolean): string[] {
-  const state = status !== 'proven' ? status : isUnread ? 'in order' : 'proven';
+function formatChainReport(
+  { node, status, files, orphaned, head, findings }: HistoryReport,
+  wasContentSkipped: boolean,
+): string[] {
+  const state = status !== 'proven' ? status : wasContentSkipped ? 'in order' : 'proven';
   const blocks = head === null ? 'no blocks yet' : `blocks 0 to ${head.number}, ${head.hash}`;
   const left = orphaned === 0 ? '' : `; ${formatCount(orphaned, 'file is', 'files are')} no longer part of the chain`;
   return [
@@ -89,7 +95,7 @@ function formatChain({ node, status, files, orphaned, head, findings }: HistoryR
 }
 
 /** Deliveries are verified from their documents, so this line is the same if no bytes are read. */
-function formatMember({ member, status, receipts, proofs, totals, findings }: MemberReport): string[] {
+function formatMemberReport({ member, status, receipts, proofs, totals, findings }: MemberReport): string[] {
   const objects = totals === null ? '' : `, ${formatCount(totals.objects, 'object')} there`;
   const line = `${status.padEnd(8)}  member ${member}  ${formatCount(receipts, 'receipt')}${objects}, ${formatCount(proofs, 'proof')}`;
   return [line, ...findings.map(formatFinding)];

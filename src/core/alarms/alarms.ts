@@ -390,10 +390,11 @@ export type AwsAlarm = AlarmsWith<'aws', AwsRule>;
 /** In the order of `ALARMS`. */
 export const awsAlarms = (Object.keys(ALARMS) as AlarmName[]).filter((name): name is AwsAlarm => 'aws' in ALARMS[name]);
 
-export const getAwsRule = (name: AwsAlarm): AwsRule => ALARMS[name].aws;
+export const getCloudWatchAlarmRule = (name: AwsAlarm): AwsRule => ALARMS[name].aws;
 
 /** Whether only the stack with the drills has this alarm. */
-export const isDrillAlarm = (name: AwsAlarm): boolean => ['drilled node', 'drills'].includes(getAwsRule(name).each);
+export const isDrillAlarm = (name: AwsAlarm): boolean =>
+  ['drilled node', 'drills'].includes(getCloudWatchAlarmRule(name).each);
 
 /** Path of the alarm's runbook, relative to the package root. */
 export const getRunbookPath = (alarm: AlarmName): string =>
@@ -402,6 +403,6 @@ export const getRunbookPath = (alarm: AlarmName): string =>
 /** Counts a node's CloudWatch alarms, which count toward CloudFormation's limit of 500 resources per stack. */
 export function countNodeAlarms({ components }: { readonly components: readonly string[] }): number {
   const countAlarms = (dimension: AwsRule['each']) =>
-    awsAlarms.filter((name) => getAwsRule(name).each === dimension).length;
+    awsAlarms.filter((name) => getCloudWatchAlarmRule(name).each === dimension).length;
   return countAlarms('component') * components.length + countAlarms('node');
 }

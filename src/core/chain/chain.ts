@@ -22,7 +22,7 @@ export const Answer = z.strictObject({
 });
 export type Answer = z.infer<typeof Answer>;
 
-export function describeAnswer({ validator, number, hash, outcome, detail }: Answer): string {
+export function describeValidatorAnswer({ validator, number, hash, outcome, detail }: Answer): string {
   const what = hash === null ? (detail ?? `has no block ${number}`) : `has ${hash} for block ${number}`;
   return `${validator} ${outcome === 'another chain' ? 'is on another chain: it ' : ''}${what}`;
 }
@@ -137,7 +137,7 @@ export const BLOCKS_PER_FILE = 100_001;
 export const FILES_PER_RUN = 100;
 
 /** Whether a run exported `FILES_PER_RUN` files. If so, blocks may remain, and the next run can start at once. */
-export const hasReachedFileLimit = ({ records }: Pick<ChainManifest, 'records'>): boolean =>
+export const hasReachedFilesPerRunLimit = ({ records }: Pick<ChainManifest, 'records'>): boolean =>
   records.length >= FILES_PER_RUN;
 
 /** Splits `start` to `end` into ranges of at most `maxBlocks` blocks. */

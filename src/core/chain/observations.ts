@@ -47,7 +47,7 @@ export const toReplacement = ({ node, seq, sealedAt }: ChainManifest, replaced: 
 /** How long BLOCKS_REPLACED stays raised. Later runs do not clear it, because they recover no lost transaction. */
 export const REPLACED_ALARM_MS = 24 * 3_600_000;
 
-export const describeReplacement = ({ first, last, set }: Omit<Replacement, 'at'>): string =>
+export const describeReplacedFinalBlocks = ({ first, last, set }: Omit<Replacement, 'at'>): string =>
   `final blocks were replaced: the network has committed other blocks than the backed-up ${first} to ${last}, so confirmed ` +
   `transactions may be gone. The earlier branch is kept: \`ledgerhold restore plan --set ${set}\``;
 
@@ -55,5 +55,5 @@ export const describeBacklog = ({ newest, causes }: Backlog, end: number): strin
   [`blocks ${end + 1} to ${newest} are not backed up`, ...causes].join('; ');
 
 /** The time up to which the history has every block. A chain's RPO counts from it. */
-export const getRecoveryPoint = (sealedAt: string, backlog: Backlog | undefined): string =>
+export const getRecoveryPointTime = (sealedAt: string, backlog: Backlog | undefined): string =>
   backlog !== undefined && Date.parse(backlog.since) < Date.parse(sealedAt) ? backlog.since : sealedAt;

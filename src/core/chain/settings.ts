@@ -41,15 +41,15 @@ export const getIntervalSeconds = ({ timesADay }: ChainSettings): number => DAY_
  * The newest slot that is due. Undefined if there is none. Slots from before the settings changed do not count: a
  * change applies from the next slot on.
  */
-export function findDueSlot(settings: CurrentSettings, timeZone: string, now: Date): Date | undefined {
+export function findLatestDueSlot(settings: CurrentSettings, timeZone: string, now: Date): Date | undefined {
   if (!settings.enabled) return undefined;
   const last = createSchedule(getIntervalSeconds(settings), timeZone).last(now);
   return settings.since !== null && last.getTime() < Date.parse(settings.since) ? undefined : last;
 }
 
 /** Returns the slot for the tick at `at`, or undefined if none became due since the previous tick. */
-export function findTickSlot(settings: CurrentSettings, timeZone: string, at: Date): Date | undefined {
-  const due = findDueSlot(settings, timeZone, at);
+export function findSlotDueSinceLastTick(settings: CurrentSettings, timeZone: string, at: Date): Date | undefined {
+  const due = findLatestDueSlot(settings, timeZone, at);
   return due === undefined || at.getTime() - due.getTime() >= TICK_SECONDS * 1000 ? undefined : due;
 }
 

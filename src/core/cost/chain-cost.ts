@@ -2,7 +2,7 @@ import type { AllowedMachine } from '../allowed-asl.ts';
 import { TICK_SECONDS } from '../chain/settings.ts';
 import { countMonthlyRuns, formatCount, MONTH_SECONDS, sum } from './month.ts';
 import type { CostLine, Prices } from './prices.ts';
-import { walkStates } from './run-calls.ts';
+import { simulateEnteredStates } from './run-calls.ts';
 
 /** The inputs of a chain's cost estimate. */
 export interface ChainLoad {
@@ -34,7 +34,7 @@ const GIGABYTE = 1e9;
 
 /** Lists the states that one execution enters. Most executions find that no slot is due, and end immediately. */
 export const listChainRunStates = (definition: AllowedMachine, isDue: boolean, files: number) => [
-  ...walkStates(definition, { countItems: () => files, matchesRule: () => isDue }),
+  ...simulateEnteredStates(definition, { countItems: () => files, matchesRule: () => isDue }),
 ];
 
 /** Estimates the cost of all chains for a 30-day month. `definition` is the chain workflow. */
@@ -46,12 +46,16 @@ export function estimateChainCosts(
 ): CostLine[] {
   const onAws = chains.filter((chain) => chain.onAws);
   return [
-    ...(onAws.length === 0 ? [] : [estimateRunCost(definition, onAws, prices)]),
+    ...(onAws.length === 0 ? [] : [estimateMonthlyWorkflowCost(definition, onAws, prices)]),
     ...(s3 && chains.length > 0 ? [estimateStorageCost(chains, secondRegion, prices)] : []),
   ];
 }
 
-function estimateRunCost(definition: AllowedMachine, chains: readonly ChainLoad[], prices: Prices): CostLine {
+function estimateMonthlyWorkflowCost(
+  definition: AllowedMachine,
+  chains: readonly ChainLoad[],
+  prices: Prices,
+): CostLine {
   const executions = chains.flatMap((chain) => {
     const { files } = chain.run;
     const runs = countMonthlyRuns(chain);

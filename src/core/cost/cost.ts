@@ -4,7 +4,7 @@ import { CHAIN_RUNS, type ChainLoad, estimateChainCosts } from './chain-cost.ts'
 import { countMonthlyRuns, formatCount, MONTH_SECONDS, sum } from './month.ts';
 import type { Prices } from './prices.ts';
 import { type CostLine } from './prices.ts';
-import { type BackupShape, countVaultRequests, listBackupStates } from './run-calls.ts';
+import { type BackupShape, countVaultRequests, listStatesEnteredByBackup } from './run-calls.ts';
 
 /** The inputs of a node's cost estimate. */
 export interface NodeLoad {
@@ -102,12 +102,13 @@ function estimateOperatingCosts(
   { alarms, composites, metrics, keys, secrets }: Deployed,
   prices: Prices,
 ): CostLine[] {
-  const sumPerMonth = (of: (node: NodeLoad) => number) => sum(nodes, (node) => countMonthlyRuns(node) * of(node));
-  const listStates = (node: NodeLoad) => listBackupStates(definition, getBackupShape(node));
-  const transitions = sumPerMonth((node) => listStates(node).length);
-  const calls = sumPerMonth((node) => listStates(node).filter(({ Type }) => Type === 'Task').length);
+  const sumOverMonthlyRuns = (of: (node: NodeLoad) => number) =>
+    sum(nodes, (node) => countMonthlyRuns(node) * of(node));
+  const listEnteredStates = (node: NodeLoad) => listStatesEnteredByBackup(definition, estimateWavesAndPolls(node));
+  const transitions = sumOverMonthlyRuns((node) => listEnteredStates(node).length);
+  const calls = sumOverMonthlyRuns((node) => listEnteredStates(node).filter(({ Type }) => Type === 'Task').length);
   const seconds = calls * COST_ASSUMPTIONS.lambdaSeconds * LAMBDA_GIBIBYTES;
-  const runs = sumPerMonth(() => 1);
+  const runs = sumOverMonthlyRuns(() => 1);
   const runLines = [
     createCostLine(
       'Step Functions',
@@ -132,7 +133,7 @@ function estimateOperatingCosts(
       'Secrets Manager',
       `${secrets} secrets of the stacks; 4 calls a run of a node that has them`,
       secrets * prices.secretPerMonth +
-        (sumPerMonth((node) => (node.hasSecrets ? 4 : 0)) / 1e4) * prices.secretsPer10000Calls,
+        (sumOverMonthlyRuns((node) => (node.hasSecrets ? 4 : 0)) / 1e4) * prices.secretsPer10000Calls,
     ),
     createCostLine(
       'CloudWatch',
@@ -182,7 +183,7 @@ function estimateSnapshotCosts(nodes: readonly NodeLoad[], prices: Prices): Cost
 function estimateStorageCosts({ nodes, secondRegion }: Load, prices: Prices): CostLine[] {
   const requests = nodes.map((node) => ({
     runs: countMonthlyRuns(node),
-    ...countVaultRequests(getBackupShape(node), node.edges),
+    ...countVaultRequests(estimateWavesAndPolls(node), node.edges),
   }));
   const reads = sum(requests, (each) => each.runs * each.reads);
   const writes = sum(requests, (each) => each.runs * each.writes);
@@ -211,7 +212,7 @@ function estimateStorageCosts({ nodes, secondRegion }: Load, prices: Prices): Co
 }
 
 /** Assumes that every capture is polled as often as a snapshot, which overestimates identity captures. */
-function getBackupShape({ waves, snapshotGibibytes: databases }: NodeLoad): BackupShape {
+function estimateWavesAndPolls({ waves, snapshotGibibytes: databases }: NodeLoad): BackupShape {
   return { waves, polls: databases.length === 0 ? 1 : countPolls(COST_ASSUMPTIONS.snapshotSeconds) };
 }
 

@@ -33,7 +33,7 @@ export const POLL_REQUESTS: Requests = { reads: 8, writes: 7 };
  */
 export const TURN_SECONDS = 9 * 60;
 
-export const countDeliveryTurns = ({ objects }: DeliveryVolume): number =>
+export const countDeliveryInvocations = ({ objects }: DeliveryVolume): number =>
   Math.max(1, Math.ceil(objects / DELIVERY_ASSUMPTIONS.objectsPerSecond / TURN_SECONDS));
 
 export const estimateDeliverySeconds = ({ objects }: DeliveryVolume): number =>
@@ -44,11 +44,12 @@ export const countDeliveryReceipts = ({ objects }: DeliveryVolume): number =>
   Math.ceil(objects / (MAX_OBJECTS_PER_RECEIPT / 2));
 
 /** States of an execution: three, and two for each further turn. A test compares them with the definition. */
-export const countDeliveryTransitions = (volume: DeliveryVolume): number => 3 + 2 * (countDeliveryTurns(volume) - 1);
+export const countDeliveryTransitions = (volume: DeliveryVolume): number =>
+  3 + 2 * (countDeliveryInvocations(volume) - 1);
 
 /** Requests for one shipment to a member that already has files. A test counts them. */
-export function countDeliveryRequests(volume: DeliveryVolume): Requests {
-  const turns = countDeliveryTurns(volume);
+export function countDeliveryVaultRequests(volume: DeliveryVolume): Requests {
+  const turns = countDeliveryInvocations(volume);
   return {
     // A manifest is read with its agreement and signature, and a file's size before it is copied.
     reads: 14 * turns + 3 * volume.manifests + volume.records + volume.files,

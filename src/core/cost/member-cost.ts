@@ -1,9 +1,9 @@
 import { READ_BACK_DAYS } from '../members/read-back.ts';
 import {
+  countDeliveryInvocations,
   countDeliveryReceipts,
-  countDeliveryRequests,
   countDeliveryTransitions,
-  countDeliveryTurns,
+  countDeliveryVaultRequests,
   type DeliveryVolume,
   estimateDeliverySeconds,
   POLL_REQUESTS,
@@ -62,7 +62,7 @@ const GIGABYTE = 1e9;
 
 /** Estimates what deliveries to one member cost the network and the member, each at the prices of its Region. */
 export function estimateMemberCost(load: MemberLoad, vaultPrices: Prices, memberPrices: Prices): MemberCost {
-  const lines = [...estimateNetworkShare(load, vaultPrices), ...estimateMemberShare(load, memberPrices)];
+  const lines = [...estimateCostsPaidByNetwork(load, vaultPrices), ...estimateCostsPaidByMember(load, memberPrices)];
   const sumPayerCosts = (payer: Payer) => {
     const own = lines.filter((line) => line.payer === payer);
     return {
@@ -74,7 +74,7 @@ export function estimateMemberCost(load: MemberLoad, vaultPrices: Prices, member
 }
 
 /** Evaluates a metric for the backfill of the history, and for all runs of a month. */
-const computeBackfillAndMonth = (
+const computeBackfillAndMonthlyTotals = (
   { history, run, runsAMonth }: MemberLoad,
   of: (shipment: DeliveryVolume) => number,
 ): Dollars => ({
@@ -83,17 +83,19 @@ const computeBackfillAndMonth = (
 });
 
 /** Counts the monthly turns that only read delivered files back for verification: one per day. */
-const countReadBackTurns = ({ reads }: MemberLoad): number => (reads ? MONTH_DAYS : 0);
+const countMonthlyReadBacks = ({ reads }: MemberLoad): number => (reads ? MONTH_DAYS : 0);
 
-function estimateNetworkShare(load: MemberLoad, prices: Prices): MemberCostLine[] {
+function estimateCostsPaidByNetwork(load: MemberLoad, prices: Prices): MemberCostLine[] {
   const { history, run, runsAMonth, onAws, elsewhere } = load;
-  const requests = computeBackfillAndMonth(load, (shipment) => priceRequests(countDeliveryRequests(shipment), prices));
-  const pollCost = onAws ? POLLS_PER_MONTH * priceRequests(POLL_REQUESTS, prices) : 0;
-  const signed = computeBackfillAndMonth(load, countDeliveryReceipts);
-  const month = signed.month + countReadBackTurns(load);
+  const requests = computeBackfillAndMonthlyTotals(load, (shipment) =>
+    computeS3RequestCost(countDeliveryVaultRequests(shipment), prices),
+  );
+  const pollCost = onAws ? POLLS_PER_MONTH * computeS3RequestCost(POLL_REQUESTS, prices) : 0;
+  const signed = computeBackfillAndMonthlyTotals(load, countDeliveryReceipts);
+  const month = signed.month + countMonthlyReadBacks(load);
   const perSignature = prices.kmsPer10000Signatures / 10_000;
   const each = `${formatCount(runsAMonth)} runs a month that add ${formatCount(run.objects)} each${onAws ? ', and an hourly poll' : ''}`;
-  const sent = computeBackfillAndMonth(load, ({ bytes }) => bytes / GIGABYTE);
+  const sent = computeBackfillAndMonthlyTotals(load, ({ bytes }) => bytes / GIGABYTE);
   const perGigabyte = prices.transferPerGigabyteToAnotherRegion;
   return [
     createNetworkCostLine('Requests to the vault', `${formatCount(history.objects)} objects; ${each}`, {
@@ -121,15 +123,17 @@ function estimateNetworkShare(load: MemberLoad, prices: Prices): MemberCostLine[
 }
 
 function estimateOrchestrationCosts(load: MemberLoad, prices: Prices): MemberCostLine[] {
-  const readings = countReadBackTurns(load);
+  const readings = countMonthlyReadBacks(load);
   const reading = { manifests: 0, records: 0, files: 0, objects: 0, bytes: 0 };
-  const withReadings = (of: (shipment: DeliveryVolume) => number): Dollars => {
-    const { backfill, month } = computeBackfillAndMonth(load, of);
+  const computeTotalsIncludingReadBacks = (of: (shipment: DeliveryVolume) => number): Dollars => {
+    const { backfill, month } = computeBackfillAndMonthlyTotals(load, of);
     return { backfill, month: month + readings * of(reading) };
   };
-  const [transitions, turns, seconds] = [countDeliveryTransitions, countDeliveryTurns, estimateDeliverySeconds].map(
-    withReadings,
-  ) as [Dollars, Dollars, Dollars];
+  const [transitions, turns, seconds] = [
+    countDeliveryTransitions,
+    countDeliveryInvocations,
+    estimateDeliverySeconds,
+  ].map(computeTotalsIncludingReadBacks) as [Dollars, Dollars, Dollars];
   const estimateLambdaCost = (kind: keyof Dollars): number =>
     (turns[kind] / 1e6) * prices.lambdaPerMillionCalls +
     seconds[kind] * LAMBDA_GIBIBYTES * prices.lambdaPerGibibyteSecond;
@@ -150,9 +154,9 @@ function estimateOrchestrationCosts(load: MemberLoad, prices: Prices): MemberCos
   ];
 }
 
-function estimateMemberShare(load: MemberLoad, prices: Prices): MemberCostLine[] {
+function estimateCostsPaidByMember(load: MemberLoad, prices: Prices): MemberCostLine[] {
   const { history, run, runsAMonth, ownKey, reads, elsewhere } = load;
-  const put = computeBackfillAndMonth(load, ({ objects }) => objects);
+  const put = computeBackfillAndMonthlyTotals(load, ({ objects }) => objects);
   const held = (history.bytes + run.bytes * runsAMonth) / GIGABYTE;
   const createMemberCostLine = (what: string, how: string, backfill: number, month: number): MemberCostLine => ({
     payer: 'member',
@@ -162,7 +166,7 @@ function estimateMemberShare(load: MemberLoad, prices: Prices): MemberCostLine[]
     month,
   });
   // S3 copies a file in three requests: it begins an upload, copies, and ends the upload.
-  const requests = computeBackfillAndMonth(load, ({ objects, files }) => objects + 2 * files);
+  const requests = computeBackfillAndMonthlyTotals(load, ({ objects, files }) => objects + 2 * files);
   const perPut = prices.s3Per1000Writes / 1000;
   const sentBack = elsewhere ? (history.bytes / GIGABYTE) * prices.transferPerGigabyteToAnotherRegion : 0;
   const aWeek = (history.objects / 1000) * prices.s3Per1000Reads + sentBack;
@@ -195,5 +199,5 @@ const createNetworkCostLine = (what: string, how: string, { backfill, month }: D
   month,
 });
 
-const priceRequests = (of: Requests, prices: Prices): number =>
+const computeS3RequestCost = (of: Requests, prices: Prices): number =>
   (of.reads / 1000) * prices.s3Per1000Reads + (of.writes / 1000) * prices.s3Per1000Writes;

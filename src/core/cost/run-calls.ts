@@ -13,7 +13,7 @@ export interface RunScenario {
 const MAX_VISITS = 100_000;
 
 /** Yields each state that a successful run enters. Step Functions bills every state, and Lambda every task. */
-export function* walkStates(
+export function* simulateEnteredStates(
   { StartAt, States }: Pick<Processor, 'StartAt' | 'States'>,
   scenario: RunScenario,
   outerItemIndex = 0,
@@ -27,7 +27,7 @@ export function* walkStates(
     yield state;
     if (state.Type === 'Map') {
       const items = scenario.countItems(name, outerItemIndex);
-      for (let item = 0; item < items; item++) yield* walkStates(state.ItemProcessor, scenario, item);
+      for (let item = 0; item < items; item++) yield* simulateEnteredStates(state.ItemProcessor, scenario, item);
     }
     if (state.Type === 'Choice')
       name = state.Choices.find((rule) => scenario.matchesRule(rule, visit))?.Next ?? state.Default;
@@ -42,8 +42,8 @@ export interface BackupShape {
 }
 
 /** Each state that a backup enters. */
-export const listBackupStates = (definition: AllowedMachine, { waves, polls }: BackupShape): State[] => [
-  ...walkStates(definition, {
+export const listStatesEnteredByBackup = (definition: AllowedMachine, { waves, polls }: BackupShape): State[] => [
+  ...simulateEnteredStates(definition, {
     countItems: (map, outerItemIndex) => (map === 'Wave after wave' ? waves.length : (waves[outerItemIndex] ?? 0)),
     matchesRule: ({ Variable }, visit) => Variable !== '$.pollCapture.ended' || visit >= polls,
   }),

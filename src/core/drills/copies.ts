@@ -46,7 +46,7 @@ export const buildDrillTags = ({ network, node, began }: DrillRef): Record<strin
  * Whether a drill of `node` may delete a copy with these tags: a copy of the same node, or one whose drill must have
  * ended. The latter cleans up after nodes that have been removed from the schedule.
  */
-export function canDeleteCopy(
+export function isOwnOrExpiredDrillCopy(
   tags: Readonly<Record<string, string>>,
   { network, node }: Omit<DrillRef, 'began'>,
   now: Date,
@@ -64,7 +64,7 @@ const COMPONENT_LENGTH = MULTI_AZ_CLUSTER_LENGTH - DRILL_PREFIX.length - '-'.len
  * Builds the restore target of a drill. It has the source's instance class, so that the measured time is realistic,
  * but is in the isolated network, with one instance, default parameters and no deletion protection.
  */
-export function buildDrillTarget(
+export function buildIsolatedRestoreTarget(
   snapshot: SnapshotReference,
   { subnetGroup, securityGroup }: DrillNetwork,
   digest: Digest,
@@ -92,7 +92,7 @@ export function buildDrillTarget(
 }
 
 /** When the first restore was requested. Undefined if no copy exists. */
-export async function findRestoreStartTime(
+export async function findEarliestRestoreRequestTime(
   targets: readonly RdsTarget[],
   { find }: Pick<SnapshotCopies, 'find'>,
 ): Promise<Date | undefined> {

@@ -20,9 +20,11 @@ const ACCOUNT_REGIONAL_NAME = new RegExp(`-(?<account>\\d{12})-(?<region>${REGIO
 
 /** Validates the bucket details that a member submits, without a network call. */
 export function validateSubmittedBucket(submitted: SubmittedBucket): readonly MemberFault[] {
-  return [validateBucketName(submitted), validateRegion(submitted), validateKeyArn(submitted)].filter(
-    (fault) => fault !== undefined,
-  );
+  return [
+    validateBucketName(submitted),
+    validateRegionPartition(submitted),
+    validateKeyAccountAndRegion(submitted),
+  ].filter((fault) => fault !== undefined);
 }
 
 function validateBucketName({ bucket, account, region }: SubmittedBucket): MemberFault | undefined {
@@ -48,7 +50,7 @@ function validateBucketName({ bucket, account, region }: SubmittedBucket): Membe
   };
 }
 
-function validateRegion({ region, otherServer, partition = 'aws' }: SubmittedBucket): MemberFault | undefined {
+function validateRegionPartition({ region, otherServer, partition = 'aws' }: SubmittedBucket): MemberFault | undefined {
   if (otherServer === true || getRegionPartition(region) === partition) return undefined;
   return {
     name: 'OUT_OF_REACH',
@@ -57,15 +59,15 @@ function validateRegion({ region, otherServer, partition = 'aws' }: SubmittedBuc
   };
 }
 
-function validateKeyArn({ kmsKey, account, region }: SubmittedBucket): MemberFault | undefined {
+function validateKeyAccountAndRegion({ kmsKey, account, region }: SubmittedBucket): MemberFault | undefined {
   if (kmsKey === undefined) return undefined;
   const key = KEY_ARN.exec(kmsKey)?.groups;
   return key?.['account'] === account && key['region'] === region
     ? undefined
-    : createAnotherKeyFault(kmsKey, account, region);
+    : createForeignKmsKeyFault(kmsKey, account, region);
 }
 
-const createAnotherKeyFault = (key: string, account: string, region: string): MemberFault => ({
+const createForeignKmsKeyFault = (key: string, account: string, region: string): MemberFault => ({
   name: 'ANOTHER_KEY',
   message: `${key} is not the ARN of a key of account ${account} in ${region}`,
   remedy: 'Register the full ARN (`…:key/…`) of a key of your own account and Region, or none for SSE-S3.',

@@ -65,7 +65,7 @@ export const Cursor = z.strictObject({
 export type Cursor = z.infer<typeof Cursor>;
 
 /** Returns the last manifest whose chain files the member has received. */
-export const getFilesPosition = (cursor: Cursor | undefined): DeliveryPosition | undefined =>
+export const getDeliveredFilesPosition = (cursor: Cursor | undefined): DeliveryPosition | undefined =>
   cursor?.files === undefined ? cursor : (cursor.files ?? undefined);
 
 export const isSubscribedToChain = ({ chains }: Pick<Member, 'chains'>, node: string): boolean =>
@@ -74,10 +74,10 @@ export const isSubscribedToChain = ({ chains }: Pick<Member, 'chains'>, node: st
 export const wantsChainFiles = ({ chainFiles }: Pick<Member, 'chainFiles'>): boolean => chainFiles !== false;
 
 /** Returns the last manifest for which the member has received everything that it subscribes to. */
-export const getMemberPosition = (
+export const getFullyDeliveredPosition = (
   cursor: Cursor | undefined,
   member: Pick<Member, 'chainFiles'>,
-): DeliveryPosition | undefined => (wantsChainFiles(member) ? getFilesPosition(cursor) : cursor);
+): DeliveryPosition | undefined => (wantsChainFiles(member) ? getDeliveredFilesPosition(cursor) : cursor);
 
 const pickLaterPosition = (a: DeliveryPosition | undefined, b: DeliveryPosition | undefined) =>
   (b?.seq ?? 0) > (a?.seq ?? 0) ? b : a;
@@ -92,7 +92,7 @@ const toDeliveryPosition = ({ seq, sha256, sealedAt, block }: DeliveryPosition):
 /** Merges two cursors of one chain, which may both have moved. */
 export function mergeChainCursors(a: Cursor | undefined, b: Cursor): Cursor {
   const all = toDeliveryPosition(pickLaterPosition(a, b) ?? b);
-  const files = pickLaterPosition(getFilesPosition(a), getFilesPosition(b));
+  const files = pickLaterPosition(getDeliveredFilesPosition(a), getDeliveredFilesPosition(b));
   return files?.seq === all.seq ? all : { ...all, files: files === undefined ? null : toDeliveryPosition(files) };
 }
 
@@ -154,7 +154,7 @@ export function isCoveredByCursors(
   cursors: DeliveryReceipt['cursors'],
 ): boolean {
   const cursor = cursors[key.split('/')[1] ?? ''];
-  return (manifest ?? 0) <= ((kind === 'file' ? getFilesPosition(cursor) : cursor)?.seq ?? 0);
+  return (manifest ?? 0) <= ((kind === 'file' ? getDeliveredFilesPosition(cursor) : cursor)?.seq ?? 0);
 }
 
 /** At about 400 bytes per object, this keeps a receipt far below the size limit for documents. */
@@ -205,7 +205,7 @@ export const createMissingAtMemberFault = (url: string, key: string): MemberFaul
 });
 
 /** Fault: the destination holds another vault's files, as after a redeployment. Nothing is added to them. */
-export const createOtherHistoryFault = (url: string, key: string): MemberFault => ({
+export const createForeignHistoryFault = (url: string, key: string): MemberFault => ({
   name: 'OTHER_HISTORY',
   message: `${url} has the history of another vault: its ${key} is not ours`,
   remedy:
@@ -214,7 +214,7 @@ export const createOtherHistoryFault = (url: string, key: string): MemberFault =
 });
 
 /** Fault: the destination has a manifest that we signed but this vault is missing, so the vault was rolled back. */
-export const createNewerCopyFault = (url: string, key: string): MemberFault => ({
+export const createMemberAheadOfVaultFault = (url: string, key: string): MemberFault => ({
   name: 'NEWER_COPY',
   message: `${url} has runs that this vault lacks: its ${key} is signed with the operator’s key`,
   remedy:

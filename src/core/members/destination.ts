@@ -29,5 +29,5 @@ export const MemberDestination = z.discriminatedUnion('kind', [
 export type MemberDestination = z.infer<typeof MemberDestination>;
 
 /** Whether a delivery on AWS can reach the destination. The machine with the config delivers to all others. */
-export const isOnAws = (destination: MemberDestination | null): destination is BucketDestination =>
+export const isAwsBucketDestination = (destination: MemberDestination | null): destination is BucketDestination =>
   destination?.kind === 'bucket' && destination.endpoint === undefined;

@@ -1,5 +1,5 @@
 import { DeliveryRoleUnusable, type Destination, MemberRefused } from './delivery.ts';
-import { type BucketDestination, isOnAws } from './destination.ts';
+import { type BucketDestination, isAwsBucketDestination } from './destination.ts';
 import type { Member, MemberFault } from './members.ts';
 
 /** Creates a placeholder for a destination that must not be used. Every call fails with `fault`. */
@@ -19,7 +19,7 @@ export function validateAwsDestination(
   { member, destination }: Member,
   accounts: Readonly<Record<string, string>>,
 ): BucketDestination | MemberFault {
-  if (!isOnAws(destination)) {
+  if (!isAwsBucketDestination(destination)) {
     return {
       name: 'NOT_ON_AWS',
       message: `${member} has no bucket on AWS, and deliveries on AWS reach nothing else`,
@@ -27,18 +27,18 @@ export function validateAwsDestination(
     };
   }
   const listedAccount = Object.hasOwn(accounts, member) ? accounts[member] : undefined;
-  return listedAccount === destination.account ? destination : createAnotherOwnerFault(member, destination.account);
+  return listedAccount === destination.account ? destination : createAccountMismatchFault(member, destination.account);
 }
 
 /** The fault if the network's list has another account for a member, or none. */
-export const createAnotherOwnerFault = (member: string, account: string): MemberFault => ({
+export const createAccountMismatchFault = (member: string, account: string): MemberFault => ({
   name: 'ANOTHER_OWNER',
   message: `the bucket of ${member} is registered for account ${account}, but the network’s list has another account for this member, or none`,
   remedy: 'Ask the operator to add the account to `members` in the config and to deploy, or register another bucket.',
 });
 
 /** Creates a destination that always fails, for a config without the operator's account and so without a role. */
-export function createMissingRoleDestination(member: string): Destination {
+export function createDestinationFailingWithMissingRole(member: string): Destination {
   const reject = async (): Promise<never> => {
     throw new DeliveryRoleUnusable(
       `the delivery role for the bucket of ${member} is unknown: the config has no AWS account of the operator`,

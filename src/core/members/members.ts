@@ -168,7 +168,7 @@ export function applyMemberAction(
       return {
         ...current,
         retry: scheduleImmediateRetry(current.retry, now),
-        ...(!isCheckWanted(current) && { checkAsked: at }),
+        ...(!isDestinationCheckPending(current) && { checkAsked: at }),
       };
     case 'check':
       return applyCheckReport(current, action.report);
@@ -176,12 +176,12 @@ export function applyMemberAction(
       return applyMemberOptions(current, action, at);
     case 'degrade':
       // An invited or checked member gets only checks: the fault says why the last one could not be made.
-      if ((current.state === 'invited' || current.state === 'checked') && isCheckWanted(current))
+      if ((current.state === 'invited' || current.state === 'checked') && isDestinationCheckPending(current))
         return { ...current, fault: action.fault };
       if (current.state !== 'active' && current.state !== 'degraded') throw createActionRefusedError(before, action);
       return { ...current, state: 'degraded', fault: action.fault, retry: scheduleNextRetry(current.retry, now) };
     case 'recover':
-      return current.state === 'degraded' ? clearFault(current) : current;
+      return current.state === 'degraded' ? clearFaultAndDeriveState(current) : current;
     case 'suspend':
       return applySuspension(current, action.fault, at);
     case 'resume':
@@ -189,7 +189,7 @@ export function applyMemberAction(
       if (current.destination !== null && (current.check?.faults.length !== 0 || current.checkAsked !== undefined)) {
         throw createActionRefusedError(before, action, 'no check has found its destination without faults since then');
       }
-      return clearFault(current);
+      return clearFaultAndDeriveState(current);
     case 'leave':
       return applyDeparture(current, action.byItself === true);
   }
@@ -197,7 +197,8 @@ export function applyMemberAction(
 
 const withDerivedState = (fields: MemberFields): MemberFields => ({ ...fields, state: deriveHealthyState(fields) });
 
-const clearFault = (current: MemberFields): MemberFields => withDerivedState({ ...current, fault: null, retry: null });
+const clearFaultAndDeriveState = (current: MemberFields): MemberFields =>
+  withDerivedState({ ...current, fault: null, retry: null });
 
 function applyCheckReport(current: MemberFields, found: CheckReport): MemberFields {
   const { checkAsked: _, ...rest } = current;
@@ -263,7 +264,9 @@ function pickMemberFields(member: Member): MemberFields {
 }
 
 /** Whether the next delivery must check the destination: it is new, or somebody asked for a check. */
-export const isCheckWanted = (member: Pick<MemberFields, 'state' | 'destination' | 'check' | 'checkAsked'>): boolean =>
+export const isDestinationCheckPending = (
+  member: Pick<MemberFields, 'state' | 'destination' | 'check' | 'checkAsked'>,
+): boolean =>
   member.destination !== null && member.state !== 'left' && (member.check === null || member.checkAsked !== undefined);
 
 function createActionRefusedError(member: Member | undefined, { what }: MemberAction, why?: string): MemberActRefused {
@@ -275,16 +278,16 @@ function createActionRefusedError(member: Member | undefined, { what }: MemberAc
 }
 
 /** Whether deliveries to a member are enabled, even if they are waiting for a retry. */
-export const isServed = ({ environmentBackupTarget, destination, state }: Member): boolean =>
+export const isDeliveryEnabled = ({ environmentBackupTarget, destination, state }: Member): boolean =>
   environmentBackupTarget && destination !== null && (state === 'active' || state === 'degraded');
 
 /** Whether a member gets files now. A degraded one waits for its next try. */
 export const isDeliveryDue = (member: Member, now: Date): boolean =>
-  isServed(member) && (member.state === 'active' || Date.parse(member.retry?.at ?? '') <= now.getTime());
+  isDeliveryEnabled(member) && (member.state === 'active' || Date.parse(member.retry?.at ?? '') <= now.getTime());
 
 const WEEK_MS = 7 * 86_400_000;
 
 /** Whether to check now: the destination is new, a check was requested, or the last one is a week old. */
-export const isCheckDue = (member: Member, now: Date): boolean =>
-  isCheckWanted(member) ||
+export const isDestinationCheckDue = (member: Member, now: Date): boolean =>
+  isDestinationCheckPending(member) ||
   (isDeliveryDue(member, now) && now.getTime() - Date.parse(member.check?.at ?? '') >= WEEK_MS);

@@ -70,7 +70,7 @@ export function buildMemberBucketPolicy(access: MemberAccess): PolicyDocument {
     }),
     buildRoleStatement('DeliveryGoesNowhereElse', 'Deny', { Action: allowedActions, NotResource: objects }),
     buildWriteOnceStatement(objects),
-    ...buildEncryptionStatements(objects, access.keyArn),
+    ...buildDenyOtherEncryptionStatements(objects, access.keyArn),
   ]);
 }
 
@@ -102,10 +102,10 @@ const SSE_CUSTOMER_HEADER = 's3:x-amz-server-side-encryption-customer-algorithm'
  * Refuses other encryption. `aws:kms` without a key's ARN uses a key of the *writer's* account, so the member could
  * lose access to its files. `StringNotEquals` also matches a missing header, so `Null` excludes such writes.
  */
-function buildEncryptionStatements(objects: string, keyArn: string | undefined): Statement[] {
-  const requireHeader = (header: string) => ({ Null: { [header]: 'false' } });
+function buildDenyOtherEncryptionStatements(objects: string, keyArn: string | undefined): Statement[] {
+  const buildHeaderPresentCondition = (header: string) => ({ Null: { [header]: 'false' } });
   const expectedEncryption = keyArn === undefined ? { [SSE_HEADER]: 'AES256' } : { [SSE_KMS_KEY_HEADER]: keyArn };
-  const deny = (Sid: string, Condition: NonNullable<Statement['Condition']>): Statement => ({
+  const buildDenyPutStatement = (Sid: string, Condition: NonNullable<Statement['Condition']>): Statement => ({
     Sid,
     Effect: 'Deny',
     Principal: '*',
@@ -114,12 +114,15 @@ function buildEncryptionStatements(objects: string, keyArn: string | undefined):
     Condition,
   });
   return [
-    deny('NoOtherEncryption', { ...requireHeader(SSE_HEADER), StringNotEquals: expectedEncryption }),
-    deny('NoOtherKey', {
-      ...requireHeader(SSE_KMS_KEY_HEADER),
+    buildDenyPutStatement('NoOtherEncryption', {
+      ...buildHeaderPresentCondition(SSE_HEADER),
+      StringNotEquals: expectedEncryption,
+    }),
+    buildDenyPutStatement('NoOtherKey', {
+      ...buildHeaderPresentCondition(SSE_KMS_KEY_HEADER),
       ...(keyArn && { StringNotEquals: { [SSE_KMS_KEY_HEADER]: keyArn } }),
     }),
-    deny('NoKeyOfTheWriter', requireHeader(SSE_CUSTOMER_HEADER)),
+    buildDenyPutStatement('NoKeyOfTheWriter', buildHeaderPresentCondition(SSE_CUSTOMER_HEADER)),
   ];
 }
 

@@ -60,7 +60,7 @@ export function parseAccountRegionalName(bucket: string): (AwsLocation & { reado
     : { prefix, account, region };
 }
 
-export function parseKeyLocation(arn: string): AwsLocation | undefined {
+export function parseKeyAccountAndRegion(arn: string): AwsLocation | undefined {
   const { region, account } = KEY_ARN.exec(arn)?.groups ?? {};
   return account === undefined || region === undefined ? undefined : { account, region };
 }
@@ -94,7 +94,7 @@ export const toMemberAccess = (spec: MemberBucketSpec, location: TemplateLocatio
   partition: location.partition,
 });
 
-export const describeKey = ({ network, member }: MemberBucketSpec): string =>
+export const buildKmsKeyDescription = ({ network, member }: MemberBucketSpec): string =>
   `Files of ${network} that Ledgerhold delivers to ${member}`;
 
 /** Placeholders for values that only CloudFormation knows. */
@@ -113,7 +113,7 @@ export function buildMemberCloudFormation(spec: MemberBucketSpec): Readonly<Reco
     BucketName: { Value: { Ref: 'Bucket' } },
     ...(access.keyArn && { KeyArn: { Value: access.keyArn } }),
   };
-  return withPlaceholders({
+  return wrapPlaceholdersInFnSub({
     AWSTemplateFormatVersion: '2010-09-09',
     Description: `Ledgerhold: the bucket of ${spec.member} for the files of ${spec.network}`,
     Resources: {
@@ -133,7 +133,7 @@ const buildPolicyResource = (PolicyDocument: PolicyDocument) => ({
 const buildKeyResource = (spec: MemberBucketSpec, KeyPolicy: PolicyDocument) => ({
   Type: 'AWS::KMS::Key',
   ...RETAIN_POLICIES,
-  Properties: { Description: describeKey(spec), EnableKeyRotation: true, KeyPolicy },
+  Properties: { Description: buildKmsKeyDescription(spec), EnableKeyRotation: true, KeyPolicy },
 });
 
 function buildBucketProperties(spec: MemberBucketSpec, keyArn: string | undefined) {
@@ -173,9 +173,9 @@ function buildBucketProperties(spec: MemberBucketSpec, keyArn: string | undefine
 }
 
 /** Wraps each text that has placeholders in `Fn::Sub`. */
-function withPlaceholders(value: unknown): unknown {
+function wrapPlaceholdersInFnSub(value: unknown): unknown {
   if (typeof value === 'string') return value.includes('${') ? { 'Fn::Sub': value } : value;
-  if (Array.isArray(value)) return value.map(withPlaceholders);
+  if (Array.isArray(value)) return value.map(wrapPlaceholdersInFnSub);
   if (typeof value !== 'object' || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, withPlaceholders(each)]));
+  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, wrapPlaceholdersInFnSub(each)]));
 }

@@ -8,7 +8,7 @@ import {
   type DeliveryPosition,
   type DeliveryReceipt,
   type DeliveryTotals,
-  getFilesPosition,
+  getDeliveredFilesPosition,
   NOTHING_DELIVERED,
 } from './delivery.ts';
 import { READ_BACK_DAYS, type ReadBack } from './read-back.ts';
@@ -48,7 +48,7 @@ export interface ReceiptContext {
 }
 
 /** Builds the context that follows a valid receipt, assuming that the member has no objects beyond its cursors. */
-export function buildReceiptContext(
+export function buildContextAfterReceipt(
   receipt: DeliveryReceipt,
   { objects }: DeliverableIndex,
   units: readonly ManifestUnit[],
@@ -56,7 +56,7 @@ export function buildReceiptContext(
   const deliveredObjects = new Set<DeliverableObject>(receipt.trust.flatMap((key) => objects.get(key) ?? []));
   for (const { node, seq, objects: added } of units) {
     const cursor = receipt.cursors[node];
-    const files = getFilesPosition(cursor)?.seq ?? 0;
+    const files = getDeliveredFilesPosition(cursor)?.seq ?? 0;
     const others = cursor?.seq ?? 0;
     for (const each of added) if (seq <= (each.kind === 'file' ? files : others)) deliveredObjects.add(each);
   }
@@ -98,27 +98,29 @@ function verifyDeliveredObjects(
         wrong.push(key);
     }
   }
-  const report = (code: string, keys: readonly string[], what: string): Finding[] =>
-    keys.length === 0 ? [] : [createViolation(code, about, `${about} lists ${what}: ${summarizeKeys(keys)}`)];
+  const createViolationIfAnyKeys = (code: string, keys: readonly string[], what: string): Finding[] =>
+    keys.length === 0
+      ? []
+      : [createViolation(code, about, `${about} lists ${what}: ${formatFirstKeyAndRestCount(keys)}`)];
   return [
-    ...report('DELIVERED_WRONG', wrong, 'objects with other bytes than in this vault’s history'),
-    ...report('DELIVERED_TWICE', twice, 'objects that were listed before, and counts them again'),
-    ...reportUnlistedObjects(about, unknown),
+    ...createViolationIfAnyKeys('DELIVERED_WRONG', wrong, 'objects with other bytes than in this vault’s history'),
+    ...createViolationIfAnyKeys('DELIVERED_TWICE', twice, 'objects that were listed before, and counts them again'),
+    ...createUnlistedObjectsFindings(about, unknown),
   ];
 }
 
 /** Reports `unknown`, not a violation: the newest manifests may have been removed, or not copied here yet. */
-const reportUnlistedObjects = (about: string, keys: readonly string[]): Finding[] => {
+const createUnlistedObjectsFindings = (about: string, keys: readonly string[]): Finding[] => {
   if (keys.length === 0) return [];
-  const text = `${about} lists objects that no manifest here has: removed, or not copied yet (${summarizeKeys(keys)})`;
+  const text = `${about} lists objects that no manifest here has: removed, or not copied yet (${formatFirstKeyAndRestCount(keys)})`;
   return [{ level: 'unknown', code: 'DELIVERED_UNKNOWN', about, text }];
 };
 
-const summarizeKeys = ([first = '', ...more]: readonly string[]): string =>
+const formatFirstKeyAndRestCount = ([first = '', ...more]: readonly string[]): string =>
   more.length === 0 ? first : `${first} and ${more.length} more`;
 
 /** Chain files have their own position in a cursor, because they may lag behind the other objects. */
-const fileSide = { getPosition: getFilesPosition, includesKind: (kind: string) => kind === 'file' };
+const fileSide = { getPosition: getDeliveredFilesPosition, includesKind: (kind: string) => kind === 'file' };
 const documentSide = {
   getPosition: (cursor: Cursor | undefined) => cursor,
   includesKind: (kind: string) => kind !== 'file',
@@ -135,7 +137,7 @@ function verifyCursors(
   deliverables: DeliverableIndex,
 ) {
   const found: Finding[] = [];
-  const reportWrongCursor = (text: string) =>
+  const addWrongCursorViolation = (text: string) =>
     void found.push(createViolation('CURSOR_WRONG', about, `${about} ${text}`));
   for (const [node, old] of Object.entries(before?.cursors ?? {})) {
     const now = value.cursors[node];
@@ -143,8 +145,8 @@ function verifyCursors(
       now === undefined ||
       now.seq < old.seq ||
       (now.seq === old.seq && now.sha256 !== old.sha256) ||
-      (getFilesPosition(now)?.seq ?? 0) < (getFilesPosition(old)?.seq ?? 0);
-    if (regressed) reportWrongCursor(`moves ${node} back before manifest ${old.seq}`);
+      (getDeliveredFilesPosition(now)?.seq ?? 0) < (getDeliveredFilesPosition(old)?.seq ?? 0);
+    if (regressed) addWrongCursorViolation(`moves ${node} back before manifest ${old.seq}`);
   }
   for (const [node, cursor] of Object.entries(value.cursors)) {
     const old = before?.cursors[node];
@@ -154,13 +156,13 @@ function verifyCursors(
     );
     const unknown = positions.filter(({ seq }) => deliverables.findUnit(node, seq) === undefined);
     if (unknown.length > 0) {
-      found.push(...reportUnlistedObjects(about, [`manifest ${unknown[0]?.seq} of ${node}`]));
+      found.push(...createUnlistedObjectsFindings(about, [`manifest ${unknown[0]?.seq} of ${node}`]));
       continue;
     }
     for (const { seq, sha256, sealedAt, block } of positions) {
       const unit = deliverables.findUnit(node, seq);
       const same = unit?.sha256 === sha256 && unit.sealedAt === sealedAt && (unit.head?.number ?? null) === block;
-      if (!same) reportWrongCursor(`has another manifest ${seq} of ${node} than this vault`);
+      if (!same) addWrongCursorViolation(`has another manifest ${seq} of ${node} than this vault`);
     }
     if (!isComplete) continue;
     const missing: string[] = [];
@@ -172,8 +174,8 @@ function verifyCursors(
       }
     }
     if (missing.length > 0)
-      reportWrongCursor(
-        `says that the member has all of ${node} up to manifest ${cursor.seq}, but no receipt lists ${summarizeKeys(missing)}`,
+      addWrongCursorViolation(
+        `says that the member has all of ${node} up to manifest ${cursor.seq}, but no receipt lists ${formatFirstKeyAndRestCount(missing)}`,
       );
   }
   return found;
@@ -199,13 +201,13 @@ function verifyTrustList(about: string, { trust, delivered }: DeliveryReceipt, b
     createViolation(
       'TRUST_WRONG',
       about,
-      `${about} and the receipts before it disagree whether the member has ${summarizeKeys(wrong)}`,
+      `${about} and the receipts before it disagree whether the member has ${formatFirstKeyAndRestCount(wrong)}`,
     ),
   ];
 }
 
 /** Verifies a read-back result against the previous one of the same registration (undefined for the first). */
-export function verifyReadBack(about: string, value: ReadBack, before: ReadBack | undefined): Finding[] {
+export function verifyReadBackFollowsPrevious(about: string, value: ReadBack, before: ReadBack | undefined): Finding[] {
   const upTo = [...(before?.upTo ?? Array.from({ length: READ_BACK_DAYS }, () => 0))];
   if (value.whole) upTo[value.day % READ_BACK_DAYS] = value.receipts;
   const regressed = (['day', 'receipts', 'proven'] as const).filter((name) => value[name] < (before?.[name] ?? 0));

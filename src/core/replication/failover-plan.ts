@@ -3,7 +3,7 @@ import { Instant } from '../names.ts';
 import { NetworkPlan } from '../restore/network-plan.ts';
 import { Command } from '../restore/plan.ts';
 import { Counter, Reading } from '../sets/positions.ts';
-import type { Gone } from './failover.ts';
+import type { NoWritesEvidence } from './failover.ts';
 
 /** What a failover would do, in the order of its steps. */
 export const FailoverPlan = z.strictObject({
@@ -17,7 +17,7 @@ export const FailoverPlan = z.strictObject({
       /** The old and new address, for display. */
       from: z.string(),
       to: z.string(),
-      gone: z.custom<Gone>(),
+      gone: z.custom<NoWritesEvidence>(),
       reading: Reading,
       /** How far the standby has replicated. Absent in plans of earlier versions, or if it cannot be determined. */
       has: z.strictObject({ to: Instant, position: z.array(Counter).optional() }).optional(),

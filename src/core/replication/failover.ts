@@ -1,5 +1,5 @@
-import { buildLinks, describeStateConflict, type Part } from '../restore/fit.ts';
-import { listAffectedParts } from '../restore/network-plan.ts';
+import { buildReaderSourceLinks, describeStateConflict, type Part } from '../restore/fit.ts';
+import { listAffectedPartsReadersFirst } from '../restore/network-plan.ts';
 import { formatStatement, type Statement } from '../restore/takeover.ts';
 import type { Invariant, Reading } from '../sets/positions.ts';
 
@@ -23,21 +23,21 @@ export interface StandbyState {
 }
 
 /** The evidence that nothing writes to a component's old server. */
-export type Gone =
+export type NoWritesEvidence =
   | { readonly kind: 'stopped' }
   /** The server responds, and no client is connected. */
   | { readonly kind: 'idle' }
   /** The server does not respond, and an operator has stated why it cannot come back. */
   | { readonly kind: 'said'; readonly by: Statement };
 
-export function describeOldServer(gone: Gone): string {
-  if (gone.kind === 'stopped') return 'the old server refuses connections';
-  if (gone.kind === 'idle') return 'nothing is connected to the old database';
-  return `the old server is off, says ${formatStatement(gone.by)}`;
+export function describeNoWritesEvidence(evidence: NoWritesEvidence): string {
+  if (evidence.kind === 'stopped') return 'the old server refuses connections';
+  if (evidence.kind === 'idle') return 'nothing is connected to the old database';
+  return `the old server is off, says ${formatStatement(evidence.by)}`;
 }
 
 /** A component after a failover: on its standby, or as it is now. */
-export interface Successor {
+export interface PostFailoverComponent {
   /** `<node>/<component>`. */
   readonly id: string;
   readonly node: string;
@@ -60,7 +60,10 @@ export interface FailoverAssessment {
 }
 
 /** Checks the positions that components would have after a failover against the protocol's invariants. */
-export function assessFailover(successors: readonly Successor[], invariants: readonly Invariant[]): FailoverAssessment {
+export function assessFailover(
+  successors: readonly PostFailoverComponent[],
+  invariants: readonly Invariant[],
+): FailoverAssessment {
   const parts = successors.map(
     ({ id, node, role, reads, reading, at }): Part => ({
       id,
@@ -70,17 +73,17 @@ export function assessFailover(successors: readonly Successor[], invariants: rea
       states: [{ choice: { kind: 'stay' }, at, reading }],
     }),
   );
-  const links = buildLinks(parts, invariants);
+  const links = buildReaderSourceLinks(parts, invariants);
   const forks = links.flatMap(({ lower, upper, findConflict }) => {
     const reader = parts[lower]?.id ?? '';
     const source = parts[upper]?.id ?? '';
     const found = findConflict(0, 0);
     return found === undefined ? [] : [{ reader, text: `${reader}: ${describeStateConflict(found, 'lower', source)}` }];
   });
-  return { forks, open: successors.flatMap(listOpenIssues), compared: links.length };
+  return { forks, open: successors.flatMap(listAssessmentBlockers), compared: links.length };
 }
 
-function listOpenIssues({ id, reading, standby }: Successor): FailoverAssessment['open'] {
+function listAssessmentBlockers({ id, reading, standby }: PostFailoverComponent): FailoverAssessment['open'] {
   const unread =
     reading.status === 'known'
       ? []
@@ -94,10 +97,10 @@ function listOpenIssues({ id, reading, standby }: Successor): FailoverAssessment
 }
 
 /** Sources first: the order in which databases are promoted, and components started. */
-export const sortSourcesFirst = <T extends Pick<Successor, 'id' | 'node' | 'role'>>(
+export const sortSourcesFirst = <T extends Pick<PostFailoverComponent, 'id' | 'node' | 'role'>>(
   parts: readonly T[],
   invariants: readonly Invariant[],
 ): T[] =>
-  listAffectedParts(parts, invariants, new Set(parts.map(({ id }) => id)))
+  listAffectedPartsReadersFirst(parts, invariants, new Set(parts.map(({ id }) => id)))
     .toReversed()
     .flatMap((id) => parts.find((part) => part.id === id) ?? []);

@@ -41,7 +41,7 @@ export interface DetectedReplication {
 /** Values of `synchronous_commit` with which a commit waits for a standby. */
 const SYNCHRONOUS_COMMITS = ['on', 'remote_write', 'remote_apply'];
 
-export function detectReplication({ commit, names, standbys, hidden }: Primary): DetectedReplication {
+export function detectReplicationMode({ commit, names, standbys, hidden }: Primary): DetectedReplication {
   const all = standbys.map(({ name }) => name);
   const waitedFor = standbys.filter(({ isSynchronous }) => isSynchronous);
   const undetermined: DetectedReplication = { mode: 'unknown', why: 'its user may not see the standbys', commit };
@@ -121,7 +121,7 @@ export function listReplicationConcerns(part: Replicated, all: readonly Replicat
     const danger = 'If its standby takes over, members can be ahead of it, and the network forks';
     return createConcern('fail', `it replicates asynchronously (${why}). ${danger}`, buildSynchronousRemedy(found));
   }
-  const readers = mode === 'asynchronous' || mode === 'unknown' ? listRemoteReaders(part, all) : [];
+  const readers = mode === 'asynchronous' || mode === 'unknown' ? listReadersOnOtherServers(part, all) : [];
   if (mode === 'unknown') {
     if (!isSource && declared === undefined && readers.length === 0) return [];
     return createConcern(
@@ -155,7 +155,7 @@ const MODE_LABELS: Readonly<Record<Mode, string>> = {
 };
 
 /** Lists the components on other servers that read from the given component. */
-const listRemoteReaders = ({ role, server, laws }: Replicated, all: readonly Replicated[]): string[] =>
+const listReadersOnOtherServers = ({ role, server, laws }: Replicated, all: readonly Replicated[]): string[] =>
   all
     .filter((other) => server === undefined || other.server !== server)
     .filter((other) => laws.some(({ lower, upper }) => upper.role === role && lower.role === other.role))

@@ -26,7 +26,7 @@ interface ImpliedMove {
 }
 
 /** Derives the restrictions on a node's backups from its restore log. `entries` are oldest first. */
-export function buildBackupGuard(entries: readonly RestoreEntry[]): BackupGuard {
+export function deriveBackupRestrictions(entries: readonly RestoreEntry[]): BackupGuard {
   let unfinished: RestoreEntry | undefined;
   let moves: BackupGuard['moves'] = [];
   for (const entry of entries) {
@@ -43,10 +43,10 @@ export function buildBackupGuard(entries: readonly RestoreEntry[]): BackupGuard 
       );
     moves = [...moves.filter((move) => move.plan !== plan), ...back];
   }
-  return { unfinished, moves, implied: listImpliedMoves(entries), doubted: [] };
+  return { unfinished, moves, implied: inferMovesFromRdsRestores(entries), doubted: [] };
 }
 
-function listImpliedMoves(entries: readonly RestoreEntry[]): ImpliedMove[] {
+function inferMovesFromRdsRestores(entries: readonly RestoreEntry[]): ImpliedMove[] {
   const implied = new Map<string, ImpliedMove>();
   for (const { act, at: since, databases = [], sources = [] } of entries) {
     for (const { component } of act === 'undone' ? databases : sources) implied.delete(component);
@@ -62,7 +62,7 @@ function listImpliedMoves(entries: readonly RestoreEntry[]): ImpliedMove[] {
 }
 
 /** Finds the implied move that replaced this address of a component, and returns it as a regular move. */
-export function findImpliedReplacement(
+export function findImpliedMoveReplacingAddress(
   implied: readonly ImpliedMove[],
   component: string,
   address: string,
@@ -79,18 +79,18 @@ export function listPossiblyReplacedSources(
   addresses: ReadonlyMap<string, string>,
 ): SourceReplaced[] {
   return [...addresses].flatMap(([component, address]) => {
-    const move = findImpliedReplacement(doubted, component, address);
+    const move = findImpliedMoveReplacingAddress(doubted, component, address);
     return move === undefined ? [] : [new SourceReplaced(node, address, move)];
   });
 }
 
 /** Finds the move that replaced this address of a component. Undefined if none did, or a later move reuses it. */
-export function findReplacement(
+export function findMoveReplacingAddress(
   { moves }: BackupGuard,
   component: string,
   address: string,
 ): BackupGuard['moves'][number] | undefined {
-  const isSameAddress = (other: string) => normalizeAddress(other) === normalizeAddress(address);
+  const isSameAddress = (other: string) => normalizePostgresAddress(other) === normalizePostgresAddress(address);
   const own = moves.filter((move) => move.component === component);
   const last = own.findLast(({ at, replaces }) => isSameAddress(at) || replaces.some(isSameAddress));
   return last === undefined || isSameAddress(last.at) ? undefined : own.at(-1);
@@ -110,20 +110,21 @@ export function assertBackupAllowed(
     const address = findAddress(component);
     if (address === undefined) continue;
     const move =
-      findImpliedReplacement(guard.implied, component, address) ?? findReplacement(guard, component, address);
+      findImpliedMoveReplacingAddress(guard.implied, component, address) ??
+      findMoveReplacingAddress(guard, component, address);
     if (move !== undefined) throw new SourceReplaced(node, address, move);
   }
 }
 
 /** Whether two addresses from receipts or the config are known to differ. A secret may hold any PostgreSQL address. */
-export function areDifferentSources(one: string, other: string): boolean {
+export function areAddressesKnownToDiffer(one: string, other: string): boolean {
   const forms = [one, other].map((address) => /^(rds|postgres|http)|: arn:/.exec(address)?.[0]);
   if (forms.includes(undefined) || (forms.includes('postgres') && forms.includes(': arn:'))) return false;
-  return normalizeAddress(one) !== normalizeAddress(other);
+  return normalizePostgresAddress(one) !== normalizePostgresAddress(other);
 }
 
 /** A PostgreSQL address has many spellings: with or without user, port and options. */
-function normalizeAddress(address: string): string {
+function normalizePostgresAddress(address: string): string {
   const [first = '', ...via] = address.split(' ');
   const url = /^postgres(ql)?:/.test(first) ? URL.parse(first) : null;
   if (url === null) return address;

@@ -1,8 +1,8 @@
 import { LedgerholdError } from '../errors.ts';
 import type { Verdict } from '../sets/positions.ts';
-import { AGE_EXEMPTION_REASON, describeAge } from './set-age.ts';
+import { AGE_EXEMPTION_REASON, describeAgeAndLimit } from './set-age.ts';
 
-/** What `chooseSet` needs to know about a set. */
+/** What `chooseSetToRestore` needs to know about a set. */
 export interface Candidate {
   /** `<node>/<seq>`. */
   readonly id: string;
@@ -81,27 +81,30 @@ export interface PassedOver {
  * Chooses the newest set without hazards, preferring one without conflicts. If a set is named, chooses that one unless
  * it has hazards that were not accepted.
  */
-export function chooseSet<C extends Candidate>(candidates: readonly C[], options: ChooseSetOptions): Choice<C> {
+export function chooseSetToRestore<C extends Candidate>(
+  candidates: readonly C[],
+  options: ChooseSetOptions,
+): Choice<C> {
   const newestFirst = candidates.toSorted((a, b) => b.seq - a.seq);
-  if (options.set !== undefined) return chooseNamed(newestFirst, options.set, options);
-  const fitting = chooseNewest(newestFirst, options, true);
-  return fitting.ok ? fitting : chooseNewest(newestFirst, options, false);
+  if (options.set !== undefined) return chooseNamedSet(newestFirst, options.set, options);
+  const fitting = chooseNewestSetWithoutObjections(newestFirst, options, true);
+  return fitting.ok ? fitting : chooseNewestSetWithoutObjections(newestFirst, options, false);
 }
 
-function chooseNewest<C extends Candidate>(
+function chooseNewestSetWithoutObjections<C extends Candidate>(
   newestFirst: readonly C[],
   options: ChooseSetOptions,
-  mustFit: boolean,
+  rejectConflicts: boolean,
 ): Choice<C> {
   const passedOver: PassedOver[] = [];
   let nearest: Acceptance | undefined;
   for (const candidate of newestFirst) {
     const against = listObjections(candidate, options);
-    const conflicts = mustFit ? (candidate.conflicts ?? []) : [];
+    const conflicts = rejectConflicts ? (candidate.conflicts ?? []) : [];
     if (against.length + conflicts.length === 0) {
-      return { ok: true, chosen: candidate, accepted: listWaived(candidate, options), passedOver };
+      return { ok: true, chosen: candidate, accepted: listWaivedAgeHazards(candidate, options), passedOver };
     }
-    nearest ??= findRequiredAcceptance(candidate.id, against);
+    nearest ??= findHazardsUserMustAccept(candidate.id, against);
     passedOver.push({ id: candidate.id, why: [...against.map(({ why }) => why), ...conflicts] });
   }
   const why = passedOver.length === 0 ? 'there is no set' : 'every set has a problem';
@@ -109,12 +112,12 @@ function chooseNewest<C extends Candidate>(
 }
 
 /** Returns what the user must accept to restore the set, or undefined if one of its hazards cannot be accepted. */
-function findRequiredAcceptance(id: string, against: readonly Objection[]): Acceptance | undefined {
+function findHazardsUserMustAccept(id: string, against: readonly Objection[]): Acceptance | undefined {
   const accept = ACCEPTABLE_HAZARDS.filter((each) => against.some(({ hazard }) => hazard === each));
   return accept.length > 0 && accept.length === against.length ? { id, accept } : undefined;
 }
 
-function chooseNamed<C extends Candidate>(
+function chooseNamedSet<C extends Candidate>(
   newestFirst: readonly C[],
   named: string,
   options: ChooseSetOptions,
@@ -130,8 +133,8 @@ function chooseNamed<C extends Candidate>(
   const accept: readonly Hazard[] = options.accept ?? [];
   const hazards = against.filter(({ hazard }) => !accept.includes(hazard));
   if (hazards.length === 0)
-    return { ok: true, chosen, accepted: [...against, ...listWaived(chosen, options)], passedOver };
-  const nearest = findRequiredAcceptance(named, against);
+    return { ok: true, chosen, accepted: [...against, ...listWaivedAgeHazards(chosen, options)], passedOver };
+  const nearest = findHazardsUserMustAccept(named, against);
   return { ok: false, hazards, passedOver, ...(nearest && { nearest }) };
 }
 
@@ -158,27 +161,35 @@ export function listObjections(set: Candidate, { now, to, policy }: ChooseSetOpt
   if (to !== undefined && !(Date.parse(set.sealedAt) <= to.getTime())) {
     addObjection('too-new', `it was sealed at ${set.sealedAt}, after ${to.toISOString()}`);
   }
-  const age = checkAgeLimit(set.takenAt ?? set.sealedAt, now, policy);
+  const age = findTooOldObjection(set.takenAt ?? set.sealedAt, now, policy);
   return age === undefined || set.isAgeless === true ? found : [...found, age];
 }
 
 /** Returns the waived `old` hazard of a set that is exempt from the age limit. `apply` needs it in the plan. */
-export function listWaived(set: Candidate, { now, policy }: ChooseSetOptions): { hazard: 'old'; why: string }[] {
-  const isWaived = set.isAgeless === true && checkAgeLimit(set.takenAt ?? set.sealedAt, now, policy) !== undefined;
+export function listWaivedAgeHazards(
+  set: Candidate,
+  { now, policy }: ChooseSetOptions,
+): { hazard: 'old'; why: string }[] {
+  const isWaived =
+    set.isAgeless === true && findTooOldObjection(set.takenAt ?? set.sealedAt, now, policy) !== undefined;
   return isWaived ? [{ hazard: 'old', why: AGE_EXEMPTION_REASON }] : [];
 }
 
 /** The last moment at which a state from `takenAt` is not too old. */
-export const getUsableDeadline = (
+export const getAgeLimitDeadline = (
   takenAt: string,
   { maxAgeDays }: Pick<ChooseSetOptions['policy'], 'maxAgeDays'>,
 ): Date => new Date(Date.parse(takenAt) + maxAgeDays * 24 * HOUR_MS);
 
 /** The objection to a state from `takenAt` if it is too old. An unreadable date counts as too old. */
-export function checkAgeLimit(takenAt: string, now: Date, policy: ChooseSetOptions['policy']): Objection | undefined {
+export function findTooOldObjection(
+  takenAt: string,
+  now: Date,
+  policy: ChooseSetOptions['policy'],
+): Objection | undefined {
   const ageHours = (now.getTime() - Date.parse(takenAt)) / HOUR_MS;
   if (ageHours <= policy.maxAgeDays * 24) return undefined;
-  return { hazard: 'old', why: `${describeAge(ageHours / 24, policy.maxAgeDays)}: ${policy.maxAgeReason}` };
+  return { hazard: 'old', why: `${describeAgeAndLimit(ageHours / 24, policy.maxAgeDays)}: ${policy.maxAgeReason}` };
 }
 
 /** No set could be chosen, or the named one has problems. */

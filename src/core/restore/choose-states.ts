@@ -1,6 +1,6 @@
 import type { Invariant } from '../sets/positions.ts';
-import { buildLinks, type Choice, describeStateConflict, type Link, type Part } from './fit.ts';
-import { includeReaders } from './network-plan.ts';
+import { buildReaderSourceLinks, type Choice, describeStateConflict, type Link, type Part } from './fit.ts';
+import { addTransitiveReaders } from './network-plan.ts';
 
 /** The state that was chosen for one component. */
 export interface Decision {
@@ -30,12 +30,12 @@ export interface Decided {
  * If there is no solution, as few components as possible are marked for repair. `repairedFirst` lists roles from the
  * cheapest repair on; other roles are repaired last.
  */
-export function chooseStates(
+export function chooseConsistentRestoreStates(
   parts: readonly Part[],
   invariants: readonly Invariant[],
   repairedFirst: readonly string[] = [],
 ): Decided {
-  const links = buildLinks(parts, invariants);
+  const links = buildReaderSourceLinks(parts, invariants);
   const order = orderSourcesFirst(parts, links);
   const all = listCandidateStates(parts, links, order);
   const solution = findConsistentStates(all, links, order);
@@ -59,7 +59,7 @@ export function chooseStates(
  * Lists the `unread` surviving components whose position is needed for the decision. It is not needed for one that is
  * rolled back anyway, because a direct or indirect source is restored to a state with no position to compare.
  */
-export function listRequiredUnreadParts(
+export function listUnreadPartsNeededForDecision(
   decisions: readonly Decision[],
   invariants: readonly Invariant[],
   unread: ReadonlySet<string>,
@@ -69,7 +69,7 @@ export function listRequiredUnreadParts(
     const state = part.states.find((each) => each.choice === choice);
     return !unread.has(part.id) && state !== undefined && choice.kind !== 'stay' && state.reading === undefined;
   });
-  const rolledBack = includeReaders(parts, invariants, new Set(withoutPosition.map(({ part }) => part.id)));
+  const rolledBack = addTransitiveReaders(parts, invariants, new Set(withoutPosition.map(({ part }) => part.id)));
   return [...unread].filter((id) => !rolledBack.has(id));
 }
 
@@ -79,14 +79,14 @@ type CandidateStates = readonly (readonly number[] | undefined)[];
 /** Parts that others read from come first. */
 function orderSourcesFirst(parts: readonly Part[], links: readonly Link[]): readonly number[] {
   const depths = new Map<number, number>();
-  const getDepth = (index: number): number => {
+  const getSourceChainDepth = (index: number): number => {
     const known = depths.get(index);
     if (known !== undefined) return known;
-    const sources = links.filter(({ lower }) => lower === index).map(({ upper }) => getDepth(upper) + 1);
+    const sources = links.filter(({ lower }) => lower === index).map(({ upper }) => getSourceChainDepth(upper) + 1);
     depths.set(index, Math.max(0, ...sources));
     return depths.get(index) ?? 0;
   };
-  return [...parts.keys()].toSorted((a, b) => getDepth(a) - getDepth(b));
+  return [...parts.keys()].toSorted((a, b) => getSourceChainDepth(a) - getSourceChainDepth(b));
 }
 
 /** Lists each component's eligible states. A surviving component with no lost source keeps only its current one. */

@@ -34,28 +34,28 @@ interface DeploymentContext {
  * Builds the commands to run before and after a restore, in order. None changes the working directory. For an unknown
  * deployment they are shell comments with manual instructions.
  */
-export function buildDeploymentSteps(
+export function buildStopAndStartCommands(
   deployment: Deployment | undefined,
   deploymentContext: DeploymentContext = {},
 ): DeploymentSteps {
-  const { kind, stop, start } = buildNodeSteps(deployment, deploymentContext);
-  const backups = buildBackupScheduleSteps(deploymentContext.backups);
+  const { kind, stop, start } = buildNodeStopAndStartSteps(deployment, deploymentContext);
+  const backups = buildPauseAndResumeBackupSteps(deploymentContext.backups);
   return { kind, stop: [backups.stop, ...stop], start: [...start, ...backups.start] };
 }
 
-function buildNodeSteps(
+function buildNodeStopAndStartSteps(
   deployment: Deployment | undefined,
   { environment, steps }: DeploymentContext,
 ): DeploymentSteps {
   if (deployment === undefined) return { ...unknownDeployment, ...steps };
   return 'compose' in deployment
-    ? buildComposeSteps(deployment.compose, environment ?? {})
-    : buildKubernetesSteps(deployment.kubernetes);
+    ? buildComposeStopAndStartSteps(deployment.compose, environment ?? {})
+    : buildKubernetesStopAndStartSteps(deployment.kubernetes);
 }
 
 const STOP_WHY = 'a newer set would make this plan outdated';
 
-function buildBackupScheduleSteps(backups: DeploymentContext['backups']): {
+function buildPauseAndResumeBackupSteps(backups: DeploymentContext['backups']): {
   readonly stop: Command;
   readonly start: Command[];
 } {
@@ -87,12 +87,12 @@ function buildBackupScheduleSteps(backups: DeploymentContext['backups']): {
 /** Seconds to wait for PostgreSQL, as in Splice's healthcheck. */
 const POSTGRES_WAIT_SECONDS = 60;
 
-function buildComposeSteps(
+function buildComposeStopAndStartSteps(
   node: Extract<Deployment, { compose: unknown }>['compose'],
   environment: Readonly<Record<string, string>>,
 ): DeploymentSteps {
   const service = quoteShellArg(node.postgresService);
-  const runInNodeDir = (run: string, why: string): Command => ({
+  const buildCommandInNodeDir = (run: string, why: string): Command => ({
     run: `(cd ${quoteShellPath(node.dir)} && ${run})`,
     why,
   });
@@ -104,24 +104,26 @@ function buildComposeSteps(
   return {
     kind: 'compose',
     stop: [
-      runInNodeDir(node.stop, 'stop the whole node, so that nothing writes'),
-      runInNodeDir(
+      buildCommandInNodeDir(node.stop, 'stop the whole node, so that nothing writes'),
+      buildCommandInNodeDir(
         `${compose} up -d ${service}`,
         'start only PostgreSQL; keep its volume, because the old databases stay in it under other names',
       ),
-      runInNodeDir(
+      buildCommandInNodeDir(
         `n=0; until ${readyCheck}; do n=$((n+1)); [ $n -lt ${POSTGRES_WAIT_SECONDS} ] || { ${logs}; exit 1; }; sleep 1; done`,
         'wait until it answers',
       ),
     ],
     start: [
-      runInNodeDir(`${compose} down`, 'stop PostgreSQL, but keep its volume'),
-      runInNodeDir(node.start, 'start the node with its usual arguments'),
+      buildCommandInNodeDir(`${compose} down`, 'stop PostgreSQL, but keep its volume'),
+      buildCommandInNodeDir(node.start, 'start the node with its usual arguments'),
     ],
   };
 }
 
-function buildKubernetesSteps(node: Extract<Deployment, { kubernetes: unknown }>['kubernetes']): DeploymentSteps {
+function buildKubernetesStopAndStartSteps(
+  node: Extract<Deployment, { kubernetes: unknown }>['kubernetes'],
+): DeploymentSteps {
   const context = node.context === undefined ? '' : ` --context ${quoteShellArg(node.context)}`;
   const kubectl = `kubectl${context} -n ${quoteShellArg(node.namespace)}`;
   const all = node.deployments.map((name) => quoteShellArg(`deployment/${name}`)).join(' ');

@@ -1,11 +1,11 @@
 import {
   type Counter,
-  findPruningBound,
+  findLowestUnprunedPosition,
   formatMicrosAsSeconds,
+  getReadingIfKnown,
   type Invariant,
   type Reading,
   readsAnotherSource,
-  toKnownReading,
 } from '../sets/positions.ts';
 import { type Branch, type BranchStart, buildTimeline, type EarlierRestore, type Timeline } from './timeline.ts';
 
@@ -81,17 +81,17 @@ export const isPairCoveredByInvariant = (
 ): boolean => withinNode !== true || (lower.node === upper.node && (lower.reads ?? upper.id) === upper.id);
 
 /** Builds a link for each pair of components that an invariant compares. */
-export const buildLinks = (parts: readonly Part[], invariants: readonly Invariant[]): Link[] =>
+export const buildReaderSourceLinks = (parts: readonly Part[], invariants: readonly Invariant[]): Link[] =>
   invariants.flatMap((invariant) => {
-    const listSides = (side: 'lower' | 'upper') =>
+    const listPartsOnInvariantSide = (side: 'lower' | 'upper') =>
       [...parts.entries()]
         .filter(([, { role }]) => role === invariant[side].role)
         .map(([index, part]) => {
           const { counter } = invariant[side];
           return { index, part, counter, positions: groupPositionsByScope(part, counter) };
         });
-    const uppers = listSides('upper');
-    return listSides('lower').flatMap((lower) =>
+    const uppers = listPartsOnInvariantSide('upper');
+    return listPartsOnInvariantSide('lower').flatMap((lower) =>
       uppers.flatMap((upper) => {
         if (!isPairCoveredByInvariant(invariant, lower.part, upper.part)) return [];
         const others = uppers.filter((each) => each !== upper);
@@ -133,8 +133,8 @@ function createConflictFinder(one: Side, other: Side, upgrades: Upgrades): Link[
   const upper = other.part;
   const timeline = buildPartTimeline(upper);
   const scopes = [...buildSharedScopePositions(one, other), ...buildUpgradeScopePositions(one, other, upgrades)];
-  const isRead = ({ reading }: State) => reading?.status === 'known';
-  const areRead = lower.states.every(isRead) && upper.states.every(isRead);
+  const hasKnownReading = ({ reading }: State) => reading?.status === 'known';
+  const areRead = lower.states.every(hasKnownReading) && upper.states.every(hasKnownReading);
   if (areRead && scopes.length === 0) return undefined;
   const lowerTimeline = buildPartTimeline(lower);
   return (readerIndex, sourceIndex) => {
@@ -144,18 +144,18 @@ function createConflictFinder(one: Side, other: Side, upgrades: Upgrades): Link[
       throw new RangeError(`no state ${readerIndex} or ${sourceIndex}`);
     if (readsAnotherSource(readerState.reading, sourceState.reading))
       return findForeignSourceConflict(lower, readerState, upgrades.others);
-    if (!areRead && !(isRead(readerState) && isRead(sourceState))) {
+    if (!areRead && !(hasKnownReading(readerState) && hasKnownReading(sourceState))) {
       const reader = { ...one, timeline: lowerTimeline };
       return (
-        findTimeConflict(readerState, sourceState, timeline) ??
+        findConflictByCaptureTime(readerState, sourceState, timeline) ??
         findPruningConflictByTime(readerState, sourceState) ??
-        findMissedRestore(reader, readerState, sourceState, timeline)
+        findConflictFromEarlierSourceRestore(reader, readerState, sourceState, timeline)
       );
     }
     for (const scoped of scopes) {
       if (
-        hasLeftScope(scoped, upper, sourceIndex) &&
-        upgrades.others.some((each) => isServingScope(each, scoped.scope))
+        hasSourceLeftScope(scoped, upper, sourceIndex) &&
+        upgrades.others.some((each) => isSurvivorWithScope(each, scoped.scope))
       )
         continue;
       const history = { states: upper.states, timeline, counter: other.counter };
@@ -164,7 +164,7 @@ function createConflictFinder(one: Side, other: Side, upgrades: Upgrades): Link[
         findPruningConflict(
           scoped,
           readerIndex,
-          findPruningBound(sourceState.reading, other.counter, scoped.scope),
+          findLowestUnprunedPosition(sourceState.reading, other.counter, scoped.scope),
           upgrades.others,
         );
       if (found !== undefined) return found;
@@ -193,10 +193,10 @@ function findPositionConflict(
   if (value === undefined) return undefined;
   if (limit === undefined) return { kind: 'absent', scope: scoped.scope };
   if (value > limit) return { kind: 'ahead', by: value - limit, unit: scoped.unit };
-  if (hasUndoneEvent(scoped, value, [readerState, sourceState], history)) return { kind: 'undone' };
+  if (hasReaderEventUndoneAtSource(scoped, value, [readerState, sourceState], history)) return { kind: 'undone' };
   const divergence = history.timeline.findDivergence(readerState.at, sourceState.at);
   if (divergence !== undefined) {
-    const common = findBranchPosition(divergence, scoped, history);
+    const common = findSourcePositionAtBranch(divergence, scoped, history);
     return common === undefined || common < value ? { kind: 'undone' } : undefined;
   }
   const from = Math.min(readerState.at, sourceState.at);
@@ -214,9 +214,9 @@ function findForeignSourceConflict(
   { reading }: State,
   others: readonly Side[],
 ): StateConflict | undefined {
-  const sources = toKnownReading(reading)?.readsFrom ?? [];
-  const isNamed = (state: State) => sources.includes(toKnownReading(state.reading)?.identity ?? '');
-  const hasSource = others.some(({ part }) => part.node === reader.node && part.states.some(isNamed));
+  const sources = getReadingIfKnown(reading)?.readsFrom ?? [];
+  const isNamedAsSource = (state: State) => sources.includes(getReadingIfKnown(state.reading)?.identity ?? '');
+  const hasSource = others.some(({ part }) => part.node === reader.node && part.states.some(isNamedAsSource));
   return reader.reads === undefined && hasSource ? undefined : { kind: 'foreign', sources };
 }
 
@@ -230,15 +230,15 @@ function findPruningConflict(
   const value = scoped.lower[readerIndex];
   if (value === undefined || bound === undefined || value >= bound) return undefined;
   const isServed = others.some((other) => {
-    const otherBound = findPruningBound(other.part.states[0]?.reading, other.counter, scoped.scope);
-    return scoped.scope !== '' && isServingScope(other, scoped.scope) && value >= (otherBound ?? value);
+    const otherBound = findLowestUnprunedPosition(other.part.states[0]?.reading, other.counter, scoped.scope);
+    return scoped.scope !== '' && isSurvivorWithScope(other, scoped.scope) && value >= (otherBound ?? value);
   });
   return isServed ? undefined : { kind: 'pruned', by: bound - value, unit: scoped.unit };
 }
 
 /** Checks pruning for a state without a position, whose capture time is an upper bound for its newest event. */
 function findPruningConflictByTime(lower: State, upper: State): StateConflict | undefined {
-  const bound = toKnownReading(upper.reading)?.servesFrom?.find(({ unit }) => unit === 'microseconds');
+  const bound = getReadingIfKnown(upper.reading)?.servesFrom?.find(({ unit }) => unit === 'microseconds');
   if (bound === undefined) return undefined;
   const by = BigInt(bound.value) - BigInt(Math.ceil(lower.until ?? lower.at)) * 1000n;
   return by > 0n ? { kind: 'pruned', by, unit: bound.unit } : undefined;
@@ -250,7 +250,7 @@ interface Follower extends Side {
 }
 
 /** Reports a reader that may still hold events undone by a restore of its source, as it was not rolled back too. */
-function findMissedRestore(
+function findConflictFromEarlierSourceRestore(
   reader: Follower,
   readerState: State,
   sourceState: State,
@@ -265,15 +265,16 @@ function findMissedRestore(
   for (const sourceRestore of sourceTimeline
     .listRestores(sourceState.at)
     .filter(({ at }) => at <= (readerState.until ?? readerState.at))) {
-    const followsRestore = (readerRestore: BranchStart) =>
+    const rollsBackWithSourceRestore = (readerRestore: BranchStart) =>
       readerRestore.at > sourceRestore.from.at && readerRestore.from.at <= sourceRestore.from.at;
-    const followed = timeline.listRestores(readerState.at).filter(followsRestore);
-    const isCompared = (at: number) =>
+    const followed = timeline.listRestores(readerState.at).filter(rollsBackWithSourceRestore);
+    const isCheckValidForRestore = (at: number) =>
       sourceTimeline.listRestores(at).includes(sourceRestore) &&
       timeline.findDivergence(readerState.at, at) === undefined;
-    if (followed.some(({ at }) => at >= sourceRestore.at) || part.fitted?.some(isCompared) === true) continue;
+    if (followed.some(({ at }) => at >= sourceRestore.at) || part.fitted?.some(isCheckValidForRestore) === true)
+      continue;
     if (isOutsideUndoneRange(reader, readerState, sourceRestore)) continue;
-    if (laterRestores.some(followsRestore)) return { kind: 'undone' };
+    if (laterRestores.some(rollsBackWithSourceRestore)) return { kind: 'undone' };
     // The restores of one plan can be applied in any order.
     if (followed.length === 0) isUnconfirmed = true;
   }
@@ -282,7 +283,7 @@ function findMissedRestore(
 
 /** Whether the reader's newest events are from before what a restore has undone, or from after that restore. */
 function isOutsideUndoneRange({ counter }: Side, { reading }: State, { at, from }: BranchStart): boolean {
-  const times = (toKnownReading(reading)?.counters ?? [])
+  const times = (getReadingIfKnown(reading)?.counters ?? [])
     .filter(({ name, unit }) => name === counter && unit === 'microseconds')
     .map(({ value }) => Number(value) / 1000);
   return times.length > 0 && times.every((time) => time <= from.at || time > at);
@@ -295,7 +296,7 @@ const EVENT_EARLY_MS = 60_000;
  * Whether the reader has an event that a restore of its source undid. It keeps such events, also in new sets, until it
  * is restored itself. Only timestamp positions reveal this, because they show when the source created the event.
  */
-function hasUndoneEvent(
+function hasReaderEventUndoneAtSource(
   scoped: ScopePositions,
   value: bigint,
   [readerState, sourceState]: readonly [State, State],
@@ -305,7 +306,7 @@ function hasUndoneEvent(
   const eventTime = Math.min(Number(value) / 1000, readerState.at);
   const branchExit = history.timeline.findBranchExit(eventTime, sourceState.at);
   if (branchExit === undefined) return false;
-  const common = findBranchPosition(branchExit, scoped, history);
+  const common = findSourcePositionAtBranch(branchExit, scoped, history);
   // Much earlier timestamps cannot come from our clocks, so they are no evidence.
   return common === undefined
     ? eventTime > branchExit.at
@@ -313,23 +314,23 @@ function hasUndoneEvent(
 }
 
 /** Returns the upper part's position at the point where its timeline branched, or undefined if it is unknown. */
-function findBranchPosition(
+function findSourcePositionAtBranch(
   { set, position }: Branch,
   { upper, scope }: ScopePositions,
   { states, counter }: SourceHistory,
 ): bigint | undefined {
-  if (set !== undefined) return upper[findSetIndex(states, set)];
+  if (set !== undefined) return upper[findStateIndexOfSet(states, set)];
   const found = position?.find((each) => each.name === counter && (each.scope ?? '') === scope);
   return found && BigInt(found.value);
 }
 
-const findSetIndex = (states: readonly State[], set: string): number =>
+const findStateIndexOfSet = (states: readonly State[], set: string): number =>
   states.findIndex(({ choice }) => choice.kind === 'set' && choice.set === set);
 
 const buildPartTimeline = ({ states, restored = [] }: Part): Timeline =>
-  buildTimeline(restored, (set) => states[findSetIndex(states, set)]?.at);
+  buildTimeline(restored, (set) => states[findStateIndexOfSet(states, set)]?.at);
 
-function findTimeConflict(lower: State, upper: State, timeline: Timeline): StateConflict | undefined {
+function findConflictByCaptureTime(lower: State, upper: State, timeline: Timeline): StateConflict | undefined {
   if (lower.snapshot !== undefined && lower.snapshot === upper.snapshot) return undefined;
   // If neither component is restored, the restore cannot make them inconsistent.
   if (lower.choice.kind === 'stay' && upper.choice.kind === 'stay') return undefined;
@@ -361,7 +362,7 @@ function buildUpgradeScopePositions(lower: Side, upper: Side, { others, lineage 
 }
 
 /** Whether the source had this scope earlier but not in the given state, which means that it was upgraded. */
-function hasLeftScope({ upper }: ScopePositions, { states }: Part, sourceIndex: number): boolean {
+function hasSourceLeftScope({ upper }: ScopePositions, { states }: Part, sourceIndex: number): boolean {
   const at = states[sourceIndex]?.at ?? 0;
   return (
     upper[sourceIndex] === undefined &&
@@ -370,7 +371,7 @@ function hasLeftScope({ upper }: ScopePositions, { states }: Part, sourceIndex: 
 }
 
 /** Whether a component survives and currently has this scope. Such a component is compared with the reader itself. */
-const isServingScope = ({ part, positions }: Side, scope: string): boolean =>
+const isSurvivorWithScope = ({ part, positions }: Side, scope: string): boolean =>
   part.states[0]?.choice.kind === 'stay' && positions.get(scope)?.values[0] !== undefined;
 
 /** A part's positions by scope. */
@@ -408,7 +409,7 @@ function findPositionDrops(part: Part, values: Positions): ScopePositions['drops
   });
 }
 
-const formatDistance = ({ by, unit }: { readonly by: bigint; readonly unit: Counter['unit'] }): string =>
+const formatPositionDifference = ({ by, unit }: { readonly by: bigint; readonly unit: Counter['unit'] }): string =>
   unit === 'microseconds' ? formatMicrosAsSeconds(by) : String(by);
 
 const UNCONFIRMED =
@@ -419,11 +420,11 @@ export function describeStateConflict(conflict: StateConflict, side: 'lower' | '
   const isLower = side === 'lower';
   switch (conflict.kind) {
     case 'ahead':
-      return `it is ${formatDistance(conflict)} ${isLower ? 'ahead of' : 'behind'} ${other}`;
+      return `it is ${formatPositionDifference(conflict)} ${isLower ? 'ahead of' : 'behind'} ${other}`;
     case 'pruned':
       return isLower
-        ? `it cannot catch up: it is ${formatDistance(conflict)} before the end of what was pruned in ${other}`
-        : `it has pruned ${formatDistance(conflict)} past ${other}, which cannot catch up`;
+        ? `it cannot catch up: it is ${formatPositionDifference(conflict)} before the end of what was pruned in ${other}`
+        : `it has pruned ${formatPositionDifference(conflict)} past ${other}, which cannot catch up`;
     case 'foreign':
       return isLower
         ? `it belongs to ${conflict.sources.join(' or ')}, not to ${other}`

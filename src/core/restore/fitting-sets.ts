@@ -1,6 +1,6 @@
 import type { Invariant } from '../sets/positions.ts';
-import { buildLinks, type Choice, describeStateConflict, type Link, type Part } from './fit.ts';
-import { listAffectedParts } from './network-plan.ts';
+import { buildReaderSourceLinks, type Choice, describeStateConflict, type Link, type Part } from './fit.ts';
+import { listAffectedPartsReadersFirst } from './network-plan.ts';
 import { findComponentRestorePoint, type RestorePlan } from './plan.ts';
 
 /** The set or point in time to which a plan restores each database, by component id. */
@@ -17,14 +17,14 @@ export function listPlannedChoices(plan: RestorePlan): PlannedChoices {
 }
 
 /** Prepends the planned point in time, if any, to a component's states. The time is used in place of a set id. */
-export function addPlannedPoint(part: Part, planned: PlannedChoices): Part {
+export function prependPlannedPointInTimeState(part: Part, planned: PlannedChoices): Part {
   const choice = planned.get(part.id);
   if (choice?.kind !== 'time') return part;
   return { ...part, states: [{ choice: { ...choice, set: choice.at }, at: Date.parse(choice.at) }, ...part.states] };
 }
 
 /** The set or the time that is planned for a part. */
-export function findPlannedName(id: string, planned: PlannedChoices): string | undefined {
+export function findPlannedSetOrTime(id: string, planned: PlannedChoices): string | undefined {
   const choice = planned.get(id);
   return choice?.kind === 'time' ? choice.at : choice?.set;
 }
@@ -42,12 +42,14 @@ export interface SetComparison {
 }
 
 /** Creates a `SetComparison`. States must be newest first. `isUsed`: whether a component is restored from a set. */
-export function compareSets(
+export function createSetComparison(
   parts: readonly Part[],
   invariants: readonly Invariant[],
   isUsed: (part: Part, set: string | undefined) => boolean = () => true,
 ): SetComparison {
-  const links = buildLinks(parts, invariants).filter(({ lower, upper }) => parts[lower]?.node !== parts[upper]?.node);
+  const links = buildReaderSourceLinks(parts, invariants).filter(
+    ({ lower, upper }) => parts[lower]?.node !== parts[upper]?.node,
+  );
   const indexes = parts.map(
     (part) =>
       new Map(
@@ -56,7 +58,7 @@ export function compareSets(
         ),
       ),
   );
-  const describe = ({ lower, upper, findConflict }: Link, set: string, other: string): string[] => {
+  const describeLinkConflict = ({ lower, upper, findConflict }: Link, set: string, other: string): string[] => {
     const side = indexes[lower]?.has(set) === true ? 'lower' : 'upper';
     const below = indexes[lower]?.get(side === 'lower' ? set : other);
     const above = indexes[upper]?.get(side === 'lower' ? other : set);
@@ -67,7 +69,7 @@ export function compareSets(
     return [`${mine?.id}: ${describeStateConflict(found, side, `${theirs?.id} of ${other}`)}`];
   };
   const findConflicts = (set: string, others: readonly string[]): string[] =>
-    others.flatMap((other) => links.flatMap((link) => describe(link, set, other)));
+    others.flatMap((other) => links.flatMap((link) => describeLinkConflict(link, set, other)));
   const listUsable = (node: string): string[] => {
     const states = parts.filter((part) => part.node === node).flatMap((part) => part.states);
     const bySet = Map.groupBy(states, ({ choice }) => (choice.kind === 'set' ? choice.set : undefined));
@@ -82,12 +84,15 @@ export function compareSets(
     }
     return chosen;
   };
-  return { nodes: orderNodes(parts, invariants), listUsable, findConflicts, choose };
+  return { nodes: listNodesSourcesFirst(parts, invariants), listUsable, findConflicts, choose };
 }
 
 /** Lists the nodes of these components, with sources before their readers. */
-export function orderNodes(parts: readonly Omit<Part, 'states'>[], invariants: readonly Invariant[]): string[] {
+export function listNodesSourcesFirst(
+  parts: readonly Omit<Part, 'states'>[],
+  invariants: readonly Invariant[],
+): string[] {
   const across = invariants.filter(({ withinNode }) => withinNode !== true);
-  const ids = listAffectedParts(parts, across, new Set(parts.map(({ id }) => id))).toReversed();
+  const ids = listAffectedPartsReadersFirst(parts, across, new Set(parts.map(({ id }) => id))).toReversed();
   return [...new Set(ids.flatMap((id) => parts.find((part) => part.id === id)?.node ?? []))];
 }

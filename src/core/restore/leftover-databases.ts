@@ -1,5 +1,5 @@
 import type { Digest } from '../canonical.ts';
-import { buildStagingNames } from './plan.ts';
+import { buildStagingAndOldDatabaseNames } from './plan.ts';
 import { type ListedDatabase, parseRestoreMark, type RestoreMark } from './state.ts';
 
 /** A database that a restore left on a node's server, and that the node does not use. */
@@ -41,16 +41,16 @@ export interface NodeOnServer {
 
 /** Finds databases on a server that restores of a node left. */
 export function findLeftoverDatabases(
-  on: NodeOnServer,
+  nodeOnServer: NodeOnServer,
   databases: readonly ListedDatabase[],
   digest: Digest,
 ): readonly LeftoverDatabase[] {
-  const { open } = on;
+  const { open } = nodeOnServer;
   const missing = open.filter((name) => !databases.some((database) => database.name === name));
   return databases
     .filter(({ name }) => !open.includes(name))
     .flatMap((database) => {
-      const origin = findOrigin(on, database, digest);
+      const origin = findRestoreThatLeftDatabase(nodeOnServer, database, digest);
       if (origin === undefined) return [];
       const removable = origin.kind === 'unfinished' || missing.length === 0;
       const when = removable
@@ -61,7 +61,7 @@ export function findLeftoverDatabases(
 }
 
 /** Whether one restore replaced both old databases, so that they can only be put back together. */
-export const areFromSameRestore = (one: LeftoverDatabase, other: LeftoverDatabase): boolean =>
+export const wereReplacedBySameRestore = (one: LeftoverDatabase, other: LeftoverDatabase): boolean =>
   one.kind === 'before' && other.kind === 'before' && one.plan !== null && one.plan === other.plan;
 
 const REMOVAL_ADVICE: Readonly<Record<LeftoverDatabase['kind'], string>> = {
@@ -70,7 +70,7 @@ const REMOVAL_ADVICE: Readonly<Record<LeftoverDatabase['kind'], string>> = {
   'taken-back': 'when nobody needs the data that the node wrote while it was in place',
 };
 
-function findOrigin(
+function findRestoreThatLeftDatabase(
   { node, open, manifests }: NodeOnServer,
   { name, comment }: ListedDatabase,
   digest: Digest,
@@ -78,7 +78,9 @@ function findOrigin(
   const mark = parseRestoreMark(comment);
   // Node names contain no regular expression metacharacters, so they need no escaping.
   const [bare, seq] = new RegExp(`^.*_${node}-(\\d+)(?=(?:\\.\\d+)?$)`, 's').exec(name) ?? [];
-  const stagingNames = open.map((database) => buildStagingNames(database, { node, seq: Number(seq) }, digest));
+  const stagingNames = open.map((database) =>
+    buildStagingAndOldDatabaseNames(database, { node, seq: Number(seq) }, digest),
+  );
   const hasRestoreName = stagingNames.some(({ beside, keptAs }) => bare === beside || bare === keptAs);
   if (!hasRestoreName && (mark === undefined || !manifests.has(mark.manifest))) return undefined;
   // Earlier versions left no mark on old databases, so the name decides.

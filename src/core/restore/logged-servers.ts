@@ -12,7 +12,7 @@ export const ServersCrossed = defineError('ServersCrossed', 'usage', (server: st
  * Databases of one server get the same time: their commits share one log, in which a reader's follow those that it
  * read, so every prefix of the log is consistent. Throws `ServersCrossed` if two servers read from each other.
  */
-export function computeServerDelays(
+export function computeRestorePointOffsetsByServer(
   serverOf: ReadonlyMap<string, string>,
   pairs: readonly (readonly [string, string])[],
   apartSeconds: number,
@@ -38,7 +38,7 @@ export function computeServerDelays(
 }
 
 /** Expands the lost components to all that must be restored too: their readers, and all on the same servers. */
-export function expandToSharedServers(
+export function expandToReadersAndSharedServers(
   lost: ReadonlySet<string>,
   serverOf: ReadonlyMap<string, string>,
   expandToReaders: (lost: ReadonlySet<string>) => ReadonlySet<string>,
@@ -47,5 +47,5 @@ export function expandToSharedServers(
   const more = expandToReaders(
     new Set([...lost, ...[...serverOf].flatMap(([id, at]) => (servers.has(at) ? [id] : []))]),
   );
-  return more.size === lost.size ? lost : expandToSharedServers(more, serverOf, expandToReaders);
+  return more.size === lost.size ? lost : expandToReadersAndSharedServers(more, serverOf, expandToReaders);
 }

@@ -97,7 +97,7 @@ export const listReaderSourcePairs = (
   );
 
 /** Returns the lost components together with all their direct and indirect readers. */
-export function includeReaders(
+export function addTransitiveReaders(
   parts: readonly PartRef[],
   invariants: readonly Invariant[],
   lost: ReadonlySet<string>,
@@ -112,13 +112,13 @@ export function includeReaders(
  * Lists the components whose positions matter after a loss: the lost ones, their readers, and the sources of both.
  * Readers come first, which is the safe order for reading positions from a running network.
  */
-export function listAffectedParts(
+export function listAffectedPartsReadersFirst(
   parts: readonly PartRef[],
   invariants: readonly Invariant[],
   lost: ReadonlySet<string>,
 ): string[] {
   const pairs = listReaderSourcePairs(parts, invariants);
-  const rolledBack = includeReaders(parts, invariants, lost);
+  const rolledBack = addTransitiveReaders(parts, invariants, lost);
   const affected = new Set(rolledBack);
   for (const [reader, source] of pairs) if (rolledBack.has(reader)) affected.add(source);
   const getReaderDepth = (id: string): number =>

@@ -33,7 +33,7 @@ export interface UnmappedName {
 }
 
 /** Whether this is a default group, which RDS has in every Region and uses if none is requested. */
-const isDefault = (name: string): boolean => /^default[.:]/.test(name);
+const isDefaultRdsGroup = (name: string): boolean => /^default[.:]/.test(name);
 
 /** The settings for a restore in another Region, and all names that are missing for it. */
 export function mapSettingsToRegion(
@@ -41,17 +41,17 @@ export function mapSettingsToRegion(
   names: RegionNameMap = {},
 ): { readonly settings: SourceSettings; readonly unnamed: readonly UnmappedName[] } {
   const unnamed: UnmappedName[] = [];
-  const mapName = (kind: Kind, name: string | undefined): string[] => {
-    if (name === undefined || isDefault(name)) return [];
+  const mapNameOrRecordMissing = (kind: Kind, name: string | undefined): string[] => {
+    if (name === undefined || isDefaultRdsGroup(name)) return [];
     const other = names[kind]?.[name];
     if (other === undefined) unnamed.push({ kind, name });
     return other === undefined ? [] : [other];
   };
   const { subnetGroup, parameterGroup, writerParameterGroup, optionGroup, securityGroups, ...same } = settings;
-  const [subnets] = mapName('subnetGroups', subnetGroup);
-  const [parameters] = mapName('parameterGroups', parameterGroup);
-  const [writerParameters] = mapName('parameterGroups', writerParameterGroup);
-  const [options] = mapName('optionGroups', optionGroup);
+  const [subnets] = mapNameOrRecordMissing('subnetGroups', subnetGroup);
+  const [parameters] = mapNameOrRecordMissing('parameterGroups', parameterGroup);
+  const [writerParameters] = mapNameOrRecordMissing('parameterGroups', writerParameterGroup);
+  const [options] = mapNameOrRecordMissing('optionGroups', optionGroup);
   return {
     settings: {
       ...same,
@@ -59,7 +59,7 @@ export function mapSettingsToRegion(
       ...(parameters !== undefined && { parameterGroup: parameters }),
       ...(writerParameters !== undefined && { writerParameterGroup: writerParameters }),
       ...(options !== undefined && { optionGroup: options }),
-      securityGroups: securityGroups.flatMap((name) => mapName('securityGroups', name)),
+      securityGroups: securityGroups.flatMap((name) => mapNameOrRecordMissing('securityGroups', name)),
     },
     unnamed,
   };
@@ -68,11 +68,11 @@ export function mapSettingsToRegion(
 /** The config names no replacement for resources that existed only in the lost Region. */
 export const NamesMissing = defineError('NamesMissing', 'usage', (region: string, unnamed: readonly UnmappedName[]) => [
   `the databases used resources that exist only in their old Region; the config must name what they use in ${region}`,
-  `Create these in ${region}, and write their names into the config: ${formatNameMapYaml(unnamed)}`,
+  `Create these in ${region}, and write their names into the config: ${formatMissingNamesAsYaml(unnamed)}`,
 ]);
 
 /** Formats the missing config entries as one line of YAML, ready to paste. */
-function formatNameMapYaml(unnamed: readonly UnmappedName[]): string {
+function formatMissingNamesAsYaml(unnamed: readonly UnmappedName[]): string {
   const kinds = [...Map.groupBy(unnamed, ({ kind }) => kind)].map(([kind, all]) => {
     const names = [...new Set(all.map(({ name }) => name))].map((name) => `${name}: NAME`);
     return `${kind}: { ${names.join(', ')} }`;

@@ -12,14 +12,14 @@ import {
   Sha256,
   Slot,
 } from '../names.ts';
-import { describeAbsenceLoss, findIdentitiesAbsence } from '../sets/absent-identities.ts';
+import { describeRestoreLossWithoutIdentities, findIdentitiesAbsence } from '../sets/absent-identities.ts';
 import type { Manifest } from '../sets/manifest.ts';
 import type { Invariant } from '../sets/positions.ts';
 import { Artifact } from '../sets/receipts.ts';
 import { getVolumeSnapshotId } from '../sets/volumes.ts';
 import { RdsIdentifier, SnapshotReference } from '../snapshots/snapshots.ts';
 import { LeftOut } from './left-out.ts';
-import { listDroppedSettings } from './rds-settings.ts';
+import { describeSettingsNotRestored } from './rds-settings.ts';
 import { MAX_NAME_BYTES, type PlannedRestore, truncateUtf8 } from './state.ts';
 
 /** A command for the operator to run, as one line for a POSIX shell, and its purpose. */
@@ -128,7 +128,7 @@ export type PlannedTarget =
   | { readonly node: string }
   | { readonly how: string };
 
-export const getDatabaseNames = ({ components }: RestorePlan): ReadonlyMap<string, string> =>
+export const getDatabaseNamesByComponent = ({ components }: RestorePlan): ReadonlyMap<string, string> =>
   new Map(
     components.flatMap(({ component, target }) =>
       target.kind === 'database' || target.kind === 'volume' ? [[component, target.database] as const] : [],
@@ -145,7 +145,10 @@ export function findComponentRestorePoint(
 }
 
 /** Returns the fields that identify this plan and artifact in the `RestoreMark` of a restored database. */
-export function toPlannedRestore(plan: RestorePlan, { artifact }: RestorePlan['components'][number]): PlannedRestore {
+export function getRestoreMarkIdentity(
+  plan: RestorePlan,
+  { artifact }: RestorePlan['components'][number],
+): PlannedRestore {
   const mine = { manifest: plan.manifest, artifact: artifact.sha256 };
   return plan.id === undefined
     ? { ...mine, plan: plan.createdAt, unnamedSince: plan.createdAt }
@@ -193,7 +196,7 @@ export function planRestore(input: PlanInput): RestorePlan {
     return input.fitting?.includes(component) ?? component === (input.only ?? component);
   });
   if (wanted.length === 0) throw new NotInSet(input.only ?? '', formatSetId(node, seq));
-  if (input.fitting === undefined) assertNoPartialRestore(manifest, wanted, input.protocol.laws);
+  if (input.fitting === undefined) assertNoSourceRestoredWithoutReader(manifest, wanted, input.protocol.laws);
   assertNoPartialVolume(manifest, wanted);
   return {
     format: 'ledgerhold/restore-plan/1',
@@ -214,22 +217,25 @@ export function planRestore(input: PlanInput): RestorePlan {
       const target = input.targets[component];
       if (artifact === undefined || target === undefined) throw new NoTarget(component);
       const planned = { component, role, artifact, target: buildTarget(target, manifest, input) };
-      const dropped = planned.target.kind === 'rds' ? listDroppedSettings(planned.target.snapshot) : [];
+      const dropped = planned.target.kind === 'rds' ? describeSettingsNotRestored(planned.target.snapshot) : [];
       const notes = [...(input.notes?.[component] ?? []), ...dropped];
       return notes.length === 0 ? planned : { ...planned, notes };
     }),
     deployment: input.deployment,
-    loses: [...(absence === undefined ? [] : [describeAbsenceLoss(absence)]), ...input.protocol.restore.loses],
+    loses: [
+      ...(absence === undefined ? [] : [describeRestoreLossWithoutIdentities(absence)]),
+      ...input.protocol.restore.loses,
+    ],
     ...(returns && { returns: [...returns] }),
     after: [...input.protocol.restore.after],
   };
 }
 
-function buildTarget(given: PlannedTarget, set: Manifest, { targets, digest }: PlanInput): Target {
-  if ('how' in given) return { kind: 'file', how: given.how };
-  if ('node' in given) return { kind: 'node', at: given.node };
-  if ('snapshot' in given) {
-    const { snapshot } = given;
+function buildTarget(plannedTarget: PlannedTarget, set: Manifest, { targets, digest }: PlanInput): Target {
+  if ('how' in plannedTarget) return { kind: 'file', how: plannedTarget.how };
+  if ('node' in plannedTarget) return { kind: 'node', at: plannedTarget.node };
+  if ('snapshot' in plannedTarget) {
+    const { snapshot } = plannedTarget;
     // Each snapshot becomes an instance, and a set may have several of one source.
     const isOneOfSeveral = Object.values(targets).some(
       (other) => 'snapshot' in other && other.snapshot.source === snapshot.source && other.snapshot.id !== snapshot.id,
@@ -241,15 +247,19 @@ function buildTarget(given: PlannedTarget, set: Manifest, { targets, digest }: P
       beside: buildRestoredInstanceName(snapshot, `${set.node}-${set.seq}${suffix}`, digest),
     };
   }
-  const { server, database, volume } = given;
+  const { server, database, volume } = plannedTarget;
   if (volume !== undefined) return { kind: 'volume', snapshot: volume, server, database };
-  return { kind: 'database', server, database, ...buildStagingNames(database, set, digest) };
+  return { kind: 'database', server, database, ...buildStagingAndOldDatabaseNames(database, set, digest) };
 }
 
 type Part = Manifest['components'][number];
 
 /** Throws `PartialRestore` if `upper` would be rolled back while `lower` stays, because the node would fork. */
-function assertNoPartialRestore(manifest: Manifest, wanted: readonly Part[], invariants: readonly Invariant[]): void {
+function assertNoSourceRestoredWithoutReader(
+  manifest: Manifest,
+  wanted: readonly Part[],
+  invariants: readonly Invariant[],
+): void {
   for (const { upper, lower } of invariants) {
     const staying = manifest.components.find((part) => part.role === lower.role && !wanted.includes(part));
     const restored = wanted.find(({ role }) => role === upper.role);
@@ -293,7 +303,7 @@ export const PartialRestore = defineError('PartialRestore', 'refused', (restored
  * Names for a restored and an old database: `<db>_<node>-<seq>` and `<db>_before_<node>-<seq>`. If one would be too
  * long, the database's part is cut and followed by `~` and 8 digits of its SHA-256.
  */
-export function buildStagingNames(
+export function buildStagingAndOldDatabaseNames(
   database: string,
   set: { readonly node: string; readonly seq: number },
   digest: Digest,

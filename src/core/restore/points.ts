@@ -32,7 +32,7 @@ export interface LogWindow {
 export type ReadLogWindow = (source: LogSource) => Promise<LogWindow | undefined>;
 
 /** A component with the time window that its transaction log covers. */
-export interface Logged {
+export interface ComponentLogWindow {
   /** `<node>/<component>`. */
   readonly id: string;
   readonly role: string;
@@ -94,7 +94,7 @@ export function assertClockSkewWithinMargin(
 }
 
 /** Returns a function that gives each role's offset in ms, so that sources are restored later than their readers. */
-export function createRoleDelayLookup(
+export function createRestorePointOffsetLookup(
   invariants: readonly Invariant[],
   apartSeconds: number,
 ): (role: string) => number {
@@ -122,23 +122,24 @@ export interface Point {
  * Chooses the restore point of each component, by id. `at` is the point of the most downstream readers, such as
  * applications; `latest` means the latest time that all logs cover. Throws `OutsideLog`.
  */
-export function chooseRestorePoints<L extends Omit<Logged, 'role'>>(
+export function chooseRestorePoints<L extends Omit<ComponentLogWindow, 'role'>>(
   at: number | 'latest',
   logged: readonly L[],
   getDelay: (each: L) => number,
 ): ReadonlyMap<string, Point> {
-  const listTimes = (each: L): Range[] =>
+  const listRestorableRanges = (each: L): Range[] =>
     (each.window.spans ?? [each.window]).map(({ from, to }) => ({
       from: from - getDelay(each),
       // RDS takes whole seconds, and only times before the end of the log.
       to: Math.ceil((to - getDelay(each)) / 1000) * 1000 - 1000,
     }));
-  const common = logged.map(listTimes).reduce(intersectRanges, [{ from: -Infinity, to: Infinity }]);
+  const common = logged.map(listRestorableRanges).reduce(intersectRanges, [{ from: -Infinity, to: Infinity }]);
   const time = at === 'latest' ? Math.max(...common.map(({ to }) => to)) : at;
-  const hasTime = (ranges: readonly Range[]): boolean => ranges.some(({ from, to }) => from <= time && time <= to);
-  if (!hasTime(common)) {
+  const containsChosenTime = (ranges: readonly Range[]): boolean =>
+    ranges.some(({ from, to }) => from <= time && time <= to);
+  if (!containsChosenTime(common)) {
     const windows = logged
-      .filter((each) => !hasTime(listTimes(each)))
+      .filter((each) => !containsChosenTime(listRestorableRanges(each)))
       .map(({ id, window }) => `${id} ${(window.spans ?? [window]).map(formatRange).join(', after a gap ')}`);
     const allowed = common.map(({ from, to }) => formatRange({ from: Math.ceil(from / 1000) * 1000, to }));
     throw new OutsideLog(
@@ -164,7 +165,7 @@ const formatRange = ({ from, to }: Range): string => `from ${formatIsoSeconds(fr
  * Adds each component's restore point as a candidate state, preferred over its sets. Sets newer than `notAfter` are
  * ruled out. The restore takes the database's settings from the newest usable set before the point.
  */
-export function addPointStates(
+export function addPointInTimeStates(
   parts: readonly Part[],
   points: ReadonlyMap<string, Point>,
   notAfter: number | undefined,
@@ -177,11 +178,11 @@ export function addPointStates(
       if (notAfter === undefined || state.at <= notAfter || state.against !== undefined) return state;
       return { ...state, against: `it is newer than ${formatIsoSeconds(notAfter)}` };
     });
-    return { ...part, states: [...stays, ...toPointStates(points.get(part.id), sets, first), ...allowed] };
+    return { ...part, states: [...stays, ...toPointInTimeStates(points.get(part.id), sets, first), ...allowed] };
   });
 }
 
-function toPointStates(point: Point | undefined, sets: readonly State[], first: number): State[] {
+function toPointInTimeStates(point: Point | undefined, sets: readonly State[], first: number): State[] {
   if (point === undefined) return [];
   const { at, server } = point;
   if (server !== undefined) return [{ choice: { kind: 'time', at: formatIsoSeconds(at) }, at }];
@@ -192,7 +193,10 @@ function toPointStates(point: Point | undefined, sets: readonly State[], first: 
 }
 
 /** Sets that are newer than the point in time of their component. One sentence each, by component. */
-export function describeNewerSets(parts: readonly Part[], points: ReadonlyMap<string, Point>): Map<string, string> {
+export function describeSetsNewerThanRestorePoint(
+  parts: readonly Part[],
+  points: ReadonlyMap<string, Point>,
+): Map<string, string> {
   const newer = new Map<string, string>();
   for (const { id, states } of parts) {
     const point = points.get(id);

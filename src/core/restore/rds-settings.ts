@@ -12,7 +12,7 @@ export const REFUSED_SETTINGS_TAG = 'ledgerhold:restored-without-settings';
 type Storage = Pick<SourceSettings, 'storageType' | 'iops' | 'storageThroughput'>;
 
 /** The storage that a restore asks for. RDS reports IOPS also for storage that cannot be provisioned. */
-export function selectStorage({ settings, allocatedGibibytes }: SnapshotReference): Storage {
+export function selectRequestableStorageSettings({ settings, allocatedGibibytes }: SnapshotReference): Storage {
   const { storageType, iops, storageThroughput } = settings;
   if (storageType === 'io1' || storageType === 'io2') return { storageType, iops };
   if (storageType === 'gp3' && allocatedGibibytes >= GP3_PROVISIONED_GIBIBYTES) {
@@ -22,8 +22,8 @@ export function selectStorage({ settings, allocatedGibibytes }: SnapshotReferenc
 }
 
 /** Describes the storage and log export settings that a restore requests. Empty if it requests none. */
-export function listRequestedSettings(snapshot: SnapshotReference): string[] {
-  const { storageType, iops, storageThroughput } = selectStorage(snapshot);
+export function describeRequestedStorageAndLogExports(snapshot: SnapshotReference): string[] {
+  const { storageType, iops, storageThroughput } = selectRequestableStorageSettings(snapshot);
   const { logExports = [] } = snapshot.settings;
   return [
     ...(storageType === undefined ? [] : [`storage type ${storageType}`]),
@@ -34,18 +34,18 @@ export function listRequestedSettings(snapshot: SnapshotReference): string[] {
 }
 
 /** The owner's tags that the restored database gets. */
-export const selectOwnerTags = ({ settings }: SnapshotReference): Record<string, string> =>
+export const getSourceTagsUpToLimit = ({ settings }: SnapshotReference): Record<string, string> =>
   Object.fromEntries(Object.entries(settings.tags ?? {}).slice(0, MAX_OWNER_TAGS));
 
 /** What the source had and the restored database lacks, one sentence each. */
-export function listDroppedSettings(snapshot: SnapshotReference): string[] {
+export function describeSettingsNotRestored(snapshot: SnapshotReference): string[] {
   const { kind, source, settings } = snapshot;
   if (settings.tags === undefined) {
     return [
       `the set does not record storage type, IOPS, throughput, autoscaling, tags and log exports of ${source}: the restored ${kind} gets the defaults of RDS, so set them by hand`,
     ];
   }
-  const throughput = selectStorage(snapshot).storageThroughput;
+  const throughput = selectRequestableStorageSettings(snapshot).storageThroughput;
   const tags = Object.keys(settings.tags).slice(MAX_OWNER_TAGS);
   const dropped = [
     // The calls that restore a cluster have no such parameter.

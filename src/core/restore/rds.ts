@@ -70,11 +70,11 @@ const IN_PROGRESS_STATUSES = [
 const READY = ['available', 'storage-optimization'];
 
 /** An Aurora cluster needs instances of its own; a Multi-AZ cluster comes with them. */
-export const needsInstance = ({ snapshot: { kind, engine } }: RdsTarget): boolean =>
+export const isAuroraClusterTarget = ({ snapshot: { kind, engine } }: RdsTarget): boolean =>
   kind === 'cluster' && engine.startsWith('aurora');
 
 /** The next step for one target. `found` is undefined if nothing has its name. */
-export function getNextCopyStep(
+export function getNextRdsRestoreStep(
   target: RdsTarget,
   tags: Readonly<Record<string, string>>,
   found?: FoundCopy,
@@ -86,14 +86,17 @@ export function getNextCopyStep(
     if (!READY.includes(status)) return { next: 'failed', status };
   }
   // Checked last, because RDS refuses to add instances to a cluster that is not available.
-  if (needsInstance(target) && found.members.length === 0) return { next: 'add-instance' };
+  if (isAuroraClusterTarget(target) && found.members.length === 0) return { next: 'add-instance' };
   return found.endpoint === undefined
     ? { next: 'wait', status: 'available, without an endpoint yet' }
     : { next: 'done', endpoint: found.endpoint };
 }
 
 /** Whether a snapshot has the tags from its reference. */
-export const hasSnapshotTags = ({ snapshot }: RdsTarget, tags: Readonly<Record<string, string>>): boolean =>
+export const matchesSnapshotReferenceTags = (
+  { snapshot }: RdsTarget,
+  tags: Readonly<Record<string, string>>,
+): boolean =>
   [...Object.values(TAG), ...Object.keys(snapshot.tags)].every((name) => tags[name] === snapshot.tags[name]);
 
 /** Calls to RDS for restoring snapshots and points in time. Reject only with `RdsUnavailable` and `RdsRefused`, unless stated. */

@@ -58,7 +58,7 @@ export function describeRestoreEntry({ act, set, at, by, databases = [] }: Resto
 }
 
 /** Lists when a component was found consistent with a restored source, in epoch milliseconds. */
-export const listFitTimes = (component: string, entries: readonly RestoreEntry[]): number[] =>
+export const listPassedConsistencyCheckTimes = (component: string, entries: readonly RestoreEntry[]): number[] =>
   entries
     .filter(({ act, databases = [] }) => act === 'fits' && databases.some((each) => each.component === component))
     .map(({ at }) => Date.parse(at));

@@ -46,17 +46,17 @@ export const RESTORED_TO = 'ledgerhold.restored_to';
 export const RECOVERY_TARGETS = ['', '_time', '_lsn', '_xid', '_name'].map((kind) => `recovery_target${kind}`);
 
 /** Formats `psql` arguments that reset the recovery settings which a pgBackRest restore wrote. */
-export const formatResets = (targets: readonly string[]): string =>
+export const formatRecoverySettingResetArgs = (targets: readonly string[]): string =>
   [...targets, 'recovery_target_action', 'recovery_target_timeline', 'restore_command']
     .map((name) => `-c 'ALTER SYSTEM RESET ${name}'`)
     .join(' ');
 
-export function buildServerSteps({ stanza, data, recovery, parts, at }: LoggedServer): ServerSteps {
+export function buildPgBackRestRestoreSteps({ stanza, data, recovery, parts, at }: LoggedServer): ServerSteps {
   const time = formatIsoSeconds(at);
   const restoreDir = `${data.replace(/\/+$/, '')}-${time.replaceAll(/[-:]/g, '').toLowerCase()}`;
   const folder = quoteShellPath(restoreDir);
   const backrest = `pgbackrest --stanza=${stanza} --pg1-path=${folder}`;
-  const target = formatTarget(recovery, time);
+  const target = buildRecoveryTargetOptions(recovery, time);
   // pgBackRest refuses a timeline where the recovery ends with the backup.
   const timeline = recovery.stop === 'immediate' ? '' : ` --target-timeline=${recovery.timeline ?? 'current'}`;
   const restore = [
@@ -86,7 +86,7 @@ export function buildServerSteps({ stanza, data, recovery, parts, at }: LoggedSe
       },
       {
         // Not RESET, which would turn archiving off if it had been enabled with ALTER SYSTEM.
-        run: `${psql} -c 'ALTER SYSTEM SET archive_mode = on' ${formatResets([target.setting])}`,
+        run: `${psql} -c 'ALTER SYSTEM SET archive_mode = on' ${formatRecoverySettingResetArgs([target.setting])}`,
         why: `${there}: the restore has switched archiving off, and with its recovery target a new standby would promote itself`,
       },
       { run: '# there: restart PostgreSQL', why: 'from then on it archives its log' },
@@ -102,7 +102,10 @@ export function buildServerSteps({ stanza, data, recovery, parts, at }: LoggedSe
 }
 
 /** The options of `pgbackrest restore`, and the setting that it writes for them. */
-function formatTarget({ stop }: Recovery, time: string): { readonly options: string; readonly setting: string } {
+function buildRecoveryTargetOptions(
+  { stop }: Recovery,
+  time: string,
+): { readonly options: string; readonly setting: string } {
   if (stop === 'immediate') return { options: '--type=immediate', setting: 'recovery_target' };
   if (stop !== 'time') return { options: `--type=lsn --target=${stop.lsn}`, setting: 'recovery_target_lsn' };
   const target = time.replace('T', ' ').replace('Z', '+00');
@@ -110,8 +113,8 @@ function formatTarget({ stop }: Recovery, time: string): { readonly options: str
 }
 
 /** The steps on several servers, in their order. */
-export function buildAllServerSteps(servers: readonly LoggedServer[]): ServerSteps {
-  const steps = servers.map(buildServerSteps);
+export function buildRestoreStepsForAllServers(servers: readonly LoggedServer[]): ServerSteps {
+  const steps = servers.map(buildPgBackRestRestoreSteps);
   return {
     restore: steps.flatMap(({ restore }) => restore),
     archive: steps.flatMap(({ archive }) => archive),

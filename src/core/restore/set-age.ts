@@ -1,4 +1,4 @@
-import { type Invariant, toKnownReading } from '../sets/positions.ts';
+import { getReadingIfKnown, type Invariant } from '../sets/positions.ts';
 import { isPairCoveredByInvariant, type Part, type State } from './fit.ts';
 
 /** Warn at this fraction of the age limit. With a limit of 30 days, that leaves 6 days to make a new set. */
@@ -21,7 +21,7 @@ export function classifySetAge(takenAt: string, now: Date, { maxAgeDays }: { rea
 }
 
 /** The age as text, in a unit that suits the limit. */
-export function describeAge(days: number, limitDays: number): string {
+export function describeAgeAndLimit(days: number, limitDays: number): string {
   const [unit, inDay] = limitDays >= 2 ? ['days', 1] : limitDays * 24 >= 2 ? ['hours', 24] : ['minutes', 1440];
   // Always rounded down, so that an age within the limit does not look too old.
   const floorToTenths = (value: number) => Math.floor(value * inDay * 10 + 1e-6) / 10;
@@ -31,7 +31,7 @@ export function describeAge(days: number, limitDays: number): string {
 /** Returns the warning for an aging or old set, or undefined if none is needed. */
 export function getAgeWarning({ state, days, limitDays }: SetAge): string | undefined {
   if (state === 'young') return undefined;
-  const age = `${describeAge(days, limitDays)} for a restore`;
+  const age = `${describeAgeAndLimit(days, limitDays)} for a restore`;
   return state === 'old' ? `${age}: take a new set` : `${age}: take a new set before it is too old`;
 }
 
@@ -43,13 +43,13 @@ export const AGE_EXEMPTION_REASON =
  * Whether a state is exempt from the age limit, which exists because a running source prunes old events. It is exempt
  * if every source that it must catch up with is `lost` too, and has no peer that may have kept running.
  */
-export function isAgeless(
+export function isExemptFromAgeLimit(
   part: Part,
   state: State,
   network: { readonly parts: readonly Part[]; readonly laws: readonly Invariant[]; readonly lost: ReadonlySet<string> },
 ): boolean {
   const { parts, laws, lost } = network;
-  const reading = toKnownReading(state.reading);
+  const reading = getReadingIfKnown(state.reading);
   if (reading === undefined) return false;
   const readerInvariants = laws.filter(({ lower }) => lower.role === part.role);
   if (readerInvariants.length === 0) {
@@ -63,17 +63,17 @@ export function isAgeless(
     if (invariant.withinNode === true) {
       const isSameSet = ({ choice }: State) =>
         'set' in choice && 'set' in state.choice && choice.set === state.choice.set;
-      const hasAgelessState = (source: Part) =>
-        source.states.some((each) => isSameSet(each) && isAgeless(source, each, network));
-      return sources.length > 0 && sources.every(hasAgelessState);
+      const hasExemptStateInSameSet = (source: Part) =>
+        source.states.some((each) => isSameSet(each) && isExemptFromAgeLimit(source, each, network));
+      return sources.length > 0 && sources.every(hasExemptStateInSameSet);
     }
     const listScopes = (from: State, counter: string) =>
-      (toKnownReading(from.reading)?.counters ?? []).flatMap(({ name, scope = '' }) =>
+      (getReadingIfKnown(from.reading)?.counters ?? []).flatMap(({ name, scope = '' }) =>
         name === counter ? [invariant.lineage?.(scope) ?? scope] : [],
       );
     const covered = sources.flatMap((source) => {
       const newest = source.states.find((each) => each.reading !== undefined);
-      return newest !== undefined && isAgeless(source, newest, network)
+      return newest !== undefined && isExemptFromAgeLimit(source, newest, network)
         ? listScopes(newest, invariant.upper.counter)
         : [];
     });

@@ -85,14 +85,14 @@ export type TargetState = { readonly names: TargetNames } & (
  * Finds out from the server's databases how far a plan has got. Results of other restores do not matter: a taken name
  * gets a number. `used`: databases without a mark that have content.
  */
-export function getTargetState(
+export function decideNextDatabaseRestoreStep(
   planned: TargetNames,
   restore: PlannedRestore,
   databases: readonly ListedDatabase[],
   used: ReadonlySet<string> = new Set(),
 ): TargetState {
   const found = new Map(databases.map((each) => [each.name, each]));
-  const findOwnMark = (name: string) => {
+  const findMarkOfThisPlan = (name: string) => {
     const mark = parseRestoreMark(found.get(name)?.comment);
     return mark !== undefined && isMarkFromPlan(mark, restore) ? mark : undefined;
   };
@@ -100,8 +100,8 @@ export function getTargetState(
   const keptNames = listNumberedNames(planned.keptAs);
   const isFree = (name: string) => !found.has(name);
   const live = found.get(planned.database);
-  const replaced = keptNames.find((name) => live !== undefined && findOwnMark(name)?.by === live.oid);
-  const inPlace = findOwnMark(planned.database);
+  const replaced = keptNames.find((name) => live !== undefined && findMarkOfThisPlan(name)?.by === live.oid);
+  const inPlace = findMarkOfThisPlan(planned.database);
   if (replaced !== undefined || inPlace?.state === 'in-place') {
     // Earlier versions marked the new database and not the old one.
     const old = replaced !== undefined || (inPlace?.plan === undefined && found.has(planned.keptAs));
@@ -111,29 +111,31 @@ export function getTargetState(
   }
 
   const keptAs = keptNames.find(isFree);
-  if (keptAs === undefined) return createStopState(planned, planned.keptAs);
+  if (keptAs === undefined) return createNamesExhaustedState(planned, planned.keptAs);
   const withStagingName = (beside: string): TargetNames => ({ ...planned, beside, keptAs });
-  const findNameByState = (state: RestoreMark['state']) =>
-    stagingNames.find((name) => findOwnMark(name)?.state === state);
-  const checked = findNameByState('checked');
+  const findStagingNameByMarkState = (state: RestoreMark['state']) =>
+    stagingNames.find((name) => findMarkOfThisPlan(name)?.state === state);
+  const checked = findStagingNameByMarkState('checked');
   if (checked !== undefined) return { next: 'switch', old: live !== undefined, names: withStagingName(checked) };
-  const part = findNameByState('restoring');
+  const part = findStagingNameByMarkState('restoring');
   if (part !== undefined) return { next: 'restore', beside: 'leftover', names: withStagingName(part) };
   for (const name of stagingNames) {
-    const beside = used.has(name) ? undefined : classifyStagingName(found.get(name));
+    const beside = used.has(name) ? undefined : classifyReusableStagingDatabase(found.get(name));
     if (beside !== undefined) return { next: 'restore', beside, names: withStagingName(name) };
   }
-  return createStopState(planned, planned.beside);
+  return createNamesExhaustedState(planned, planned.beside);
 }
 
-const createStopState = (names: TargetNames, taken: string): TargetState => ({
+const createNamesExhaustedState = (names: TargetNames, taken: string): TargetState => ({
   next: 'stop',
   taken,
   names,
   why: `so are the ${MAX_NUMBERED_NAMES - 1} names after it`,
 });
 
-function classifyStagingName(existing: ListedDatabase | undefined): 'free' | 'earlier' | 'unmarked' | undefined {
+function classifyReusableStagingDatabase(
+  existing: ListedDatabase | undefined,
+): 'free' | 'earlier' | 'unmarked' | undefined {
   if (existing === undefined) return 'free';
   if (existing.comment === null) return 'unmarked';
   const state = parseRestoreMark(existing.comment)?.state;

@@ -71,15 +71,15 @@ export function buildTimeline(
     }
   };
   const paths = new Map<number, ReadonlyMap<number, Branch>>();
-  const getCachedPath = (time: number) => {
+  const getCachedAncestorPath = (time: number) => {
     const path = paths.get(time) ?? buildAncestorPath(time);
     paths.set(time, path);
     return path;
   };
   const findDivergence = (one: number, other: number): Branch | undefined => {
     if (branchStarts.length === 0) return undefined;
-    const mine = getCachedPath(one);
-    const theirs = getCachedPath(other);
+    const mine = getCachedAncestorPath(one);
+    const theirs = getCachedAncestorPath(other);
     for (const [branch, end] of mine) {
       const otherEnd = theirs.get(branch);
       if (otherEnd === undefined) continue;
@@ -90,12 +90,12 @@ export function buildTimeline(
   };
   const findBranchExit = (one: number, other: number): Branch | undefined => {
     if (branchStarts.length === 0) return undefined;
-    const end = getCachedPath(other).get(getBranchIndex(one));
+    const end = getCachedAncestorPath(other).get(getBranchIndex(one));
     if (end === undefined) return findDivergence(one, other);
     return end.at === other ? undefined : end;
   };
   const listRestores = (time: number): BranchStart[] =>
-    [...getCachedPath(time).keys()]
+    [...getCachedAncestorPath(time).keys()]
       .flatMap((branch) => branchStarts[branch - 1] ?? [])
       .filter(({ before }) => before !== true);
   return { getBranchIndex, findDivergence, findBranchExit, listRestores };

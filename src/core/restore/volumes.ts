@@ -22,7 +22,7 @@ export interface LostVolume {
  * Builds the commands that restore a volume while the node is stopped. The old volume is kept, and its claim is deleted
  * only after the snapshot and the new claim are known to be available.
  */
-export function buildVolumeSteps(volume: LostVolume): Command[] {
+export function buildKubernetesVolumeRestoreCommands(volume: LostVolume): Command[] {
   const { namespace, claim, context, snapshot, components, isServer, fetch, file } = volume;
   const contextFlag = context === undefined ? '' : ` --context ${quoteShellArg(context)}`;
   const kubectl = `kubectl${contextFlag} -n ${quoteShellArg(namespace)}`;

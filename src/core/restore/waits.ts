@@ -9,7 +9,7 @@ export interface WaitProgress {
 }
 
 /** `stoppedBy`: the latest time at which the old component can have stopped. Milliseconds since 1970. */
-export const computeWaitProgress = (
+export const computeCatchUpProgress = (
   reached: readonly { readonly source: string; readonly value: string }[],
   { stoppedBy, seconds }: { readonly stoppedBy: number; readonly seconds: number },
 ): WaitProgress[] =>

@@ -11,10 +11,13 @@ export interface KeyComparison {
 }
 
 /** Compares a node's keys with those in a set, by its manifest's facts. */
-export function compareKeys(now: KeysByComponent, facts: Readonly<Record<string, string>>): KeyComparison {
+export function findKeysMissingFromSet(
+  currentKeys: KeysByComponent,
+  facts: Readonly<Record<string, string>>,
+): KeyComparison {
   const lacking: Omit<Holder, 'node'>[] = [];
   const unread: string[] = [];
-  for (const [component, { keys }] of now) {
+  for (const [component, { keys }] of currentKeys) {
     const fingerprintsInSet = getSetKeyFingerprints(facts, component);
     if (fingerprintsInSet === undefined) unread.push(component);
     else lacking.push(...keys.filter((key) => !fingerprintsInSet.includes(key)).map((key) => ({ component, key })));
@@ -30,9 +33,9 @@ export interface Holder {
 }
 
 /** Every component that has a key. `wanted`: its fingerprint, or the beginning of it, as Canton's console prints it. */
-export const findKeyHolders = (wanted: string, nodes: ReadonlyMap<string, KeysByComponent>): Holder[] =>
+export const findKeyHolders = (fingerprintPrefix: string, nodes: ReadonlyMap<string, KeysByComponent>): Holder[] =>
   [...nodes].flatMap(([node, components]) =>
     [...components].flatMap(([component, { keys }]) =>
-      keys.filter((key) => key.startsWith(wanted)).map((key) => ({ node, component, key })),
+      keys.filter((key) => key.startsWith(fingerprintPrefix)).map((key) => ({ node, component, key })),
     ),
   );

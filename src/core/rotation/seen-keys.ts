@@ -20,7 +20,7 @@ export const SeenKeys = z.strictObject({
 export type SeenKeys = z.infer<typeof SeenKeys>;
 
 /** The facts of a set's manifest, completed by the keys that its snapshots have. */
-export const withSeenKeys = (
+export const addSeenKeysToFacts = (
   facts: Readonly<Record<string, string>>,
   seen: Readonly<Record<string, readonly string[]>>,
 ): Readonly<Record<string, string>> => ({

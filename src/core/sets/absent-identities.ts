@@ -7,7 +7,8 @@ import type { Artifact } from './receipts.ts';
 /** `Artifact.content` for a set without identities. The artifact is a small document that says why. */
 export const ABSENT_CONTENT = 'identities-absent';
 
-export const isAbsence = ({ content }: Pick<Artifact, 'content'>): boolean => content === ABSENT_CONTENT;
+export const isAbsentIdentitiesArtifact = ({ content }: Pick<Artifact, 'content'>): boolean =>
+  content === ABSENT_CONTENT;
 
 /** Key suffix of an absence document. Manifests do not record content types, so the key identifies it. */
 export const ABSENT_SUFFIX = '.absent.json';
@@ -40,7 +41,7 @@ export const AbsentIdentities = z.strictObject({
 export type AbsentIdentities = z.infer<typeof AbsentIdentities>;
 
 /** Builds the end receipt's reading, which names the node whose identities are absent. */
-export const buildAbsenceReading = ({ identity }: Pick<AbsentIdentities, 'identity'>): Reading => ({
+export const buildAbsentIdentitiesReading = ({ identity }: Pick<AbsentIdentities, 'identity'>): Reading => ({
   status: 'known',
   role: 'identities',
   identity,
@@ -48,7 +49,13 @@ export const buildAbsenceReading = ({ identity }: Pick<AbsentIdentities, 'identi
 });
 
 /** Notes for the receipt. A manifest has them among its facts, as `<component>.<name>`. */
-export const buildAbsenceNotes = ({ absent, why, error, remedy, lastIn }: Absence): Record<string, string> => ({
+export const buildAbsentIdentitiesNotes = ({
+  absent,
+  why,
+  error,
+  remedy,
+  lastIn,
+}: Absence): Record<string, string> => ({
   absent,
   why,
   ...(error !== undefined && { error }),
@@ -83,15 +90,15 @@ export function getIdentitiesState(manifest: ManifestFacts): IdentitiesState | u
 }
 
 /** Describes for display why a set has no identities. */
-export const describeAbsence = ({ absent, why }: Absence): string =>
+export const describeAbsentIdentities = ({ absent, why }: Absence): string =>
   absent === 'missing' ? `none: ${why}` : `kept elsewhere: ${why}`;
 
 /** Describes what is lost by restoring a set without identities. */
-export function describeAbsenceLoss({ absent, why, lastIn }: Absence): string {
+export function describeRestoreLossWithoutIdentities({ absent, why, lastIn }: Absence): string {
   const cannot = 'onboarding the participant again from its identities, which are not in this set';
   if (absent === 'kept-elsewhere') return `${cannot}, but kept elsewhere: ${why}`;
   return `${cannot}; ${lastIn === undefined ? 'no earlier set has them' : `${lastIn} has them`}`;
 }
 
 /** Whether a fact or note belongs to the reason for absent identities. */
-export const isAbsenceField = (name: string): boolean => (name.split('.').at(-1) ?? '') in Reason.shape;
+export const isAbsentIdentitiesNoteName = (name: string): boolean => (name.split('.').at(-1) ?? '') in Reason.shape;

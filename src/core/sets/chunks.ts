@@ -37,8 +37,8 @@ export interface ChunkSizes {
 
 type Sized = readonly { readonly size: number }[];
 
-const sumArtifactBytes = (artifacts: Sized, noted: string | undefined): number =>
-  artifacts.reduce((sum, { size }) => sum + size, Number(noted ?? 0));
+const sumArtifactBytes = (artifacts: Sized, notedChunkBytes: string | undefined): number =>
+  artifacts.reduce((sum, { size }) => sum + size, Number(notedChunkBytes ?? 0));
 
 /** Returns the bytes that a component occupies in the vault, or has added to it. */
 export const getComponentBytes = (

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { NodeName, Seq, Sha256 } from '../names.ts';
 
 /** The chain manifest after which a component was captured. `block` is that manifest's last block. */
-export const Followed = z.strictObject({
+export const ChainCoverage = z.strictObject({
   chain: NodeName,
   seq: Seq,
   /** SHA-256 of the bytes of that manifest of the history. */
@@ -10,10 +10,16 @@ export const Followed = z.strictObject({
   block: z.int().min(0),
   hash: z.string(),
 });
-export type Followed = z.infer<typeof Followed>;
+export type ChainCoverage = z.infer<typeof ChainCoverage>;
 
 /** Builds the receipt notes that record the followed chain manifest. The set's manifest copies them as facts. */
-export const buildFollowedNotes = ({ chain, seq, manifest, block, hash }: Followed): Record<string, string> => ({
+export const buildChainCoverageNotes = ({
+  chain,
+  seq,
+  manifest,
+  block,
+  hash,
+}: ChainCoverage): Record<string, string> => ({
   'after-chain': chain,
   'after-seq': String(seq),
   'after-manifest': manifest,
@@ -22,10 +28,12 @@ export const buildFollowedNotes = ({ chain, seq, manifest, block, hash }: Follow
 });
 
 /** Reads the notes. Undefined if there are none; `unreadable` if they do not have this form. */
-export function parseFollowedNotes(notes: Readonly<Record<string, string>>): Followed | 'unreadable' | undefined {
+export function parseChainCoverageNotes(
+  notes: Readonly<Record<string, string>>,
+): ChainCoverage | 'unreadable' | undefined {
   const chain = notes['after-chain'];
   if (chain === undefined) return undefined;
-  const parsed = Followed.safeParse({
+  const parsed = ChainCoverage.safeParse({
     chain,
     seq: Number(notes['after-seq']),
     manifest: notes['after-manifest'],

@@ -39,7 +39,7 @@ export const buildSecretNotes = ({ secretId, versionId, replaces, form }: Stored
 });
 
 /** The version to promote, from a receipt's notes. Undefined if none was stored. */
-export function parseSecretPromotion(
+export function parseSecretVersionToPromote(
   notes: Readonly<Record<string, string>>,
 ): Pick<StoredSecret, 'secretId' | 'versionId' | 'replaces'> | undefined {
   const { 'secret.name': secretId, 'secret.versionId': versionId, 'secret.replaces': replaces } = notes;

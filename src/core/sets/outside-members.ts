@@ -1,5 +1,11 @@
 import * as z from 'zod';
-import { formatIsoMicroseconds, type Invariant, type KnownReading, type Reading, toKnownReading } from './positions.ts';
+import {
+  formatIsoMicroseconds,
+  getReadingIfKnown,
+  type Invariant,
+  type KnownReading,
+  type Reading,
+} from './positions.ts';
 
 /** Members of a rolled-back source that no plan compares with it. Their own operators must check them. */
 export const OutsideMembers = z.strictObject({
@@ -26,19 +32,24 @@ export interface ReadPart {
 }
 
 /** Returns one entry for each rolled-back component that other nodes read from. */
-export function findOutsideMembers(parts: readonly ReadPart[], invariants: readonly Invariant[]): OutsideMembers[] {
+export function findUncomparedMembersOfRestoredSources(
+  parts: readonly ReadPart[],
+  invariants: readonly Invariant[],
+): OutsideMembers[] {
   const identities = new Set(parts.flatMap(listIdentities));
   return parts.flatMap((source) => {
     const sourceInvariants = invariants.filter(
       ({ upper, withinNode }) => withinNode !== true && upper.role === source.role,
     );
     if (source.backTo === undefined || sourceInvariants.length === 0) return [];
-    const readers = parts.filter((part) => sourceInvariants.some((invariant) => isCompared(part, invariant)));
+    const readers = parts.filter((part) =>
+      sourceInvariants.some((invariant) => isReaderCoveredByInvariant(part, invariant)),
+    );
     const compared = new Set(readers.flatMap(listIdentities));
     const readings = listKnownReadings(source);
     const members = new Set(readings.flatMap((each) => each.members ?? []));
     const peers = new Set(readings.flatMap((each) => each.peers ?? []));
-    const counters = toKnownReading(source.backTo.reading)?.counters ?? [];
+    const counters = getReadingIfKnown(source.backTo.reading)?.counters ?? [];
     const position = counters.find(
       ({ name, unit }) => name === sourceInvariants[0]?.upper.counter && unit === 'microseconds',
     );
@@ -55,19 +66,19 @@ export function findOutsideMembers(parts: readonly ReadPart[], invariants: reado
 }
 
 const listKnownReadings = ({ readings, backTo }: ReadPart): KnownReading[] =>
-  [backTo?.reading, ...readings].flatMap((reading) => toKnownReading(reading) ?? []);
+  [backTo?.reading, ...readings].flatMap((reading) => getReadingIfKnown(reading) ?? []);
 
 const listIdentities = (part: ReadPart): string[] => listKnownReadings(part).flatMap(({ identity }) => identity ?? []);
 
 /** Whether an invariant covers a component: by time if it has no readings, else only if they have its counter. */
-function isCompared(part: ReadPart, { lower }: Invariant): boolean {
+function isReaderCoveredByInvariant(part: ReadPart, { lower }: Invariant): boolean {
   if (part.role !== lower.role) return false;
   const readings = listKnownReadings(part);
   return readings.length === 0 || readings.some(({ counters }) => counters.some(({ name }) => name === lower.counter));
 }
 
 /** Describes what the operator must ensure before the restored source starts. */
-export function describeOutsideMembers({ source, upTo, members, peers, unnamed }: OutsideMembers): string[] {
+export function describeActionsForOutsideMembers({ source, upTo, members, peers, unnamed }: OutsideMembers): string[] {
   const instruction = `must be stopped before ${source} starts, and their operators must restore them to ${upTo} or earlier if they have a later event`;
   const lines = [];
   if (members === null)

@@ -40,19 +40,23 @@ export type Reading = z.infer<typeof Reading>;
 
 export type KnownReading = Extract<Reading, { status: 'known' }>;
 
-export const toKnownReading = (reading: Reading | undefined): KnownReading | undefined =>
+export const getReadingIfKnown = (reading: Reading | undefined): KnownReading | undefined =>
   reading?.status === 'known' ? reading : undefined;
 
 /** Whether a reader's database names its source, and the given source is another one. */
 export function readsAnotherSource(reader: Reading | undefined, source: Reading | undefined): boolean {
-  const named = toKnownReading(reader)?.readsFrom;
-  const identity = toKnownReading(source)?.identity ?? undefined;
+  const named = getReadingIfKnown(reader)?.readsFrom;
+  const identity = getReadingIfKnown(source)?.identity ?? undefined;
   return named !== undefined && identity !== undefined && !named.includes(identity);
 }
 
 /** The lowest position in a scope from which a reader of this source can continue. Undefined if no pruning is known. */
-export function findPruningBound(source: Reading | undefined, counter: string, scope = ''): bigint | undefined {
-  const bound = toKnownReading(source)?.servesFrom?.find(
+export function findLowestUnprunedPosition(
+  source: Reading | undefined,
+  counter: string,
+  scope = '',
+): bigint | undefined {
+  const bound = getReadingIfKnown(source)?.servesFrom?.find(
     (each) => each.name === counter && (each.scope ?? '') === scope,
   );
   return bound && BigInt(bound.value);
@@ -67,7 +71,7 @@ const serializeCanonical = (value: unknown): string => new TextDecoder().decode(
  * Whether a new reading matches the recorded one. It still matches if another version of this software reads a counter
  * from another table, or reads an optional field that the recorded reading does not have.
  */
-export function areReadingsConsistent(recorded: Reading, now: Reading): boolean {
+export function matchesRecordedReading(recorded: Reading, now: Reading): boolean {
   if (recorded.status !== 'known' || now.status !== 'known') return isSameJson(recorded, now);
   return (
     recorded.role === now.role &&
@@ -107,7 +111,7 @@ export interface Reader {
 }
 
 /** Restricts invariants so that a component that names its source is compared with that source only. */
-export function scopeInvariantsToComponents(
+export function restrictInvariantsToDeclaredSources(
   components: readonly Reader[],
   invariants: readonly Invariant[],
 ): readonly Invariant[] {
@@ -178,25 +182,25 @@ export interface Evidence {
  *
  * A reader behind its source's pruning makes the verdict `unknown`, not `violated`: the source's capture is still needed.
  */
-export function evaluateInvariants(given: Evidence): Verdict {
-  const readings = given.readings.filter(({ absent }) => absent !== true);
-  const invariants = given.laws.map((invariant) => omitForeignPairs(invariant, readings));
-  const evidence = { ...given, laws: invariants, readings };
+export function evaluateInvariants(fullEvidence: Evidence): Verdict {
+  const readings = fullEvidence.readings.filter(({ absent }) => absent !== true);
+  const invariants = fullEvidence.laws.map((invariant) => omitPairsWithWrongSource(invariant, readings));
+  const evidence = { ...fullEvidence, laws: invariants, readings };
   const comparisons = invariants.flatMap((invariant) =>
-    listComparedPairs(invariant, readings).flatMap(createComparator(invariant)),
+    listComparedPairs(invariant, readings).flatMap(createCounterComparator(invariant)),
   );
   const forks = invariants.flatMap((invariant) =>
     comparisons
       .filter(({ law: id, difference }) => id === invariant.id && BigInt(difference) > 0n)
-      .map(describeFork(invariant)),
+      .map(createForkMessageFormatter(invariant)),
   );
   const violations = [
     ...forks,
     ...describeIdentityMismatches(evidence),
-    ...describeForeignReaders(given.laws, readings),
+    ...describeReadersOfWrongSource(fullEvidence.laws, readings),
   ];
   if (violations.length > 0) return { status: 'violated', comparisons, violations };
-  const pruned = describePrunedReaders(comparisons, readings);
+  const pruned = describeReadersBehindPruning(comparisons, readings);
   const reasons = [
     ...new Set([
       ...describeUnreadComponents(evidence),
@@ -221,23 +225,26 @@ const listComparedPairs = ({ lower, upper, between }: Invariant, readings: reado
     return between?.some(([one, other]) => one === below.component && other === above.component) ?? true;
   });
 
-const isForeignPair = ([reader, source]: readonly [ComponentReading, ComponentReading]): boolean =>
+const isReaderOfAnotherSource = ([reader, source]: readonly [ComponentReading, ComponentReading]): boolean =>
   readsAnotherSource(reader.reading, source.reading);
 
 /** Excludes pairs whose reader reads from a different source, because their positions are not comparable. */
-function omitForeignPairs(invariant: Invariant, readings: readonly ComponentReading[]): Invariant {
+function omitPairsWithWrongSource(invariant: Invariant, readings: readonly ComponentReading[]): Invariant {
   const all = listComparedPairs(invariant, readings);
-  if (!all.some(isForeignPair)) return invariant;
-  const comparable = all.filter((pair) => !isForeignPair(pair));
+  if (!all.some(isReaderOfAnotherSource)) return invariant;
+  const comparable = all.filter((pair) => !isReaderOfAnotherSource(pair));
   return { ...invariant, between: comparable.map(([reader, source]) => [reader.component, source.component] as const) };
 }
 
 /** Reports each reader whose database names a source that is none of the components it is compared with. */
-function describeForeignReaders(invariants: readonly Invariant[], readings: readonly ComponentReading[]): string[] {
+function describeReadersOfWrongSource(
+  invariants: readonly Invariant[],
+  readings: readonly ComponentReading[],
+): string[] {
   return invariants.flatMap((invariant) =>
     [...Map.groupBy(listComparedPairs(invariant, readings), ([reader]) => reader)].flatMap(([reader, paired]) => {
-      if (!paired.every(isForeignPair)) return [];
-      const named = toKnownReading(reader.reading)?.readsFrom?.join(' or ');
+      if (!paired.every(isReaderOfAnotherSource)) return [];
+      const named = getReadingIfKnown(reader.reading)?.readsFrom?.join(' or ');
       const sources = paired.map(([, source]) => `${source.component} is ${getIdentity(source)}`);
       return [`${reader.component} belongs to ${named}, but ${sources.join(' and ')}`];
     }),
@@ -245,13 +252,13 @@ function describeForeignReaders(invariants: readonly Invariant[], readings: read
 }
 
 /** Readers that cannot continue, because every source that they were compared with has pruned past them. */
-export function describePrunedReaders(
+export function describeReadersBehindPruning(
   comparisons: readonly Comparison[],
   readings: readonly ComponentReading[],
 ): string[] {
-  const describe = ({ lower, upper, scope, unit }: Comparison): string[] => {
+  const describeIfBehindPruning = ({ lower, upper, scope, unit }: Comparison): string[] => {
     const source = readings.find(({ component }) => component === upper.component);
-    const bound = findPruningBound(source?.reading, upper.counter, scope);
+    const bound = findLowestUnprunedPosition(source?.reading, upper.counter, scope);
     if (bound === undefined || BigInt(lower.value) >= bound) return [];
     const reader = `${lower.component} (${lower.counter} ${formatCounterValue(lower.value, unit)})`;
     const needed = formatCounterValue(String(bound), unit);
@@ -262,7 +269,7 @@ export function describePrunedReaders(
     ({ law: invariant, scope, lower }) => `${invariant} ${scope} ${lower.component}`,
   );
   return [...byReader.values()].flatMap((compared) => {
-    const pruned = compared.flatMap(describe);
+    const pruned = compared.flatMap(describeIfBehindPruning);
     return pruned.length === compared.length ? pruned : [];
   });
 }
@@ -270,7 +277,7 @@ export function describePrunedReaders(
 const getCounters = ({ reading }: ComponentReading, name: string): readonly Counter[] =>
   reading?.status === 'known' ? reading.counters.filter((counter) => counter.name === name) : [];
 
-const createComparator =
+const createCounterComparator =
   (invariant: Invariant) =>
   ([lower, upper]: readonly [ComponentReading, ComponentReading]): Comparison[] =>
     getCounters(lower, invariant.lower.counter).flatMap((below) =>
@@ -286,13 +293,14 @@ const createComparator =
         })),
     );
 
-const describeFork =
+const createForkMessageFormatter =
   (invariant: Invariant) =>
   ({ lower, upper, unit, scope, difference }: Comparison): string => {
-    const formatSide = (of: typeof lower) => `${of.component} (${of.counter} ${formatCounterValue(of.value, unit)})`;
+    const formatComponentCounter = (of: typeof lower) =>
+      `${of.component} (${of.counter} ${formatCounterValue(of.value, unit)})`;
     const by = unit === 'microseconds' ? formatMicrosAsSeconds(BigInt(difference)) : difference;
     const where = scope === undefined ? '' : ` on ${scope}`;
-    return `${formatSide(lower)} is ${by} ahead of ${formatSide(upper)}${where}: ${invariant.broken}`;
+    return `${formatComponentCounter(lower)} is ${by} ahead of ${formatComponentCounter(upper)}${where}: ${invariant.broken}`;
   };
 
 const formatCounterValue = (value: string, unit: string): string =>
@@ -357,7 +365,7 @@ function describeUncomparedComponents(
       ),
     );
   const active = invariants.filter((invariant) => listComparedPairs(invariant, known).length > 0);
-  const describeUnmatched = (invariant: Invariant, side: 'lower' | 'upper', compared: readonly Comparison[]) =>
+  const describeUncomparedOnSide = (invariant: Invariant, side: 'lower' | 'upper', compared: readonly Comparison[]) =>
     filterByRole(known, invariant[side].role)
       .filter(
         (each) =>
@@ -369,13 +377,13 @@ function describeUncomparedComponents(
       )
       .map((each) => explainNoComparison(each, invariant, side));
   const warnings = active.flatMap((invariant) => [
-    ...describeUnmatched(
+    ...describeUncomparedOnSide(
       invariant,
       'lower',
       comparisons.filter(({ law: id }) => id === invariant.id),
     ),
     // For the upper side one invariant is enough: not every participant is connected to every synchronizer.
-    ...describeUnmatched(invariant, 'upper', comparisons),
+    ...describeUncomparedOnSide(invariant, 'upper', comparisons),
   ]);
   const bound = known.filter(
     (each) =>

@@ -1,5 +1,5 @@
 import { formatCount } from '../format-count.ts';
-import { areReadingsConsistent, type Reading } from './positions.ts';
+import { matchesRecordedReading, type Reading } from './positions.ts';
 import { defineCaptureFailure } from './receipts.ts';
 
 /** Somebody writes to a database, or may do so, although its writers were stopped. */
@@ -30,7 +30,7 @@ export function assertNoWrites(component: string, before: WriteActivity, after: 
       `${formatCount(Math.abs(after.rowsChanged - before.rowsChanged), 'row was', 'rows were')} changed`,
     );
   }
-  if (!areReadingsConsistent(before.reading, after.reading)) throw new NotQuiet(component, 'its position has changed');
+  if (!matchesRecordedReading(before.reading, after.reading)) throw new NotQuiet(component, 'its position has changed');
 }
 
 /** An RDS snapshot took too long while the writers were stopped, so they are started again. */
@@ -43,6 +43,6 @@ export const StoppedTooLong = defineCaptureFailure('StoppedTooLong', 'external',
 const MAX_STOP_MINUTES = 30;
 
 /** Throws `StoppedTooLong` if `seconds`, the time since the snapshots were requested, exceeds the limit. */
-export function assertStopWithinLimit(open: readonly string[], seconds: number): void {
-  if (seconds > MAX_STOP_MINUTES * 60) throw new StoppedTooLong(open.join(', '), MAX_STOP_MINUTES);
+export function assertWritersNotStoppedTooLong(pendingDatabases: readonly string[], seconds: number): void {
+  if (seconds > MAX_STOP_MINUTES * 60) throw new StoppedTooLong(pendingDatabases.join(', '), MAX_STOP_MINUTES);
 }

@@ -51,11 +51,11 @@ export function decideRetention<S extends RetainableSet>(
 ): Retained<S>[] {
   const newestFirst = sets.toSorted((a, b) => b.seq - a.seq);
   const reasons = new Map(newestFirst.map((set) => [set, [] as string[]]));
-  const keep = (set: S, reason: string) => reasons.get(set)?.push(reason);
+  const addKeepReason = (set: S, reason: string) => reasons.get(set)?.push(reason);
 
-  markSetsKeptByPolicy(newestFirst, policy, keep);
-  markProtectedSets(newestFirst, now, guards, keep);
-  markSetsThatCloseGaps(newestFirst, (set) => reasons.get(set)?.length !== 0, guards.maxGapHours, keep);
+  markSetsKeptByPolicy(newestFirst, policy, addKeepReason);
+  markProtectedSets(newestFirst, now, guards, addKeepReason);
+  markSetsThatCloseGaps(newestFirst, (set) => reasons.get(set)?.length !== 0, guards.maxGapHours, addKeepReason);
   return newestFirst.map((set) => {
     const why = reasons.get(set) ?? [];
     return { set, keep: why.length > 0, reasons: why.length > 0 ? why : ['no rule keeps it'] };
@@ -67,21 +67,21 @@ type Keep<S> = (set: S, reason: string) => void;
 function markSetsKeptByPolicy<S extends RetainableSet>(
   newestFirst: readonly S[],
   policy: RetentionPolicy,
-  keep: Keep<S>,
+  addKeepReason: Keep<S>,
 ): void {
   const { keepLast, daily, weekly, formatDay, formatWeek } = policy;
   if (keepLast === undefined && daily === undefined && weekly === undefined) {
-    for (const set of newestFirst) keep(set, 'the config has no retention');
+    for (const set of newestFirst) addKeepReason(set, 'the config has no retention');
   }
-  for (const set of newestFirst.slice(0, keepLast ?? 0)) keep(set, `one of the last ${keepLast}`);
-  for (const [day, set] of pickBestPerPeriod(newestFirst, formatDay).slice(0, daily ?? 0))
-    keep(set, `the last of ${day}`);
-  for (const [week, set] of pickBestPerPeriod(newestFirst, formatWeek).slice(0, weekly ?? 0))
-    keep(set, `the last of ${week}`);
+  for (const set of newestFirst.slice(0, keepLast ?? 0)) addKeepReason(set, `one of the last ${keepLast}`);
+  for (const [day, set] of pickNewestPreferablyVerifiedPerPeriod(newestFirst, formatDay).slice(0, daily ?? 0))
+    addKeepReason(set, `the last of ${day}`);
+  for (const [week, set] of pickNewestPreferablyVerifiedPerPeriod(newestFirst, formatWeek).slice(0, weekly ?? 0))
+    addKeepReason(set, `the last of ${week}`);
 }
 
 /** Picks the set to keep for each day or week, newest first: the newest verified one, or else the newest. */
-function pickBestPerPeriod<S extends RetainableSet>(
+function pickNewestPreferablyVerifiedPerPeriod<S extends RetainableSet>(
   newestFirst: readonly S[],
   formatPeriod: (instant: string) => string,
 ): [string, S][] {
@@ -98,21 +98,21 @@ function markProtectedSets<S extends RetainableSet>(
   newestFirst: readonly S[],
   now: Date,
   { inUse }: RetentionGuards,
-  keep: Keep<S>,
+  addKeepReason: Keep<S>,
 ): void {
   const newestGood = newestFirst.find(({ verdict }) => verdict === 'proven');
   // If the newest set lacks the identities, keep the last set that has them.
   const withIdentities = newestFirst[0]?.identities === 'missing' ? newestFirst.find(hasIdentities) : undefined;
   for (const set of newestFirst) {
     const user = inUse.get(set.seq);
-    if (set === withIdentities) keep(set, 'the newest set with the node’s identities');
-    if (set === newestGood) keep(set, 'the newest proven set');
-    if (set.seq > (newestGood?.seq ?? 0)) keep(set, 'not proven, but no newer set is');
-    if (set.reason !== 'schedule' && set.reason !== 'manual') keep(set, `pinned: taken for ${set.reason}`);
-    if (set.pinned === true) keep(set, 'pinned');
-    if (user !== undefined) keep(set, `in use: ${user}`);
+    if (set === withIdentities) addKeepReason(set, 'the newest set with the node’s identities');
+    if (set === newestGood) addKeepReason(set, 'the newest proven set');
+    if (set.seq > (newestGood?.seq ?? 0)) addKeepReason(set, 'not proven, but no newer set is');
+    if (set.reason !== 'schedule' && set.reason !== 'manual') addKeepReason(set, `pinned: taken for ${set.reason}`);
+    if (set.pinned === true) addKeepReason(set, 'pinned');
+    if (user !== undefined) addKeepReason(set, `in use: ${user}`);
     // A future date means that a clock is wrong. Never drop a set of unknown age.
-    if (!(Date.parse(set.sealedAt) <= now.getTime())) keep(set, 'sealed in the future');
+    if (!(Date.parse(set.sealedAt) <= now.getTime())) addKeepReason(set, 'sealed in the future');
   }
 }
 
@@ -125,7 +125,7 @@ function markSetsThatCloseGaps<S extends RetainableSet>(
   newestFirst: readonly S[],
   isKept: (set: S) => boolean,
   maxGapHours: number | undefined,
-  keep: Keep<S>,
+  addKeepReason: Keep<S>,
 ): void {
   if (maxGapHours === undefined) return;
   const reason = `without it, more than ${maxGapHours} h would be between two kept sets`;
@@ -142,7 +142,7 @@ function markSetsThatCloseGaps<S extends RetainableSet>(
         between.findLastIndex((set) => isWithinGap(from, set)),
       );
       from = between[reached] ?? from;
-      keep(from, reason);
+      addKeepReason(from, reason);
       between = between.slice(reached + 1);
     }
   }

@@ -14,7 +14,7 @@ export type SlotDecision =
  * on it. Otherwise this run takes it with the next fence: files of an earlier attempt stay apart and are never cited.
  * `isHolderGone` returns true only if the holder's process has certainly ended.
  */
-export function decideSlot(
+export function decideSlotClaim(
   sealed: boolean,
   latest: Lease | undefined,
   now: Date,

@@ -53,9 +53,9 @@ export function sortIntoWaves<Name extends string>(
   const predecessors = new Map(
     components.map(({ component, role }) => [component, filterByRoles(earlierRoles.get(role))]),
   );
-  assertUsableSources(components);
+  assertNoReplicaOrDuplicateSources(components);
   const plan = {
-    waves: sortIntoLayers(predecessors),
+    waves: sortTopologicallyIntoLayers(predecessors),
     predecessors: mapToRecord(predecessors, (earlier) => earlier),
     order: [...predecessors].flatMap(([component, earlier]) => earlier.map((each) => [each, component] as const)),
     reasons: mapToRecord(predecessors, (earlier) => explainWave(earlier, protocol)),
@@ -92,7 +92,7 @@ const mapToRecord = <Name extends string, T, U>(map: ReadonlyMap<Name, T>, to: (
   Object.fromEntries([...map].map(([name, value]) => [name, to(value)])) as Record<Name, U>;
 
 /** Kahn's algorithm, layer by layer: components whose predecessors are all done come next. */
-function sortIntoLayers<T>(predecessors: ReadonlyMap<T, readonly T[]>): T[][] {
+function sortTopologicallyIntoLayers<T>(predecessors: ReadonlyMap<T, readonly T[]>): T[][] {
   const done: T[][] = [];
   for (let waiting = [...predecessors.keys()]; waiting.length > 0; ) {
     const still = new Set(waiting);
@@ -106,17 +106,17 @@ function sortIntoLayers<T>(predecessors: ReadonlyMap<T, readonly T[]>): T[][] {
 /** For each role, all roles before it, directly or indirectly. Throws `CyclicOrder` if a role comes before itself. */
 function computeRolePredecessors({ order }: Ordering): ReadonlyMap<string, ReadonlySet<string>> {
   const found = new Map<string, Set<string>>();
-  const visit = (role: string, later: readonly string[]): ReadonlySet<string> => {
+  const collectEarlierRoles = (role: string, later: readonly string[]): ReadonlySet<string> => {
     const again = later.indexOf(role);
     if (again !== -1) throw new CyclicOrder([role, ...later.slice(again).reverse()]);
     const known = found.get(role);
     if (known !== undefined) return known;
     const direct = order.filter(([, after]) => after === role).map(([before]) => before);
-    const all = new Set(direct.flatMap((earlier) => [earlier, ...visit(earlier, [...later, role])]));
+    const all = new Set(direct.flatMap((earlier) => [earlier, ...collectEarlierRoles(earlier, [...later, role])]));
     found.set(role, all);
     return all;
   };
-  for (const role of new Set(order.flat())) visit(role, []);
+  for (const role of new Set(order.flat())) collectEarlierRoles(role, []);
   return found;
 }
 
@@ -133,7 +133,7 @@ function assertKnownRoles(components: readonly CaptureComponent[], { roles, orde
   for (const role of order.flat()) if (!known.includes(role)) throw new UnknownComponent('the order', role, known);
 }
 
-function assertUsableSources(components: readonly CaptureComponent[]): void {
+function assertNoReplicaOrDuplicateSources(components: readonly CaptureComponent[]): void {
   for (const [i, one] of components.entries()) {
     if (one.source?.kind === 'instance' && one.source.replica) throw new ReplicaSource(one.component, one.source);
     for (const other of components.slice(0, i)) assertDistinctSources(other, one);

@@ -1,9 +1,9 @@
-import { getAwsRule } from '../alarms/alarms.ts';
+import { getCloudWatchAlarmRule } from '../alarms/alarms.ts';
 import { type CaptureSources, listRdsSources } from './capture-sources.ts';
 import { type SnapshotKind, toRdsRef } from './snapshots.ts';
 
 /** How many sets to keep of each node. Without any of the three: all sets. */
-export interface Keep {
+export interface RetentionCounts {
   readonly keepLast?: number | undefined;
   readonly daily?: number | undefined;
   readonly weekly?: number | undefined;
@@ -25,7 +25,7 @@ const HOUR = 3600;
 const DAY = 86_400;
 
 /** Candidates for the default retention, from the most to the fewest sets. */
-const DEFAULTS: readonly Keep[] = [
+const DEFAULTS: readonly RetentionCounts[] = [
   { keepLast: 12, daily: 14, weekly: 4 },
   { keepLast: 12, daily: 7, weekly: 2 },
   { keepLast: 6, daily: 7 },
@@ -56,10 +56,11 @@ export const listSnapshotNodes = (nodes: readonly Scheduled[], captures: Capture
  * Chooses the default retention: the most generous one that stays below the alarm threshold of AWS's default quota.
  * Undefined if there are no snapshots. Then all sets are kept.
  */
-export function chooseDefaultRetention(nodes: readonly SnapshotNode[]): Keep | undefined {
+export function chooseDefaultRetention(nodes: readonly SnapshotNode[]): RetentionCounts | undefined {
   if (nodes.length === 0) return undefined;
-  const share = Number(getAwsRule('SNAPSHOT_QUOTA').threshold) / 100;
-  const fits = (keep: Keep) => KINDS.every((kind) => countMaxSnapshots(nodes, keep, kind) <= share * LIMITS[kind]);
+  const share = Number(getCloudWatchAlarmRule('SNAPSHOT_QUOTA').threshold) / 100;
+  const fits = (keep: RetentionCounts) =>
+    KINDS.every((kind) => countMaxSnapshots(nodes, keep, kind) <= share * LIMITS[kind]);
   return DEFAULTS.find(fits) ?? DEFAULTS.at(-1);
 }
 
@@ -67,7 +68,11 @@ export function chooseDefaultRetention(nodes: readonly SnapshotNode[]): Keep | u
  * The highest number of sets of one node after so many days. `daily` and `weekly` count only days and weeks that have a
  * set. The newest set is always the last of its day and week, and some of the last sets are those of earlier days.
  */
-export function countSetsAfterDays(days: number, everySeconds: number, { keepLast, daily, weekly }: Keep): number {
+export function countSetsAfterDays(
+  days: number,
+  everySeconds: number,
+  { keepLast, daily, weekly }: RetentionCounts,
+): number {
   const taken = Math.ceil((days * DAY) / everySeconds);
   if (keepLast === undefined && daily === undefined && weekly === undefined) return taken;
   const last = Math.min(keepLast ?? 0, taken);
@@ -82,7 +87,7 @@ export function countSetsAfterDays(days: number, everySeconds: number, { keepLas
 }
 
 /** The highest number of sets of one node at any time. Infinite if none is ever removed. */
-export function countMaxSets(everySeconds: number, keep: Keep): number {
+export function countMaxSets(everySeconds: number, keep: RetentionCounts): number {
   const { keepLast = 0, daily = 0, weekly = 0 } = keep;
   if (keepLast + daily + weekly === 0) return Infinity;
   const days = (keepLast + daily + 7 * weekly) * Math.max(1, everySeconds / DAY);
@@ -90,13 +95,13 @@ export function countMaxSets(everySeconds: number, keep: Keep): number {
 }
 
 /** The highest number of snapshots at any time, with the runs since the last retention, which runs every hour. */
-export const countMaxSnapshots = (nodes: readonly SnapshotNode[], keep: Keep, kind: SnapshotKind): number =>
+export const countMaxSnapshots = (nodes: readonly SnapshotNode[], keep: RetentionCounts, kind: SnapshotKind): number =>
   sumSnapshots(nodes, kind, ({ everySeconds }) => countMaxSets(everySeconds, keep) + countSetsPerHour(everySeconds));
 
 const countSnapshotsAfterDays = (
   days: number,
   nodes: readonly SnapshotNode[],
-  keep: Keep,
+  keep: RetentionCounts,
   kind: SnapshotKind,
 ): number =>
   sumSnapshots(nodes, kind, ({ everySeconds }) =>
@@ -124,7 +129,7 @@ export interface SnapshotBudget {
 /** Computes a budget for each kind of snapshot that these nodes need. An undefined `keep` keeps all sets. */
 export const computeSnapshotBudgets = (
   nodes: readonly SnapshotNode[],
-  keep: Keep = {},
+  keep: RetentionCounts = {},
   limits: SnapshotLimits = LIMITS,
 ): SnapshotBudget[] =>
   KINDS.filter((kind) => nodes.some((node) => node[kind] > 0)).map((kind) => {
@@ -143,7 +148,7 @@ export const describeSnapshotBudget = ({ kind, most: peak, limit }: SnapshotBudg
     : `at most ${peak} manual snapshots of ${kind}s at a time; the quota is ${limit}`;
 
 /** Formats a retention policy as in the config, such as `keepLast: 6, daily: 7`. */
-export const formatRetention = (keep: Keep): string =>
+export const formatRetention = (keep: RetentionCounts): string =>
   Object.entries(keep)
     .map(([name, count]) => `${name}: ${count}`)
     .join(', ');

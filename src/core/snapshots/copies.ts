@@ -5,7 +5,7 @@ import { formatCount } from '../format-count.ts';
 import { attemptFields, ComponentName, Instant, NodeName, Seq, Sha256 } from '../names.ts';
 import type { SnapshotQuotas } from './quota.ts';
 import { MAX_SNAPSHOT_SECONDS } from './rds.ts';
-import { isOurTag, SnapshotKind, type SnapshotReference } from './snapshots.ts';
+import { isLedgerholdTag, SnapshotKind, type SnapshotReference } from './snapshots.ts';
 
 /** A snapshot of a set in the first vault that has no copy in the second one. */
 export const UncopiedSnapshot = z.strictObject({ node: NodeName, seq: Seq, component: ComponentName });
@@ -64,7 +64,7 @@ export function getCopyRequestTime({ tags }: Pick<FoundSnapshot, 'tags'>): Date 
  * The order for copying a snapshot, the same at every call. The copy gets the tags of the original, which prove its
  * order and which a restore looks for, and also names its set and receipt.
  */
-export function buildCopyOrder(
+export function buildSnapshotCopyOrder(
   reference: SnapshotReference,
   digest: Sha256,
   of: { readonly set: string; readonly receipt: Sha256 },
@@ -123,7 +123,7 @@ const IN_PROGRESS_STATUSES = ['pending', 'creating', 'copying'];
 const FAILED = ['failed', 'deleting', 'deleted', 'incompatible-parameters', 'inaccessible-encryption-credentials'];
 
 /** True if the snapshot is complete, false while it is being made. Throws `SnapshotNotCopied` otherwise. */
-export function isSnapshotComplete(what: string, status: string): boolean {
+export function isSnapshotCompleteOrThrow(what: string, status: string): boolean {
   if (status === 'available') return true;
   if (IN_PROGRESS_STATUSES.includes(status)) return false;
   throw FAILED.includes(status)
@@ -166,13 +166,13 @@ export function assertSourceMatchesReference(
 }
 
 function listDifferingTags(tags: CopyOrder['tags'], found: CopyOrder['tags']): string[] {
-  const names = new Set([...Object.keys(tags), ...Object.keys(found).filter(isOurTag)]);
+  const names = new Set([...Object.keys(tags), ...Object.keys(found).filter(isLedgerholdTag)]);
   names.delete(REQUESTED_AT_TAG);
   return [...names].filter((name) => found[name] !== tags[name]);
 }
 
 /** Throws `SnapshotNotCopied` if a copy takes too long. `seconds`: time since it was requested. */
-export function assertCopyNotStuck(id: string, seconds: number): void {
+export function assertCopyWithinTimeLimit(id: string, seconds: number): void {
   if (seconds <= MAX_SNAPSHOT_SECONDS) return;
   throw new SnapshotNotCopied(
     `copy ${id} is not available ${formatCount(Math.floor(seconds / 60), 'minute')} after it was requested`,

@@ -26,17 +26,17 @@ export interface SnapshotJanitor {
 }
 
 /** Whether a set can be restored from this snapshot. */
-export const isRestorable = ({ status }: ManagedSnapshot): boolean => status === 'available';
+export const isSnapshotAvailable = ({ status }: ManagedSnapshot): boolean => status === 'available';
 
 /** Whether an artifact is a reference to a snapshot, by its key. Manifests do not have the content's type. */
-export const isReference = ({ key }: { readonly key: string }): boolean => key.endsWith(REFERENCE_SUFFIX);
+export const isSnapshotReferenceKey = ({ key }: { readonly key: string }): boolean => key.endsWith(REFERENCE_SUFFIX);
 const REFERENCE_SUFFIX = '.snapshot.json';
 
 /**
  * The component whose capture made a snapshot, by the key of its reference. Components that were captured at one moment
  * may share the snapshot of another one.
  */
-export const parseReferenceComponent = (key: string): string =>
+export const parseComponentFromReferenceKey = (key: string): string =>
   key.slice(key.lastIndexOf('/') + 1, -REFERENCE_SUFFIX.length);
 
 /** RDS could not list or delete snapshots. */

@@ -102,7 +102,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
 const FAILED = ['failed', 'deleting', 'deleted', 'incompatible-parameters', 'inaccessible-encryption-credentials'];
 
 /** True if a snapshot is complete, false while it is being made. Throws `SnapshotFailed` or `UnknownStatus`. */
-export function isAvailable(snapshot: string, status: string): boolean {
+export function isSnapshotAvailableOrThrow(snapshot: string, status: string): boolean {
   if (status === 'available') return true;
   if (status === 'creating') return false;
   if (!FAILED.includes(status)) throw new UnknownStatus(`snapshot ${snapshot}`, status);
@@ -118,7 +118,7 @@ export const MAX_SNAPSHOT_SECONDS = 4 * 3600;
 export const STALL_WARNING_SECONDS = 45 * 60;
 
 /** Throws `SnapshotFailed` if a snapshot takes too long. `seconds`: time since it was requested. */
-export function assertSnapshotNotStuck(snapshot: string, seconds: number): void {
+export function assertSnapshotWithinTimeLimit(snapshot: string, seconds: number): void {
   if (seconds <= MAX_SNAPSHOT_SECONDS) return;
   throw new SnapshotFailed(
     `snapshot ${snapshot} is not available ${formatCount(Math.floor(seconds / 60), 'minute')} after it was requested`,

@@ -6,7 +6,7 @@ import type { Artifact, StartReceipt } from '../sets/receipts.ts';
 /** `Artifact.content` of a snapshot reference. The artifact is a small document, and the state is in RDS. */
 export const SNAPSHOT_CONTENT = 'rds-snapshot';
 
-export const isSnapshot = ({ content }: Pick<Artifact, 'content'>): boolean => content === SNAPSHOT_CONTENT;
+export const isRdsSnapshotArtifact = ({ content }: Pick<Artifact, 'content'>): boolean => content === SNAPSHOT_CONTENT;
 
 /** Identifier of an RDS instance or cluster: lower case, at most 63 characters, single hyphens, none at the end. */
 export const RdsIdentifier = z
@@ -107,7 +107,7 @@ export const TAG = {
 export const AFTER_TAG = 'ledgerhold:after:';
 
 /** Others may add tags to our snapshots too, for example an organisation's rules. */
-export const isOurTag = (name: string): boolean => name.startsWith('ledgerhold:');
+export const isLedgerholdTag = (name: string): boolean => name.startsWith('ledgerhold:');
 
 /**
  * Tags for the call that creates a snapshot. Nobody can know the digests before the predecessors have ended, so the

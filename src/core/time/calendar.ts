@@ -41,7 +41,7 @@ export function createCalendar(timeZone: string): Calendar {
   const parseDayNumber = (instant: string) => getDayNumber(new Date(instant));
   const findInstants = (day: DayNumber, seconds: number) => {
     getUtcOffset ??= createUtcOffsetLookup(timeZone);
-    return resolveWallClockTime(MONDAY + day * DAY_MS + seconds * 1000, getUtcOffset);
+    return listInstantsAtWallClockTime(MONDAY + day * DAY_MS + seconds * 1000, getUtcOffset);
   };
   return {
     getDayNumber,
@@ -67,7 +67,10 @@ function findDayStart(day: DayNumber, getDayNumber: (instant: Date) => DayNumber
 }
 
 /** Returns all instants with this local time. Assumes at most one change of the UTC offset in two days. */
-function resolveWallClockTime(wallClockTime: number, getUtcOffset: ReturnType<typeof createUtcOffsetLookup>): Date[] {
+function listInstantsAtWallClockTime(
+  wallClockTime: number,
+  getUtcOffset: ReturnType<typeof createUtcOffsetLookup>,
+): Date[] {
   const around = new Set(
     [wallClockTime - DAY_MS, wallClockTime + DAY_MS].map((at) => wallClockTime - getUtcOffset(at)),
   );

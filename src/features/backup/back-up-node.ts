@@ -1,12 +1,18 @@
 import { isChainNode } from '../../config/order.ts';
-import { getPayloadNode } from '../../config/payloads.ts';
+import { getChainCompanionNode } from '../../config/payloads.ts';
 import type { Slot } from '../../core/names.ts';
 import { toSlot } from '../../core/schedule.ts';
 import type { Reason } from '../../core/sets/manifest.ts';
-import { getNode } from '../shared/config.ts';
+import { requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { backUpChain, type ChainBackup } from './chain/backup.ts';
-import { backUpSetNode, type CaptureOptions, captureSet, type SetBackup, type SetBackupStatus } from './sets/backup.ts';
+import {
+  backUpSetNode,
+  backUpSetNodeLocally,
+  type CaptureOptions,
+  type SetBackup,
+  type SetBackupStatus,
+} from './sets/backup.ts';
 
 export interface NodeBackupRequest extends CaptureOptions {
   /** May be omitted if the config has only one node. */
@@ -28,16 +34,16 @@ export type NodeBackup = { readonly status: SetBackupStatus } & (
  */
 export async function backUpNode(ctx: Context, request: NodeBackupRequest): Promise<NodeBackup> {
   const run = { slot: request.slot ?? toSlot(ctx.clock.now()), reason: request.reason };
-  const node = getNode(ctx.config, request.node);
+  const node = requireNamedOrOnlyNode(ctx.config, request.node);
   if (!isChainNode(node)) {
     const set = await backUpSetNode(ctx, node, run, request);
     return { kind: 'set', status: set.status, set };
   }
   const chain = await backUpChain(ctx, node, run);
   const chainStatus = chain.outcome === 'sealed' ? 'SEALED' : 'ALREADY_SEALED';
-  const payloadNode = getPayloadNode(node);
+  const payloadNode = getChainCompanionNode(node);
   if (payloadNode === undefined) return { kind: 'chain', status: chainStatus, chain };
-  const payloads = await captureSet(ctx, payloadNode, run, request);
+  const payloads = await backUpSetNodeLocally(ctx, payloadNode, run, request);
   const status = payloads.status === 'ALREADY_SEALED' ? chainStatus : payloads.status;
   return { kind: 'chain', status, chain, payloads };
 }

@@ -6,9 +6,9 @@ import { omitSecretVariables } from '../../config/secrets.ts';
 import type { LedgerholdError } from '../../core/errors.ts';
 import { getErrorCode } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
-import { runCommand } from '../../io/process/command.ts';
-import { isLocalHolderDead } from '../../local/holder.ts';
-import { getSetLedger, listFetchedComponents } from '../../protocols/registry.ts';
+import { runDetachedCommandOrThrow } from '../../io/process/command.ts';
+import { isHolderDeadOrMachineRebooted } from '../../local/holder.ts';
+import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import {
@@ -17,7 +17,7 @@ import {
   HaltedElsewhere,
   type HaltPorts,
   LeftStopped,
-  restartHaltedServices,
+  restartAbandonedServices,
 } from './capture/halts.ts';
 
 /**
@@ -25,7 +25,7 @@ import {
  */
 export const WRITERS = 'writers';
 
-const getHaltFolder = ({ path }: LoadedConfig): string => path('.ledgerhold/halted');
+const getHaltNotesFolder = ({ path }: LoadedConfig): string => path('.ledgerhold/halted');
 
 /** Creates the ports for stopping and starting the config's services. Halt notes are stored next to the config. */
 export function createHaltPorts(ctx: LoadedConfig, clock: Clock): HaltPorts {
@@ -33,11 +33,11 @@ export function createHaltPorts(ctx: LoadedConfig, clock: Clock): HaltPorts {
   // This signal never aborts: starting a service must not be interrupted, and has its own timeouts.
   const { signal } = new AbortController();
   return {
-    folder: getHaltFolder(ctx),
+    folder: getHaltNotesFolder(ctx),
     clock,
     service: {
       ...createNodePorts(ctx, () => clock.now(), signal),
-      run: (command, withinSeconds) => runCommand(command, withinSeconds, options),
+      run: (command, withinSeconds) => runDetachedCommandOrThrow(command, withinSeconds, options),
     },
   };
 }
@@ -50,19 +50,19 @@ export interface RestartReport {
 }
 
 /** Starts the nodes that a killed backup left stopped, and opens the gates that a killed restore left closed. */
-export async function restartStoppedNodes(
+export async function restartNodesAndReopenGates(
   ctx: LoadedConfig,
   clock: Clock,
   note: (line: string) => void = () => {},
 ): Promise<RestartReport[]> {
   const nodes = ctx.config.nodes.filter(isSetNode);
-  const results = await restartHaltedServices(
+  const results = await restartAbandonedServices(
     createHaltPorts(ctx, clock),
     ({ node, component }) => {
       const found = nodes.find(({ name }) => name === node);
       if (found !== undefined && component === WRITERS) return getSetLedger(found.protocol).writers?.(found);
       if (found !== undefined && component === GATE) return getSetLedger(found.protocol).gate?.(found);
-      return found && listFetchedComponents(found).find((each) => each.component === component)?.halts;
+      return found && listNonDatabaseComponents(found).find((each) => each.component === component)?.halts;
     },
     ({ node, component, at }) =>
       note(
@@ -92,7 +92,7 @@ export async function restartStoppedNodesOrWarn(
   clock: Clock,
   warn: (line: string) => void,
 ): Promise<void> {
-  for (const { text, remedy } of await restartStoppedNodes(ctx, clock, warn)) {
+  for (const { text, remedy } of await restartNodesAndReopenGates(ctx, clock, warn)) {
     warn(remedy === undefined ? text : `${text}. ${remedy}`);
   }
 }
@@ -100,23 +100,25 @@ export async function restartStoppedNodesOrWarn(
 const Note = z.object({ node: z.string(), component: z.string(), at: z.string(), holder: z.string().nullable() });
 
 /** Returns the error that explains that a backup has stopped the node. Undefined if none has. */
-export async function findHaltError(ctx: LoadedConfig, node: string): Promise<LedgerholdError | undefined> {
-  const folder = getHaltFolder(ctx);
-  const names = await readdir(folder).catch(ignoreMissingFile<string[]>([]));
+export async function findErrorIfNodeHalted(ctx: LoadedConfig, node: string): Promise<LedgerholdError | undefined> {
+  const folder = getHaltNotesFolder(ctx);
+  const names = await readdir(folder).catch(createMissingFileFallback<string[]>([]));
   for (const name of names.filter((each) => each.endsWith('.json'))) {
     const file = join(folder, name);
-    const text = await readFile(file, 'utf8').catch(ignoreMissingFile(''));
+    const text = await readFile(file, 'utf8').catch(createMissingFileFallback(''));
     if (text === '') continue;
     const note = Note.parse(JSON.parse(text));
     if (note.node !== node || note.component === GATE) continue;
     if (note.holder === null) return new LeftStopped(node, note.at);
-    return isLocalHolderDead(note.holder) ? new HaltAbandoned(node, note.at) : new HaltedElsewhere(node, note.at, file);
+    return isHolderDeadOrMachineRebooted(note.holder)
+      ? new HaltAbandoned(node, note.at)
+      : new HaltedElsewhere(node, note.at, file);
   }
   return undefined;
 }
 
 /** Returns a fallback for a missing file: the run that wrote a halt note may just have removed it. */
-const ignoreMissingFile =
+const createMissingFileFallback =
   <T>(fallback: T) =>
   (error: unknown): T => {
     if (getErrorCode(error) === 'ENOENT') return fallback;

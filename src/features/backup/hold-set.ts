@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
-import { holdSet } from '../../vault/sets/holds.ts';
+import { placeRetentionHold } from '../../vault/sets/holds.ts';
 import type { BaseContext } from '../shared/context.ts';
 
 /** How long a set is protected: longer than any restore. If the process is killed, the hold expires by itself. */
@@ -15,7 +15,7 @@ export interface UsedSet {
  * Protects a set from retention during `work`. Only warns if the vault is not writable, because that must not fail a
  * restore.
  */
-export async function withSetHold<T>(
+export async function withSetProtectedFromRetention<T>(
   { actor, clock, report }: BaseContext,
   vault: Vault,
   { node, seq }: UsedSet,
@@ -23,9 +23,12 @@ export async function withSetHold<T>(
   work: () => Promise<T>,
 ): Promise<T> {
   const by = `${purpose} by ${actor} on ${hostname()}, process ${process.pid}`;
-  const hold = async (hours: number): Promise<boolean> => {
+  const tryHoldSetForHours = async (hours: number): Promise<boolean> => {
     try {
-      await holdSet({ node, seq, by, until: new Date(clock.now().getTime() + hours * 3_600_000) }, { vault, clock });
+      await placeRetentionHold(
+        { node, seq, by, until: new Date(clock.now().getTime() + hours * 3_600_000) },
+        { vault, clock },
+      );
       return true;
     } catch (error) {
       if (!(error instanceof VaultUnavailable)) throw error;
@@ -33,10 +36,10 @@ export async function withSetHold<T>(
       return false;
     }
   };
-  const held = await hold(HOLD_HOURS);
+  const held = await tryHoldSetForHours(HOLD_HOURS);
   try {
     return await work();
   } finally {
-    if (held) await hold(0);
+    if (held) await tryHoldSetForHours(0);
   }
 }

@@ -1,8 +1,8 @@
 import { LedgerholdError } from '../../core/errors.ts';
-import { type Execution, type Executions, isExecution } from '../../core/executions.ts';
+import { type Execution, type Executions, isExecutionArn } from '../../core/executions.ts';
 import type { Lease } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
-import { getRunPrefix } from '../../vault/layout.ts';
+import { getAttemptPrefix } from '../../vault/layout.ts';
 import type { NodeBackupStatus } from './node-status.ts';
 
 /** The current step of a node's run. */
@@ -27,9 +27,9 @@ const MAX_EXECUTIONS = 100;
 export const EXECUTION_GONE = 'ExecutionGone';
 
 export const listRunningExecutions = async (all: readonly Executions[]): Promise<RunningExecutions> =>
-  (await Promise.all(all.map(describeRunningExecutions))).flat();
+  (await Promise.all(all.map(fetchRunningExecutionDetails))).flat();
 
-async function describeRunningExecutions(executions: Executions): Promise<RunningExecutions> {
+async function fetchRunningExecutionDetails(executions: Executions): Promise<RunningExecutions> {
   const live: { execution: Execution; node: string; slot: string }[] = [];
   for (const id of (await executions.listRunning()).slice(0, MAX_EXECUTIONS)) {
     const execution = await executions.describe(id);
@@ -44,22 +44,22 @@ async function describeRunningExecutions(executions: Executions): Promise<Runnin
  * Marks a run as failed if its execution was stopped from outside, which leaves its lease valid. Queries each execution
  * that is not in `live`, because that list may miss one that has just started.
  */
-export async function markStoppedRunsFailed(
+export async function markAbortedExecutionsFailed(
   status: NodeBackupStatus,
   live: RunningExecutions,
   executions: Executions,
 ): Promise<NodeBackupStatus> {
   const ended = new Set<string>();
   for (const { holder } of status.running) {
-    if (!isExecution(holder) || live.some(({ execution: { id } }) => id === holder)) continue;
+    if (!isExecutionArn(holder) || live.some(({ execution: { id } }) => id === holder)) continue;
     if ((await executions.describe(holder))?.status !== 'running') ended.add(holder);
   }
-  const isGone = ({ holder }: Lease) => ended.has(holder);
-  const gone = status.running.find(isGone);
+  const hasEndedExecution = ({ holder }: Lease) => ended.has(holder);
+  const gone = status.running.find(hasEndedExecution);
   if (gone === undefined) return status;
   const message = `its execution was stopped; the next run takes the slot over when the lease ends, at ${gone.expiresAt}`;
   const failed: Lease = { ...gone, state: 'failed', error: { name: EXECUTION_GONE, message } };
-  return { ...status, running: status.running.filter((lease) => !isGone(lease)), failed };
+  return { ...status, running: status.running.filter((lease) => !hasEndedExecution(lease)), failed };
 }
 
 /**
@@ -90,7 +90,7 @@ export async function readRunProgress(
 async function readStepFromReceipts(vault: Vault, { node, slot, fence, at }: Lease): Promise<Omit<RunProgress, 'run'>> {
   const started = new Map<string, Date>();
   const ended = new Set<string>();
-  for await (const { key, modifiedAt } of vault.list(`${getRunPrefix(node, slot, fence)}receipts/`)) {
+  for await (const { key, modifiedAt } of vault.list(`${getAttemptPrefix(node, slot, fence)}receipts/`)) {
     const [, component = '', phase] = /([^/]+)\.(start|end)\.json$/.exec(key) ?? [];
     if (phase === 'start') started.set(component, modifiedAt);
     if (phase === 'end') ended.add(component);

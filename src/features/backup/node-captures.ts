@@ -5,12 +5,12 @@ import { buildEncryptionNote } from '../../core/rotation/node-keys.ts';
 import type { ChunkSizes } from '../../core/sets/chunks.ts';
 import type { PendingSnapshot, VolumeSnapshotContext } from '../../core/sets/volumes.ts';
 import { sha256 } from '../../io/digest.ts';
-import { describeSource, type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
-import { checkDumpTool } from '../../io/postgres/dumps/tool.ts';
+import { formatSourceWithoutCredentials, type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
+import { assertCompatiblePgDumpIfReachable } from '../../io/postgres/dumps/tool.ts';
 import { openSnapshot } from '../../io/postgres/sessions/snapshot.ts';
 import type { Fetched } from '../../protocols/fetched.ts';
-import { getSetLedger, listFetchedComponents } from '../../protocols/registry.ts';
-import { captureAbsence } from '../../vault/sets/absent-identities.ts';
+import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
+import { storeAbsentIdentitiesMarker } from '../../vault/sets/absent-identities.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import { getDatabaseVolumes } from '../shared/node-snapshots.ts';
@@ -18,20 +18,24 @@ import type { PreparedNode } from '../shared/nodes.ts';
 import { withChainHeadNote } from './capture/after-chain.ts';
 import type { LocalCapture } from './capture/captures.ts';
 import { readReusableChunks, storeChunks } from './capture/chunks.ts';
-import { type CapturePorts, captureDatabase, storeCapture } from './capture/database-capture.ts';
+import { type CapturePorts, captureDatabase, storeCaptureArtifact } from './capture/database-capture.ts';
 import { withServiceStopped } from './capture/halts.ts';
-import { createPositionReader } from './capture/positions.ts';
-import { storeVolume } from './capture/volumes.ts';
-import { createHaltPorts, findHaltError } from './halted-nodes.ts';
-import { createQuiesce, createServerCapture, type Quiesce } from './quiesce.ts';
+import { createValidatingPositionReader } from './capture/positions.ts';
+import { awaitSnapshotAndStoreReference } from './capture/volumes.ts';
+import { createHaltPorts, findErrorIfNodeHalted } from './halted-nodes.ts';
+import { createOneTimeQuiesceIfConfigured, createRdsSnapshotCapture, type Quiesce } from './quiesce.ts';
 import { listRdsSources } from './snapshot-sources.ts';
-import { checkVolume, inspectVolume, snapshotVolume } from './volumes/snapshots.ts';
+import {
+  assertDatabaseVolumeSafeToSnapshot,
+  assertVolumeCanBeSnapshotted,
+  snapshotVolumeAndAwaitReady,
+} from './volumes/snapshots.ts';
 
 /**
  * Creates a function that returns the local capture of each component of a node. `onBegun` is called with every volume
  * snapshot that these captures start.
  */
-export function createNodeCaptures(
+export function createComponentCaptureFactory(
   ctx: LoadedConfig,
   prepared: PreparedNode,
   ports: CapturePorts,
@@ -39,7 +43,10 @@ export function createNodeCaptures(
 ): (component: string) => LocalCapture {
   const { node, databases } = prepared;
   const env = omitSecretVariables(ports.env, ctx.config);
-  const quiesce = ports.dumper === undefined ? createQuiesce(ctx, prepared, { ...ports, env, onBegun }) : undefined;
+  const quiesce =
+    ports.dumper === undefined
+      ? createOneTimeQuiesceIfConfigured(ctx, prepared, { ...ports, env, onBegun })
+      : undefined;
   return (component) => {
     const database = databases.get(component);
     if (database !== undefined) {
@@ -48,8 +55,8 @@ export function createNodeCaptures(
     }
     const inRds = listRdsSources(node).find((each) => each.component === component);
     if (inRds !== undefined && quiesce !== undefined)
-      return createServerCapture(inRds, quiesce, ctx, prepared, { ...ports, env });
-    const fetched = listFetchedComponents(node).find((each) => each.component === component);
+      return createRdsSnapshotCapture(inRds, quiesce, ctx, prepared, { ...ports, env });
+    const fetched = listNonDatabaseComponents(node).find((each) => each.component === component);
     if (fetched !== undefined) return createFetchedCapture(ctx, prepared, fetched, { ...ports, onBegun });
     throw new Error(`no capture for ${component}: the config was not prepared with it`);
   };
@@ -66,21 +73,22 @@ function createDatabaseCapture(
   const database = { source, protocol, registered, bytesPerSecond: node.rateLimit };
   const options = { environment: ports.env };
   const volume = ports.dumper === undefined ? getDatabaseVolumes(node).get(component) : undefined;
-  const check = (signal: AbortSignal) =>
+  const checkDumpToolOrVolume = (signal: AbortSignal) =>
     volume === undefined
-      ? checkDumpTool(source, options)
-      : checkVolume(component, source, volume, { environment: ports.env, signal });
+      ? assertCompatiblePgDumpIfReachable(source, options)
+      : assertDatabaseVolumeSafeToSnapshot(component, source, volume, { environment: ports.env, signal });
   return {
     source: ports.dumper?.getSource?.(component) ?? {
       kind: volume === undefined ? 'postgres' : 'volume',
-      at: describeSource(source),
+      at: formatSourceWithoutCredentials(source),
     },
-    ...(ports.dumper === undefined && { check }),
+    ...(ports.dumper === undefined && { check: checkDumpToolOrVolume }),
     take: async (order, control) => {
       const quiet = await quiesce?.(order, control);
       const begun = quiet?.servers.volumes.get(component);
       const read = quiet?.read.get(component);
-      if (begun !== undefined && read !== undefined) return storeVolume(begun, read, order, ports, control);
+      if (begun !== undefined && read !== undefined)
+        return awaitSnapshotAndStoreReference(begun, read, order, ports, control);
       const opened = quiet?.opened.get(component);
       return captureDatabase({ ...database, ...(opened && { opened }) }, order, ports, control);
     },
@@ -99,31 +107,34 @@ function createFetchedCapture(
   const { volume } = fetched;
   return {
     source: fetched.source,
-    ...(volume && { check: async (signal) => void (await inspectVolume(volume, { environment, signal })) }),
+    ...(volume && {
+      check: async (signal) => void (await assertVolumeCanBeSnapshotted(volume, { environment, signal })),
+    }),
     take: async (order, { signal, progress }) => {
-      const halt = await findHaltError(ctx, order.node);
+      const halt = await findErrorIfNodeHalted(ctx, order.node);
       if (halt !== undefined) throw halt;
       const onBytes = (bytes: number) => progress({ bytes });
       // The reusable chunks are read first, so that this adds nothing to the time that the service is stopped.
       const earlier = fetched.halts && (await readReusableChunks(ports.vault, order, recipients));
       const notes: Record<string, string> = {};
-      const onStored = (size: ChunkSizes) => {
+      const addChunkSizesToNotes = (size: ChunkSizes) => {
         for (const [name, bytes] of Object.entries(size)) notes[name] = String(bytes);
       };
       const snapshotContext = { attempt: order, environment, signal, onBegun: ports.onBegun };
-      const form = { earlier: earlier ?? new Map(), recipients, signal, onBytes, onStored };
+      const form = { earlier: earlier ?? new Map(), recipients, signal, onBytes, onStored: addChunkSizesToNotes };
       const captured = await fetched.capture({
         ...createNodePorts(ctx, () => ports.clock.now(), signal),
         environment,
-        snapshot: (volume) => snapshotVolume(volume, snapshotContext, (message) => progress({ bytes: 0, message })),
-        store: (bytes, form) => storeCapture(ports, order, toByteStream(bytes), { ...form, signal }),
+        snapshot: (volume) =>
+          snapshotVolumeAndAwaitReady(volume, snapshotContext, (message) => progress({ bytes: 0, message })),
+        store: (bytes, form) => storeCaptureArtifact(ports, order, toByteStream(bytes), { ...form, signal }),
         storeChunks: (chunks, named) => storeChunks(ports, order, chunks, { ...named, ...form }),
         withServiceStopped: (work) => {
           if (fetched.halts === undefined) throw new TypeError(`${fetched.component} stops no service`);
           return withServiceStopped(order, fetched.halts, createHaltPorts(ctx, ports.clock), signal, work);
         },
-        readIdentity: (role) => readDatabaseIdentity(role, prepared, ports.env),
-        recordAbsence: (why, identity) => captureAbsence(order, why, identity, ports),
+        readIdentity: (role) => tryReadIdentityFromDatabase(role, prepared, ports.env),
+        recordAbsence: (why, identity) => storeAbsentIdentitiesMarker(order, why, identity, ports),
       });
       return { ...captured, notes: { ...captured.notes, ...notes, ...buildEncryptionNote(ports.encryption) } };
     },
@@ -134,18 +145,18 @@ function createFetchedCapture(
  * Reads the node's identity from its database with the given role. Undefined if that fails, because the capture of that
  * database reports the failure.
  */
-async function readDatabaseIdentity(
-  wanted: string,
+async function tryReadIdentityFromDatabase(
+  databaseRole: string,
   { components, databases, protocol }: PreparedNode,
   env: CapturePorts['env'],
 ): Promise<string | undefined> {
-  const part = components.find(({ role }) => role === wanted);
+  const part = components.find(({ role }) => role === databaseRole);
   const source = part && databases.get(part.component);
   if (part === undefined || source === undefined) return undefined;
   try {
     const snapshot = await openSnapshot(parseConnection(source), { environment: env });
     try {
-      const reading = await createPositionReader(protocol, part, undefined)(snapshot.queryFacts);
+      const reading = await createValidatingPositionReader(protocol, part, undefined)(snapshot.queryFacts);
       return reading.status === 'known' ? (reading.identity ?? undefined) : undefined;
     } finally {
       await snapshot.close();

@@ -1,12 +1,12 @@
 import type { Finding } from '../../core/proof.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import type { Takeover } from '../../core/restore/takeover.ts';
-import { isAbsence } from '../../core/sets/absent-identities.ts';
+import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
 import { DrillRecord } from '../../core/sets/drill.ts';
 import type { Lease } from '../../core/sets/manifest.ts';
 import { EndReceipt } from '../../core/sets/receipts.ts';
 import type { Vault } from '../../core/vault.ts';
-import { isHolderDead } from '../../local/holder.ts';
+import { isHolderProcessCertainlyDead } from '../../local/holder.ts';
 import { HISTORY } from '../../vault/chain/history.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
 import { readDocument } from '../../vault/documents.ts';
@@ -21,7 +21,7 @@ import {
 import { readLease } from '../../vault/leases.ts';
 import { findSlotManifest, SETS } from '../../vault/manifest-log.ts';
 import { listManifestSeqs, readManifest, readTombstone, type StoredManifest } from '../../vault/manifests.ts';
-import { findNewestRestore } from '../../vault/restores.ts';
+import { findNewestRestoreOrUndo } from '../../vault/restores.ts';
 import { readNewestTakeover } from '../../vault/takeovers.ts';
 import { readOrAddFinding } from '../../vault/verify-log.ts';
 
@@ -57,20 +57,20 @@ export async function readNodeBackupStatus(vault: Vault, node: string, now: Date
   const damaged: Finding[] = [];
   const seqs = await listManifestSeqs(vault, node);
   const last = await findNewestReadableManifest(vault, node, seqs, damaged);
-  const leases = await readNewestLeases(vault, node, damaged);
+  const leases = await readLeasesOfNewestSlots(vault, node, damaged);
   const [newest] = leases;
   const sealedAt = last === undefined ? Number.NEGATIVE_INFINITY : Date.parse(last.value.sealedAt);
   return {
     node,
     last,
-    capturedAt: last === undefined ? {} : await readCaptureTimes(vault, last, damaged),
+    capturedAt: last === undefined ? {} : await readCaptureStartTimes(vault, last, damaged),
     kept: await countRetainedSets(vault, node, seqs, damaged),
     running: leases.filter(({ state, expiresAt }) => state === 'held' && Date.parse(expiresAt) > now.getTime()),
     failed: newest?.state === 'failed' && Date.parse(newest.at) > sealedAt ? newest : undefined,
     lastFailure: leases.find(({ state, at }) => state === 'failed' && Date.parse(at) > sealedAt),
-    ...(await readDrills(vault, node, damaged)),
+    ...(await readNewestDrillRecords(vault, node, damaged)),
     takeover: await readOrAddFinding(damaged, getTakeoversPrefix(node), () => readNewestTakeover(vault, node)),
-    restored: await findNewestRestore(vault, node),
+    restored: await findNewestRestoreOrUndo(vault, node),
     damaged,
   };
 }
@@ -84,7 +84,7 @@ async function findNewestReadableManifest(vault: Vault, node: string, seqs: read
 }
 
 /** Reads when the capture of each component of a set started. */
-async function readCaptureTimes(
+async function readCaptureStartTimes(
   vault: Vault,
   { value }: StoredManifest,
   damaged: Finding[],
@@ -93,7 +93,7 @@ async function readCaptureTimes(
   for (const { component, end } of value.components) {
     const receipt = await readOrAddFinding(damaged, end.key, () => readDocument(vault, end.key, EndReceipt));
     // Missing identities have no capture time.
-    if (receipt === undefined || receipt.value.artifacts.some(isAbsence)) continue;
+    if (receipt === undefined || receipt.value.artifacts.some(isAbsentIdentitiesArtifact)) continue;
     times[component] = receipt.value.startedAt;
   }
   return times;
@@ -115,7 +115,7 @@ async function countRetainedSets(
  * Reads the current lease of the newest slots, newest first. Slots are picked by the vault's modification times,
  * because a slot may have any name.
  */
-export async function readNewestLeases(vault: Vault, node: string, damaged: Finding[]): Promise<Lease[]> {
+export async function readLeasesOfNewestSlots(vault: Vault, node: string, damaged: Finding[]): Promise<Lease[]> {
   const newest = new Map<string, { key: string; at: Date }>();
   for await (const { key, modifiedAt } of vault.list(getLeasesPrefix(node))) {
     const slot = key.slice(getLeasesPrefix(node).length).split('/')[0] ?? '';
@@ -125,7 +125,7 @@ export async function readNewestLeases(vault: Vault, node: string, damaged: Find
   const ranked = [...newest.values()].sort((a, b) => b.at.getTime() - a.at.getTime()).slice(0, NEWEST_SLOTS);
   await mapConcurrent(ranked, async ({ key }) => {
     const lease = await readOrAddFinding(damaged, key, () => readLease(vault, key));
-    if (lease !== undefined) leases.push(await resolveHeldLease(vault, node, lease.value, damaged));
+    if (lease !== undefined) leases.push(await correctStaleHeldLease(vault, node, lease.value, damaged));
   });
   return leases.sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
 }
@@ -134,7 +134,7 @@ export async function readNewestLeases(vault: Vault, node: string, damaged: Find
 export const PROCESS_GONE = 'ProcessGone';
 
 /** Corrects a lease that is still marked as held: its run may have sealed the slot already, or been killed. */
-async function resolveHeldLease(vault: Vault, node: string, lease: Lease, damaged: Finding[]): Promise<Lease> {
+async function correctStaleHeldLease(vault: Vault, node: string, lease: Lease, damaged: Finding[]): Promise<Lease> {
   const { state, slot, head, holder } = lease;
   if (state !== 'held') return lease;
   const findSealedManifest = async () =>
@@ -142,12 +142,12 @@ async function resolveHeldLease(vault: Vault, node: string, lease: Lease, damage
     (await findSlotManifest(vault, HISTORY, { node, slot }, head));
   const manifest = await readOrAddFinding(damaged, getManifestKey(node, head + 1), findSealedManifest);
   if (manifest !== undefined) return { ...lease, state: 'sealed' };
-  if (!isHolderDead(holder)) return lease;
+  if (!isHolderProcessCertainlyDead(holder)) return lease;
   const message = 'its process was killed; the next run takes the slot over';
   return { ...lease, state: 'failed', error: { name: PROCESS_GONE, message } };
 }
 
-export async function readDrills(
+export async function readNewestDrillRecords(
   vault: Vault,
   node: string,
   damaged: Finding[],

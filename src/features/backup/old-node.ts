@@ -1,6 +1,6 @@
 import type { SetNode } from '../../config/nodes.ts';
 import type { Vault } from '../../core/vault.ts';
-import { listFetchedComponents } from '../../protocols/registry.ts';
+import { listNonDatabaseComponents } from '../../protocols/registry.ts';
 import { readNewestTakeover } from '../../vault/takeovers.ts';
 
 interface OldNodeWarning {
@@ -13,8 +13,8 @@ interface OldNodeWarning {
  * the replaced node, which must not run any more. Undefined if the addresses match, or if the keys were restored into a
  * folder, from which a node can start at any address.
  */
-export async function findOldNodeWarning(vault: Vault, node: SetNode): Promise<OldNodeWarning | undefined> {
-  const addresses = listFetchedComponents(node).map(({ source }) => source.at);
+export async function findReplacedNodeAddressWarning(vault: Vault, node: SetNode): Promise<OldNodeWarning | undefined> {
+  const addresses = listNonDatabaseComponents(node).map(({ source }) => source.at);
   const takeover = addresses.length === 0 ? undefined : await readNewestTakeover(vault, node.name);
   if (takeover === undefined || !/^https?:/.test(takeover.to) || addresses.includes(takeover.to)) return undefined;
   return {

@@ -11,12 +11,12 @@ import { getSetLedger } from '../../protocols/registry.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { getDatabaseVolumes } from '../shared/node-snapshots.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
-import { findRdsDatabase } from '../shared/rds-database.ts';
+import { resolveRdsDatabaseOrReason } from '../shared/rds-database.ts';
 import type { CaptureControl, LocalCapture } from './capture/captures.ts';
 import type { CapturePorts } from './capture/database-capture.ts';
 import { withServiceStopped } from './capture/halts.ts';
-import { createPositionReader } from './capture/positions.ts';
-import { captureQuiesced, type QuietDatabase, type QuietMoment } from './capture/quiesce.ts';
+import { createValidatingPositionReader } from './capture/positions.ts';
+import { type QuietDatabase, type QuietMoment, snapshotWhileWritersStopped } from './capture/quiesce.ts';
 import { createHaltPorts, WRITERS } from './halted-nodes.ts';
 import { listRdsSources, type SnapshotSource } from './snapshot-sources.ts';
 import { snapshotVolumes } from './volumes/snapshots.ts';
@@ -37,7 +37,7 @@ const POLL_MS = 5_000;
  * Creates the function that stops the node's writers for a run. Only the first call stops them; later calls share its
  * result. Undefined if the config does not say how to stop the writers.
  */
-export function createQuiesce(
+export function createOneTimeQuiesceIfConfigured(
   ctx: LoadedConfig,
   prepared: PreparedNode,
   ports: CapturePorts & Pick<VolumeSnapshotContext, 'onBegun'>,
@@ -47,18 +47,18 @@ export function createQuiesce(
   const writers = getSetLedger(node.protocol).writers?.(node);
   if (writers === undefined) return undefined;
   const sources = plan.waves.flat().flatMap((name) => listRdsSources(node).filter((each) => each.component === name));
-  const captureRds = async (
+  const snapshotRdsServers = async (
     order: CaptureOrder,
     { signal, progress }: CaptureControl,
     assertStillQuiet: () => Promise<void>,
   ) => {
     if (sources.length === 0) return new Map<string, Captured>();
-    const { openServerCaptures } = await import('../../aws/snapshots/open.ts');
+    const { createRdsSnapshotCapturer } = await import('../../aws/snapshots/open.ts');
     const servers = [...Map.groupBy(sources, getServerKey).values()];
     const orders = servers.flatMap(([first]) =>
-      first === undefined ? [] : [buildServerOrder(first, order, prepared)],
+      first === undefined ? [] : [buildRdsSnapshotOrder(first, order, prepared)],
     );
-    const rds = openServerCaptures(vault, clock);
+    const rds = createRdsSnapshotCapturer(vault, clock);
     const captured = await rds.capture(orders, async (message) => {
       progress({ bytes: 0, message });
       await sleep(POLL_MS, undefined, { signal });
@@ -69,11 +69,11 @@ export function createQuiesce(
     );
   };
   let quiet: ReturnType<Quiesce> | undefined;
-  const begin = async (order: CaptureOrder, control: CaptureControl) => {
-    const databases = await listDatabasesInOrder(ctx, prepared);
+  const stopWritersAndSnapshot = async (order: CaptureOrder, control: CaptureControl) => {
+    const databases = await resolveDatabasesInCaptureOrder(ctx, prepared);
     const target = { node: order.node, component: WRITERS };
     const snapshotContext = { attempt: order, environment: env, signal: control.signal, onBegun };
-    return captureQuiesced(databases, {
+    return snapshotWhileWritersStopped(databases, {
       options: { environment: env },
       clock,
       signal: control.signal,
@@ -81,12 +81,12 @@ export function createQuiesce(
         withServiceStopped(target, writers, createHaltPorts(ctx, clock), control.signal, work),
       captureServers: async (assertStillQuiet) => {
         const volumes = await snapshotVolumes(getDatabaseVolumes(node), snapshotContext);
-        return { volumes, rds: await captureRds(order, control, assertStillQuiet) };
+        return { volumes, rds: await snapshotRdsServers(order, control, assertStillQuiet) };
       },
     });
   };
   return (order, control) => {
-    quiet ??= begin(order, control);
+    quiet ??= stopWritersAndSnapshot(order, control);
     return quiet;
   };
 }
@@ -97,7 +97,7 @@ const getServerKey = ({ kind, id }: SnapshotSource): string => `${kind} ${id}`;
  * Builds the order for a server's snapshot, which is named after the server's first component. It has no predecessors,
  * because all components are captured at the same moment.
  */
-function buildServerOrder(
+function buildRdsSnapshotOrder(
   { component, kind, id }: SnapshotSource,
   order: CaptureOrder,
   prepared: PreparedNode,
@@ -108,36 +108,44 @@ function buildServerOrder(
 }
 
 /** Lists the node's databases in capture order. Makes one RDS request for each database that is hosted in RDS. */
-async function listDatabasesInOrder(ctx: LoadedConfig, prepared: PreparedNode): Promise<QuietDatabase[]> {
+async function resolveDatabasesInCaptureOrder(ctx: LoadedConfig, prepared: PreparedNode): Promise<QuietDatabase[]> {
   const { node, protocol, components, databases, plan } = prepared;
   const volumes = getDatabaseVolumes(node);
   const found: QuietDatabase[] = [];
   for (const component of plan.waves.flat()) {
     const part = components.find((each) => each.component === component);
     if (part?.source?.kind !== 'database' && part?.source?.kind !== 'instance') continue;
-    const readPositions = createPositionReader(protocol, part, getSetLedger(node.protocol).getIdentity?.(node));
+    const readPositions = createValidatingPositionReader(
+      protocol,
+      part,
+      getSetLedger(node.protocol).getIdentity?.(node),
+    );
     const source = databases.get(component);
     // A volume snapshot may take hours, so no database transaction is kept open until that snapshot is ready.
     const withServer = source === undefined || volumes.has(component);
     found.push({
       component,
       readPositions,
-      source: source ?? (await resolveRdsSource(ctx, prepared, component)),
+      source: source ?? (await resolveRdsPostgresConnection(ctx, prepared, component)),
       ...(withServer && { withServer }),
     });
   }
   return found;
 }
 
-async function resolveRdsSource(ctx: LoadedConfig, { node }: PreparedNode, name: string): Promise<PostgresSource> {
+async function resolveRdsPostgresConnection(
+  ctx: LoadedConfig,
+  { node }: PreparedNode,
+  name: string,
+): Promise<PostgresSource> {
   const component = { id: `${node.name}/${name}`, component: ComponentName.parse(name), config: node };
-  const database = await findRdsDatabase(ctx, component, undefined);
+  const database = await resolveRdsDatabaseOrReason(ctx, component, undefined);
   if (typeof database === 'string') throw new SourceUnusable(database, 'Check the database in RDS.');
   return database.source;
 }
 
 /** Creates the capture of a database in RDS: a snapshot of its whole server while the writers are stopped. */
-export function createServerCapture(
+export function createRdsSnapshotCapture(
   { component, kind, id }: SnapshotSource,
   quiesce: Quiesce,
   ctx: LoadedConfig,
@@ -148,9 +156,9 @@ export function createServerCapture(
     source: { kind: 'rds', at: `rds:${kind}:${id}` },
     // Finds in advance what would otherwise fail while the writers are stopped.
     check: async () => {
-      const { openServerCaptures } = await import('../../aws/snapshots/open.ts');
-      await openServerCaptures(vault, clock).check({ kind, id });
-      const source = await resolveRdsSource(ctx, prepared, component);
+      const { createRdsSnapshotCapturer } = await import('../../aws/snapshots/open.ts');
+      await createRdsSnapshotCapturer(vault, clock).check({ kind, id });
+      const source = await resolveRdsPostgresConnection(ctx, prepared, component);
       await (await openSession(parseConnection(source), { environment: env })).close();
     },
     take: async (order, control) => {

@@ -7,23 +7,23 @@ import type { Clock } from '../../core/ports.ts';
 import type { Reason } from '../../core/sets/manifest.ts';
 import type { PendingSnapshot } from '../../core/sets/volumes.ts';
 import type { Vault } from '../../core/vault.ts';
-import { createHolderId, isHolderDead } from '../../local/holder.ts';
-import { refillReserve } from '../../local/reserve.ts';
+import { createLeaseHolderId, isHolderProcessCertainlyDead } from '../../local/holder.ts';
+import { refillReserveFile } from '../../local/reserve.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { readManifest, type StoredManifest } from '../../vault/manifests.ts';
 import { type LoadedConfig, openEncryption } from '../shared/config.ts';
 import { Interrupted } from '../shared/interrupted.ts';
-import { buildRun, type PreparedNode } from '../shared/nodes.ts';
+import { buildBackupRunInput, type PreparedNode } from '../shared/nodes.ts';
 import { PACKAGE_ROOT } from '../shared/package-root.ts';
-import { openVaultSigner } from '../shared/signing-keys.ts';
+import { openSignerAndEndorseEarlierKeys } from '../shared/signing-keys.ts';
 import { openWritableVault } from '../shared/vaults.ts';
 import { type CaptureEvent, createLocalCaptures } from './capture/captures.ts';
 import type { Dumper } from './capture/database-capture.ts';
 import { LeftStopped } from './capture/halts.ts';
-import { findHaltError, restartStoppedNodesOrWarn } from './halted-nodes.ts';
-import { createNodeCaptures } from './node-captures.ts';
-import { findOldNodeWarning } from './old-node.ts';
+import { findErrorIfNodeHalted, restartStoppedNodesOrWarn } from './halted-nodes.ts';
+import { createComponentCaptureFactory } from './node-captures.ts';
+import { findReplacedNodeAddressWarning } from './old-node.ts';
 import { createBackupRuntime } from './runtime/backup.ts';
 import { assertNoSlotCaseConflict } from './slot-case.ts';
 import { removeFailedRunSnapshots } from './volumes/snapshots.ts';
@@ -62,43 +62,43 @@ export type SlotRunning = InstanceType<typeof SlotRunning>;
 export const NotBuilt = defineError('NotBuilt', 'usage');
 
 /** Runs the backup workflow once in this process. Rejects with the error that ended it; no set is then added. */
-export async function runBackup(
+export async function runSetBackupLocally(
   ctx: LoadedConfig,
   prepared: PreparedNode,
   request: BackupRequest,
   { clock, env, signal, onCapture, dumper, warn = () => {}, ...overrides }: BackupDeps,
 ): Promise<BackupResult> {
   await restartStoppedNodesOrWarn(ctx, clock, warn);
-  const run = buildRun(ctx, prepared, request.slot, request.reason);
+  const run = buildBackupRunInput(ctx, prepared, request.slot, request.reason);
   const { folder: vaultFolder } = ctx.config.vault;
   const vault = await openWritableVault(ctx.config.vault, ctx.path);
   await assertNoSlotCaseConflict(vault, run.node, request.slot);
-  const oldNode = await findOldNodeWarning(vault, prepared.node);
+  const oldNode = await findReplacedNodeAddressWarning(vault, prepared.node);
   if (oldNode !== undefined) warn(`${oldNode.text}. ${oldNode.remedy}`);
-  const signer = await openVaultSigner(ctx, vault);
+  const signer = await openSignerAndEndorseEarlierKeys(ctx, vault);
   const encryption = await openEncryption(ctx);
   const taken: PendingSnapshot[] = [];
   const since = clock.now();
   const ports = { vault, encryption, clock, env, ...(dumper && { dumper }) };
-  const captures = createNodeCaptures(ctx, prepared, ports, (snapshot) => taken.push(snapshot));
+  const captures = createComponentCaptureFactory(ctx, prepared, ports, (snapshot) => taken.push(snapshot));
   const workflow = createBackupRuntime(await readWorkflowDefinition('backup'), {
     vault,
     clock,
     signer,
-    isHolderGone: isHolderDead,
+    isHolderGone: isHolderProcessCertainlyDead,
     lookupProtocol: getProtocol,
     ...overrides,
     captures: createLocalCaptures(captures, onCapture),
   });
-  const done = workflow.backup(run, { executionId: createHolderId(), signal }).catch(async (error: unknown) => {
+  const done = workflow.backup(run, { executionId: createLeaseHolderId(), signal }).catch(async (error: unknown) => {
     const { reason } = signal;
-    const halt = reason instanceof Interrupted ? await findHaltError(ctx, run.node) : undefined;
+    const halt = reason instanceof Interrupted ? await findErrorIfNodeHalted(ctx, run.node) : undefined;
     if (halt instanceof LeftStopped) reason.remedy = `${halt.message}. ${halt.remedy}`;
     for (const line of await removeFailedRunSnapshots(taken, { vault, node: run.node, since })) warn(line);
     throw error;
   });
-  const result = await readBackupResult(vault, run.node, request.slot, await done);
-  if (vaultFolder !== undefined) await refillReserve(ctx.path(vaultFolder));
+  const result = await readSealedSetResult(vault, run.node, request.slot, await done);
+  if (vaultFolder !== undefined) await refillReserveFile(ctx.path(vaultFolder));
   return result;
 }
 
@@ -109,7 +109,7 @@ export const BackupWorkflowOutput = z.object({
 });
 
 /** Reads the manifest of the set that a finished workflow names. Rejects with `SlotRunning`. */
-export async function readBackupResult(
+export async function readSealedSetResult(
   vault: Vault,
   node: string,
   slot: Slot,

@@ -10,7 +10,7 @@ import {
 import { tryParseJson } from '../../core/json.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { Interrupted } from '../shared/interrupted.ts';
-import { lookUpError } from './aws/error-docs.ts';
+import { readErrorKindAndRemedy } from './aws/error-docs.ts';
 
 /** The pause between polls starts short, to show a refusal at once, and grows because of the service's rate limits. */
 const POLL_MS = { first: 200, max: 3_000 };
@@ -34,7 +34,7 @@ const BACKUP_MESSAGES: ExecutionMessages = {
 };
 
 /** Starts the Step Functions execution of a backup run, and waits for its output. */
-export async function runExecution(
+export async function startExecutionAndAwaitOutput(
   ctx: BaseContext,
   run: { readonly node: string; readonly slot: string },
   executions: Executions,
@@ -54,14 +54,18 @@ export async function waitForExecutionOutput(
   messages = BACKUP_MESSAGES,
 ): Promise<unknown> {
   ctx.report({ type: 'progress', message: `started ${execution}` });
-  const ended = await pollExecution(ctx, execution, executions).catch((error: unknown) => {
+  const ended = await pollExecutionUntilEnded(ctx, execution, executions).catch((error: unknown) => {
     if (ctx.signal.reason instanceof Interrupted) ctx.signal.reason.remedy = messages.afterInterrupt(execution);
     throw error;
   });
-  return requireOutput(ended, messages);
+  return getOutputOrThrowFailure(ended, messages);
 }
 
-async function pollExecution({ signal, report }: BaseContext, id: string, executions: Executions): Promise<Execution> {
+async function pollExecutionUntilEnded(
+  { signal, report }: BaseContext,
+  id: string,
+  executions: Executions,
+): Promise<Execution> {
   const reported = new Set<string>();
   let lastEvent = 0;
   for (let pause = POLL_MS.first; ; pause = Math.min(pause * 2, POLL_MS.max)) {
@@ -78,12 +82,15 @@ async function pollExecution({ signal, report }: BaseContext, id: string, execut
   }
 }
 
-async function requireOutput({ id, status, output, error }: Execution, messages: ExecutionMessages): Promise<unknown> {
+async function getOutputOrThrowFailure(
+  { id, status, output, error }: Execution,
+  messages: ExecutionMessages,
+): Promise<unknown> {
   if (status === 'succeeded') return output;
   if (error === undefined) {
     throw new ExecutionAborted(`${id} was ${status} before ${messages.unfinished}`, messages.afterStop);
   }
-  const { kind, remedy } = await lookUpError(error.name);
+  const { kind, remedy } = await readErrorKindAndRemedy(error.name);
   const seeHistory = `See the execution's history: aws stepfunctions get-execution-history --execution-arn ${id}`;
   throw new FailedOnAws(error.name, kind, parseCauseMessage(error.cause), remedy ?? seeHistory);
 }

@@ -6,9 +6,9 @@ import {
   chooseDefaultRetention,
   computeSnapshotBudgets,
   describeBudgetOverrun,
-  type Keep,
   LIMITS,
   listSnapshotNodes,
+  type RetentionCounts,
   type SnapshotBudget,
   type SnapshotLimits,
 } from '../../core/snapshots/budget.ts';
@@ -25,7 +25,7 @@ const listRdsNodes = (config: Config) => listSnapshotNodes(getBackupNodes(config
  * Returns the retention of a node's sets. If the config has none, only nodes with RDS snapshots get a default, because
  * AWS limits the number of snapshots.
  */
-export function getNodeRetention(config: Config, node: SetNode): Keep {
+export function getNodeRetention(config: Config, node: SetNode): RetentionCounts {
   return (
     config.retention ??
     (listRdsSources(node).length > 0 ? chooseDefaultRetention(listRdsNodes(config)) : undefined) ??
@@ -34,7 +34,7 @@ export function getNodeRetention(config: Config, node: SetNode): Keep {
 }
 
 /** Computes how many RDS snapshots the deployed network needs. Empty if no node has a database in RDS. */
-export function checkSnapshotBudgets(config: Config, limits: SnapshotLimits = LIMITS): CheckedBudget[] {
+export function computeRdsSnapshotBudgets(config: Config, limits: SnapshotLimits = LIMITS): CheckedBudget[] {
   const nodes = listRdsNodes(config);
   return computeSnapshotBudgets(nodes, config.retention ?? chooseDefaultRetention(nodes), limits).map((budget) =>
     budget.failsOnDay === undefined ? budget : { ...budget, overrun: describeBudgetOverrun(budget, nodes) },

@@ -1,5 +1,5 @@
 import type { SetNode } from '../../config/nodes.ts';
-import { getQuiesceSupport } from '../../config/topology.ts';
+import { getQuiesceStatus } from '../../config/topology.ts';
 import { NotSupportedYet } from '../shared/config.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 
@@ -26,7 +26,7 @@ export const describeRdsSnapshotCall = ({ kind, id }: SnapshotSource): string =>
  */
 export function assertLocalCaptureSupported({ node }: PreparedNode, isImport = false): void {
   const [first] = listRdsSources(node);
-  const quiesceSupport = getQuiesceSupport(node);
+  const quiesceSupport = getQuiesceStatus(node);
   if (first === undefined || (quiesceSupport === 'yes' && !isImport)) return;
   throw new NotSupportedYet(
     `${first.component} of ${node.name} is in RDS (${first.id}), and only the deployed workflow takes snapshots`,

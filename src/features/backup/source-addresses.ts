@@ -5,7 +5,7 @@ import type { Config } from '../../config/schema.ts';
 import { defineError, LedgerholdError } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
 import {
-  areDifferentSources,
+  areAddressesKnownToDiffer,
   assertBackupAllowed,
   listPossiblyReplacedSources,
 } from '../../core/restore/backup-guard.ts';
@@ -14,9 +14,9 @@ import { StartReceipt } from '../../core/sets/receipts.ts';
 import { formatDumpAddress } from '../../core/snapshots/capture-sources.ts';
 import { formatRdsAddress, toRdsRef } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
-import { describeSource } from '../../io/postgres/connection.ts';
+import { formatSourceWithoutCredentials } from '../../io/postgres/connection.ts';
 import { readDocument } from '../../vault/documents.ts';
-import { readBackupGuard } from '../../vault/sets/backup-guard.ts';
+import { buildBackupGuardFromRestoreLog } from '../../vault/sets/backup-guard.ts';
 import { readOrAddFinding } from '../../vault/verify-log.ts';
 import { readNewestManifest } from '../shared/newest-manifest.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
@@ -28,7 +28,7 @@ export type Addresses = ReadonlyMap<string, string>;
  * Lists the addresses that a stack deployed from this config captures: RDS snapshots, dumps in Fargate, and nodes that
  * a Lambda calls.
  */
-export function listDeployedAddresses(config: Config, node: SetNode): Addresses {
+export function listDeployedSourceAddresses(config: Config, node: SetNode): Addresses {
   const addresses = new Map<string, string>();
   for (const [component, source] of Object.entries(getCaptureSources(config)[node.name] ?? {})) {
     if ('rds' in source) addresses.set(component, formatRdsAddress(toRdsRef(source.rds)));
@@ -39,13 +39,15 @@ export function listDeployedAddresses(config: Config, node: SetNode): Addresses 
 }
 
 /** Lists the deployed addresses and those of the databases that this machine dumps. */
-export function listAddresses(config: Config, { node, databases }: PreparedNode): Addresses {
-  const dumped = [...databases].map(([component, source]) => [component, describeSource(source)] as const);
-  return new Map([...dumped, ...listDeployedAddresses(config, node)]);
+export function listLocalAndDeployedSourceAddresses(config: Config, { node, databases }: PreparedNode): Addresses {
+  const dumped = [...databases].map(
+    ([component, source]) => [component, formatSourceWithoutCredentials(source)] as const,
+  );
+  return new Map([...dumped, ...listDeployedSourceAddresses(config, node)]);
 }
 
 /** Reads the addresses from which a set was captured. Skips damaged receipts, which `verify` reports. */
-export async function readCapturedAddresses(vault: Vault, { components }: Manifest): Promise<Addresses> {
+export async function readSourceAddressesFromReceipts(vault: Vault, { components }: Manifest): Promise<Addresses> {
   const addresses = new Map<string, string>();
   for (const { component, start } of components) {
     const receipt = await readOrAddFinding([], start.key, () => readDocument(vault, start.key, StartReceipt));
@@ -65,19 +67,19 @@ export const DeploymentOutdated = defineError(
 export type DeploymentOutdated = InstanceType<typeof DeploymentOutdated>;
 
 /** Compares the sources of a deployed node's set, by default the newest, with the config. Undefined if they match. */
-export async function findOutdatedDeployment(
+export async function findSourceMismatchError(
   vault: Vault,
   config: Config,
   node: SetNode,
   set?: Manifest,
 ): Promise<DeploymentOutdated | undefined> {
-  const configured = listDeployedAddresses(config, node);
+  const configured = listDeployedSourceAddresses(config, node);
   if (config.aws === undefined || configured.size === 0) return undefined;
   const manifest = set ?? (await readNewestManifest(vault, node.name));
   if (manifest === undefined) return undefined;
-  const changes = [...(await readCapturedAddresses(vault, manifest))].flatMap(([component, captured]) => {
+  const changes = [...(await readSourceAddressesFromReceipts(vault, manifest))].flatMap(([component, captured]) => {
     const named = configured.get(component);
-    if (named === undefined || !areDifferentSources(captured, named)) return [];
+    if (named === undefined || !areAddressesKnownToDiffer(captured, named)) return [];
     return [`${component} was captured from ${captured}, but the config names ${named}`];
   });
   return changes.length === 0 ? undefined : new DeploymentOutdated(formatSetId(node.name, manifest.seq), changes);
@@ -87,17 +89,17 @@ export async function findOutdatedDeployment(
  * Lists warnings for nodes whose backups are blocked after a restore, or whose newest set was captured from other
  * sources than the config's.
  */
-export async function listSourceWarnings(vault: Vault, config: Config): Promise<string[]> {
+export async function listBlockedOrChangedSourceWarnings(vault: Vault, config: Config): Promise<string[]> {
   const warnings: string[] = [];
   for (const node of config.nodes.filter(isSetNode)) {
     try {
-      const addresses = listDeployedAddresses(config, node);
-      const guard = await readBackupGuard(vault, node.name);
+      const addresses = listDeployedSourceAddresses(config, node);
+      const guard = await buildBackupGuardFromRestoreLog(vault, node.name);
       assertBackupAllowed(node.name, guard, (component) => addresses.get(component));
       for (const { message, remedy } of listPossiblyReplacedSources(node.name, guard, addresses)) {
         warnings.push(`${message}. ${remedy}`);
       }
-      const outdated = await findOutdatedDeployment(vault, config, node);
+      const outdated = await findSourceMismatchError(vault, config, node);
       if (outdated !== undefined) throw outdated;
     } catch (error) {
       if (!(error instanceof LedgerholdError)) throw error;

@@ -7,12 +7,12 @@ import type { Config, VaultLocation } from '../../config/schema.ts';
 import { getTopologyWarnings } from '../../config/topology.ts';
 import type { Vault } from '../../core/vault.ts';
 import { parseConnection } from '../../io/postgres/connection.ts';
-import { getSetLedger, listFetchedComponents } from '../../protocols/registry.ts';
+import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
 import { formatVolumeLocation } from '../../protocols/volumes.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { getDatabaseVolumes, listNodeVolumes } from '../shared/node-snapshots.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
-import { listKeyWarnings } from '../shared/signing-keys.ts';
+import { listSigningKeyWarnings } from '../shared/signing-keys.ts';
 
 /** Lists the risks of backing up a node with this config. `plan` and `backup` always show them. */
 export async function listBackupWarnings(ctx: LoadedConfig, prepared: PreparedNode, vault?: Vault): Promise<string[]> {
@@ -20,13 +20,13 @@ export async function listBackupWarnings(ctx: LoadedConfig, prepared: PreparedNo
     'encryption: none: every reader of the vault can read the node’s private keys. Give encryption.recipients.';
   return [
     ...(writesUnencrypted(ctx.config, prepared.node) ? [unencrypted] : []),
-    ...(await listNodeWarnings(ctx, prepared)),
-    ...(await listKeyWarnings(ctx, vault)),
+    ...(await listNodeConfigRisks(ctx, prepared)),
+    ...(await listSigningKeyWarnings(ctx, vault)),
   ];
 }
 
 /** Lists the risks that are specific to one node. `addresses` are this machine's IP addresses. */
-export async function listNodeWarnings(
+export async function listNodeConfigRisks(
   ctx: LoadedConfig,
   prepared: PreparedNode,
   addresses: readonly string[] = listLocalAddresses(),
@@ -35,21 +35,21 @@ export async function listNodeWarnings(
   const { node } = prepared;
   const volumes = [...getDatabaseVolumes(node).keys()];
   const isLocalHost = (host: string) => LOOPBACK.test(host) || addresses.includes(host);
-  const isLocal = (location: VaultLocation) => isLocalVault(location, ctx, isLocalHost);
+  const isVaultOnThisMachine = (location: VaultLocation) => isLocalVault(location, ctx, isLocalHost);
   const { secondVault } = ctx.config;
-  const secondElsewhere = secondVault !== undefined && !(await isLocal(secondVault));
-  const sharesHost = isLocalNode(prepared, isLocalHost) && (await isLocal(vault)) && !secondElsewhere;
+  const secondElsewhere = secondVault !== undefined && !(await isVaultOnThisMachine(secondVault));
+  const sharesHost = isLocalNode(prepared, isLocalHost) && (await isVaultOnThisMachine(vault)) && !secondElsewhere;
   const at = vault.folder ?? 'the vault';
   const sameHost = `${at} is on the node’s own host: both can be lost together. Move it, or give a secondVault.`;
   return [
     ...(getSetLedger(node.protocol).warnings?.(node) ?? []),
     ...getTopologyWarnings(prepared.components, prepared.protocol),
     ...(sharesHost ? [sameHost] : []),
-    ...(volumes.length === 0 ? [] : [describeSnapshotOnly(volumes), ...listSharedVolumeWarnings(ctx.config, node)]),
+    ...(volumes.length === 0 ? [] : [describeSnapshotOnlyRisk(volumes), ...listSharedVolumeWarnings(ctx.config, node)]),
   ];
 }
 
-const describeSnapshotOnly = (components: readonly string[]): string =>
+const describeSnapshotOnlyRisk = (components: readonly string[]): string =>
   `the vault has no data of ${components.join(', ')}, only the names of volume snapshots: a loss of their storage loses every set.`;
 
 /** Warns about volumes that the node shares, because restoring a volume also rolls back the other nodes on it. */
@@ -75,7 +75,7 @@ const listLocalAddresses = (): string[] =>
 
 /** Whether the node runs on this machine, judged by its address, folder, socket or local container. */
 function isLocalNode({ node, databases }: PreparedNode, isLocalHost: (host: string) => boolean): boolean {
-  const locations = listFetchedComponents(node).map(({ source }) => source.at);
+  const locations = listNonDatabaseComponents(node).map(({ source }) => source.at);
   if (locations.some((at) => at.startsWith('/') || isLocalHost(URL.parse(at)?.hostname ?? ''))) return true;
   return [...databases.values()].map(parseConnection).some(({ host, via }) => {
     if (via.length > 0) return !REMOTE_COMMANDS.includes(via[0]?.split('/').at(-1) ?? '');

@@ -1,19 +1,27 @@
 import { formatIsoSeconds } from '../../core/names.ts';
-import { formatResets } from '../../core/restore/server-steps.ts';
+import { formatRecoverySettingResetArgs } from '../../core/restore/server-steps.ts';
 import { type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
 import { openSession } from '../../io/postgres/sessions/session.ts';
 import type { Archive } from '../../io/postgres/wal/archive.ts';
-import { type Archiver, readArchiver } from '../../io/postgres/wal/archiver.ts';
-import { openBackrest } from '../../io/postgres/wal/backrest.ts';
+import { readArchiver, type WalArchiverStatus } from '../../io/postgres/wal/archiver.ts';
+import { createPgBackRestClient } from '../../io/postgres/wal/backrest.ts';
 import { parseTimelineId } from '../../io/postgres/wal/timelines.ts';
 import {
   type ArchivedServer,
-  findArchivedServer,
+  findPgBackRestConfig,
   getServerKey,
   readServerArchive,
 } from '../restore/plan/wal/servers.ts';
 import { formatSeconds } from '../shared/format.ts';
-import { type Check, type CheckContext, collectFindings, type Finding, fail, ok, warn } from './check.ts';
+import {
+  type Check,
+  type CheckContext,
+  catchErrorAsFinding,
+  type Finding,
+  toFailFinding,
+  toOkFinding,
+  toWarnFinding,
+} from './check.ts';
 
 /** Checks that pgBackRest has a complete and current archive of every server for which the config names one. */
 export const archivesCheck: Check = {
@@ -24,11 +32,11 @@ export const archivesCheck: Check = {
     const seen = new Set<string>();
     for (const { node, databases } of ctx.nodes) {
       for (const [component, source] of databases) {
-        const server = findArchivedServer(node.components, component);
+        const server = findPgBackRestConfig(node.components, component);
         if (server === undefined || seen.has(getServerKey(server))) continue;
         seen.add(getServerKey(server));
         const id = `${node.name}/${component}`;
-        findings.push(...(await collectFindings(() => checkArchive(ctx, id, server, source))));
+        findings.push(...(await catchErrorAsFinding(() => checkArchive(ctx, id, server, source))));
       }
     }
     return findings;
@@ -42,30 +50,39 @@ async function checkArchive(
   source: PostgresSource,
 ): Promise<Finding[]> {
   const environment = ctx.childEnv;
-  const archiver = await queryArchiver(source, environment);
-  const versionProblem = findVersionProblem(await openBackrest(server, environment).readVersion(), archiver.major);
+  const archiver = await queryWalArchiverStatus(source, environment);
+  const versionProblem = explainIfPgBackRestTooOld(
+    await createPgBackRestClient(server, environment).readVersion(),
+    archiver.major,
+  );
   if (versionProblem !== undefined)
     return [
-      fail(`${id}: ${versionProblem}`, 'Install a newer one on the server and here, such as from apt.postgresql.org.'),
+      toFailFinding(
+        `${id}: ${versionProblem}`,
+        'Install a newer one on the server and here, such as from apt.postgresql.org.',
+      ),
     ];
-  const archiveProblems = await collectFindings(async () => {
+  const archiveProblems = await catchErrorAsFinding(async () => {
     const archive = await readServerArchive(ctx, server);
     return evaluateArchive(id, server.stanza, { archive, archiver, now: ctx.clock.now().getTime() });
   });
-  return [...archiveProblems, ...checkRecoveryTarget(id, archiver)];
+  return [...archiveProblems, ...checkLeftoverRecoveryTarget(id, archiver)];
 }
 
-function checkRecoveryTarget(id: string, { recoveryTarget }: Archiver): Finding[] {
+function checkLeftoverRecoveryTarget(id: string, { recoveryTarget }: WalArchiverStatus): Finding[] {
   if (recoveryTarget === undefined) return [];
   return [
-    warn(
+    toWarnFinding(
       `${id}: a restore has left ${recoveryTarget} in PostgreSQL’s settings: a standby that is made from it promotes itself`,
-      `On the server, as PostgreSQL’s user, run \`psql ${formatResets([recoveryTarget])}\`, and restart PostgreSQL.`,
+      `On the server, as PostgreSQL’s user, run \`psql ${formatRecoverySettingResetArgs([recoveryTarget])}\`, and restart PostgreSQL.`,
     ),
   ];
 }
 
-async function queryArchiver(source: PostgresSource, environment: NodeJS.ProcessEnv): Promise<Archiver> {
+async function queryWalArchiverStatus(
+  source: PostgresSource,
+  environment: NodeJS.ProcessEnv,
+): Promise<WalArchiverStatus> {
   const session = await openSession(parseConnection(source), { environment });
   try {
     return await readArchiver(session);
@@ -83,10 +100,10 @@ const MIN_PGBACKREST_VERSIONS: ReadonlyMap<number, string> = new Map([
 ]);
 
 /** Explains why this pgBackRest is too old for that PostgreSQL. Undefined if it is not known to be too old. */
-export function findVersionProblem(version: string, major: number): string | undefined {
-  const needed = MIN_PGBACKREST_VERSIONS.get(major);
+export function explainIfPgBackRestTooOld(version: string, postgresMajor: number): string | undefined {
+  const needed = MIN_PGBACKREST_VERSIONS.get(postgresMajor);
   if (needed === undefined || `${version}.0`.localeCompare(needed, 'en', { numeric: true }) >= 0) return undefined;
-  return `pgBackRest ${version} is too old for PostgreSQL ${major}, which needs ${needed}`;
+  return `pgBackRest ${version} is too old for PostgreSQL ${postgresMajor}, which needs ${needed}`;
 }
 
 /** Above this lag, a restore from the archive loses more data than an operator expects. */
@@ -94,7 +111,7 @@ const MAX_LAG_SECONDS = 900;
 
 interface ArchiveState {
   readonly archive: Omit<Archive, 'planRecovery'>;
-  readonly archiver: Archiver;
+  readonly archiver: WalArchiverStatus;
   readonly now: number;
 }
 
@@ -102,32 +119,36 @@ export function evaluateArchive(id: string, stanza: string, { archive, archiver,
   const check = `Run \`pgbackrest --stanza=${stanza} check\` on the server.`;
   if (!archiver.isOn)
     return [
-      fail(`${id}: PostgreSQL archives no log: archive_mode is off`, 'Set archive_mode = on, and restart PostgreSQL.'),
+      toFailFinding(
+        `${id}: PostgreSQL archives no log: archive_mode is off`,
+        'Set archive_mode = on, and restart PostgreSQL.',
+      ),
     ];
   if (archive.major !== archiver.major) {
     const text = `${id}: the archive is of PostgreSQL ${archive.major}, but the server is ${archiver.major}`;
-    return [fail(text, `Run \`pgbackrest --stanza=${stanza} stanza-upgrade\`, then a full backup.`)];
+    return [toFailFinding(text, `Run \`pgbackrest --stanza=${stanza} stanza-upgrade\`, then a full backup.`)];
   }
-  if (archiver.isFailing) return [fail(`${id}: PostgreSQL cannot archive its log: archive_command fails`, check)];
+  if (archiver.isFailing)
+    return [toFailFinding(`${id}: PostgreSQL cannot archive its log: archive_command fails`, check)];
   const backup = `\`pgbackrest --stanza=${stanza} --type=full backup\``;
-  const broken = findBreak(archive, archiver);
+  const broken = findArchiveContinuityProblem(archive, archiver);
   const findings = [
     broken === undefined
-      ? checkLag(id, Math.max(0, Math.round((now - archive.to) / 1000)))
-      : fail(
+      ? checkArchiveLag(id, Math.max(0, Math.round((now - archive.to) / 1000)))
+      : toFailFinding(
           `${id}: ${broken}, so nothing after ${formatIsoSeconds(archive.to)} can be restored from it`,
           `Make a base backup now: ${backup}. Then find the cause, such as archive-push-queue-max or a second server.`,
         ),
   ];
   for (const repo of archive.unusable) {
     const remedy = `Make it reachable, or create it again: \`pgbackrest --stanza=${stanza} stanza-create\`, then a backup with its --repo.`;
-    findings.push(fail(`${id}: pgBackRest cannot restore from ${repo}`, remedy));
+    findings.push(toFailFinding(`${id}: pgBackRest cannot restore from ${repo}`, remedy));
   }
   for (const { to, missing } of archive.spans) {
     const next = Math.min(...archive.spans.filter((span) => span.to > to).map(({ from }) => from));
     if (missing === undefined || next <= to || !Number.isFinite(next)) continue;
     findings.push(
-      warn(
+      toWarnFinding(
         `${id}: its archived log has a gap at ${missing}: no time between ${formatIsoSeconds(to)} and ${formatIsoSeconds(next)} can be restored`,
         'Later times have a newer base backup. Unless retention has removed these files, find the cause.',
       ),
@@ -137,9 +158,9 @@ export function evaluateArchive(id: string, stanza: string, { archive, archiver,
 }
 
 /** Explains why the archived log does not reach the server's current state. Undefined if it does. */
-function findBreak(
+function findArchiveContinuityProblem(
   { spans, newest, timeline }: ArchiveState['archive'],
-  { lastArchived }: Archiver,
+  { lastArchived }: WalArchiverStatus,
 ): string | undefined {
   const missing = spans.at(-1)?.missing;
   // Parallel pushes may store a file before the one that PostgreSQL waits for.
@@ -152,9 +173,9 @@ function findBreak(
     : `the server is on timeline ${serverTimeline}, but another one has archived timeline ${timeline}`;
 }
 
-function checkLag(id: string, seconds: number): Finding {
+function checkArchiveLag(id: string, seconds: number): Finding {
   const text = `${id}: its archived log is ${formatSeconds(seconds)} behind`;
-  if (seconds <= MAX_LAG_SECONDS) return ok(text);
+  if (seconds <= MAX_LAG_SECONDS) return toOkFinding(text);
   const remedy = 'Set archive_timeout, such as 60 s: PostgreSQL then archives a log before it is full.';
-  return warn(`${text}, and a restore loses that much`, remedy);
+  return toWarnFinding(`${text}, and a restore loses that much`, remedy);
 }

@@ -1,5 +1,5 @@
 import type { Config } from '../../config/schema.ts';
-import { type Check, type Finding, fail, ok, warn } from './check.ts';
+import { type Check, type Finding, toFailFinding, toOkFinding, toWarnFinding } from './check.ts';
 
 /** Reads the settings of a bucket. Rejects with `VaultUnavailable` if this user may not read them. */
 export type BucketInspector = (
@@ -18,7 +18,7 @@ export const createBucketCheck = (open: () => Promise<BucketInspector>): Check =
     const found = await inspect(account === undefined ? s3 : { ...s3, account });
     if (!found.ownedAsExpected) return [toWrongOwnerFinding(s3.bucket, String(account))];
     return [
-      ...(account === undefined ? [] : [ok(`${s3.bucket} belongs to account ${account}`)]),
+      ...(account === undefined ? [] : [toOkFinding(`${s3.bucket} belongs to account ${account}`)]),
       checkVersioning(s3.bucket, found.versions, config.aws !== undefined),
       ...checkObjectLock(s3.bucket, found.locks, config.aws !== undefined),
     ];
@@ -26,27 +26,29 @@ export const createBucketCheck = (open: () => Promise<BucketInspector>): Check =
 });
 
 /** Loads the AWS SDK only for buckets. */
-export const bucketCheck = createBucketCheck(async () => (await import('../../aws/open-bucket.ts')).inspectBucket);
+export const bucketCheck = createBucketCheck(
+  async () => (await import('../../aws/open-bucket.ts')).fetchProtectionSettingsByAddress,
+);
 
 const toWrongOwnerFinding = (bucket: string, account: string): Finding =>
-  fail(
+  toFailFinding(
     `${bucket} exists, but does not belong to account ${account}`,
     'Do not write to it. Correct the name of the bucket (the stack’s output `Vault`), or `account`. If both are right, somebody else has taken the name.',
   );
 
 /** The stack creates its bucket with versions and Object Lock, and deployed steps need both. */
 function checkVersioning(bucket: string, isVersioned: boolean, deployed: boolean): Finding {
-  if (isVersioned) return ok(`${bucket} keeps versions of removed objects`);
+  if (isVersioned) return toOkFinding(`${bucket} keeps versions of removed objects`);
   const text = `${bucket} keeps no versions: removed objects are lost`;
   const remedy = `Run \`aws s3api put-bucket-versioning --bucket ${bucket} --versioning-configuration Status=Enabled\`.`;
-  return deployed ? fail(text, remedy) : warn(text, remedy);
+  return deployed ? toFailFinding(text, remedy) : toWarnFinding(text, remedy);
 }
 
 function checkObjectLock(bucket: string, locked: boolean, deployed: boolean): Finding[] {
-  if (locked) return [ok(`${bucket} has Object Lock`)];
+  if (locked) return [toOkFinding(`${bucket} has Object Lock`)];
   if (!deployed) return [];
   return [
-    fail(
+    toFailFinding(
       `${bucket} has no Object Lock, but \`aws\` in the config needs it: no deployed step can write`,
       'Check that this is the bucket in the stack’s output `Vault`. If so, turn on versioning, then Object Lock (`aws s3api put-object-lock-configuration`).',
     ),

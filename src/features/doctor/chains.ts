@@ -1,13 +1,21 @@
 import type { EthereumNode } from '../../config/nodes.ts';
-import { describeReplacement } from '../../core/chain/observations.ts';
+import { describeReplacedFinalBlocks } from '../../core/chain/observations.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { ChainNode } from '../../protocols/ethereum/nodes/chain-node.ts';
 import { BlockMissing, HistoryPruned } from '../../protocols/ethereum/nodes/errors.ts';
-import { type FoundEnd, findExportEnd, RECONNECT_REMEDY } from '../../vault/chain/find-end.ts';
-import { describeOutvoted } from '../backup/chain/run-warnings.ts';
-import { openConfiguredChain, openConfiguredChainNodes } from '../backup/chain/source.ts';
-import { type Check, type CheckContext, collectFindings, type Finding, fail, ok, warn } from './check.ts';
+import { type FoundEnd, findAgreedEndAndOrphanedRecords, RECONNECT_REMEDY } from '../../vault/chain/find-end.ts';
+import { describeDissentingValidators } from '../backup/chain/run-warnings.ts';
+import { openConfiguredChain, openMonitorAndValidatorClients } from '../backup/chain/source.ts';
+import {
+  type Check,
+  type CheckContext,
+  catchErrorAsFinding,
+  type Finding,
+  toFailFinding,
+  toOkFinding,
+  toWarnFinding,
+} from './check.ts';
 import { checkGenesis } from './genesis.ts';
 
 /** Checks that a chain's nodes share a genesis and agree, and that the monitor has the blocks for the next run. */
@@ -28,10 +36,10 @@ async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<Findin
   const { vault, signal } = ctx;
   const { name } = node;
   const onWarning = (message: string) => ctx.report({ type: 'warning', message });
-  const { monitor, validators } = await openConfiguredChainNodes(ctx, node, onWarning);
+  const { monitor, validators } = await openMonitorAndValidatorClients(ctx, node, onWarning);
   const findings: Finding[] = [];
-  const add = async (find: () => Promise<readonly Finding[]>) => {
-    for (const finding of await collectFindings(find)) {
+  const collectAndAppendFindings = async (find: () => Promise<readonly Finding[]>) => {
+    for (const finding of await catchErrorAsFinding(find)) {
       // An error's message does not name the chain.
       const text = finding.text.startsWith(`${name}: `) ? finding.text : `${finding.text} (chain ${name})`;
       findings.push({ ...finding, text });
@@ -39,26 +47,29 @@ async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<Findin
   };
   let head: number | undefined;
   let genesis: string | undefined;
-  await add(async () => {
+  await collectAndAppendFindings(async () => {
     [genesis] = await monitor.fetchHashes([0], signal);
     head = await monitor.fetchHead(signal);
-    return [ok(`${name}: ${monitor.name} is at block ${head}`)];
+    return [toOkFinding(`${name}: ${monitor.name} is at block ${head}`)];
   });
-  for (const each of validators) await add(() => checkValidator(name, each, { genesis, height: head }, signal));
+  for (const each of validators)
+    await collectAndAppendFindings(() => checkValidatorGenesisAndLag(name, each, { genesis, height: head }, signal));
   // Without the monitor nothing else can be checked.
   if (head === undefined) return findings;
   const height = head;
   let found: FoundEnd | undefined;
-  await add(async () => {
+  await collectAndAppendFindings(async () => {
     const source = await openConfiguredChain(ctx, node, { ...ctx, warn: () => {} });
-    found = await findExportEnd(vault, name, source, signal);
-    return evaluateAgreedEnd(name, found, height);
+    found = await findAgreedEndAndOrphanedRecords(vault, name, source, signal);
+    return evaluateValidatorAgreement(name, found, height);
   });
-  await add(async () => [await checkOldestBlock(name, monitor, (found?.base?.number ?? -1) + 1, height, signal)]);
+  await collectAndAppendFindings(async () => [
+    await checkMonitorHasNeededBlocks(name, monitor, (found?.base?.number ?? -1) + 1, height, signal),
+  ]);
   return [...findings, ...(await checkGenesis(ctx, node, monitor))];
 }
 
-async function checkValidator(
+async function checkValidatorGenesisAndLag(
   name: string,
   validator: ChainNode,
   monitor: { readonly genesis: string | undefined; readonly height: number | undefined },
@@ -69,19 +80,19 @@ async function checkValidator(
   const { genesis, height = head } = monitor;
   if (genesis !== undefined && validatorGenesis !== genesis) {
     const text = `${name}: ${validator.name} is on another chain: its genesis is ${validatorGenesis ?? 'missing'}, not ${genesis}`;
-    return [fail(text, 'Correct its address: a validator of another chain never agrees.')];
+    return [toFailFinding(text, 'Correct its address: a validator of another chain never agrees.')];
   }
   const at = `${name}: ${validator.name} is at block ${head}`;
   if (height - head > MAX_LAG_BLOCKS) {
     const remedy = 'Check that it catches up: it cannot agree to blocks that it does not have.';
-    return [warn(`${at}, ${height - head} behind the monitor`, remedy)];
+    return [toWarnFinding(`${at}, ${height - head} behind the monitor`, remedy)];
   }
-  if (head - height <= MAX_LAG_BLOCKS) return [ok(at)];
-  return [warn(`${at}, and the monitor is ${head - height} behind it`, 'Check that the monitor catches up.')];
+  if (head - height <= MAX_LAG_BLOCKS) return [toOkFinding(at)];
+  return [toWarnFinding(`${at}, and the monitor is ${head - height} behind it`, 'Check that the monitor catches up.')];
 }
 
 /** Turns the agreed end block into findings: the same warnings that the next run would give. */
-function evaluateAgreedEnd(
+function evaluateValidatorAgreement(
   name: string,
   { evidence, after, observed: { backlog, replaced } }: FoundEnd,
   monitorHead: number,
@@ -91,20 +102,20 @@ function evaluateAgreedEnd(
   const isHeldBack = backlog !== undefined && backlog.causes.length > 0;
   const findings = [
     isHeldBack
-      ? warn(
+      ? toWarnFinding(
           `${text}, but the ${backlog.newest === monitorHead ? 'monitor' : 'network'} is at ${backlog.newest}: ${backlog.causes.join('; ')}`,
           RECONNECT_REMEDY,
         )
-      : ok(text),
-    ...describeOutvoted(evidence).map((each) => warn(`${name}: ${each}`, RECONNECT_REMEDY)),
+      : toOkFinding(text),
+    ...describeDissentingValidators(evidence).map((each) => toWarnFinding(`${name}: ${each}`, RECONNECT_REMEDY)),
   ];
   if (replaced === undefined) return findings;
-  const what = describeReplacement({ ...replaced, set: formatSetId(name, after) });
-  return [...findings, fail(`${name}: ${what}`, 'Follow docs/runbooks/blocks-replaced.md.')];
+  const what = describeReplacedFinalBlocks({ ...replaced, set: formatSetId(name, after) });
+  return [...findings, toFailFinding(`${name}: ${what}`, 'Follow docs/runbooks/blocks-replaced.md.')];
 }
 
 /** Finds the monitor's oldest complete block, and compares it with the first block of the next run. */
-async function checkOldestBlock(
+async function checkMonitorHasNeededBlocks(
   name: string,
   monitor: ChainNode,
   nextBlock: number,
@@ -115,7 +126,7 @@ async function checkOldestBlock(
   const prefix = `${name}: ${monitor.name} has complete blocks`;
   // Pruning never removes block 0.
   if (head === 0 ? await hasBlock(0) : (await hasBlock(0)) && (await hasBlock(1)))
-    return ok(`${prefix}, from genesis on`);
+    return toOkFinding(`${prefix}, from genesis on`);
   let missing = head === 0 ? 0 : 1;
   let available = head + 1;
   while (available - missing > 1) {
@@ -125,8 +136,8 @@ async function checkOldestBlock(
   }
   const reach =
     available > head ? `${name}: ${monitor.name} has no complete block` : `${prefix} from block ${available} on`;
-  if (available <= nextBlock) return ok(`${reach}; the history has the older ones`);
-  return fail(
+  if (available <= nextBlock) return toOkFinding(`${reach}; the history has the older ones`);
+  return toFailFinding(
     `${reach}, but the next run begins with block ${nextBlock}`,
     'Use a monitor that has every block since then: a node with a full sync and without pruning.',
   );

@@ -33,10 +33,10 @@ export interface CheckContext extends Context {
   readonly decrypt: ByteFilter | undefined;
 }
 
-export const ok = (text: string): Finding => ({ level: 'ok', text });
-export const warn = (text: string, remedy: string): Finding => ({ level: 'warn', text, remedy });
-export const fail = (text: string, remedy: string): Finding => ({ level: 'fail', text, remedy });
-export const unknown = (text: string, remedy: string): Finding => ({ level: 'unknown', text, remedy });
+export const toOkFinding = (text: string): Finding => ({ level: 'ok', text });
+export const toWarnFinding = (text: string, remedy: string): Finding => ({ level: 'warn', text, remedy });
+export const toFailFinding = (text: string, remedy: string): Finding => ({ level: 'fail', text, remedy });
+export const toUnknownFinding = (text: string, remedy: string): Finding => ({ level: 'unknown', text, remedy });
 
 /** The kind of problem that a finding reports. Undefined for the levels `ok` and `warn`. */
 export function getProblemKind({ level, kind }: Finding): ErrorKind | undefined {
@@ -45,7 +45,7 @@ export function getProblemKind({ level, kind }: Finding): ErrorKind | undefined 
 }
 
 /** Returns the findings of `find`. If it throws a `LedgerholdError`, returns that error as the only finding. */
-export async function collectFindings(find: () => Promise<readonly Finding[]>): Promise<readonly Finding[]> {
+export async function catchErrorAsFinding(find: () => Promise<readonly Finding[]>): Promise<readonly Finding[]> {
   try {
     return await find();
   } catch (error) {

@@ -1,11 +1,19 @@
 import { isChainNode, isSetNode } from '../../config/order.ts';
 import type { ErrorKind } from '../../core/errors.ts';
-import { selectNodes } from '../shared/config.ts';
+import { selectNamedOrEnabledNodes } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { openDecryption } from '../shared/decryption.ts';
-import { type PreparedNode, prepareNode } from '../shared/nodes.ts';
-import { type Check, type CheckContext, collectFindings, type Finding, getProblemKind, ok, warn } from './check.ts';
-import { collectFindingsIfPermitted, type DeployContext } from './deploy/check.ts';
+import { type PreparedNode, prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
+import {
+  type Check,
+  type CheckContext,
+  catchErrorAsFinding,
+  type Finding,
+  getProblemKind,
+  toOkFinding,
+  toWarnFinding,
+} from './check.ts';
+import { catchAccessDeniedAsWarning, type DeployContext } from './deploy/check.ts';
 import { DEPLOY_CHECKS } from './deploy/registry.ts';
 import { CHECKS } from './registry.ts';
 
@@ -39,19 +47,22 @@ export async function runDoctor(ctx: Context, request: DoctorRequest = {}): Prom
     publicKeys: ctx.access.publicKey === undefined ? undefined : await ctx.readTrustedKeys(),
     vault: await ctx.openVault(),
     nodes,
-    chains: selectNodes(ctx.config, request.node).filter(isChainNode),
+    chains: selectNamedOrEnabledNodes(ctx.config, request.node).filter(isChainNode),
   };
-  return runChecks(ctx, findings, CHECKS, ({ run }) => collectFindings(() => run(checkContext)));
+  return runChecks(ctx, findings, CHECKS, ({ run }) => catchErrorAsFinding(() => run(checkContext)));
 }
 
 /**
  * Checks what would make the first `cdk deploy` fail. Queries only the AWS account, so no vault, key or node need exist yet.
- * The context's config may be parsed with `parseForDeployment`.
+ * The context's config may be parsed with `parseConfigForCdkDeploy`.
  */
-export async function runDeployDoctor(ctx: Context, request: Pick<DoctorRequest, 'node'> = {}): Promise<DoctorReport> {
-  const nodes = selectNodes(ctx.config, request.node).filter(isSetNode);
+export async function runPreDeployChecks(
+  ctx: Context,
+  request: Pick<DoctorRequest, 'node'> = {},
+): Promise<DoctorReport> {
+  const nodes = selectNamedOrEnabledNodes(ctx.config, request.node).filter(isSetNode);
   const deployContext: DeployContext = { config: ctx.config, nodes: nodes.map((node) => ({ node })) };
-  return runChecks(ctx, [], DEPLOY_CHECKS, ({ run }) => collectFindingsIfPermitted(() => run(deployContext)));
+  return runChecks(ctx, [], DEPLOY_CHECKS, ({ run }) => catchAccessDeniedAsWarning(() => run(deployContext)));
 }
 
 async function runChecks<T extends Pick<Check, 'id' | 'title'>>(
@@ -61,7 +72,7 @@ async function runChecks<T extends Pick<Check, 'id' | 'title'>>(
   runCheck: (check: T) => Promise<readonly Finding[]>,
 ): Promise<DoctorReport> {
   const results: CheckResult[] = [
-    { id: 'config', title: 'config', findings: [ok(`${ctx.configFile} is valid`), ...configFindings] },
+    { id: 'config', title: 'config', findings: [toOkFinding(`${ctx.configFile} is valid`), ...configFindings] },
   ];
   for (const check of checks) {
     ctx.signal.throwIfAborted();
@@ -70,11 +81,11 @@ async function runChecks<T extends Pick<Check, 'id' | 'title'>>(
   }
   const kinds = results.flatMap(({ findings }) => findings.flatMap((finding) => getProblemKind(finding) ?? []));
   const problemKinds = [...new Set(kinds)];
-  return { status: summarizeProblems(problemKinds), problemKinds, checks: results };
+  return { status: toHealthStatus(problemKinds), problemKinds, checks: results };
 }
 
 /** An unknown result outranks a failed external service, but no other problem. Exit codes have the same order. */
-function summarizeProblems(kinds: readonly ErrorKind[]): DoctorReport['status'] {
+function toHealthStatus(kinds: readonly ErrorKind[]): DoctorReport['status'] {
   if (kinds.length === 0) return 'HEALTHY';
   const isUnknown = kinds.includes('unknown') && kinds.every((kind) => kind === 'unknown' || kind === 'external');
   return isUnknown ? 'UNKNOWN' : 'UNHEALTHY';
@@ -87,17 +98,17 @@ async function prepareNodes(
 ): Promise<{ nodes: PreparedNode[]; findings: Finding[] }> {
   const disabled = name === undefined ? ctx.config.nodes.filter(({ enabled }) => !enabled) : [];
   const findings = disabled.map((node) =>
-    warn(
+    toWarnFinding(
       `${node.name} is not enabled, and was not checked`,
       `\`ledgerhold doctor --node ${node.name}\` checks it. To run its schedule, set enabled: true.`,
     ),
   );
   const nodes: PreparedNode[] = [];
-  for (const node of selectNodes(ctx.config, name).filter((each) => !isChainNode(each))) {
-    const nodeFindings = await collectFindings(async () => {
-      const prepared = await prepareNode(ctx, node);
+  for (const node of selectNamedOrEnabledNodes(ctx.config, name).filter((each) => !isChainNode(each))) {
+    const nodeFindings = await catchErrorAsFinding(async () => {
+      const prepared = await prepareNodeDatabasesAndOrder(ctx, node);
       nodes.push(prepared);
-      return [ok(`${node.name}: ${prepared.plan.waves.map((wave) => wave.join(' + ')).join(' → ')}`)];
+      return [toOkFinding(`${node.name}: ${prepared.plan.waves.map((wave) => wave.join(' + ')).join(' → ')}`)];
     });
     findings.push(...nodeFindings);
   }

@@ -1,12 +1,21 @@
 import type { SetNode } from '../../config/nodes.ts';
-import { getRestorePolicy } from '../../config/restore-policy.ts';
+import { getRestoreAgeLimit } from '../../config/restore-policy.ts';
 import { formatSetId } from '../../core/names.ts';
 import { classifySetAge, getAgeWarning } from '../../core/restore/set-age.ts';
 import { getManifestKey } from '../../vault/layout.ts';
 import { readHeadManifest, SETS } from '../../vault/manifest-log.ts';
 import { findNewestSetSeq } from '../../vault/manifests.ts';
 import { readNodeBackupStatus } from '../backup/node-status.ts';
-import { type Check, type CheckContext, collectFindings, type Finding, fail, ok, unknown, warn } from './check.ts';
+import {
+  type Check,
+  type CheckContext,
+  catchErrorAsFinding,
+  type Finding,
+  toFailFinding,
+  toOkFinding,
+  toUnknownFinding,
+  toWarnFinding,
+} from './check.ts';
 
 /** Checks that the newest documents of every node can be read, and that the next set can follow them. */
 export const documentsCheck: Check = {
@@ -15,22 +24,24 @@ export const documentsCheck: Check = {
   run: async (ctx) => {
     const findings: Finding[] = [];
     for (const { node } of ctx.nodes) {
-      findings.push(...(await collectFindings(() => checkHead(ctx, node))));
+      findings.push(...(await catchErrorAsFinding(() => checkNewestSetManifestAndAge(ctx, node))));
       findings.push(...(await checkDamagedDocuments(ctx, node.name)));
     }
     return findings;
   },
 };
 
-async function checkHead({ vault, clock }: CheckContext, node: SetNode): Promise<Finding[]> {
+async function checkNewestSetManifestAndAge({ vault, clock }: CheckContext, node: SetNode): Promise<Finding[]> {
   const { name } = node;
   const head = await readHeadManifest(vault, SETS, name);
-  if (head === undefined) return [ok(`${name}: no set yet`)];
+  if (head === undefined) return [toOkFinding(`${name}: no set yet`)];
   const set = formatSetId(name, head.value.seq);
-  const ageWarning = getAgeWarning(classifySetAge(head.value.sealedAt, clock.now(), getRestorePolicy(node)));
+  const ageWarning = getAgeWarning(classifySetAge(head.value.sealedAt, clock.now(), getRestoreAgeLimit(node)));
   return [
-    ok(`${set} is the newest, and the next one can follow it`),
-    ...(ageWarning === undefined ? [] : [warn(`${set}: ${ageWarning}`, `Run \`ledgerhold backup --node ${name}\`.`)]),
+    toOkFinding(`${set} is the newest, and the next one can follow it`),
+    ...(ageWarning === undefined
+      ? []
+      : [toWarnFinding(`${set}: ${ageWarning}`, `Run \`ledgerhold backup --node ${name}\`.`)]),
   ];
 }
 
@@ -41,5 +52,5 @@ async function checkDamagedDocuments({ vault, clock }: CheckContext, node: strin
   // Damage to the newest manifest has a finding already.
   return damaged
     .filter(({ about }) => about !== head)
-    .map(({ level, text }) => (level === 'violation' ? fail(text, remedy) : unknown(text, remedy)));
+    .map(({ level, text }) => (level === 'violation' ? toFailFinding(text, remedy) : toUnknownFinding(text, remedy)));
 }

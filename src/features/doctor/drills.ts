@@ -1,6 +1,6 @@
 import { getDrilledNodes } from '../../config/drilled-nodes.ts';
 import { isSetNode } from '../../config/order.ts';
-import { ok, warn } from './check.ts';
+import { toOkFinding, toWarnFinding } from './check.ts';
 import type { DeployCheck } from './deploy/check.ts';
 
 /** Checks that AWS drills every enabled node, if the config has `aws.drills`. */
@@ -16,9 +16,9 @@ export const drillsCheck: DeployCheck = {
     const remedy =
       drills.open === true ? '' : ' If AWS makes its dumps, `open: true` in `aws.drills` lets drills open them.';
     return [
-      ...(drilled.length === 0 ? [] : [ok(drilled.map(({ node }) => node).join(', '))]),
+      ...(drilled.length === 0 ? [] : [toOkFinding(drilled.map(({ node }) => node).join(', '))]),
       ...notDrilled.map((name) =>
-        warn(
+        toWarnFinding(
           `AWS does not drill ${name}, which has no database in RDS`,
           `Run \`ledgerhold drill --node ${name}\` on a machine with PostgreSQL.${remedy}`,
         ),

@@ -4,9 +4,23 @@ import { tryParseJson } from '../../core/json.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import type { ChainNode } from '../../protocols/ethereum/nodes/chain-node.ts';
-import { findEngineProblem, findGenesisDifferences } from '../../protocols/ethereum/restore/genesis-check.ts';
-import { compareRules, listConfiguredNodes, USE_CURRENT_GENESIS } from '../restore/chain-survey.ts';
-import { type CheckContext, collectFindings, type Finding, fail, ok, warn } from './check.ts';
+import {
+  findGenesisDifferences,
+  findUnsupportedConsensusProblem,
+} from '../../protocols/ethereum/restore/genesis-check.ts';
+import {
+  compareGenesisWithNodeRules,
+  listMonitorAndValidatorNodes,
+  USE_CURRENT_GENESIS,
+} from '../restore/chain-survey.ts';
+import {
+  type CheckContext,
+  catchErrorAsFinding,
+  type Finding,
+  toFailFinding,
+  toOkFinding,
+  toWarnFinding,
+} from './check.ts';
 
 const KEEP_GENESIS_REMEDY =
   'Keep the genesis file that the nodes run with, with all transitions, outside the nodes, and name it as `restore.genesis`.';
@@ -21,38 +35,45 @@ export async function checkGenesis(
   const { name, client, restore } = node;
   const file = restore?.genesis;
   if (file === undefined)
-    return [warn(`${name}: a restore needs the genesis file, and the config names none`, KEEP_GENESIS_REMEDY)];
-  const toConfigFinding = (what: string): Finding => ({
-    ...fail(`${name}: the genesis ${file} ${what}`, KEEP_GENESIS_REMEDY),
+    return [toWarnFinding(`${name}: a restore needs the genesis file, and the config names none`, KEEP_GENESIS_REMEDY)];
+  const toGenesisFileFailure = (what: string): Finding => ({
+    ...toFailFinding(`${name}: the genesis ${file} ${what}`, KEEP_GENESIS_REMEDY),
     kind: 'usage',
   });
   const text = await readTextFile(ctx.path(file)).catch((error: NodeJS.ErrnoException) => error);
   if (isNativeError(text))
-    return [toConfigFinding(text.code === 'ENOENT' ? 'is missing' : `cannot be read: ${text.code}`)];
+    return [toGenesisFileFailure(text.code === 'ENOENT' ? 'is missing' : `cannot be read: ${text.code}`)];
   const genesis = tryParseJson(text);
-  if (genesis === undefined) return [toConfigFinding('is not JSON')];
-  if (!isGenesis(genesis)) return [toConfigFinding('is not a genesis: it has no `config`')];
-  const engine = findEngineProblem(genesis, client);
-  if (engine !== undefined) return [toConfigFinding(engine)];
-  return collectFindings(async () => {
+  if (genesis === undefined) return [toGenesisFileFailure('is not JSON')];
+  if (!hasGenesisConfigObject(genesis)) return [toGenesisFileFailure('is not a genesis: it has no `config`')];
+  const engine = findUnsupportedConsensusProblem(genesis, client);
+  if (engine !== undefined) return [toGenesisFileFailure(engine)];
+  return catchErrorAsFinding(async () => {
     for await (const block of monitor.streamBlocks(0, 0, signal)) {
       const differing = findGenesisDifferences(genesis, block, await createKeccak256());
       if (differing.length > 0)
-        return [toConfigFinding(`belongs to another network: ${differing.join(', ')} differ from block 0`)];
+        return [toGenesisFileFailure(`belongs to another network: ${differing.join(', ')} differ from block 0`)];
     }
-    const { compared, problem } = await compareRules(listConfiguredNodes(ctx, node, signal), genesis);
-    if (problem !== undefined) return [{ ...toConfigFinding(problem), remedy: USE_CURRENT_GENESIS }];
-    return [ok(`${name}: the genesis ${file} gives the chain’s block 0${describeComparison(client, compared)}`)];
+    const { compared: comparedNodeCount, problem } = await compareGenesisWithNodeRules(
+      listMonitorAndValidatorNodes(ctx, node, signal),
+      genesis,
+    );
+    if (problem !== undefined) return [{ ...toGenesisFileFailure(problem), remedy: USE_CURRENT_GENESIS }];
+    return [
+      toOkFinding(
+        `${name}: the genesis ${file} gives the chain’s block 0${describeRuleComparisonSuffix(client, comparedNodeCount)}`,
+      ),
+    ];
   });
 }
 
-function describeComparison(client: EthereumNode['client'], compared: number): string {
-  if (compared === 0) return '; no node shows its rules (admin_nodeInfo), so only a drill verifies them';
+function describeRuleComparisonSuffix(client: EthereumNode['client'], comparedNodeCount: number): string {
+  if (comparedNodeCount === 0) return '; no node shows its rules (admin_nodeInfo), so only a drill verifies them';
   const unseen = client === 'besu' ? '; Besu does not show its transitions, so only a drill verifies them' : '';
   return `, and has the rules of the nodes${unseen}`;
 }
 
-const isGenesis = (value: unknown): value is { readonly config: object } =>
+const hasGenesisConfigObject = (value: unknown): value is { readonly config: object } =>
   typeof value === 'object' &&
   value !== null &&
   'config' in value &&

@@ -1,17 +1,17 @@
 import { HaltedElsewhere } from '../backup/capture/halts.ts';
-import { findHaltError, restartStoppedNodes } from '../backup/halted-nodes.ts';
-import { type Check, fail, ok, warn } from './check.ts';
+import { findErrorIfNodeHalted, restartNodesAndReopenGates } from '../backup/halted-nodes.ts';
+import { type Check, toFailFinding, toOkFinding, toWarnFinding } from './check.ts';
 
 /** Restarts nodes that a killed run left stopped. The only check that changes something: such a node cannot wait. */
 export const haltedCheck: Check = {
   id: 'halted',
   title: 'nodes that a backup has stopped',
   run: async (ctx) => {
-    const ended = await restartStoppedNodes(ctx, ctx.clock);
-    const halts = await Promise.all(ctx.nodes.map(({ node }) => findHaltError(ctx, node.name)));
+    const ended = await restartNodesAndReopenGates(ctx, ctx.clock);
+    const halts = await Promise.all(ctx.nodes.map(({ node }) => findErrorIfNodeHalted(ctx, node.name)));
     return [
-      ...ended.map(({ text, remedy }) => (remedy === undefined ? ok(text) : fail(text, remedy))),
-      ...halts.flatMap((halt) => (halt instanceof HaltedElsewhere ? [warn(halt.message, halt.remedy)] : [])),
+      ...ended.map(({ text, remedy }) => (remedy === undefined ? toOkFinding(text) : toFailFinding(text, remedy))),
+      ...halts.flatMap((halt) => (halt instanceof HaltedElsewhere ? [toWarnFinding(halt.message, halt.remedy)] : [])),
     ];
   },
 };

@@ -1,9 +1,9 @@
 import type { NodeCheck } from '../../protocols/ledger.ts';
 import { ledgers } from '../../protocols/ledgers.ts';
-import { findHaltError } from '../backup/halted-nodes.ts';
+import { findErrorIfNodeHalted } from '../backup/halted-nodes.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import { readNewestManifest } from '../shared/newest-manifest.ts';
-import { type Check, collectFindings, type Finding } from './check.ts';
+import { type Check, catchErrorAsFinding, type Finding } from './check.ts';
 
 /** The ledger-specific checks of all protocols. */
 export const ledgerChecks: readonly Check[] = ledgers.flatMap((ledger) =>
@@ -11,17 +11,17 @@ export const ledgerChecks: readonly Check[] = ledgers.flatMap((ledger) =>
 );
 
 function createLedgerCheck(ledger: string, { id, title, run }: NodeCheck): Check {
-  const checkNodes: Check['run'] = async (ctx) => {
+  const runCheckOnLedgerNodes: Check['run'] = async (ctx) => {
     const { nodes, vault, clock, signal } = ctx;
     const findings: Finding[] = [];
     for (const { node } of nodes.filter((each) => each.node.protocol === ledger)) {
       // `haltedCheck` reports nodes that a backup has stopped.
-      if ((await findHaltError(ctx, node.name)) !== undefined) continue;
+      if ((await findErrorIfNodeHalted(ctx, node.name)) !== undefined) continue;
       const ports = createNodePorts(ctx, () => clock.now(), signal);
-      const newestSet = () => readNewestManifest(vault, node.name);
-      findings.push(...(await collectFindings(() => run(node, { ...ports, newestSet }))));
+      const readNewestSet = () => readNewestManifest(vault, node.name);
+      findings.push(...(await catchErrorAsFinding(() => run(node, { ...ports, newestSet: readNewestSet }))));
     }
     return findings;
   };
-  return { id, title, run: checkNodes };
+  return { id, title, run: runCheckOnLedgerNodes };
 }

@@ -1,5 +1,5 @@
-import { listNodeWarnings } from '../backup/warnings.ts';
-import { type Check, type CheckContext, type Finding, ok, warn } from './check.ts';
+import { listNodeConfigRisks } from '../backup/warnings.ts';
+import { type Check, type CheckContext, type Finding, toOkFinding, toWarnFinding } from './check.ts';
 
 /** Reports the risks of the config, and checks this machine's clock. */
 export const machineCheck: Check = {
@@ -10,9 +10,9 @@ export const machineCheck: Check = {
     const findings: Finding[] = await collectConfigRisks(ctx);
     const { timeZone } = ctx.config;
     const local = new Intl.DateTimeFormat('sv-SE', { timeZone, dateStyle: 'short', timeStyle: 'medium' });
-    findings.push(ok(`time zone ${timeZone}: it is ${local.format(clock.now())} there`));
+    findings.push(toOkFinding(`time zone ${timeZone}: it is ${local.format(clock.now())} there`));
     return clock.now().getUTCFullYear() < 2025
-      ? [...findings, warn(`this machine’s clock says ${clock.now().toISOString()}`, 'Set the clock.')]
+      ? [...findings, toWarnFinding(`this machine’s clock says ${clock.now().toISOString()}`, 'Set the clock.')]
       : findings;
   },
 };
@@ -22,7 +22,7 @@ async function collectConfigRisks(ctx: CheckContext): Promise<Finding[]> {
   const nodesByRisk = new Map<string, string[]>();
   for (const prepared of ctx.nodes) {
     const { name } = prepared.node;
-    for (const warning of await listNodeWarnings(ctx, prepared)) {
+    for (const warning of await listNodeConfigRisks(ctx, prepared)) {
       // Some ledgers name the node themselves.
       const risk = warning.replace(`${name}: `, '');
       nodesByRisk.set(risk, [...(nodesByRisk.get(risk) ?? []), name]);

@@ -1,9 +1,9 @@
 import { constants } from 'node:fs';
 import { access } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { findSecrets, readSecret } from '../../config/secrets.ts';
+import { findSecretReferences, readSecret } from '../../config/secrets.ts';
 import type { LoadedConfig } from '../shared/config.ts';
-import { type Check, collectFindings, type Finding, fail, ok } from './check.ts';
+import { type Check, catchErrorAsFinding, type Finding, toFailFinding, toOkFinding } from './check.ts';
 
 /** Checks that the secrets and the program for notifications exist. Sends no notification. */
 export const notificationsCheck: Check = {
@@ -13,8 +13,8 @@ export const notificationsCheck: Check = {
     const { notify } = ctx.config;
     if (notify === undefined) return [];
     const findings: Finding[] = [];
-    for (const { path, secret } of findSecrets(notify, 'notify')) {
-      const found = await collectFindings(async () => {
+    for (const { path, secret } of findSecretReferences(notify, 'notify')) {
+      const found = await catchErrorAsFinding(async () => {
         await readSecret(secret, ctx.secrets);
         return [];
       });
@@ -23,16 +23,16 @@ export const notificationsCheck: Check = {
     const [program] = notify.command ?? [];
     if (program !== undefined && !(await isExecutable(program, ctx, ctx.childEnv['PATH']))) {
       const remedy = 'Name a program that this user may run, by its path if it is not on PATH.';
-      findings.push(fail(`notify.command: there is no program ${program}`, remedy));
+      findings.push(toFailFinding(`notify.command: there is no program ${program}`, remedy));
     }
-    return findings.length > 0 ? findings : [ok(`sent by ${Object.keys(notify).join(', ')}`)];
+    return findings.length > 0 ? findings : [toOkFinding(`sent by ${Object.keys(notify).join(', ')}`)];
   },
 };
 
-async function isExecutable(program: string, { path }: LoadedConfig, folders = ''): Promise<boolean> {
+async function isExecutable(program: string, { path }: LoadedConfig, searchPath = ''): Promise<boolean> {
   const candidates = /[/\\]/.test(program)
     ? [path(program)]
-    : folders.split(delimiter).map((folder) => join(folder, program));
+    : searchPath.split(delimiter).map((folder) => join(folder, program));
   const found = await Promise.allSettled(candidates.map((candidate) => access(candidate, constants.X_OK)));
   return found.some(({ status }) => status === 'fulfilled');
 }

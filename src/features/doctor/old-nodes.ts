@@ -1,8 +1,8 @@
 import { assertBackupAllowed, listPossiblyReplacedSources } from '../../core/restore/backup-guard.ts';
-import { readBackupGuard } from '../../vault/sets/backup-guard.ts';
-import { findOldNodeWarning } from '../backup/old-node.ts';
-import { findOutdatedDeployment, listAddresses } from '../backup/source-addresses.ts';
-import { type Check, collectFindings, type Finding, warn } from './check.ts';
+import { buildBackupGuardFromRestoreLog } from '../../vault/sets/backup-guard.ts';
+import { findReplacedNodeAddressWarning } from '../backup/old-node.ts';
+import { findSourceMismatchError, listLocalAndDeployedSourceAddresses } from '../backup/source-addresses.ts';
+import { type Check, catchErrorAsFinding, type Finding, toWarnFinding } from './check.ts';
 
 export const oldNodesCheck: Check = {
   id: 'old-nodes',
@@ -11,22 +11,22 @@ export const oldNodesCheck: Check = {
     const findings: Finding[] = [];
     for (const prepared of nodes) {
       const { node } = prepared;
-      const checkNode = async () => {
-        const addresses = listAddresses(config, prepared);
-        const guard = await readBackupGuard(vault, node.name);
+      const checkNodeForReplacedSources = async () => {
+        const addresses = listLocalAndDeployedSourceAddresses(config, prepared);
+        const guard = await buildBackupGuardFromRestoreLog(vault, node.name);
         assertBackupAllowed(node.name, guard, (component) => addresses.get(component));
-        const warning = await findOldNodeWarning(vault, node);
+        const warning = await findReplacedNodeAddressWarning(vault, node);
         // Only a warning: the new config may already be deployed without having produced a set yet.
-        const outdated = await findOutdatedDeployment(vault, config, node);
+        const outdated = await findSourceMismatchError(vault, config, node);
         return [
           ...listPossiblyReplacedSources(node.name, guard, addresses).map(({ message, remedy }) =>
-            warn(message, remedy),
+            toWarnFinding(message, remedy),
           ),
-          ...(warning === undefined ? [] : [warn(warning.text, warning.remedy)]),
-          ...(outdated === undefined ? [] : [warn(outdated.message, outdated.remedy)]),
+          ...(warning === undefined ? [] : [toWarnFinding(warning.text, warning.remedy)]),
+          ...(outdated === undefined ? [] : [toWarnFinding(outdated.message, outdated.remedy)]),
         ];
       };
-      findings.push(...(await collectFindings(checkNode)));
+      findings.push(...(await catchErrorAsFinding(checkNodeForReplacedSources)));
     }
     return findings;
   },

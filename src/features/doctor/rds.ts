@@ -1,5 +1,5 @@
 import { listRdsSources, type SnapshotSource } from '../backup/snapshot-sources.ts';
-import { collectFindings, type Finding, ok, warn } from './check.ts';
+import { catchErrorAsFinding, type Finding, toOkFinding, toWarnFinding } from './check.ts';
 import type { DeployCheck } from './deploy/check.ts';
 
 /** A database in RDS that is ready for a snapshot. */
@@ -25,7 +25,11 @@ export const createRdsCheck = (open: (region?: string) => Promise<SourceInspecto
     const findings: Finding[] = [];
     // One at a time: RDS limits the calls of the whole account.
     for (const source of sources) {
-      findings.push(...(await collectFindings(async () => evaluateSource(source, await inspect(source, copied)))));
+      findings.push(
+        ...(await catchErrorAsFinding(async () =>
+          describeSourceAndCheckEncryption(source, await inspect(source, copied)),
+        )),
+      );
     }
     return findings;
   },
@@ -33,12 +37,15 @@ export const createRdsCheck = (open: (region?: string) => Promise<SourceInspecto
 
 /** Loads the AWS SDK only for databases in RDS. */
 export const rdsCheck = createRdsCheck(async (region) =>
-  (await import('../../aws/snapshots/open.ts')).openSourceInspector(region),
+  (await import('../../aws/snapshots/open.ts')).createRdsSourceValidator(region),
 );
 
-function evaluateSource({ component, kind, id }: SnapshotSource, found: RdsSourceInfo): Finding[] {
+function describeSourceAndCheckEncryption({ component, kind, id }: SnapshotSource, found: RdsSourceInfo): Finding[] {
   const about = `${component}: ${kind} ${id}, ${found.engine} ${found.engineVersion}, ${found.status}`;
-  if (found.encrypted) return [ok(about)];
+  if (found.encrypted) return [toOkFinding(about)];
   const remedy = 'Copy a snapshot of it with a KMS key of yours, and restore the database from that copy.';
-  return [ok(about), warn(`${component}: ${id} is not encrypted, and neither are its snapshots`, remedy)];
+  return [
+    toOkFinding(about),
+    toWarnFinding(`${component}: ${id} is not encrypted, and neither are its snapshots`, remedy),
+  ];
 }

@@ -1,6 +1,6 @@
 import { getSetLedger } from '../../protocols/registry.ts';
-import { findReplicaFault } from '../lightning/use-cases/faults.ts';
-import { type Check, type Finding, fail } from './check.ts';
+import { findSpoolOrReplicaFault } from '../lightning/use-cases/faults.ts';
+import { type Check, type Finding, toFailFinding } from './check.ts';
 
 /** Checks that a Lightning node's replica is reachable and could replace the node. The plugin alone protects nothing. */
 export const replicasCheck: Check = {
@@ -10,8 +10,8 @@ export const replicasCheck: Check = {
     const findings: Finding[] = [];
     for (const { node } of nodes) {
       const folder = getSetLedger(node.protocol).getReplicationFolder?.(node);
-      const fault = folder === undefined ? undefined : await findReplicaFault(folder);
-      if (fault !== undefined) findings.push(fail(`${node.name}: ${fault.what}`, fault.remedy));
+      const fault = folder === undefined ? undefined : await findSpoolOrReplicaFault(folder);
+      if (fault !== undefined) findings.push(toFailFinding(`${node.name}: ${fault.what}`, fault.remedy));
     }
     return findings;
   },

@@ -2,20 +2,24 @@ import type { ComponentConfig, SetNode } from '../../config/nodes.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import {
   type DetectedReplication,
-  detectReplication,
+  detectReplicationMode,
   listReplicationConcerns,
   type Mode,
   type Replicated,
 } from '../../core/replication/posture.ts';
 import { detectRdsReplication, type RdsReplicationInfo } from '../../core/replication/rds-replication.ts';
 import { type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
-import { type CommitCost, measureCommitCost, readPrimary } from '../../io/postgres/replication/primary.ts';
+import {
+  type CommitCost,
+  measureCommitLatencies,
+  queryPrimaryReplicationStatus,
+} from '../../io/postgres/replication/primary.ts';
 import { openSession } from '../../io/postgres/sessions/session.ts';
 import { type Session } from '../../io/postgres/sessions/session-port.ts';
 import { listRdsSources, type SnapshotSource } from '../backup/snapshot-sources.ts';
 import type { Context, Environment } from '../shared/context.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
-import { type Check, type Finding, ok, unknown, warn } from './check.ts';
+import { type Check, type Finding, toOkFinding, toUnknownFinding, toWarnFinding } from './check.ts';
 
 /** The problems with the replication of a node's databases, one sentence each. */
 export interface NodeReplication {
@@ -34,8 +38,8 @@ export const createReplicationCheck = (open: (region?: string) => Promise<RdsTop
   run: async ({ childEnv, config, nodes }) => {
     const findings: Finding[] = [];
     for (const prepared of nodes.filter(needsReplicationCheck)) {
-      const inPostgres = await surveyPostgres(childEnv, prepared, true);
-      const inRds = await surveyRds(prepared, () => open(config.aws?.region));
+      const inPostgres = await queryPostgresReplication(childEnv, prepared, true);
+      const inRds = await queryRdsReplication(prepared, () => open(config.aws?.region));
       const parts = [...inPostgres.parts, ...inRds.parts];
       findings.push(
         ...parts.flatMap((part) => evaluateReplication(part, parts)),
@@ -52,11 +56,11 @@ export const replicationCheck = createReplicationCheck(async (region) => {
 });
 
 /** Finds the problems that `serve` raises an alarm for. Undefined if a database is unreachable or hides its standbys. */
-export async function readNodeReplication(
+export async function queryNodeReplicationProblems(
   { childEnv }: Pick<Context, 'childEnv'>,
   prepared: PreparedNode,
 ): Promise<NodeReplication | undefined> {
-  const { parts, isComplete } = await surveyPostgres(childEnv, prepared, false);
+  const { parts, isComplete } = await queryPostgresReplication(childEnv, prepared, false);
   if (!isComplete) return undefined;
   const concerns = parts.flatMap((part) => listReplicationConcerns(part, parts));
   const problems = concerns.filter(({ level }) => level === 'fail').map(({ text }) => text);
@@ -69,7 +73,7 @@ function evaluateReplication(part: Replicated, all: readonly Replicated[]): Find
   const { mode, why } = part.found;
   const isSilent = mode === 'unknown' || (mode === 'none' && part.declared === undefined);
   if (concerns.length > 0 || isSilent) return concerns;
-  return [ok(`${part.id}: ${mode === 'none' ? why : `${mode}, ${why}`}`)];
+  return [toOkFinding(`${part.id}: ${mode === 'none' ? why : `${mode}, ${why}`}`)];
 }
 
 /** The replication of a node's components, and findings that came up while reading it. */
@@ -79,29 +83,32 @@ interface ReplicationSurvey {
 }
 
 /** Queries the PostgreSQL servers that this machine can reach. `isMeasured`: also measures how long a commit takes. */
-async function surveyPostgres(
+async function queryPostgresReplication(
   environment: Environment,
   prepared: PreparedNode,
-  isMeasured: boolean,
+  shouldMeasureCommits: boolean,
 ): Promise<ReplicationSurvey & { readonly isComplete: boolean }> {
   const parts: Replicated[] = [];
   const findings: Finding[] = [];
   for (const [component, source] of prepared.databases) {
     try {
-      const { primary, cost } = await queryPrimary(source, environment, isMeasured);
-      const part = toReplicated(prepared, component, detectReplication(primary), primary.server);
+      const { primary, cost } = await queryPrimaryAndCommitLatency(source, environment, shouldMeasureCommits);
+      const part = buildComponentReplication(prepared, component, detectReplicationMode(primary), primary.server);
       parts.push(part);
-      if (cost !== undefined) findings.push(toCommitCostFinding(part.id, cost));
+      if (cost !== undefined) findings.push(toCommitLatencyFinding(part.id, cost));
     } catch (error) {
       if (!(error instanceof LedgerholdError)) throw error;
       const text = `${prepared.node.name}/${component}: its replication cannot be read: ${error.message}`;
-      findings.push(unknown(text, error.remedy));
+      findings.push(toUnknownFinding(text, error.remedy));
     }
   }
   return { parts, findings, isComplete: parts.length === prepared.databases.size };
 }
 
-async function surveyRds(prepared: PreparedNode, open: () => Promise<RdsTopologyReader>): Promise<ReplicationSurvey> {
+async function queryRdsReplication(
+  prepared: PreparedNode,
+  open: () => Promise<RdsTopologyReader>,
+): Promise<ReplicationSurvey> {
   const sources = listRdsSources(prepared.node);
   const parts: Replicated[] = [];
   const findings: Finding[] = [];
@@ -113,14 +120,14 @@ async function surveyRds(prepared: PreparedNode, open: () => Promise<RdsTopology
       throw error;
     });
     if (topology === undefined) continue;
-    const found = detectRdsReplication(source, topology, getDeclaredMode(prepared, source.component));
+    const found = detectRdsReplication(source, topology, getDeclaredReplicationMode(prepared, source.component));
     if (found === undefined) findings.push(toNotCheckedFinding(`${prepared.node.name}/${source.component}`, topology));
-    else parts.push(toReplicated(prepared, source.component, found));
+    else parts.push(buildComponentReplication(prepared, source.component, found));
   }
   return { parts, findings };
 }
 
-function toReplicated(
+function buildComponentReplication(
   prepared: PreparedNode,
   component: string,
   found: DetectedReplication,
@@ -129,32 +136,36 @@ function toReplicated(
   const { node, protocol } = prepared;
   const { role = component } = getComponentConfig(prepared, component);
   const known = { id: `${node.name}/${component}`, role, laws: protocol.laws, found, server };
-  return { ...known, declared: getDeclaredMode(prepared, component) };
+  return { ...known, declared: getDeclaredReplicationMode(prepared, component) };
 }
 
 const getComponentConfig = ({ node }: PreparedNode, component: string): Partial<ComponentConfig> =>
   new Map<string, ComponentConfig>(Object.entries(node.components)).get(component) ?? {};
 
-const getDeclaredMode = (prepared: PreparedNode, component: string): Mode | undefined =>
+const getDeclaredReplicationMode = (prepared: PreparedNode, component: string): Mode | undefined =>
   getComponentConfig(prepared, component).replication?.mode;
 
 /** Whether a node's replication matters: its ledger compares positions, or the config declares a replication mode. */
 export const needsReplicationCheck = ({ node, protocol }: PreparedNode): boolean =>
-  protocol.laws.length > 0 || isDeclared(node);
+  protocol.laws.length > 0 || declaresReplication(node);
 
-const isDeclared = ({ components }: SetNode): boolean =>
+const declaresReplication = ({ components }: SetNode): boolean =>
   Object.values(components).some(({ replication }) => replication !== undefined);
 
-async function queryPrimary(source: PostgresSource, environment: Environment, isMeasured: boolean) {
+async function queryPrimaryAndCommitLatency(
+  source: PostgresSource,
+  environment: Environment,
+  shouldMeasureCommits: boolean,
+) {
   const connection = parseConnection(source);
   const session = await openSession(connection, { environment });
   try {
-    const primary = await readPrimary(session, connection);
+    const primary = await queryPrimaryReplicationStatus(session, connection);
     return {
       primary,
       cost:
-        isMeasured && detectReplication(primary).mode === 'synchronous'
-          ? await tryMeasureCommitCost(session)
+        shouldMeasureCommits && detectReplicationMode(primary).mode === 'synchronous'
+          ? await tryMeasureCommitLatency(session)
           : undefined,
     };
   } finally {
@@ -163,19 +174,19 @@ async function queryPrimary(source: PostgresSource, environment: Environment, is
 }
 
 /** Measures how long a commit takes. Undefined if the measurement fails, which is not worth a finding. */
-const tryMeasureCommitCost = (session: Session): Promise<CommitCost | undefined> =>
-  measureCommitCost(session).catch((error: unknown) => {
+const tryMeasureCommitLatency = (session: Session): Promise<CommitCost | undefined> =>
+  measureCommitLatencies(session).catch((error: unknown) => {
     if (error instanceof LedgerholdError) return undefined;
     throw error;
   });
 
-const toCommitCostFinding = (id: string, { local, synchronous }: CommitCost): Finding =>
-  ok(
+const toCommitLatencyFinding = (id: string, { local, synchronous }: CommitCost): Finding =>
+  toOkFinding(
     `${id}: a commit takes ${synchronous.toFixed(1)} ms, and ${local.toFixed(1)} ms if it does not wait for the standby`,
   );
 
 const toNotCheckedFinding = (id: string, { engine }: RdsReplicationInfo): Finding =>
-  warn(
+  toWarnFinding(
     `${id}: the replication of ${engine} is not checked`,
     'Check yourself that a sequencer’s standby has every commit before it is acknowledged.',
   );

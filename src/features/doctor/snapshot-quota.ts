@@ -1,7 +1,7 @@
 import { describeSnapshotBudget } from '../../core/snapshots/budget.ts';
 import type { SnapshotQuotas } from '../../core/snapshots/quota.ts';
-import { checkSnapshotBudgets } from '../backup/snapshot-budget.ts';
-import { fail, ok, warn } from './check.ts';
+import { computeRdsSnapshotBudgets } from '../backup/snapshot-budget.ts';
+import { toFailFinding, toOkFinding, toWarnFinding } from './check.ts';
 import type { DeployCheck } from './deploy/check.ts';
 
 /** Checks that the account's quota of manual snapshots has room for all sets that retention keeps. */
@@ -9,13 +9,13 @@ export const createSnapshotQuotaCheck = (fetchQuotas: (region?: string) => Promi
   id: 'snapshot-quota',
   title: 'quota of snapshots',
   run: async ({ config }) => {
-    if (checkSnapshotBudgets(config).length === 0) return [];
+    if (computeRdsSnapshotBudgets(config).length === 0) return [];
     const { instance, cluster } = await fetchQuotas(config.aws?.region);
-    const budgets = checkSnapshotBudgets(config, { instance: instance.max, cluster: cluster.max });
+    const budgets = computeRdsSnapshotBudgets(config, { instance: instance.max, cluster: cluster.max });
     return budgets.map((budget) => {
-      if (budget.overrun === undefined) return ok(describeSnapshotBudget(budget));
+      if (budget.overrun === undefined) return toOkFinding(describeSnapshotBudget(budget));
       const { text, remedy } = budget.overrun;
-      return budget.failsOnDay === 1 ? fail(text, remedy) : warn(text, remedy);
+      return budget.failsOnDay === 1 ? toFailFinding(text, remedy) : toWarnFinding(text, remedy);
     });
   },
 });

@@ -2,16 +2,16 @@ import { formatBytes } from '../../core/format-bytes.ts';
 import { readFreeBytes } from '../../local/disk.ts';
 import { ForeignVault, readVaultFormat } from '../../vault/format.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
-import { readNewestSetSize } from '../../vault/sets/newest.ts';
-import { probeVaultLocation } from '../shared/vaults.ts';
-import { type Check, type CheckContext, type Finding, fail, ok, warn } from './check.ts';
+import { readBytesAddedByNewestSet } from '../../vault/sets/newest.ts';
+import { checkVaultLocationSuitability } from '../shared/vaults.ts';
+import { type Check, type CheckContext, type Finding, toFailFinding, toOkFinding, toWarnFinding } from './check.ts';
 
 /** Checks that the vault is reachable, belongs to this network, and refuses to overwrite objects. */
 export const vaultCheck: Check = {
   id: 'vault',
   title: 'vault',
   run: async ({ vault, config, path }) => {
-    const isProbed = await probeVaultLocation(config.vault, path, true);
+    const isProbed = await checkVaultLocationSuitability(config.vault, path, true);
     const format = await readVaultFormat(vault);
     if (format === undefined) return [toEmptyVaultFinding(vault.url, isProbed)];
     if (format.network !== config.network) {
@@ -23,15 +23,15 @@ export const vaultCheck: Check = {
     // Tests write-once by writing the same bytes again: a conditional store refuses, and any other loses nothing.
     const bytes = (await vault.get(FORMAT_KEY)) ?? new Uint8Array();
     return (await vault.putOnce(FORMAT_KEY, bytes))
-      ? [fail(`${vault.url} overwrites existing objects`, 'Use a store with conditional writes.')]
-      : [ok(`${vault.url} answers, is ours, can be written to, and refuses to overwrite`)];
+      ? [toFailFinding(`${vault.url} overwrites existing objects`, 'Use a store with conditional writes.')]
+      : [toOkFinding(`${vault.url} answers, is ours, can be written to, and refuses to overwrite`)];
   },
 };
 
 const toEmptyVaultFinding = (url: string, isWritable: boolean): Finding =>
   isWritable
-    ? ok(`${url} is empty, and can be written to`)
-    : warn(`${url} is empty. The first run shows if it can be written to`, 'Run `ledgerhold backup`.');
+    ? toOkFinding(`${url} is empty, and can be written to`)
+    : toWarnFinding(`${url} is empty. The first run shows if it can be written to`, 'Run `ledgerhold backup`.');
 
 /** Checks that the vault's disk has room for the next set. */
 export const diskCheck: Check = {
@@ -43,10 +43,14 @@ export const diskCheck: Check = {
     const free = await readFreeBytes(ctx.path(folder));
     const last = await sumNewestSetSizes(ctx);
     const room = `${formatBytes(free)} free for the vault`;
-    if (last === undefined) return [ok(`${room}; the size of a set is known after the first one`)];
+    if (last === undefined) return [toOkFinding(`${room}; the size of a set is known after the first one`)];
     const text = `${room}; the newest sets need ${formatBytes(last)}`;
-    if (free < last) return [fail(text, 'Free space, move the vault, or keep fewer sets (`retention`).')];
-    return [free < last * 3 ? warn(text, 'Three more sets do not fit: free space, or keep fewer sets.') : ok(text)];
+    if (free < last) return [toFailFinding(text, 'Free space, move the vault, or keep fewer sets (`retention`).')];
+    return [
+      free < last * 3
+        ? toWarnFinding(text, 'Three more sets do not fit: free space, or keep fewer sets.')
+        : toOkFinding(text),
+    ];
   },
 };
 
@@ -54,7 +58,7 @@ export const diskCheck: Check = {
 async function sumNewestSetSizes({ vault, nodes }: CheckContext): Promise<number | undefined> {
   let bytes: number | undefined;
   for (const { node } of nodes) {
-    const size = await readNewestSetSize(vault, node.name);
+    const size = await readBytesAddedByNewestSet(vault, node.name);
     if (size !== undefined) bytes = (bytes ?? 0) + size;
   }
   return bytes;

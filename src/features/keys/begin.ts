@@ -4,9 +4,9 @@ import { formatSetId, type Slot, toInstant } from '../../core/names.ts';
 import { getSetKeyFingerprints } from '../../core/rotation/node-keys.ts';
 import { toSlot } from '../../core/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
-import { findSet, readManifest, type StoredManifest } from '../../vault/manifests.ts';
+import { readManifest, requireSetBySelector, type StoredManifest } from '../../vault/manifests.ts';
 import { findPreviousSeenKeys, recordSeenKeys } from '../../vault/rotation/seen-keys.ts';
-import { loadTrustedKeys } from '../../vault/trust.ts';
+import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
 import { readNodeBackupStatus } from '../backup/node-status.ts';
 import { createSlotRunningError } from '../backup/run-backup.ts';
 import { DeploymentOutdated } from '../backup/source-addresses.ts';
@@ -14,9 +14,9 @@ import { openSigner } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openWritableVault } from '../shared/vaults.ts';
-import { checkRotation, type RotationCheck } from './check-rotation.ts';
+import { type RotationCheck, syncAndVerifyRotationSet } from './check-rotation.ts';
 import { type CurrentKeys, readCurrentKeys } from './current-keys.ts';
-import { findKey } from './find-key.ts';
+import { findNodeHoldingKey } from './find-key.ts';
 
 export interface BeginRotationRequest {
   /** The new key's fingerprint or its first digits, from `parseFingerprint`. */
@@ -34,14 +34,14 @@ export interface BegunRotation {
 }
 
 /** Backs up a node with its new key, verifies the set in every vault, and says whether the old key may be revoked. */
-export async function beginRotation(ctx: Context, request: BeginRotationRequest): Promise<BegunRotation> {
-  const { node, key, current } = await findKey(ctx, request.key, request.node);
+export async function backUpAndCheckNewKey(ctx: Context, request: BeginRotationRequest): Promise<BegunRotation> {
+  const { node, key, current } = await findNodeHoldingKey(ctx, request.key, request.node);
   const vault = await ctx.openVault();
   const now = ctx.clock.now();
   const [running] = (await readNodeBackupStatus(vault, node.name, now)).running;
   if (running !== undefined) throw createSlotRunningError(running.slot, running.fence);
   const slot = toSlot(now);
-  await recordRdsKeys(ctx, node, slot, current);
+  await recordRdsKeysOrWarn(ctx, node, slot, current);
   await request.runBackup({ node: node.name, slot, reason: 'pre-revoke' }).catch((error: unknown) => {
     if (!(error instanceof DeploymentOutdated)) {
       ctx.report({
@@ -53,14 +53,14 @@ export async function beginRotation(ctx: Context, request: BeginRotationRequest)
     // The set exists, and the check below says what it is missing.
     for (const message of [error.message, error.remedy]) ctx.report({ type: 'progress', message });
   });
-  const { manifest } = await findSet(vault, slot, node.name);
-  await warnIfOld(ctx, vault, manifest, key);
+  const { manifest } = await requireSetBySelector(vault, slot, node.name);
+  await warnIfKeyMayNotBeNew(ctx, vault, manifest, key);
   // Reads the keys again: another one may have appeared during the backup.
-  return { key, check: await checkRotation(ctx, node, manifest, await readCurrentKeys(ctx, node)) };
+  return { key, check: await syncAndVerifyRotationSet(ctx, node, manifest, await readCurrentKeys(ctx, node)) };
 }
 
 /** Records the keys in RDS before the run takes its snapshots. A failure is only a warning: the set is still useful. */
-async function recordRdsKeys(ctx: Context, node: SetNode, slot: Slot, { keys, inRds }: CurrentKeys) {
+async function recordRdsKeysOrWarn(ctx: Context, node: SetNode, slot: Slot, { keys, inRds }: CurrentKeys) {
   const seen = Object.fromEntries(
     [...keys].filter(([name]) => inRds.includes(name)).map(([name, each]) => [name, [...each.keys]]),
   );
@@ -79,8 +79,8 @@ async function recordRdsKeys(ctx: Context, node: SetNode, slot: Slot, { keys, in
 }
 
 /** The user may have named the key to revoke instead of its successor. */
-async function warnIfOld(ctx: Context, vault: Vault, set: StoredManifest, key: string): Promise<void> {
-  const why = await explainKeyAge(ctx, vault, set, key);
+async function warnIfKeyMayNotBeNew(ctx: Context, vault: Vault, set: StoredManifest, key: string): Promise<void> {
+  const why = await findReasonKeyMayNotBeNew(ctx, vault, set, key);
   if (why === undefined) return;
   ctx.report({
     type: 'warning',
@@ -92,7 +92,7 @@ async function warnIfOld(ctx: Context, vault: Vault, set: StoredManifest, key: s
  * Says why a key may not be new. Undefined if the previous set lists its keys, and `key` is not among them. Sets of
  * snapshots list no keys, so the record of the previous rotation is used for them.
  */
-async function explainKeyAge(ctx: Context, vault: Vault, { value }: StoredManifest, key: string) {
+async function findReasonKeyMayNotBeNew(ctx: Context, vault: Vault, { value }: StoredManifest, key: string) {
   const { node, seq } = value;
   const before = seq === 1 ? undefined : await readManifest(vault, node, seq - 1);
   const held =
@@ -101,7 +101,11 @@ async function explainKeyAge(ctx: Context, vault: Vault, { value }: StoredManife
   if (before !== undefined && held.includes(key))
     return `${key} is not new: ${formatSetId(node, seq - 1)} of ${before.value.sealedAt} has it too`;
   if (held.length > 0) return undefined;
-  const seen = await findPreviousSeenKeys(vault, await loadTrustedKeys(vault, await ctx.readTrustedKeys()), value);
+  const seen = await findPreviousSeenKeys(
+    vault,
+    await loadPinnedAndEndorsedKeys(vault, await ctx.readTrustedKeys()),
+    value,
+  );
   if (seen !== undefined && Object.values(seen.keys).flat().includes(key))
     return `${key} is not new: ${node} had it at ${seen.at}, when an earlier rotation began`;
   return `it is not known whether ${key} is new: no set ${seen === undefined ? 'before this one' : `since ${seen.at}`} says which keys ${node} had`;

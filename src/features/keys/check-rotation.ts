@@ -2,19 +2,24 @@ import { isSecondVaultCopiedOnAws, runsOnAws } from '../../config/from-aws.ts';
 import type { SetNode } from '../../config/nodes.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
-import { compareKeys } from '../../core/rotation/compare.ts';
-import { withSeenKeys } from '../../core/rotation/seen-keys.ts';
+import { findKeysMissingFromSet } from '../../core/rotation/compare.ts';
+import { addSeenKeysToFacts } from '../../core/rotation/seen-keys.ts';
 import type { Vault } from '../../core/vault.ts';
 import { getProtocol } from '../../protocols/registry.ts';
-import { copyVault } from '../../vault/copies/copy-vault.ts';
+import { copyMissingVaultObjects } from '../../vault/copies/copy-vault.ts';
 import { readManifest, type StoredManifest } from '../../vault/manifests.ts';
-import { readSeenKeys } from '../../vault/rotation/seen-keys.ts';
-import { loadTrustedKeys } from '../../vault/trust.ts';
+import { readSeenKeysIfTrusted } from '../../vault/rotation/seen-keys.ts';
+import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
 import { verifyVault } from '../../vault/verify/verify.ts';
 import type { Context } from '../shared/context.ts';
 import { openVault, openWritableVault } from '../shared/vaults.ts';
 import type { Blocker } from './blocker.ts';
-import { checkRdsSnapshots, checkSnapshotCopies, checkVolumeCopies, checkVolumeSnapshots } from './check-snapshots.ts';
+import {
+  checkRdsSnapshots,
+  checkVolumeSnapshotsExist,
+  listKeyVolumeBlockers,
+  listUncopiedSnapshotBlockers,
+} from './check-snapshots.ts';
 import type { CurrentKeys } from './current-keys.ts';
 
 export interface RotationCheck {
@@ -29,7 +34,7 @@ export interface RotationCheck {
  * Copies a set to the second vault, verifies it in each vault, and compares its keys with the node's current ones.
  * A snapshot counts as having the keys that were recorded just before it was taken.
  */
-export async function checkRotation(
+export async function syncAndVerifyRotationSet(
   ctx: Context,
   node: SetNode,
   set: StoredManifest,
@@ -37,50 +42,50 @@ export async function checkRotation(
 ): Promise<RotationCheck> {
   const vault = await ctx.openVault();
   const blockers = [
-    ...checkKeys(set, current, await readKeyFacts(ctx, set, current)),
+    ...listMissingKeyBlockers(set, current, await readSetFactsWithRdsKeys(ctx, set, current)),
     ...(await checkRdsSnapshots(vault, node, set)),
-    ...(await checkVolumeSnapshots(ctx, set)),
+    ...(await checkVolumeSnapshotsExist(ctx, set)),
   ];
-  const second = await syncSecondVault(ctx, node, vault);
+  const second = await openAndSyncSecondVault(ctx, node, vault);
   const problem = await verifySetBytes(ctx, vault, set);
   const verifiedIn = problem === undefined ? [vault.url] : [];
   if (problem !== undefined) blockers.push(problem);
   if (second !== undefined) {
-    const problems = await checkSecondVault(ctx, second, set);
+    const problems = await verifySetInSecondVault(ctx, second, set);
     if (problems.length === 0) verifiedIn.push(second.vault.url);
     blockers.push(...problems);
   }
   return { set, verifiedIn, blockers };
 }
 
-async function checkSecondVault(
+async function verifySetInSecondVault(
   ctx: Context,
   { vault, failure }: SecondVault,
   set: StoredManifest,
 ): Promise<Blocker[]> {
   const problem = await verifySetBytes(ctx, vault, set);
   if (problem !== undefined) return [{ ...problem, ...failure }];
-  return [...(await checkSnapshotCopies(vault, set, ctx.config)), ...checkVolumeCopies(vault, set)];
+  return [...(await listUncopiedSnapshotBlockers(vault, set, ctx.config)), ...listKeyVolumeBlockers(vault, set)];
 }
 
 /** Reads the set's facts, and adds the keys that were recorded for its components in RDS. */
-async function readKeyFacts(ctx: Context, { value }: StoredManifest, { inRds }: CurrentKeys) {
+async function readSetFactsWithRdsKeys(ctx: Context, { value }: StoredManifest, { inRds }: CurrentKeys) {
   // Only a rotation records the keys before its run.
   if (inRds.length === 0 || value.reason !== 'pre-revoke') return value.facts;
   const vault = await ctx.openVault();
-  const trust = await loadTrustedKeys(vault, await ctx.readTrustedKeys());
-  const seen = await readSeenKeys(vault, trust, value);
-  return withSeenKeys(value.facts, seen?.keys ?? {});
+  const trust = await loadPinnedAndEndorsedKeys(vault, await ctx.readTrustedKeys());
+  const seen = await readSeenKeysIfTrusted(vault, trust, value);
+  return addSeenKeysToFacts(value.facts, seen?.keys ?? {});
 }
 
-function checkKeys(
+function listMissingKeyBlockers(
   { value }: StoredManifest,
   current: CurrentKeys,
   facts: Readonly<Record<string, string>>,
 ): Blocker[] {
   const { node, seq, slot } = value;
   const set = formatSetId(node, seq);
-  const formatBegin = (key: string) => `\`ledgerhold rotation begin --node ${node} --key ${key}\``;
+  const formatRotationBeginCommand = (key: string) => `\`ledgerhold rotation begin --node ${node} --key ${key}\``;
   if (current.keys.size + current.unread.length === 0) {
     return [
       {
@@ -90,26 +95,30 @@ function checkKeys(
       },
     ];
   }
-  const { lacking, unread } = compareKeys(current.keys, facts);
+  const { lacking, unread } = findKeysMissingFromSet(current.keys, facts);
   return [
     ...current.unread.map(({ component, why, remedy }): Blocker => {
       const what = `it is not known whether ${set} has the keys of ${component}: ${why}`;
       // A snapshot has everything that was written before it began.
       const otherwise = `If that is not possible: ${set} has every key that \`keys.secret.list()\` showed in the node’s console before ${slot}.`;
-      return { kind: 'unknown', what, remedy: `${remedy} Then run ${formatBegin('NEW_KEY')}. ${otherwise}` };
+      return {
+        kind: 'unknown',
+        what,
+        remedy: `${remedy} Then run ${formatRotationBeginCommand('NEW_KEY')}. ${otherwise}`,
+      };
     }),
     ...lacking.map(({ component, key }): Blocker => {
       return {
         kind: 'violation',
         what: `${set} does not have the key ${key} of ${component}`,
-        remedy: `Run ${formatBegin(key)}.`,
+        remedy: `Run ${formatRotationBeginCommand(key)}.`,
       };
     }),
     ...unread.map((component): Blocker => {
       return {
         kind: 'unknown',
         what: `${set} does not say which keys ${component} has`,
-        remedy: `Run ${formatBegin('NEW_KEY')}.`,
+        remedy: `Run ${formatRotationBeginCommand('NEW_KEY')}.`,
       };
     }),
   ];
@@ -122,7 +131,7 @@ interface SecondVault {
 }
 
 /** Opens the second vault, and copies what is missing there. On AWS a workflow does the copying. */
-async function syncSecondVault(ctx: Context, node: SetNode, vault: Vault): Promise<SecondVault | undefined> {
+async function openAndSyncSecondVault(ctx: Context, node: SetNode, vault: Vault): Promise<SecondVault | undefined> {
   const { secondVault: location } = ctx.config;
   if (location === undefined) return undefined;
   if (runsOnAws(ctx.config, node) && isSecondVaultCopiedOnAws(ctx.config)) {
@@ -131,7 +140,7 @@ async function syncSecondVault(ctx: Context, node: SetNode, vault: Vault): Promi
   }
   const second = await openVault(location, ctx.path);
   try {
-    await copyVault(vault, await openWritableVault(location, ctx.path), { signal: ctx.signal });
+    await copyMissingVaultObjects(vault, await openWritableVault(location, ctx.path), { signal: ctx.signal });
     return { vault: second };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;

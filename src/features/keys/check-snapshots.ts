@@ -3,22 +3,22 @@ import type { SetNode } from '../../config/nodes.ts';
 import type { Config } from '../../config/schema.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
-import { hasSnapshotTags, type RdsTarget } from '../../core/restore/rds.ts';
+import { matchesSnapshotReferenceTags, type RdsTarget } from '../../core/restore/rds.ts';
 import { getSetKeyFingerprints } from '../../core/rotation/node-keys.ts';
 import { getVolumeSnapshotId } from '../../core/sets/volumes.ts';
-import { isReference } from '../../core/snapshots/janitor.ts';
+import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
-import { readSnapshotCopy } from '../../vault/copies/usable-copy.ts';
+import { readSnapshotCopyRecord } from '../../vault/copies/usable-copy.ts';
 import type { StoredManifest } from '../../vault/manifests.ts';
 import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
 import { listRdsSources } from '../backup/snapshot-sources.ts';
 import type { Context } from '../shared/context.ts';
-import { createVolumeVerifier } from '../verify/volume-snapshots.ts';
+import { createSnapshotExistenceVerifier } from '../verify/volume-snapshots.ts';
 import type { Blocker } from './blocker.ts';
 
 const listSnapshotArtifacts = ({ value }: StoredManifest) =>
   value.components.flatMap(({ component, artifacts }) =>
-    artifacts.filter(isReference).map((artifact) => ({ component, artifact })),
+    artifacts.filter(isSnapshotReferenceKey).map((artifact) => ({ component, artifact })),
   );
 
 /** Checks that RDS still has each snapshot of a set: the vault has only references to them. */
@@ -53,18 +53,24 @@ export async function checkRdsSnapshots(vault: Vault, node: SetNode, set: Stored
 
 async function findSnapshotProblem(target: RdsTarget): Promise<string | undefined> {
   const { arn, id } = target.snapshot;
-  const { openSnapshotCopies } = await import('../../aws/snapshots/open.ts');
-  const found = await openSnapshotCopies(arn.split(':')[3]).snapshot(target);
+  const { openSnapshotRestorer } = await import('../../aws/snapshots/open.ts');
+  const found = await openSnapshotRestorer(arn.split(':')[3]).snapshot(target);
   if (found === undefined) return `is gone: RDS has no ${id}`;
   if (found.status !== 'available') return `cannot be restored: ${id} is ${found.status}`;
-  return hasSnapshotTags(target, found.tags) ? undefined : `is another one now: the tags of ${id} have changed`;
+  return matchesSnapshotReferenceTags(target, found.tags)
+    ? undefined
+    : `is another one now: the tags of ${id} have changed`;
 }
 
 /** Finds snapshots without a complete copy for the second vault. */
-export async function checkSnapshotCopies(second: Vault, set: StoredManifest, config: Config): Promise<Blocker[]> {
+export async function listUncopiedSnapshotBlockers(
+  second: Vault,
+  set: StoredManifest,
+  config: Config,
+): Promise<Blocker[]> {
   const blockers: Blocker[] = [];
   for (const { component } of listSnapshotArtifacts(set)) {
-    if ((await readSnapshotCopy(second, set, component)) !== undefined) continue;
+    if ((await readSnapshotCopyRecord(second, set, component)) !== undefined) continue;
     const about = `the snapshot of ${component}`;
     blockers.push(
       isSecondVaultCopiedOnAws(config)
@@ -85,8 +91,8 @@ export async function checkSnapshotCopies(second: Vault, set: StoredManifest, co
 }
 
 /** Checks that each volume snapshot of a set still exists: the vault has only their names. */
-export async function checkVolumeSnapshots(ctx: Context, { value }: StoredManifest): Promise<Blocker[]> {
-  return (await createVolumeVerifier(ctx)(value)).map(({ level, text: what }) =>
+export async function checkVolumeSnapshotsExist(ctx: Context, { value }: StoredManifest): Promise<Blocker[]> {
+  return (await createSnapshotExistenceVerifier(ctx)(value)).map(({ level, text: what }) =>
     level === 'violation'
       ? { kind: 'violation', what, remedy: `Run \`ledgerhold rotation begin --node ${value.node} --key NEW_KEY\`.` }
       : { kind: 'unknown', what, remedy: 'Run `ledgerhold rotation status` where the storage can be reached.' },
@@ -94,7 +100,7 @@ export async function checkVolumeSnapshots(ctx: Context, { value }: StoredManife
 }
 
 /** Finds keys that are only in a volume snapshot, which is never copied for the second vault. */
-export const checkVolumeCopies = (second: Vault, { value }: StoredManifest): Blocker[] =>
+export const listKeyVolumeBlockers = (second: Vault, { value }: StoredManifest): Blocker[] =>
   value.components
     .filter(
       ({ component }) =>

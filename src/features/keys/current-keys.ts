@@ -3,12 +3,16 @@ import { LedgerholdError } from '../../core/errors.ts';
 import type { KeysByComponent } from '../../core/rotation/compare.ts';
 import type { NodeKeys } from '../../core/rotation/node-keys.ts';
 import type { PostgresSource } from '../../io/postgres/connection.ts';
-import { KEY_QUERIES, readNodeKeys } from '../../protocols/canton/keys.ts';
+import { KEY_QUERIES, readPrivateAndKmsKeyIds } from '../../protocols/canton/keys.ts';
 import { listRdsSources } from '../backup/snapshot-sources.ts';
-import { type ConfiguredPart, listConfiguredParts, withSnapshot } from '../restore/plan/parts.ts';
+import {
+  type ConfiguredPart,
+  listConfiguredDatabasesWithInvariants,
+  withDatabaseSnapshot,
+} from '../restore/plan/parts.ts';
 import type { Context } from '../shared/context.ts';
-import { prepareNode } from '../shared/nodes.ts';
-import { findRdsDatabase } from '../shared/rds-database.ts';
+import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
+import { resolveRdsDatabaseOrReason } from '../shared/rds-database.ts';
 
 /** A component in RDS whose keys cannot be read from here. */
 export interface UnreadableComponent {
@@ -29,33 +33,35 @@ const KEYLESS_ROLES = ['app', 'validator-app'];
 
 /** Reads the names of a node's private keys from its databases. Rejects if one outside RDS cannot be read. */
 export async function readCurrentKeys(ctx: Context, node: SetNode): Promise<CurrentKeys> {
-  const read = async (source: PostgresSource) =>
-    readNodeKeys(await withSnapshot(source, ctx.childEnv, (query) => query(KEY_QUERIES)));
+  const readSourceKeys = async (source: PostgresSource) =>
+    readPrivateAndKmsKeyIds(await withDatabaseSnapshot(source, ctx.childEnv, (query) => query(KEY_QUERIES)));
   const keys = new Map<string, NodeKeys>();
-  for (const [component, source] of (await prepareNode(ctx, node)).databases) {
-    const found = await read(source);
+  for (const [component, source] of (await prepareNodeDatabasesAndOrder(ctx, node)).databases) {
+    const found = await readSourceKeys(source);
     if (found !== undefined) keys.set(component, found);
   }
-  const parts = listRdsParts(ctx, node);
+  const parts = listRdsPartsWithKeys(ctx, node);
   const unread: UnreadableComponent[] = [];
   for (const part of parts) {
-    const found = await readRdsKeys(ctx, part, read);
+    const found = await readRdsKeys(ctx, part, readSourceKeys);
     if ('why' in found) unread.push(found);
     else keys.set(part.component, found);
   }
   return { keys, inRds: parts.map(({ component }) => component), unread };
 }
 
-function listRdsParts(ctx: Context, node: SetNode): ConfiguredPart[] {
+function listRdsPartsWithKeys(ctx: Context, node: SetNode): ConfiguredPart[] {
   const inRds = listRdsSources(node).map(({ component }) => component);
-  const parts = listConfiguredParts(ctx).filter((part) => part.node === node.name && inRds.includes(part.component));
+  const parts = listConfiguredDatabasesWithInvariants(ctx).filter(
+    (part) => part.node === node.name && inRds.includes(part.component),
+  );
   return parts.filter(({ role }) => !KEYLESS_ROLES.includes(role));
 }
 
 async function readRdsKeys(
   ctx: Context,
   part: ConfiguredPart,
-  read: (source: PostgresSource) => Promise<NodeKeys | undefined>,
+  readSourceKeys: (source: PostgresSource) => Promise<NodeKeys | undefined>,
 ): Promise<NodeKeys | UnreadableComponent> {
   const { component, config } = part;
   const remedy =
@@ -63,9 +69,9 @@ async function readRdsKeys(
       ? `Write \`positions\` for ${component} into the config: the address with which this machine can read its database.`
       : `Correct the name of ${component} in the config, or start its database in RDS.`;
   try {
-    const database = await findRdsDatabase(ctx, part, undefined);
+    const database = await resolveRdsDatabaseOrReason(ctx, part, undefined);
     if (typeof database === 'string') return { component, why: database, remedy };
-    const keys = await read(database.source);
+    const keys = await readSourceKeys(database.source);
     if (keys !== undefined) return keys;
     return {
       component,

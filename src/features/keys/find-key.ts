@@ -2,7 +2,7 @@ import type { SetNode } from '../../config/nodes.ts';
 import { isSetNode } from '../../config/order.ts';
 import { defineError, LedgerholdError } from '../../core/errors.ts';
 import { findKeyHolders, type Holder, type KeysByComponent } from '../../core/rotation/compare.ts';
-import { getNode } from '../shared/config.ts';
+import { requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { type CurrentKeys, readCurrentKeys } from './current-keys.ts';
 
@@ -17,8 +17,12 @@ export interface FoundKey {
 }
 
 /** Finds the node that has a private key whose fingerprint starts with `wanted`. Rejects with `KeyNotFound`. */
-export async function findKey(ctx: Context, wanted: string, name: string | undefined): Promise<FoundKey> {
-  const named = name === undefined ? undefined : getNode(ctx.config, name);
+export async function findNodeHoldingKey(
+  ctx: Context,
+  fingerprintPrefix: string,
+  name: string | undefined,
+): Promise<FoundKey> {
+  const named = name === undefined ? undefined : requireNamedOrOnlyNode(ctx.config, name);
   const nodes = (named === undefined ? ctx.config.nodes : [named]).filter(isSetNode);
   const read = new Map<string, CurrentKeys>();
   const unread: string[] = [];
@@ -32,38 +36,42 @@ export async function findKey(ctx: Context, wanted: string, name: string | undef
     if (keys !== undefined) read.set(node.name, keys);
   }
   const known = new Map([...read].map(([node, { keys }]) => [node, keys]));
-  const holders = findKeyHolders(wanted, known);
+  const holders = findKeyHolders(fingerprintPrefix, known);
   const [first, ...others] = holders;
   if (first === undefined) {
     const [only] = nodes;
     const current = read.get(only?.name ?? '');
     // The key may be in a database in RDS that cannot be read from here.
     if (only !== undefined && current !== undefined && nodes.length === 1 && unread.length === 1)
-      return { node: only, key: wanted, current };
-    throw createNotFoundError(wanted, known, unread);
+      return { node: only, key: fingerprintPrefix, current };
+    throw createNotFoundError(fingerprintPrefix, known, unread);
   }
   if (others.some(({ node, key }) => node !== first.node || key !== first.key))
-    throw createAmbiguousKeyError(wanted, holders);
+    throw createAmbiguousKeyError(fingerprintPrefix, holders);
   const node = nodes.find((each) => each.name === first.node);
   const current = read.get(first.node);
   if (node === undefined || current === undefined) throw new TypeError(`no node ${first.node}`);
   return { node, key: first.key, current };
 }
 
-function createNotFoundError(wanted: string, read: ReadonlyMap<string, KeysByComponent>, unread: readonly string[]) {
+function createNotFoundError(
+  fingerprintPrefix: string,
+  read: ReadonlyMap<string, KeysByComponent>,
+  unread: readonly string[],
+) {
   const places = [...read].flatMap(([node, components]) => [...components.keys()].map((each) => `${node}/${each}`));
   const where = places.length === 0 ? 'no database of the config has keys of Canton' : `not in ${places.join(', ')}`;
   const others = unread.length === 0 ? '' : `; ${unread.join(', ')} could not be asked: name it with --node`;
   return new KeyNotFound(
-    `no node has the private key ${wanted}: ${where}${others}`,
+    `no node has the private key ${fingerprintPrefix}: ${where}${others}`,
     'Nothing was changed. Generate the new key first, and do not revoke the old one. Then run this again.',
   );
 }
 
-function createAmbiguousKeyError(wanted: string, holders: readonly Holder[]) {
+function createAmbiguousKeyError(fingerprintPrefix: string, holders: readonly Holder[]) {
   const places = holders.map(({ node, component, key }) => `${node}/${component} (${key})`);
   return new KeyNotFound(
-    `several places have a private key ${wanted}: ${places.join(', ')}`,
+    `several places have a private key ${fingerprintPrefix}: ${places.join(', ')}`,
     'Nothing was changed. Name the node with --node, or give more digits. Two running nodes must never share keys.',
   );
 }

@@ -3,11 +3,11 @@ import { dirname, relative } from 'node:path';
 import { getErrorCode } from '../../core/errors.ts';
 import type { Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
-import { createKeyFile, createKeyFileSigner, KeyFileUnusable } from '../../local/key-file-signer.ts';
-import { claimVaultFormat } from '../../vault/format.ts';
+import { createKeyFileSigner, generateSigningKeyFile, KeyFileUnusable } from '../../local/key-file-signer.ts';
+import { initOrAssertVaultNetwork } from '../../vault/format.ts';
 import { endorseKey } from '../../vault/trust.ts';
 import type { Context } from '../shared/context.ts';
-import { openVaultSigner } from '../shared/signing-keys.ts';
+import { openSignerAndEndorseEarlierKeys } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openWritableVault } from '../shared/vaults.ts';
 
@@ -32,16 +32,19 @@ export interface SigningKeyResult {
 }
 
 /** Creates the next signing key, and lets both keys endorse each other. Repeatable. Does not change the config. */
-export async function rotateSigningKey(ctx: Context, request: SigningKeyRequest): Promise<SigningKeyResult> {
+export async function createAndEndorseNextSigningKey(
+  ctx: Context,
+  request: SigningKeyRequest,
+): Promise<SigningKeyResult> {
   const vault = await openWritableVault(ctx.config.vault, ctx.path);
   const current = await openCurrentSigner(ctx, vault);
-  const next = await openNextKey(ctx, request);
+  const next = await openOrCreateNextKey(ctx, request);
   const from = await current.fingerprint();
   const to = await next.signer.fingerprint();
   if (from === to) throw new UsageError('the next signing key is the current one', 'Name another key.');
   const publicKey = ctx.path(`public-key-${to.slice(0, 8)}.pem`);
-  await writePublicKey(publicKey, await next.signer.publicKeyPem());
-  await claimVaultFormat(vault, ctx.config.network);
+  await writePublicKeyIfAbsent(publicKey, await next.signer.publicKeyPem());
+  await initOrAssertVaultNetwork(vault, ctx.config.network);
   await endorseKey(vault, current, await next.signer.publicKeyPem());
   // With this signature, the new public key also verifies earlier sets.
   await endorseKey(vault, next.signer, await current.publicKeyPem());
@@ -50,7 +53,7 @@ export async function rotateSigningKey(ctx: Context, request: SigningKeyRequest)
 
 async function openCurrentSigner(ctx: Context, vault: Vault): Promise<Signer> {
   try {
-    return await openVaultSigner(ctx, vault);
+    return await openSignerAndEndorseEarlierKeys(ctx, vault);
   } catch (cause) {
     if (!(cause instanceof KeyFileUnusable)) throw cause;
     const remedy =
@@ -60,7 +63,7 @@ async function openCurrentSigner(ctx: Context, vault: Vault): Promise<Signer> {
   }
 }
 
-async function openNextKey(
+async function openOrCreateNextKey(
   { config: { signing }, path, resolvePath }: Context,
   { keyFile, kms }: SigningKeyRequest,
 ): Promise<{ readonly signer: Signer; readonly signing: string }> {
@@ -70,7 +73,7 @@ async function openNextKey(
   }
   const file =
     keyFile === undefined ? path(getNextKeyFileName(signing.keyFile ?? 'signing-key.pem')) : resolvePath(keyFile);
-  await createKeyFile(file).catch((error: unknown) => {
+  await generateSigningKeyFile(file).catch((error: unknown) => {
     if (!(error instanceof KeyFileUnusable) || getErrorCode(error.cause) !== 'EEXIST') throw error;
   });
   return { signer: await createKeyFileSigner(file), signing: `keyFile: ${JSON.stringify(relative(path('.'), file))}` };
@@ -83,7 +86,7 @@ export function getNextKeyFileName(name: string): string {
 }
 
 /** Does nothing if the file already has this key. Rejects if the file has other content. */
-async function writePublicKey(file: string, pem: string): Promise<void> {
+async function writePublicKeyIfAbsent(file: string, pem: string): Promise<void> {
   try {
     await writeFile(file, pem, { flag: 'wx' });
   } catch (cause) {

@@ -2,10 +2,10 @@ import { isSetNode } from '../../config/order.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { StoredManifest } from '../../vault/manifests.ts';
 import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
-import { getNode } from '../shared/config.ts';
+import { requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { checkRotation, type RotationCheck } from './check-rotation.ts';
+import { type RotationCheck, syncAndVerifyRotationSet } from './check-rotation.ts';
 import { readCurrentKeys } from './current-keys.ts';
 
 export interface RotationStatusRequest {
@@ -20,11 +20,14 @@ export interface RotationStatus {
 }
 
 /** Checks whether the newest set of a rotation still has every key of its node, and is complete in every vault. */
-export async function readRotationStatus(ctx: Context, request: RotationStatusRequest): Promise<RotationStatus> {
-  const node = getNode(ctx.config, request.node);
+export async function recheckNewestRotationSet(ctx: Context, request: RotationStatusRequest): Promise<RotationStatus> {
+  const node = requireNamedOrOnlyNode(ctx.config, request.node);
   if (!isSetNode(node)) throw new UsageError(`${node.name} has no keys to rotate`, 'Name a node of Canton or Splice.');
   const set = await findNewestRotationSet(await ctx.openVault(), node.name);
-  return { node: node.name, check: set && (await checkRotation(ctx, node, set, await readCurrentKeys(ctx, node))) };
+  return {
+    node: node.name,
+    check: set && (await syncAndVerifyRotationSet(ctx, node, set, await readCurrentKeys(ctx, node))),
+  };
 }
 
 async function findNewestRotationSet(vault: Vault, node: string): Promise<StoredManifest | undefined> {

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { open, rm } from 'node:fs/promises';
 import { connect } from 'node:tls';
 import { OtherReplica, TargetAway } from './errors.ts';
-import { createTlsCredentials, getPeerPin } from './identity.ts';
+import { createSelfSignedTlsCredentials, getPeerPin } from './identity.ts';
 import type { NewestState, NodeReport, ReplicaStatus, Target, Write } from './ports.ts';
 import { RequestChannel } from './request-channel.ts';
 import { packStatements } from './statements.ts';
@@ -58,7 +58,7 @@ export async function connectReplica(options: ReplicaOptions): Promise<Replica> 
   const socket = connect({
     host,
     port,
-    ...createTlsCredentials(key),
+    ...createSelfSignedTlsCredentials(key),
     rejectUnauthorized: false,
     minVersion: 'TLSv1.3',
   });
@@ -77,7 +77,7 @@ export async function connectReplica(options: ReplicaOptions): Promise<Replica> 
       await channel.request(encodeFrame(KIND.append, encodeUint32(version), packStatements(statements)), KIND.done);
     },
     status: async () => parseJsonBody(await channel.request(encodeFrame(KIND.status), KIND.document)),
-    report: (report) => sendReport(channel, report),
+    report: (report) => sendNodeReportIfSupported(channel, report),
     takeOver: async () => (await channel.request(encodeFrame(KIND.takeOver, Buffer.of(1)), KIND.number)).readUInt32BE(),
     allowSpool: async () => {
       await channel.request(encodeFrame(KIND.allowSpool), KIND.done);
@@ -94,7 +94,7 @@ export async function connectReplica(options: ReplicaOptions): Promise<Replica> 
 const parseOptionalUint32 = (body: Buffer): number | undefined => (body.length === 0 ? undefined : body.readUInt32BE());
 const parseJsonBody = <Document>(body: Buffer): Document => JSON.parse(body.toString()) as Document;
 
-async function sendReport(channel: RequestChannel, report: NodeReport): Promise<void> {
+async function sendNodeReportIfSupported(channel: RequestChannel, report: NodeReport): Promise<void> {
   try {
     await channel.request(encodeFrame(KIND.report, Buffer.from(JSON.stringify(report))), KIND.done);
   } catch (error) {
@@ -112,12 +112,13 @@ async function downloadDatabase(channel: RequestChannel, path: string): Promise<
       const position = Buffer.alloc(8);
       position.writeBigUInt64BE(BigInt(at));
       const chunk = await channel.request(encodeFrame(KIND.read, position), KIND.chunk);
-      if (chunk.length === 0) throw channel.end('has sent an incomplete database');
+      if (chunk.length === 0) throw channel.destroyAndRejectPending('has sent an incomplete database');
       await file.writeFile(chunk);
       hash.update(chunk);
       at += chunk.length;
     }
-    if (hash.digest('hex') !== state.sha256) throw channel.end('has sent a database that does not match its checksum');
+    if (hash.digest('hex') !== state.sha256)
+      throw channel.destroyAndRejectPending('has sent a database that does not match its checksum');
     await file.sync();
     return state;
   } catch (error) {

@@ -9,7 +9,7 @@ export interface DatabaseVars {
 }
 
 /** Undefined if the file is missing, is not a lightningd database, or has a journal that needs a rollback. */
-export function readDatabaseVars(file: string): DatabaseVars | undefined {
+export function tryReadVersionAndNodeId(file: string): DatabaseVars | undefined {
   try {
     using database = new DatabaseSync(file, { readOnly: true });
     const select = database.prepare('SELECT * FROM vars WHERE name = ?');
@@ -26,9 +26,9 @@ export function readDatabaseVars(file: string): DatabaseVars | undefined {
 const INSERTS_NODE_ID = /^\s*INSERT INTO vars\b[^']*'node_id'[^']*x'([0-9a-f]+)'/i;
 
 /** Returns the node id that these packed statements insert into a new database, or undefined for any other write. */
-export function findNodeId(packed: Buffer): string | undefined {
-  if (!packed.includes("'node_id'")) return undefined;
-  return unpackStatements(packed)
+export function findInsertedNodeId(packedStatements: Buffer): string | undefined {
+  if (!packedStatements.includes("'node_id'")) return undefined;
+  return unpackStatements(packedStatements)
     .map((statement) => INSERTS_NODE_ID.exec(statement)?.[1]?.toLowerCase())
     .find((id) => id !== undefined);
 }

@@ -6,7 +6,7 @@ import { findDifferentTable, iterateRows, type Row } from './log/compare.ts';
  * Describes the first table and row that differ between two databases, such as `channels, where id = 7`. Only primary
  * key values are shown. Returns undefined if all rows are equal.
  */
-export function findDifferentRow(file: string, other: string): string | undefined {
+export function describeFirstDifferingRow(file: string, other: string): string | undefined {
   const table = findDifferentTable(file, other);
   if (table === undefined) return undefined;
   using one = new DatabaseSync(file, { readOnly: true });

@@ -23,7 +23,7 @@ export function generatePrivateKey(): string {
 }
 
 /** The pin that identifies a private key to the peer: the SHA-256 of its public key. */
-export const computePin = (privateKeyPem: string): Sha256 =>
+export const computePublicKeyPin = (privateKeyPem: string): Sha256 =>
   hashPublicKey(createPublicKey(createPrivateKey(privateKeyPem)));
 
 /** Undefined if the peer presented no certificate. */
@@ -38,7 +38,7 @@ const hashPublicKey = (key: KeyObject): Sha256 => sha256(key.export({ type: 'spk
  * Wraps the key in a self-signed certificate, which TLS requires. Peers compare only the key, so the certificate is
  * created at each start, and its name and validity dates do not matter.
  */
-export function createTlsCredentials(privateKeyPem: string): Credentials {
+export function createSelfSignedTlsCredentials(privateKeyPem: string): Credentials {
   const privateKey = createPrivateKey(privateKeyPem);
   const publicKey = createPublicKey(privateKey).export({ type: 'spki', format: 'der' });
   const algorithm = encodeSequence(OID.ecdsaWithSha256);

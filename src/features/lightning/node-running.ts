@@ -5,9 +5,9 @@ import { join } from 'node:path';
 export const isNodeRunning = (folder: string): Promise<boolean> =>
   new Promise((resolve) => {
     const socket = createConnection(join(folder, 'lightning-rpc'));
-    const end = (isListening: boolean) => {
+    const closeSocketAndResolve = (isListening: boolean) => {
       socket.destroy();
       resolve(isListening);
     };
-    socket.once('connect', () => end(true)).once('error', () => end(false));
+    socket.once('connect', () => closeSocketAndResolve(true)).once('error', () => closeSocketAndResolve(false));
   });

@@ -26,17 +26,20 @@ export class RequestChannel {
     this.#name = name;
     socket.setNoDelay(true).setKeepAlive(true, timeoutMs).setTimeout(timeoutMs);
     this.opened = new Promise((resolve, reject) => {
-      socket.once('secureConnect', resolve).once('close', () => reject(this.end('has closed the connection')));
+      socket
+        .once('secureConnect', resolve)
+        .once('close', () => reject(this.destroyAndRejectPending('has closed the connection')));
     });
     this.opened.catch(() => undefined);
     this.ended = new Promise((resolve) => socket.once('close', () => resolve()));
     socket
       .on('data', (chunk: Buffer) => this.#onData(chunk))
-      .on('error', (error) => this.end(`cannot be reached: ${getErrorMessage(error)}`))
+      .on('error', (error) => this.destroyAndRejectPending(`cannot be reached: ${getErrorMessage(error)}`))
       .on('timeout', () => {
-        if (this.#pending.length > 0 || socket.connecting) this.end(`has not answered for ${timeoutMs / 1000} s`);
+        if (this.#pending.length > 0 || socket.connecting)
+          this.destroyAndRejectPending(`has not answered for ${timeoutMs / 1000} s`);
       })
-      .once('close', () => this.end('has closed the connection'));
+      .once('close', () => this.destroyAndRejectPending('has closed the connection'));
   }
 
   /** Sends a request and resolves to the body of the response, which must be of the given `kind`. */
@@ -49,7 +52,7 @@ export class RequestChannel {
   }
 
   /** Destroys the connection and rejects all pending requests. Returns the error so that the caller can throw it. */
-  end(reason: string): TargetAway {
+  destroyAndRejectPending(reason: string): TargetAway {
     this.#closeError ??= new TargetAway(`${this.#name} ${reason}`, 'Check that it runs and can be reached from here.');
     this.#socket.destroy();
     for (const { reject } of this.#pending.splice(0)) reject(this.#closeError);
@@ -66,7 +69,7 @@ export class RequestChannel {
     try {
       for (const frame of this.#frames.decode(chunk)) this.#onFrame(frame);
     } catch (error) {
-      this.end(`does not speak this protocol: ${getErrorMessage(error)}`);
+      this.destroyAndRejectPending(`does not speak this protocol: ${getErrorMessage(error)}`);
     }
   }
 

@@ -27,7 +27,7 @@ export function unpackStatements(packed: Buffer): string[] {
 }
 
 /** Whether all statements are PRAGMAs, which change a connection's settings but not the database. */
-export function arePragmas(packed: Buffer): boolean {
+export function areAllStatementsPragmas(packed: Buffer): boolean {
   const isPragma = (statement: string) => /^\s*PRAGMA\b/i.test(statement);
   return isPragma(packed.toString('latin1', 4, 64)) && unpackStatements(packed).every(isPragma);
 }

@@ -1,13 +1,13 @@
 import { MemberId } from '../../core/members/members.ts';
-import { checkMember } from '../../vault/members/check.ts';
+import { checkDestinationAndRecordResult } from '../../vault/members/check.ts';
 import { readMember, registerDestination } from '../../vault/members/members.ts';
 import type { Context } from '../shared/context.ts';
-import { openDeployedDelivery } from './deployed-delivery.ts';
-import { assertSeparateFolder } from './folders.ts';
+import { openAwsDeliveryIfDeployed } from './deployed-delivery.ts';
+import { assertNoVaultOrMemberFolderOverlap } from './folders.ts';
 import { hasPassedCheck, type MemberResult, toCheckStartedResult, toMemberResult } from './member-result.ts';
-import { openRegistry } from './registry.ts';
+import { openOrInitializeMemberRegistry } from './registry.ts';
 import { type DestinationOptions, resolveDestination } from './resolve-destination.ts';
-import { applyAction, enableDeliveries } from './update.ts';
+import { enableDeliveries, storeMemberAction } from './update.ts';
 
 export interface AddMemberRequest extends DestinationOptions {
   readonly member: string;
@@ -19,22 +19,22 @@ export interface AddMemberRequest extends DestinationOptions {
 }
 
 /** Registers or changes a member's destination and checks it. If only AWS can reach it, starts the check there. */
-export async function addMember(ctx: Context, request: AddMemberRequest): Promise<MemberResult> {
+export async function registerAndCheckMember(ctx: Context, request: AddMemberRequest): Promise<MemberResult> {
   const { member: id, deliver, again, chainFiles, ...options } = request;
-  const registry = await openRegistry(ctx);
+  const registry = await openOrInitializeMemberRegistry(ctx);
   const reusesDestination = again === true && Object.keys(options).length === 0 && MemberId.safeParse(id).success;
   const previous = reusesDestination ? (await readMember(registry.vault, id))?.value.destination : undefined;
   const destination = previous ?? resolveDestination(ctx, id, options);
-  if (destination.kind === 'folder') await assertSeparateFolder(registry, id, destination.path);
+  if (destination.kind === 'folder') await assertNoVaultOrMemberFolderOverlap(registry, id, destination.path);
   let member = await registerDestination(registry, id, destination, again);
-  if (chainFiles !== undefined) member = await applyAction(registry, member, { what: 'set', chainFiles });
-  const deployed = await openDeployedDelivery(registry);
+  if (chainFiles !== undefined) member = await storeMemberAction(registry, member, { what: 'set', chainFiles });
+  const deployed = await openAwsDeliveryIfDeployed(registry);
   if (deployed?.serves(member) === true) {
-    member = await applyAction(registry, member, { what: 'ask' });
+    member = await storeMemberAction(registry, member, { what: 'ask' });
     if (deliver === true) member = await enableDeliveries(registry, member);
     return toCheckStartedResult(registry, member, await deployed.start(member));
   }
-  member = await checkMember(registry, member);
+  member = await checkDestinationAndRecordResult(registry, member);
   if (deliver === true && hasPassedCheck(member)) member = await enableDeliveries(registry, member);
   return toMemberResult(registry, member);
 }

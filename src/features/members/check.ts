@@ -1,12 +1,12 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Member } from '../../core/members/members.ts';
-import { checkMember } from '../../vault/members/check.ts';
+import { checkDestinationAndRecordResult } from '../../vault/members/check.ts';
 import { readMembers, type UnreadableMember } from '../../vault/members/members.ts';
 import type { Context } from '../shared/context.ts';
-import { openDeployedDelivery } from './deployed-delivery.ts';
+import { openAwsDeliveryIfDeployed } from './deployed-delivery.ts';
 import { hasPassedCheck } from './member-result.ts';
-import { type OpenRegistry, openRegistry, requireMember } from './registry.ts';
-import { applyAction } from './update.ts';
+import { type OpenRegistry, openOrInitializeMemberRegistry, requireMember } from './registry.ts';
+import { storeMemberAction } from './update.ts';
 
 export interface CheckMembersRequest {
   /** Default: all members that have not left. */
@@ -24,35 +24,35 @@ export interface MemberChecks {
 }
 
 /** Tests the members' destinations. Rejects if a member is named and cannot be reached. */
-export async function checkMembers(ctx: Context, { member: id }: CheckMembersRequest): Promise<MemberChecks> {
-  const registry = await openRegistry(ctx);
-  const { members, unreadable } = await selectMembers(registry, id);
+export async function testMemberDestinations(ctx: Context, { member: id }: CheckMembersRequest): Promise<MemberChecks> {
+  const registry = await openOrInitializeMemberRegistry(ctx);
+  const { members, unreadable } = await readNamedOrCurrentMembers(registry, id);
   const registered = members.filter(({ destination }) => destination !== null);
-  const deployed = await openDeployedDelivery(registry);
+  const deployed = await openAwsDeliveryIfDeployed(registry);
   const onAws = registered.filter((member) => deployed?.serves(member) === true);
-  for (const member of onAws) await applyAction(registry, member, { what: 'ask' });
+  for (const member of onAws) await storeMemberAction(registry, member, { what: 'ask' });
   if (onAws.length > 0) await deployed?.start();
   const checked: Member[] = [];
   const unreachable: UnreadableMember[] = [];
   for (const member of registered.filter((each) => !onAws.includes(each))) {
     try {
-      checked.push(await checkMember(registry, member));
+      checked.push(await checkDestinationAndRecordResult(registry, member));
     } catch (error) {
       if (id !== undefined || !(error instanceof LedgerholdError)) throw error;
       unreachable.push({ id: member.member, fault: error });
     }
   }
   const result = { checked, started: onAws.map(({ member }) => member), unchecked: [...unreachable, ...unreadable] };
-  return { status: getStatus(result), ...result };
+  return { status: getOverallCheckStatus(result), ...result };
 }
 
-async function selectMembers(registry: OpenRegistry, id: string | undefined) {
+async function readNamedOrCurrentMembers(registry: OpenRegistry, id: string | undefined) {
   if (id !== undefined) return { members: [await requireMember(registry, id)], unreadable: [] };
   const { members, unreadable } = await readMembers(registry.vault);
   return { members: members.map(({ value }) => value).filter(({ state }) => state !== 'left'), unreadable };
 }
 
-function getStatus({ checked, started, unchecked }: Omit<MemberChecks, 'status'>): MemberChecks['status'] {
+function getOverallCheckStatus({ checked, started, unchecked }: Omit<MemberChecks, 'status'>): MemberChecks['status'] {
   if (!checked.every(hasPassedCheck)) return 'CHECK_FAILED';
   if (unchecked.length > 0) return 'NOT_CHECKED';
   return started.length > 0 ? 'CHECK_ASKED' : 'CHECKED';

@@ -1,13 +1,13 @@
 import { READ_BACK_FAULTS } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
 import type { Context } from '../shared/context.ts';
-import { listKeyWarnings } from '../shared/signing-keys.ts';
+import { listSigningKeyWarnings } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { openDeployedDelivery } from './deployed-delivery.ts';
+import { openAwsDeliveryIfDeployed } from './deployed-delivery.ts';
 import { isMemberDisabled } from './disabled.ts';
-import { deliverLocally, type LocalDelivery, recheckMissingDisks } from './local-delivery.ts';
-import { openRegistry, requireMember } from './registry.ts';
-import { applyAction } from './update.ts';
+import { deliverLocally, type LocalDelivery, resumeMembersWhoseDiskReturned } from './local-delivery.ts';
+import { openOrInitializeMemberRegistry, requireMember } from './registry.ts';
+import { storeMemberAction } from './update.ts';
 
 export interface DeliverRequest {
   /** Default: every member that is a backup target. */
@@ -32,33 +32,33 @@ export type DeliverResult = DeliveryStarted | DeliveryFinished;
 
 /** Delivers the chain files that the members' receipts do not list yet. */
 export async function deliverToMembers(ctx: Context, request: DeliverRequest): Promise<DeliverResult> {
-  const registry = await openRegistry(ctx);
+  const registry = await openOrInitializeMemberRegistry(ctx);
   const only = request.member === undefined ? undefined : await requireMember(registry, request.member);
   if (only !== undefined && isMemberDisabled(ctx.config, only)) {
     const message = `${only.member} is disabled in the configuration (enabled: false)`;
     throw new UsageError(message, 'Remove that to deliver to it.');
   }
-  const deployed = await openDeployedDelivery(registry);
+  const deployed = await openAwsDeliveryIfDeployed(registry);
   if (only !== undefined && deployed?.serves(only) === true) {
     // Requesting a check makes a failed member due at once.
-    if (only.state === 'degraded') await applyAction(registry, only, { what: 'ask' });
+    if (only.state === 'degraded') await storeMemberAction(registry, only, { what: 'ask' });
     // An execution with a new name also finds the files that were sealed since the member last changed.
     return { status: 'STARTED', execution: await deployed.start(), member: only.member };
   }
-  const warnings = await listKeyWarnings(ctx);
+  const warnings = await listSigningKeyWarnings(ctx);
   for (const message of warnings) ctx.report({ type: 'warning', message });
   const isSelected = (member: Member) => only === undefined || member.member === only.member;
-  await recheckMissingDisks(registry, isSelected);
+  await resumeMembersWhoseDiskReturned(registry, isSelected);
   const all = await deliverLocally(ctx, registry, { takes: isSelected, now: only !== undefined });
   const local = only === undefined ? all : { ...all, unreadable: [] };
   const execution = only === undefined ? await deployed?.start() : undefined;
   const isEmpty = local.ends.length + local.unreadable.length + local.damages.length === 0;
   if (execution !== undefined && isEmpty) return { status: 'STARTED', execution };
-  return { status: getStatus(local), ...local, warnings, execution };
+  return { status: getWorstDeliveryStatus(local), ...local, warnings, execution };
 }
 
 /** The worst outcome decides. Paused deliveries are not a failure. */
-function getStatus({ ends, unreadable, damages }: LocalDelivery): DeliveryFinished['status'] {
+function getWorstDeliveryStatus({ ends, unreadable, damages }: LocalDelivery): DeliveryFinished['status'] {
   if (unreadable.length + damages.length > 0) return 'DAMAGED';
   if (ends.some(({ fault }) => READ_BACK_FAULTS.includes(fault?.name ?? ''))) return 'TAMPERED';
   const outcomes = ends.map(({ outcome }) => outcome).filter((outcome) => outcome !== 'off');

@@ -1,6 +1,6 @@
-import { buildMemberExecutionName, getDeliveryMachineName } from '../../core/deployed-names.ts';
+import { buildMemberExecutionName, getDeliveryDispatchMachineName } from '../../core/deployed-names.ts';
 import { buildExecutionArn, buildExecutionName, ExecutionNameTaken } from '../../core/executions.ts';
-import { isOnAws } from '../../core/members/destination.ts';
+import { isAwsBucketDestination } from '../../core/members/destination.ts';
 import type { Member } from '../../core/members/members.ts';
 import type { OpenRegistry } from './registry.ts';
 
@@ -16,17 +16,17 @@ export interface DeployedDelivery {
 }
 
 /** Undefined if the network is not deployed. Makes no network calls. */
-export async function openDeployedDelivery({
+export async function openAwsDeliveryIfDeployed({
   ctx: { config },
   clock,
 }: Pick<OpenRegistry, 'ctx' | 'clock'>): Promise<DeployedDelivery | undefined> {
   const { aws, network } = config;
   if (aws === undefined) return undefined;
-  const { openExecutions } = await import('../../aws/executions.ts');
-  const machine = getDeliveryMachineName(network);
-  const executions = openExecutions(aws, machine);
+  const { createDeploymentExecutionsClient } = await import('../../aws/executions.ts');
+  const machine = getDeliveryDispatchMachineName(network);
+  const executions = createDeploymentExecutionsClient(aws, machine);
   return {
-    serves: ({ destination }) => isOnAws(destination),
+    serves: ({ destination }) => isAwsBucketDestination(destination),
     start: async (changed) => {
       const now = clock.now();
       if (changed === undefined) return executions.start(buildExecutionName('by', 'hand', now), {});

@@ -5,13 +5,17 @@ import { UsageError } from '../shared/usage-error.ts';
 import type { OpenRegistry } from './registry.ts';
 
 /** Rejects with `UsageError` if a member's folder contains, or is inside, a vault or another member's folder. */
-export async function assertSeparateFolder({ vault, ctx }: OpenRegistry, id: string, folder: string): Promise<void> {
+export async function assertNoVaultOrMemberFolderOverlap(
+  { vault, ctx }: OpenRegistry,
+  id: string,
+  folder: string,
+): Promise<void> {
   const realFolder = await resolveRealPath(folder);
   const { config, path } = ctx;
   for (const each of [config.vault.folder, config.secondVault?.folder]) {
     if (each === undefined) continue;
     const vaultFolder = await resolveRealPath(path(each));
-    if (isSubpath(realFolder, vaultFolder) || isSubpath(vaultFolder, realFolder)) {
+    if (isSameOrSubpath(realFolder, vaultFolder) || isSameOrSubpath(vaultFolder, realFolder)) {
       throw new UsageError(`${folder} and the vault ${vaultFolder} are one inside the other`, 'Use separate folders.');
     }
   }
@@ -19,11 +23,11 @@ export async function assertSeparateFolder({ vault, ctx }: OpenRegistry, id: str
     const { member, state, destination } = value;
     if (member === id || state === 'left' || destination?.kind !== 'folder') continue;
     const otherFolder = await resolveRealPath(destination.path);
-    if (!isSubpath(realFolder, otherFolder) && !isSubpath(otherFolder, realFolder)) continue;
+    if (!isSameOrSubpath(realFolder, otherFolder) && !isSameOrSubpath(otherFolder, realFolder)) continue;
     const relation = otherFolder === realFolder ? 'is the folder of' : 'is inside the folder of, or contains that of,';
     throw new UsageError(`${folder} ${relation} ${member}`, 'Give each member a separate folder.');
   }
 }
 
-const isSubpath = (inner: string, outer: string): boolean =>
+const isSameOrSubpath = (inner: string, outer: string): boolean =>
   inner === outer || inner.startsWith(outer.endsWith(sep) ? outer : `${outer}${sep}`);

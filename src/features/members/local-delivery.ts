@@ -3,18 +3,23 @@ import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
 import type { Deliverable } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
-import { recheckMissingDisk } from '../../vault/members/check.ts';
-import { type DeliverOptions, type DeliverPorts, type DeliveryEnd, deliverAll } from '../../vault/members/deliver.ts';
+import { recheckMemberIfDiskReturned } from '../../vault/members/check.ts';
+import {
+  type DeliverOptions,
+  type DeliverPorts,
+  type DeliveryResult,
+  deliverToMembers,
+} from '../../vault/members/deliver.ts';
 import { isDamageError } from '../../vault/members/deliverables.ts';
 import { readMembers, type UnreadableMember } from '../../vault/members/members.ts';
 import type { BaseContext } from '../shared/context.ts';
-import { openVaultSigner } from '../shared/signing-keys.ts';
-import { openDeployedDelivery } from './deployed-delivery.ts';
+import { openSignerAndEndorseEarlierKeys } from '../shared/signing-keys.ts';
+import { openAwsDeliveryIfDeployed } from './deployed-delivery.ts';
 import { isMemberDisabled } from './disabled.ts';
 import type { OpenRegistry } from './registry.ts';
 
 export interface LocalDelivery {
-  readonly ends: readonly DeliveryEnd[];
+  readonly ends: readonly DeliveryResult[];
   readonly unreadable: readonly UnreadableMember[];
   /** Damage to a chain or to receipts. Everything else was delivered. */
   readonly damages: readonly LedgerholdError[];
@@ -31,28 +36,31 @@ export async function deliverLocally(
   registry: OpenRegistry,
   { takes = () => true, now = false, ...callbacks }: LocalDeliveryOptions = {},
 ): Promise<LocalDelivery> {
-  const signer = await openVaultSigner(registry.ctx, registry.vault);
+  const signer = await openSignerAndEndorseEarlierKeys(registry.ctx, registry.vault);
   const { members, unreadable } = await readMembers(registry.vault);
-  const selected = (await listLocalMembers(registry, members)).filter(takes);
+  const selected = (await listMembersServedByThisMachine(registry, members)).filter(takes);
   const ports = { ...registry, signer, signal, onObject: createProgressReporter(report), ...callbacks };
-  const { ends, failures } = await deliverAll(ports, selected, { now });
+  const { ends, failures } = await deliverToMembers(ports, selected, { now });
   const others = failures.filter((error) => !isDamageError(error));
   if (others.length > 0) throw others[0];
   return { ends, unreadable, damages: failures.filter(isDamageError) };
 }
 
 /** Resumes members whose missing disk is back. A failed check changes nothing, and does not stop the others. */
-export async function recheckMissingDisks(registry: OpenRegistry, takes: (member: Member) => boolean): Promise<void> {
-  const members = await listLocalMembers(registry, (await readMembers(registry.vault)).members);
-  await Promise.allSettled(members.filter(takes).map((member) => recheckMissingDisk(registry, member)));
+export async function resumeMembersWhoseDiskReturned(
+  registry: OpenRegistry,
+  takes: (member: Member) => boolean,
+): Promise<void> {
+  const members = await listMembersServedByThisMachine(registry, (await readMembers(registry.vault)).members);
+  await Promise.allSettled(members.filter(takes).map((member) => recheckMemberIfDiskReturned(registry, member)));
 }
 
 /** The members that this machine delivers to: those that are enabled and that the deployed workflow does not serve. */
-export async function listLocalMembers(
+export async function listMembersServedByThisMachine(
   registry: OpenRegistry,
   members: readonly { readonly value: Member }[],
 ): Promise<Member[]> {
-  const deployed = await openDeployedDelivery(registry);
+  const deployed = await openAwsDeliveryIfDeployed(registry);
   return members
     .map(({ value }) => value)
     .filter((member) => deployed?.serves(member) !== true && !isMemberDisabled(registry.ctx.config, member));

@@ -1,8 +1,8 @@
-import { getRegionForNames } from '../../config/named-region.ts';
+import { getRegionIfUsedInNames } from '../../config/named-region.ts';
 import type { Config } from '../../config/schema.ts';
 import {
-  createAnotherOwnerFault,
-  createMissingRoleDestination,
+  createAccountMismatchFault,
+  createDestinationFailingWithMissingRole,
   createRefusingDestination,
 } from '../../core/members/destinations-on-aws.ts';
 import { buildDeliveryRoleArn } from '../../core/members/policy.ts';
@@ -31,13 +31,13 @@ export async function createDestinationOpener(
     if (listed !== undefined && 'account' in listed && listed.account !== destination.account) {
       return createRefusingDestination(
         `the destination of ${member}`,
-        createAnotherOwnerFault(member, destination.account),
+        createAccountMismatchFault(member, destination.account),
       );
     }
     const address = { destination, network, member, wasSound };
     if (destination.endpoint !== undefined) return openS3Destination(address, clock);
-    const operatorAccount = getOperatorAccount(config);
-    if (operatorAccount === undefined) return createMissingRoleDestination(member);
+    const operatorAccount = getOperatorAwsAccount(config);
+    if (operatorAccount === undefined) return createDestinationFailingWithMissingRole(member);
     // Only S3 on AWS can copy without overwriting. For other servers, this process uploads the bytes.
     const copySource = s3 !== undefined && s3.endpoint === undefined ? s3 : undefined;
     // The KMS key of the vault's bucket is unknown here, so allow any: the role's own policy limits it.
@@ -46,7 +46,7 @@ export async function createDestinationOpener(
     const roleArn = buildDeliveryRoleArn({
       network,
       operatorAccount,
-      operatorRegion: getRegionForNames(config),
+      operatorRegion: getRegionIfUsedInNames(config),
       partition,
     });
     return openS3Destination({ ...address, roleArn, ...(source && { source }) }, clock);
@@ -54,7 +54,7 @@ export async function createDestinationOpener(
 }
 
 /** The AWS account of the delivery role: the deployed network's account, or else the account of the vault's bucket. */
-export const getOperatorAccount = ({ aws, vault: { s3 } }: Config): string | undefined =>
+export const getOperatorAwsAccount = ({ aws, vault: { s3 } }: Config): string | undefined =>
   aws?.account ?? (s3?.endpoint === undefined ? s3?.account : undefined);
 
 /** The AWS partition of the delivery role. China and GovCloud are separate partitions. */

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import type { DeliveryReceipt } from '../../core/members/delivery.ts';
 import type { ReadBack } from '../../core/members/read-back.ts';
 import { getSignatureKey } from '../../vault/layout.ts';
-import { readDeliveryReceipts } from '../../vault/members/deliveries.ts';
+import { readDeliveryReceiptsNewestFirst } from '../../vault/members/deliveries.ts';
 import {
   findNewestDocumentSeq,
   PROOFS,
@@ -12,7 +12,7 @@ import {
 } from '../../vault/members/documents.ts';
 import type { Context } from '../shared/context.ts';
 import { FileExists, FileNotWritten, writeNewFile } from '../shared/new-file.ts';
-import { openRegistry, requireMember } from './registry.ts';
+import { openOrInitializeMemberRegistry, requireMember } from './registry.ts';
 
 export interface ReceiptsRequest {
   readonly member: string;
@@ -31,25 +31,28 @@ export interface MemberReceipts {
 }
 
 /** Reads a member's signed delivery receipts and read-back proofs, oldest first. Rejects with `NotADocument`. */
-export async function exportReceipts(ctx: Context, request: ReceiptsRequest): Promise<MemberReceipts> {
-  const registry = await openRegistry(ctx);
+export async function readAndOptionallySaveReceipts(ctx: Context, request: ReceiptsRequest): Promise<MemberReceipts> {
+  const registry = await openOrInitializeMemberRegistry(ctx);
   const { vault } = registry;
   const { member } = await requireMember(registry, request.member);
-  const receipts = (await Array.fromAsync(readDeliveryReceipts(vault, member))).reverse();
+  const receipts = (await Array.fromAsync(readDeliveryReceiptsNewestFirst(vault, member))).reverse();
   const last = await findNewestDocumentSeq(vault, PROOFS, member);
   const proofs = await Array.fromAsync(readSignedDocuments(vault, PROOFS, member, { after: 0, last }));
   const folder = request.folder === undefined ? undefined : ctx.resolvePath(request.folder);
   if (folder !== undefined) {
-    await writeDocuments(folder, receipts);
-    if (proofs.length > 0) await writeDocuments(join(folder, 'proofs'), proofs);
+    await writeDocumentsAndSignatures(folder, receipts);
+    if (proofs.length > 0) await writeDocumentsAndSignatures(join(folder, 'proofs'), proofs);
   }
   const objects = receipts.reduce((sum, { value }) => sum + value.delivered.length, 0);
   return { member, receipts, proofs, objects, folder };
 }
 
 /** Writes each document and signature under its base name. Skips identical files. Rejects like `writeNewFile`. */
-async function writeDocuments(folder: string, documents: readonly SignedDocument<unknown>[]): Promise<void> {
-  await createFolder(folder).catch((cause: unknown) => {
+async function writeDocumentsAndSignatures(
+  folder: string,
+  documents: readonly SignedDocument<unknown>[],
+): Promise<void> {
+  await createFolderAndParents(folder).catch((cause: unknown) => {
     throw new FileNotWritten(`${folder} cannot be created`, 'Name another folder with --out.', { cause });
   });
   const files = documents.flatMap(({ key, sha256, bytes, signature }) => [
@@ -67,14 +70,14 @@ async function writeDocuments(folder: string, documents: readonly SignedDocument
 }
 
 /** Creates a folder and its parents. Node's recursive `mkdir` hangs below a folder such as `/proc`. */
-async function createFolder(folder: string): Promise<void> {
+async function createFolderAndParents(folder: string): Promise<void> {
   const wasParentMissing = await mkdir(folder).then(
     () => false,
     async (error: NodeJS.ErrnoException) => {
       if (error.code === 'EEXIST' && (await lstat(folder)).isDirectory()) return false;
       const parent = dirname(folder);
       if (error.code !== 'ENOENT' || (await lstat(parent).catch(() => undefined)) !== undefined) throw error;
-      await createFolder(parent);
+      await createFolderAndParents(parent);
       return true;
     },
   );

@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { type Member, MemberId } from '../../core/members/members.ts';
 import type { Vault } from '../../core/vault.ts';
-import { claimVaultFormat } from '../../vault/format.ts';
+import { initOrAssertVaultNetwork } from '../../vault/format.ts';
 import type { CheckPorts } from '../../vault/members/check.ts';
 import { readMember } from '../../vault/members/members.ts';
 import type { Context } from '../shared/context.ts';
@@ -16,10 +16,10 @@ export interface OpenRegistry extends CheckPorts {
 }
 
 /** Opens the config's vault for writing, and initializes it if it is new. */
-export async function openRegistry(ctx: Context): Promise<OpenRegistry> {
+export async function openOrInitializeMemberRegistry(ctx: Context): Promise<OpenRegistry> {
   const { actor, clock, signal, config, path } = ctx;
   const vault = await openWritableVault(config.vault, path);
-  await claimVaultFormat(vault, config.network);
+  await initOrAssertVaultNetwork(vault, config.network);
   return {
     ctx,
     vault,

@@ -34,7 +34,7 @@ export function resolveDestination(ctx: LoadedConfig, id: string, options: Desti
     throw new UsageError(`--folder and --${flag} are given together`, remedy);
   }
   if (options.folder === '') throw new UsageError('--folder is empty', 'Name the folder for the files.');
-  if (options.endpoint !== undefined) assertValidEndpoint(options.endpoint);
+  if (options.endpoint !== undefined) assertEndpointIsBareOrigin(options.endpoint);
   const listed = config.members?.find((each) => each.id === id);
   const { folder, bucket, region, account, kmsKey, endpoint } = { ...listed, ...options };
   const folderPath = options.bucket === undefined ? (options.folder ?? folder) : undefined;
@@ -60,21 +60,21 @@ export function resolveDestination(ctx: LoadedConfig, id: string, options: Desti
     ...(endpoint && { endpoint }),
   };
   const { data, error } = MemberDestination.safeParse(candidate);
-  if (data?.kind === 'bucket') assertUsableBucket(ctx, data);
+  if (data?.kind === 'bucket') assertNotVaultBucketOrOtherPartition(ctx, data);
   if (data !== undefined) return data;
   const issues = error?.issues.map(({ path: at, message }) => `--${at.join('.')}: ${message}`).join('; ');
   throw new UsageError(`${id} cannot have this bucket: ${issues}`, 'Correct it.');
 }
 
 /** Throws `UsageError` for a vault's own bucket, and for one in another AWS partition. The API refuses both, too. */
-function assertUsableBucket(
+function assertNotVaultBucketOrOtherPartition(
   { config, secrets: { env } }: LoadedConfig,
   { bucket, region, endpoint }: BucketDestination,
 ): void {
-  const resolveServer = (given: string | undefined): string =>
-    normalizeServerUrl(given ?? env['AWS_ENDPOINT_URL_S3'] ?? env['AWS_ENDPOINT_URL'] ?? '') ?? 'AWS';
+  const resolveS3EndpointOrAws = (endpointUrl: string | undefined): string =>
+    normalizeServerUrl(endpointUrl ?? env['AWS_ENDPOINT_URL_S3'] ?? env['AWS_ENDPOINT_URL'] ?? '') ?? 'AWS';
   for (const { s3 } of [config.vault, config.secondVault ?? {}]) {
-    if (s3?.bucket !== bucket || resolveServer(s3.endpoint) !== resolveServer(endpoint)) continue;
+    if (s3?.bucket !== bucket || resolveS3EndpointOrAws(s3.endpoint) !== resolveS3EndpointOrAws(endpoint)) continue;
     throw new UsageError(`${bucket} is a vault's own bucket`, 'Name a bucket that belongs to the member.');
   }
   const partition = getOperatorPartition(config);
@@ -84,7 +84,7 @@ function assertUsableBucket(
 }
 
 /** Throws `UsageError` unless this is a bare origin: a password in the URL would be stored in the registry. */
-function assertValidEndpoint(endpoint: string): void {
+function assertEndpointIsBareOrigin(endpoint: string): void {
   const url = URL.parse(endpoint);
   const isServer = url !== null && /^https?:$/.test(url.protocol) && `${url.origin}/` === url.href;
   if (isServer) return;

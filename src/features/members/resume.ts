@@ -1,21 +1,21 @@
 import { EMPTIED } from '../../core/members/check-reports.ts';
-import { isCheckWanted, type Member } from '../../core/members/members.ts';
-import { checkMember } from '../../vault/members/check.ts';
+import { isDestinationCheckPending, type Member } from '../../core/members/members.ts';
+import { checkDestinationAndRecordResult } from '../../vault/members/check.ts';
 import type { Context } from '../shared/context.ts';
-import { type DeployedDelivery, openDeployedDelivery } from './deployed-delivery.ts';
+import { type DeployedDelivery, openAwsDeliveryIfDeployed } from './deployed-delivery.ts';
 import { hasPassedCheck, type MemberResult, toCheckStartedResult, toMemberResult } from './member-result.ts';
-import { type OpenRegistry, openRegistry, requireMember } from './registry.ts';
-import { applyAction, enableDeliveries, type MemberRequest } from './update.ts';
+import { type OpenRegistry, openOrInitializeMemberRegistry, requireMember } from './registry.ts';
+import { enableDeliveries, type MemberRequest, storeMemberAction } from './update.ts';
 
 /** Ends a suspension and makes the member a backup target, if a check of its destination passes. */
-export async function resumeMember(ctx: Context, request: MemberRequest): Promise<MemberResult> {
-  const registry = await openRegistry(ctx);
+export async function resumeMemberIfCheckPasses(ctx: Context, request: MemberRequest): Promise<MemberResult> {
+  const registry = await openOrInitializeMemberRegistry(ctx);
   const member = await requireMember(registry, request.member);
-  const deployed = await openDeployedDelivery(registry);
-  if (deployed?.serves(member) === true) return resumeOnAws(registry, deployed, member);
-  const checked = await checkMember(registry, member);
+  const deployed = await openAwsDeliveryIfDeployed(registry);
+  if (deployed?.serves(member) === true) return resumeOrStartCheckOnAws(registry, deployed, member);
+  const checked = await checkDestinationAndRecordResult(registry, member);
   if (!hasPassedCheck(checked)) return toMemberResult(registry, checked);
-  await applyAction(registry, checked, { what: 'resume' });
+  await storeMemberAction(registry, checked, { what: 'resume' });
   return toMemberResult(registry, await enableDeliveries(registry, checked));
 }
 
@@ -23,18 +23,22 @@ export async function resumeMember(ctx: Context, request: MemberRequest): Promis
  * Needs a passed check that is newer than the fault. Without one this starts a check, and the member must be resumed
  * again afterwards. An emptied destination stays suspended, because no check can clear that fault.
  */
-async function resumeOnAws(registry: OpenRegistry, deployed: DeployedDelivery, member: Member): Promise<MemberResult> {
+async function resumeOrStartCheckOnAws(
+  registry: OpenRegistry,
+  deployed: DeployedDelivery,
+  member: Member,
+): Promise<MemberResult> {
   if (member.state === 'suspended' && member.check?.faults.some(({ name }) => name === EMPTIED) === true) {
     return { ...toMemberResult(registry, member), status: 'MEMBER_SUSPENDED', isRefused: true };
   }
-  if (member.state === 'suspended' && (!hasPassedCheck(member) || isCheckWanted(member))) {
-    const pending = await applyAction(registry, member, { what: 'ask' });
+  if (member.state === 'suspended' && (!hasPassedCheck(member) || isDestinationCheckPending(member))) {
+    const pending = await storeMemberAction(registry, member, { what: 'ask' });
     const remedy =
       `When \`ledgerhold members list\` shows a check without errors, run \`ledgerhold members resume ` +
       `${member.member}\` again. Until then it stays suspended.`;
     return { ...toCheckStartedResult(registry, pending, await deployed.start(pending)), isRefused: true, remedy };
   }
-  await applyAction(registry, member, { what: 'resume' });
+  await storeMemberAction(registry, member, { what: 'resume' });
   const target = await enableDeliveries(registry, member);
   await deployed.start(target);
   return toMemberResult(registry, target);

@@ -21,17 +21,17 @@ import { type AnyPlan, readPlan } from './plan-file.ts';
  */
 export async function applyRestore(ctx: VaultContext, request: ApplyRequest): Promise<ApplyResult> {
   const { plan } = request;
-  assertApplicable(request);
-  if (plan.format === 'ledgerhold/chain-restore-plan/1') return runTarget(chainTarget, { ctx, plan, request });
+  assertRequestSuitsPlan(request);
+  if (plan.format === 'ledgerhold/chain-restore-plan/1') return previewApplyOrUndo(chainTarget, { ctx, plan, request });
   const job = await prepareSetJob(requireConfig(ctx), plan, request);
-  if (request.undo !== true) await checkApproval(job);
-  return runTarget(selectSetTarget(plan), job);
+  if (request.undo !== true) await assertApprovedOrWarnOnDryRun(job);
+  return previewApplyOrUndo(selectRestoreTarget(plan), job);
 }
 
 /** Reads a plan file, and rejects if the request does not suit it. Needs no config: the plan decides if one is needed. */
 export async function readPlanToApply(ctx: BaseContext, request: Omit<ApplyRequest, 'plan'>): Promise<AnyPlan> {
   const plan = await readPlan(ctx, request.planFile);
-  assertApplicable({ ...request, plan });
+  assertRequestSuitsPlan({ ...request, plan });
   return plan;
 }
 
@@ -42,28 +42,28 @@ const SET_TARGETS: readonly (readonly [matches: (plan: RestorePlan) => boolean, 
   [(plan) => listRdsTargets(plan).length > 0, rdsTarget],
 ];
 
-const selectSetTarget = (plan: RestorePlan): RestoreTarget<SetJob> =>
+const selectRestoreTarget = (plan: RestorePlan): RestoreTarget<SetJob> =>
   SET_TARGETS.find(([matches]) => matches(plan))?.[1] ?? databasesTarget;
 
-function runTarget<Job extends { readonly request: ApplyRequest }>(
+function previewApplyOrUndo<Job extends { readonly request: ApplyRequest }>(
   target: RestoreTarget<Job>,
   job: Job,
 ): Promise<ApplyResult> {
   const { dryRun, undo } = job.request;
-  const change = undo === true ? requireUndo(target) : target.apply;
+  const change = undo === true ? requireUndoFunction(target) : target.apply;
   return dryRun === true ? target.preview(job) : change(job);
 }
 
-function requireUndo<Job>({ undo }: RestoreTarget<Job>): (job: Job) => Promise<ApplyResult> {
+function requireUndoFunction<Job>({ undo }: RestoreTarget<Job>): (job: Job) => Promise<ApplyResult> {
   if (typeof undo === 'function') return undo;
   throw new UsageError(undo.whyNot, undo.remedy);
 }
 
-function assertApplicable(request: ApplyRequest): void {
+function assertRequestSuitsPlan(request: ApplyRequest): void {
   const { plan } = request;
   if (plan.format === 'ledgerhold/chain-restore-plan/1') {
     requireDatadir(request);
-    if (request.undo === true) requireUndo(chainTarget);
+    if (request.undo === true) requireUndoFunction(chainTarget);
   } else if (plan.components.every(({ target }) => target.kind === 'file')) {
     throw new UsageError(
       'the plan restores no database, because it was made without the config',
@@ -79,7 +79,7 @@ function requireConfig(ctx: VaultContext): Context {
 }
 
 /** Rejects with `ApprovalMissing`. A dry run only warns. */
-async function checkApproval({ ctx, plan, request, options }: SetJob): Promise<void> {
+async function assertApprovedOrWarnOnDryRun({ ctx, plan, request, options }: SetJob): Promise<void> {
   try {
     await assertApproved(plan, ctx.config.restore?.people ?? 1, ctx.actor, options);
   } catch (error) {

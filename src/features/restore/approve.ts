@@ -1,14 +1,14 @@
 import * as z from 'zod';
-import { createProtocolLookup } from '../../config/restore-policy.ts';
+import { createProtocolLookupWithNodeAgeLimit } from '../../config/restore-policy.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
 import { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { formatStatement } from '../../core/restore/takeover.ts';
-import { getNode, openSigner } from '../shared/config.ts';
+import { openSigner, requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { BaseContext, Context } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openPlanVault } from '../shared/vaults.ts';
-import { approvePlan } from './apply/fence/approval.ts';
-import { createStatement } from './fence-statement.ts';
+import { verifyPlanAndRecordApproval } from './apply/fence/approval.ts';
+import { createFenceStatement } from './fence-statement.ts';
 import { readPlan } from './plan-file.ts';
 
 export interface ApprovalRequest {
@@ -31,14 +31,14 @@ export async function approveRestore(
   ctx: Context,
   { plan, because }: ApprovalRequest,
 ): Promise<{ readonly approval: RestoreEntry }> {
-  const by = formatStatement(createStatement(ctx, { because }));
+  const by = formatStatement(createFenceStatement(ctx, { because }));
   const options = {
     vault: await openPlanVault(ctx, plan),
     publicKeys: await ctx.readTrustedKeys(),
-    lookupProtocol: createProtocolLookup(getNode(ctx.config, plan.node)),
+    lookupProtocol: createProtocolLookupWithNodeAgeLimit(requireNamedOrOnlyNode(ctx.config, plan.node)),
     clock: ctx.clock,
     signal: ctx.signal,
     signer: await openSigner(ctx),
   };
-  return { approval: await approvePlan(plan, { user: ctx.actor, by }, options) };
+  return { approval: await verifyPlanAndRecordApproval(plan, { user: ctx.actor, by }, options) };
 }

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { defineError } from '../../core/errors.ts';
 import { parseUserTime } from '../../core/parse-time.ts';
-import { computeWaitProgress, type WaitProgress } from '../../core/restore/waits.ts';
+import { computeCatchUpProgress, type WaitProgress } from '../../core/restore/waits.ts';
 import { HostUnreachable, RequestTimedOut } from '../../io/http-errors.ts';
 import { RpcUnavailable } from '../../io/json-rpc-errors.ts';
 import { pause } from '../../local/timers.ts';
@@ -13,7 +13,7 @@ import type { Json } from '../shared/json.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { getWaitSeconds } from './plan/tolerance.ts';
-import { getUsersNode } from './plan/users/read.ts';
+import { requireCantonUsersNode } from './plan/users/read.ts';
 
 export interface DeduplicationRequest {
   readonly node?: string;
@@ -49,8 +49,8 @@ const POLL_SECONDS = 5;
 const REPORT_INTERVAL_MS = 60_000;
 
 /** Polls a restored participant until it again rejects duplicates of the commands that it received before its stop. */
-export async function awaitDeduplication(ctx: Context, request: DeduplicationRequest): Promise<Deduplication> {
-  const node = getUsersNode(ctx.config, request.node);
+export async function waitUntilDeduplicationWorks(ctx: Context, request: DeduplicationRequest): Promise<Deduplication> {
+  const node = requireCantonUsersNode(ctx.config, request.node);
   const { ledgerApi } = node;
   const now = () => ctx.clock.now();
   const stoppedBy = parseStopTime(request.stopped, ctx.config.timeZone, now());
@@ -58,17 +58,17 @@ export async function awaitDeduplication(ctx: Context, request: DeduplicationReq
   const api = createLedgerApi(node, createNodePorts(ctx, now, ctx.signal));
   let reported = { state: '', at: Number.NEGATIVE_INFINITY };
   for (;;) {
-    const times = await fetchTimesIfReachable(api);
+    const times = await fetchSynchronizerTimesIfReachable(api);
     if (times === undefined) throw new TimesNotShown(ledgerApi);
     const synchronizers = times === 'unreachable' ? [] : times;
     const connected = synchronizers.filter(({ isConnected }) => isConnected);
     const waits = deduplicationWaits.map((wait): DedupWait => {
       const needed = { stoppedBy: stoppedBy.getTime(), seconds: getWaitSeconds(wait, tolerance) };
-      return { id: wait.id, text: wait.text, progress: computeWaitProgress(connected, needed) };
+      return { id: wait.id, text: wait.text, progress: computeCatchUpProgress(connected, needed) };
     });
     const pending = waits.filter(isPending);
     if (pending.length === 0) {
-      const notConnected = listLaggingDisconnected(synchronizers, waits);
+      const notConnected = listLaggingDisconnectedSynchronizers(synchronizers, waits);
       for (const source of notConnected) ctx.report({ type: 'warning', message: `${source}: ${NOT_CONNECTED}` });
       return { ledgerApi, stoppedBy: stoppedBy.toISOString(), notConnected, waits };
     }
@@ -83,7 +83,7 @@ export async function awaitDeduplication(ctx: Context, request: DeduplicationReq
 }
 
 /** An unreachable participant is not an error, because it may still be starting. */
-async function fetchTimesIfReachable(
+async function fetchSynchronizerTimesIfReachable(
   api: LedgerApi,
 ): Promise<Awaited<ReturnType<typeof fetchSynchronizerTimes>> | 'unreachable'> {
   try {
@@ -101,7 +101,10 @@ const NOT_CONNECTED =
   'the participant is not connected to it, so submit no commands there. Connect it, and then run this again.';
 
 /** The disconnected synchronizers whose time has not passed what the waits require. */
-function listLaggingDisconnected(times: readonly SynchronizerTime[], waits: readonly DedupWait[]): string[] {
+function listLaggingDisconnectedSynchronizers(
+  times: readonly SynchronizerTime[],
+  waits: readonly DedupWait[],
+): string[] {
   const needed = waits.flatMap(({ progress }) => progress.map((each) => each.needed));
   return times
     .filter(({ isConnected, value }) => !isConnected && needed.some((each) => BigInt(value) <= each))

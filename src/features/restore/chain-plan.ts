@@ -5,18 +5,18 @@ import { formatSetId, toInstant } from '../../core/names.ts';
 import type { ChainRestorePlan, PlannedChainFile } from '../../core/restore/chain-plan.ts';
 import { quoteShellPath } from '../../core/shell-quote.ts';
 import type { Vault } from '../../core/vault.ts';
-import { toPayloadNodeName } from '../../protocols/ethereum/payloads.ts';
+import { toTesseraNodeName } from '../../protocols/ethereum/payloads.ts';
 import { CLIENT_COMMANDS } from '../../protocols/ethereum/restore/client-commands.ts';
-import { describeGethIncompatibility, needsOldGeth } from '../../protocols/ethereum/restore/geth-versions.ts';
+import { describeGethIncompatibility, needsPreMergeGeth } from '../../protocols/ethereum/restore/geth-versions.ts';
 import { chooseImportMethod, type ImportMethod } from '../../protocols/ethereum/restore/import-method.ts';
-import { readTesseraLink } from '../../protocols/ethereum/restore/private-state.ts';
+import { detectTesseraLinkSetting } from '../../protocols/ethereum/restore/private-state.ts';
 import { buildManualRestoreSteps } from '../../protocols/ethereum/restore/restore.ts';
 import { listStartSteps } from '../../protocols/ethereum/restore/start-steps.ts';
 import type { ChainSet } from '../../vault/chain/chain-set.ts';
 import { getChainFileKey } from '../../vault/layout.ts';
 import type { Environment, VaultContext } from '../shared/context.ts';
 import { writeNewFile } from '../shared/new-file.ts';
-import { findClient } from './apply/chain/client.ts';
+import { requireClientBinary } from './apply/chain/client.ts';
 import { queryGethVersion } from './apply/chain/compatible-client.ts';
 import { ClientFailed, ClientMissing } from './apply/chain/errors.ts';
 import { readGenesis } from './apply/chain/restore.ts';
@@ -27,7 +27,7 @@ import {
   type ValidHistory,
 } from './apply/chain/valid-history.ts';
 import { type ClientSettings, resolveClientSettings } from './chain-settings.ts';
-import { findChainConfig, surveyCopies, surveyNodes } from './chain-survey.ts';
+import { compareLiveNodesWithBackup, compareVaultCopiesWithBackup, findChainConfig } from './chain-survey.ts';
 import type { RestorePlanRequest } from './plan/request.ts';
 import { writePlan } from './plan-file.ts';
 
@@ -64,14 +64,17 @@ export async function planChainRestore(
   const { client, binary, args } = settings;
   const genesis = await readGenesisIfUsable(settings);
   const chain = { network: history.head.value.network, node, vault, records: history.records, publicKeys };
-  const nodes = await surveyNodes(ctx, configured, chain, genesis, request.survivor);
-  const copies = await surveyCopies(ctx, chain, request.compare);
+  const nodes = await compareLiveNodesWithBackup(ctx, configured, chain, genesis, request.survivor);
+  const copies = await compareVaultCopiesWithBackup(ctx, chain, request.compare);
   const survivors = [...nodes.survivors, ...copies.survivors];
   const method = genesis === undefined ? undefined : chooseImportMethod(client, genesis);
-  const changed = await writeImportGenesis(method, ctx.resolvePath(`${file.replace(/\.json$/, '')}-genesis.json`));
+  const changed = await writeImportGenesisIfNeeded(
+    method,
+    ctx.resolvePath(`${file.replace(/\.json$/, '')}-genesis.json`),
+  );
   const hasTessera =
     (await hasPayloadSets(vault, node)) || findChainConfig(configured, chain)?.components !== undefined;
-  const needsTessera = hasTessera && readTesseraLink(client, args, {}) === 'unset';
+  const needsTessera = hasTessera && detectTesseraLinkSetting(client, args, {}) === 'unset';
   const datadir = request.datadir ?? 'DATADIR';
   const { publicKey } = ctx.access;
   const unknown = settings.genesis === undefined ? ['--genesis', 'GENESIS'] : [];
@@ -79,7 +82,7 @@ export async function planChainRestore(
     ['restore', 'apply', quoteShellPath(file), '--to', quoteShellPath(datadir), ...unknown],
     { ...(publicKey && { publicKey }) },
   );
-  const described = describeHistory(history, vault, ctx.clock.now());
+  const described = buildPlanFieldsFromHistory(history, vault, ctx.clock.now());
   const importGenesis = changed ?? settings.genesis;
   const networkGenesis = changed === undefined ? undefined : settings.genesis;
   const paths = { binary, datadir, genesis: importGenesis ?? 'GENESIS', args };
@@ -89,7 +92,7 @@ export async function planChainRestore(
     paths,
     networkGenesis,
     work: `${datadir}-work`,
-    getObjectLocation: createObjectLocator(vault.url),
+    getObjectLocation: createKeyToLocationMapper(vault.url),
   };
   const gethHazard = client === 'geth' ? await describeGethHazard(binary, genesis, ctx.childEnv) : undefined;
   const plan: ChainRestorePlan = {
@@ -108,8 +111,8 @@ export async function planChainRestore(
       ...(set?.isEarlierBranch === true ? [EARLIER_BRANCH] : []),
       ...(gethHazard === undefined ? [] : [gethHazard]),
       ...CLIENT_COMMANDS[client].hazards,
-      ...(client === 'quorum' ? describeMethod(method) : []),
-      ...(hasTessera ? [describePayloadOrder(toPayloadNodeName(node))] : []),
+      ...(client === 'quorum' ? listImportMethodHazards(method) : []),
+      ...(hasTessera ? [describeRestorePayloadsFirstHazard(toTesseraNodeName(node))] : []),
     ],
     notInFiles: [...CLIENT_COMMANDS[client].notInFiles],
     after: [...CLIENT_COMMANDS[client].after],
@@ -132,18 +135,20 @@ export async function planChainRestore(
 /** Only GoQuorum's steps depend on the genesis, so for other clients an unreadable genesis is ignored. */
 async function readGenesisIfUsable({ client, genesis }: ClientSettings): Promise<unknown> {
   if (genesis === undefined) return undefined;
-  return client === 'quorum' ? await readGenesis(genesis) : await readGenesis(genesis).catch(ignoreMissingClient);
+  return client === 'quorum'
+    ? await readGenesis(genesis)
+    : await readGenesis(genesis).catch(ignoreClientMissingOrFailed);
 }
 
 /** Writes the changed genesis and resolves to `file`, if the import needs one. */
-async function writeImportGenesis(method: ImportMethod | undefined, file: string): Promise<string | undefined> {
+async function writeImportGenesisIfNeeded(method: ImportMethod | undefined, file: string): Promise<string | undefined> {
   if (method?.kind !== 'offline' || method.genesis === undefined) return undefined;
   await writeNewFile(file, `${JSON.stringify(method.genesis, undefined, 2)}\n`);
   return file;
 }
 
 /** GoQuorum's hazards that depend on the genesis. */
-function describeMethod(method: ImportMethod | undefined): string[] {
+function listImportMethodHazards(method: ImportMethod | undefined): string[] {
   if (method === undefined) {
     return [
       'The steps by hand fail for some networks, such as those with a validator contract. Give --genesis FILE to get the steps for yours.',
@@ -162,7 +167,9 @@ function describeMethod(method: ImportMethod | undefined): string[] {
 
 /** Describes why geth cannot run this genesis, if so. Queries its version only if that matters. */
 async function describeGethHazard(program: string, genesis: unknown, env: Environment): Promise<string | undefined> {
-  const binary = needsOldGeth(genesis) ? await findClient(program, env).catch(ignoreMissingClient) : undefined;
+  const binary = needsPreMergeGeth(genesis)
+    ? await requireClientBinary(program, env).catch(ignoreClientMissingOrFailed)
+    : undefined;
   return describeGethIncompatibility(
     genesis,
     binary === undefined ? undefined : { binary, version: await queryGethVersion(binary, env) },
@@ -170,12 +177,12 @@ async function describeGethHazard(program: string, genesis: unknown, env: Enviro
 }
 
 /** Swallows the error for a missing client or genesis: a plan does not need them. */
-function ignoreMissingClient(error: unknown): undefined {
+function ignoreClientMissingOrFailed(error: unknown): undefined {
   if (!(error instanceof ClientMissing || error instanceof ClientFailed)) throw error;
 }
 
 /** The part of a plan that comes from the vault. */
-function describeHistory({ head, records, doubts }: ValidHistory, vault: Vault, now: Date) {
+function buildPlanFieldsFromHistory({ head, records, doubts }: ValidHistory, vault: Vault, now: Date) {
   const { network, node, protocol, seq, slot, sealedAt } = head.value;
   const end = getEndBlock(records.at(-1));
   if (end === null) throw new TypeError('a valid history has a record');
@@ -200,7 +207,7 @@ function describeHistory({ head, records, doubts }: ValidHistory, vault: Vault, 
 const EARLIER_BRANCH =
   'The chain has left this branch. Keep the restored node without peers, unless the members have agreed to go back to it: docs/runbooks/blocks-replaced.md.';
 
-const describePayloadOrder = (name: string): string =>
+const describeRestorePayloadsFirstHazard = (name: string): string =>
   `The private payloads are in the sets of ${name}: restore them first (\`ledgerhold restore plan --node ${name}\`). Then put Tessera’s keys in place, start it, and set PRIVATE_CONFIG to its socket before the import.`;
 
 const toPlannedFile = ({ node, file, start, end }: ChainRecord): PlannedChainFile => ({
@@ -210,5 +217,5 @@ const toPlannedFile = ({ node, file, start, end }: ChainRecord): PlannedChainFil
   end: end.number,
 });
 
-const createObjectLocator = (url: string) => (key: string) =>
+const createKeyToLocationMapper = (url: string) => (key: string) =>
   url.startsWith('file:') ? join(fileURLToPath(url), key) : `${url.replace(/\?.*$/, '').replace(/\/$/, '')}/${key}`;

@@ -2,9 +2,9 @@ import { isChainNode } from '../../config/order.ts';
 import type { ChainRecord } from '../../core/chain/chain.ts';
 import type { Vault } from '../../core/vault.ts';
 import { CLIENTS, type Client } from '../../protocols/ethereum/clients.ts';
-import { toPayloadNodeName } from '../../protocols/ethereum/payloads.ts';
+import { toTesseraNodeName } from '../../protocols/ethereum/payloads.ts';
 import { CLIENT_COMMANDS } from '../../protocols/ethereum/restore/client-commands.ts';
-import { listVaultNodes } from '../../vault/manifests.ts';
+import { listVaultSubfolderNames } from '../../vault/manifests.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { resolveProgramPath } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -29,14 +29,14 @@ export interface ClientSettings {
  * The chain to use: the named node if it is a chain, or the only chain of a vault without sets of other nodes. Undefined:
  * use sets. Rejects with `UsageError` if there are several chains.
  */
-export async function resolveChain(vault: Vault, named: string | undefined): Promise<string | undefined> {
-  const chains = await listVaultNodes(vault, 'chain');
+export async function findNamedOrOnlyChain(vault: Vault, named: string | undefined): Promise<string | undefined> {
+  const chains = await listVaultSubfolderNames(vault, 'chain');
   if (named !== undefined) return chains.includes(named) ? named : undefined;
   const [only, another] = chains;
   if (only === undefined) return undefined;
   // The payloads of a chain do not count as another node.
-  const payloads = chains.map(toPayloadNodeName);
-  if ((await listVaultNodes(vault)).some((node) => !payloads.includes(node))) return undefined;
+  const payloads = chains.map(toTesseraNodeName);
+  if ((await listVaultSubfolderNames(vault)).some((node) => !payloads.includes(node))) return undefined;
   if (another === undefined) return only;
   throw new UsageError('the vault has several chains', `Name one with --node: ${chains.join(', ')}.`);
 }

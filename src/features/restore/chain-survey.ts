@@ -9,15 +9,19 @@ import type { Vault } from '../../core/vault.ts';
 import { createFolderVault } from '../../local/folder-vault.ts';
 import { toRpcEndpoint } from '../../protocols/ethereum/nodes/address.ts';
 import { type LiveNode, openLiveNode } from '../../protocols/ethereum/restore/live-node.ts';
-import { findMissingRules } from '../../protocols/ethereum/restore/rules.ts';
+import { findLiveRulesDifferingFromGenesis } from '../../protocols/ethereum/restore/rules.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
 import { readMembers } from '../../vault/members/members.ts';
-import { readRpcAddress } from '../backup/chain/source.ts';
+import { resolveRpcAddressSecrets } from '../backup/chain/source.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import type { BaseContext, VaultContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openVault, parseVaultLocation } from '../shared/vaults.ts';
-import { compareSurvivor, compareWithHighest, openHistoryBranch } from './apply/chain/survivors.ts';
+import {
+  compareSurvivorWithBackup,
+  markSurvivorsOffHighestBranch,
+  openHistoryBranch,
+} from './apply/chain/survivors.ts';
 import { assertHistoryVerified, readValidHistory } from './apply/chain/valid-history.ts';
 
 /** The blocks that are to be restored. */
@@ -41,10 +45,10 @@ export interface NamedNode {
   readonly open: () => Promise<LiveNode>;
 }
 
-export function listConfiguredNodes(ctx: LoadedConfig, node: EthereumNode, signal: AbortSignal): NamedNode[] {
+export function listMonitorAndValidatorNodes(ctx: LoadedConfig, node: EthereumNode, signal: AbortSignal): NamedNode[] {
   return [{ ...node.monitor, name: 'the monitor' }, ...node.validators].map((each) => ({
     name: each.name,
-    open: async () => openLiveNode(await readRpcAddress(ctx, each.name, each), signal),
+    open: async () => openLiveNode(await resolveRpcAddressSecrets(ctx, each.name, each), signal),
   }));
 }
 
@@ -61,7 +65,7 @@ export function findChainConfig(
  * Compares the config's nodes, and those at `urls`, with the blocks to restore and with the genesis, if it is known.
  * Rejects if one of `urls` cannot be compared.
  */
-export async function surveyNodes(
+export async function compareLiveNodesWithBackup(
   { signal }: Pick<BaseContext, 'signal'>,
   configured: LoadedConfig | undefined,
   chain: SurveyedChain,
@@ -69,21 +73,24 @@ export async function surveyNodes(
   urls: readonly string[] = [],
 ): Promise<Survey> {
   const config = findChainConfig(configured, chain);
-  const given = urls.map((url): NamedNode => {
+  const userNamed = urls.map((url): NamedNode => {
     // Path and login may be secret.
     const name = new URL(toRpcEndpoint({ name: '--survivor', url }).url).host;
     return { name, open: async () => openLiveNode({ name, url }, signal) };
   });
-  const nodes = [...given, ...(configured && config ? listConfiguredNodes(configured, config, signal) : [])];
+  const nodes = [
+    ...userNamed,
+    ...(configured && config ? listMonitorAndValidatorNodes(configured, config, signal) : []),
+  ];
   const restored = openHistoryBranch(chain.vault, chain.records);
   const compared = await mapConcurrent(nodes, ({ name, open }) =>
-    compareSurvivor({ name, kind: 'node' }, open, restored),
+    compareSurvivorWithBackup({ name, kind: 'node' }, open, restored),
   );
-  const survivors = await compareWithHighest(compared, (index) => nodes[index]?.open());
-  assertCompared(survivors.slice(0, given.length), '--survivor');
+  const survivors = await markSurvivorsOffHighestBranch(compared, (index) => nodes[index]?.open());
+  assertNoUnknownSurvivor(survivors.slice(0, userNamed.length), '--survivor');
   const ours = nodes.filter((_, n) => !['unknown', 'other-chain'].includes(survivors[n]?.state ?? 'unknown'));
-  const rules = genesis === undefined ? undefined : await compareRules(ours, genesis);
-  const conflicts = survivors.flatMap(findConflict);
+  const rules = genesis === undefined ? undefined : await compareGenesisWithNodeRules(ours, genesis);
+  const conflicts = survivors.flatMap(listSurvivorConflicts);
   if (rules?.problem !== undefined) {
     conflicts.push({
       hazard: 'other-rules',
@@ -101,7 +108,7 @@ export const USE_CURRENT_GENESIS =
  * Compares a genesis with the rules that nodes run with. `problem` completes the sentence "the genesis …". `compared`
  * counts the nodes that report their rules.
  */
-export async function compareRules(
+export async function compareGenesisWithNodeRules(
   nodes: readonly NamedNode[],
   genesis: unknown,
 ): Promise<{ readonly compared: number; readonly problem: string | undefined }> {
@@ -113,7 +120,7 @@ export async function compareRules(
   });
   const shown = reports.filter(({ config }) => config !== undefined);
   const problems = shown.flatMap(({ name, config }) => {
-    const missing = findMissingRules(genesis, config);
+    const missing = findLiveRulesDifferingFromGenesis(genesis, config);
     return missing.length === 0 ? [] : [`lacks rules that ${name} runs with: ${missing.join(', ')}`];
   });
   return { compared: shown.length, problem: problems[0] };
@@ -123,32 +130,35 @@ export async function compareRules(
  * Compares the copies at `locations`, the second vault, and the folders of registered members with the blocks to restore.
  * Only what a trusted key has signed counts. Rejects if one of `locations` cannot be compared.
  */
-export async function surveyCopies(
+export async function compareVaultCopiesWithBackup(
   { resolvePath, signal, findConfig }: VaultContext,
   chain: SurveyedChain,
   locations: readonly string[] = [],
 ): Promise<Survey> {
-  const given = await Promise.all(
+  const userNamed = await Promise.all(
     locations.map((location) => openVault(parseVaultLocation(location, resolvePath('.')), (path) => path)),
   );
-  const known = (await listKnownCopies(findConfig(), chain)).filter(
-    ({ url }) => ![chain.vault, ...given].some((each) => each.url === url),
+  const known = (await openSecondVaultAndMemberFolders(findConfig(), chain)).filter(
+    ({ url }) => ![chain.vault, ...userNamed].some((each) => each.url === url),
   );
   const restored = openHistoryBranch(chain.vault, chain.records);
-  const survivors = await mapConcurrent([...given, ...known], (vault) => {
+  const survivors = await mapConcurrent([...userNamed, ...known], (vault) => {
     const open = async () => {
       const history = await readValidHistory(chain.node, { vault, publicKeys: chain.publicKeys, signal });
       if (chain.publicKeys.length > 0) assertHistoryVerified(history);
       return openHistoryBranch(vault, history.records);
     };
-    return compareSurvivor({ name: vault.url, kind: 'copy' }, open, restored);
+    return compareSurvivorWithBackup({ name: vault.url, kind: 'copy' }, open, restored);
   });
-  assertCompared(survivors.slice(0, given.length), '--compare');
-  return { survivors, conflicts: survivors.flatMap(findConflict) };
+  assertNoUnknownSurvivor(survivors.slice(0, userNamed.length), '--compare');
+  return { survivors, conflicts: survivors.flatMap(listSurvivorConflicts) };
 }
 
 /** Lists the second vault and the members' folders. Omits members' buckets, which only their owners may list. */
-async function listKnownCopies(configured: LoadedConfig | undefined, chain: SurveyedChain): Promise<Vault[]> {
+async function openSecondVaultAndMemberFolders(
+  configured: LoadedConfig | undefined,
+  chain: SurveyedChain,
+): Promise<Vault[]> {
   const { members } = await readMembers(chain.vault);
   const folders = members.flatMap(({ value }) =>
     value.destination?.kind === 'folder' && wantsChainFiles(value) && isSubscribedToChain(value, chain.node)
@@ -162,7 +172,7 @@ async function listKnownCopies(configured: LoadedConfig | undefined, chain: Surv
 }
 
 /** Throws `UsageError`, so that a survivor that the operator has named is not skipped because of a typo. */
-function assertCompared(survivors: readonly Survivor[], option: string): void {
+function assertNoUnknownSurvivor(survivors: readonly Survivor[], option: string): void {
   const failed = survivors.find(({ state }) => state === 'unknown');
   if (failed !== undefined) throw new UsageError(failed.text, `Correct ${option}, or leave it out.`);
 }
@@ -171,7 +181,7 @@ function assertCompared(survivors: readonly Survivor[], option: string): void {
  * A node that is ahead is no conflict, because it sends its blocks to the restored nodes. A vault copy that is ahead
  * conflicts with the restore.
  */
-export function findConflict({ kind, state, name, text }: Survivor): Conflict[] {
+export function listSurvivorConflicts({ kind, state, name, text }: Survivor): Conflict[] {
   if (state === 'other-chain') {
     return [{ hazard: 'other-branch', why: text, remedy: 'Check its address, and that the plan is for this network.' }];
   }

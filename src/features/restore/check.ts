@@ -4,11 +4,11 @@ import type { NetworkPlan } from '../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
 import { pause } from '../../local/timers.ts';
 import type { Context } from '../shared/context.ts';
-import { checkNetwork, isWaitPending, type NetworkComparison } from './plan/check/network.ts';
-import { checkFailover } from './plan/failover/check.ts';
-import { endNetworkRestore } from './plan/guard/markers.ts';
-import { recordFailoverMoves } from './plan/guard/moves.ts';
-import { recordFits, recordPromotedStandbys, recordRestoredServers } from './plan/record.ts';
+import { compareNetworkPositions, isWaitPending, type NetworkComparison } from './plan/check/network.ts';
+import { comparePositionsAfterFailover } from './plan/failover/check.ts';
+import { unblockBackupsIfRestoreComplete } from './plan/guard/markers.ts';
+import { recordAddressesReplacedByFailover } from './plan/guard/moves.ts';
+import { recordConsistentReaders, recordPromotedStandbys, recordRestoredServers } from './plan/record.ts';
 import { describeWait, formatPartId } from './plan/runbooks/wording.ts';
 import { readPlan } from './plan-file.ts';
 
@@ -36,31 +36,37 @@ const POLL_INTERVAL_SECONDS = 5;
  * Compares the positions of a network's databases after a restore or failover, before any node starts. Changes no
  * database, but records the outcome in the vault.
  */
-export async function checkRestore(ctx: Context, request: RestoreCheckRequest): Promise<RestoreCheckResult> {
+export async function checkPositionsAndRecordOutcome(
+  ctx: Context,
+  request: RestoreCheckRequest,
+): Promise<RestoreCheckResult> {
   const { plan } = request;
   return plan.format === 'ledgerhold/failover-plan/1'
-    ? checkAfterFailover(ctx, plan, request)
-    : checkAfterRestore(ctx, plan, request);
+    ? checkAndRecordFailover(ctx, plan, request)
+    : checkAndRecordNetworkRestore(ctx, plan, request);
 }
 
-async function checkAfterFailover(
+async function checkAndRecordFailover(
   ctx: Context,
   plan: FailoverPlan,
   { wait, toleranceSeconds }: RestoreCheckRequest,
 ): Promise<RestoreCheckResult> {
   const promotedBy = ctx.clock.now().getTime();
-  const result = await pollChecks(ctx, wait, async () => {
-    const { promoted, ...comparison } = await checkFailover(ctx, plan, { toleranceSeconds, promotedBy });
+  const result = await checkOnceOrUntilWaitsEnd(ctx, wait, async () => {
+    const { promoted, ...comparison } = await comparePositionsAfterFailover(ctx, plan, {
+      toleranceSeconds,
+      promotedBy,
+    });
     await recordPromotedStandbys(ctx, plan, promoted);
-    await recordFailoverMoves(ctx, plan, promoted);
-    if (getStatus(comparison) === 'fits') await recordFits(ctx, plan, comparison.readers);
+    await recordAddressesReplacedByFailover(ctx, plan, promoted);
+    if (classifyComparison(comparison) === 'fits') await recordConsistentReaders(ctx, plan, comparison.readers);
     return comparison;
   });
   const { ahead = [], after = [] } = plan;
   return { ...result, failover: { ahead, after } };
 }
 
-async function checkAfterRestore(
+async function checkAndRecordNetworkRestore(
   ctx: Context,
   plan: NetworkPlan,
   { file, wait, toleranceSeconds }: RestoreCheckRequest,
@@ -71,27 +77,27 @@ async function checkAfterRestore(
     if (nodePlan.format === 'ledgerhold/restore-plan/1') restores.push(nodePlan);
   }
   const staying = plan.parts.filter(({ choice }) => choice.kind === 'stay').map(formatPartId);
-  return pollChecks(ctx, wait, async () => {
-    const comparison = await checkNetwork(ctx, { ...plan, toleranceSeconds }, restores);
-    if (getStatus(comparison) === 'fits') {
+  return checkOnceOrUntilWaitsEnd(ctx, wait, async () => {
+    const comparison = await compareNetworkPositions(ctx, { ...plan, toleranceSeconds }, restores);
+    if (classifyComparison(comparison) === 'fits') {
       await recordRestoredServers(ctx, plan);
       const readers = staying.filter((id) => comparison.readers.includes(id));
-      await recordFits(ctx, plan, readers);
+      await recordConsistentReaders(ctx, plan, readers);
     }
-    await endNetworkRestore(ctx, plan, comparison);
+    await unblockBackupsIfRestoreComplete(ctx, plan, comparison);
     return comparison;
   });
 }
 
 /** Checks once, or with `wait` until the waits are over or a fork is found. */
-async function pollChecks(
+async function checkOnceOrUntilWaitsEnd(
   ctx: Context,
   wait: boolean | undefined,
   check: () => Promise<NetworkComparison>,
 ): Promise<RestoreCheckResult> {
   for (;;) {
     const comparison = await check();
-    const status = getStatus(comparison);
+    const status = classifyComparison(comparison);
     const pending = comparison.waits.filter(isWaitPending);
     if (wait !== true || pending.length === 0 || status === 'forked') return { status, comparison };
     for (const each of pending) ctx.report({ type: 'progress', message: `${describeWait(each)}: not yet` });
@@ -99,7 +105,7 @@ async function pollChecks(
   }
 }
 
-function getStatus({ forks, open }: NetworkComparison): RestoreCheckResult['status'] {
+function classifyComparison({ forks, open }: NetworkComparison): RestoreCheckResult['status'] {
   if (forks.length > 0) return 'forked';
   return open.length > 0 ? 'not-compared' : 'fits';
 }

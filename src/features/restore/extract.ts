@@ -2,10 +2,10 @@ import * as z from 'zod';
 import { getSetLedger } from '../../protocols/registry.ts';
 import type { VaultContext } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
-import { createStatement, type FenceConfirmation } from './fence-statement.ts';
-import { type ComponentSource, openComponent } from './open-component.ts';
-import { fenceUnpacking } from './plan/unpack-fence.ts';
-import { assertFolderFree, unpackSecretFolder, writeSecretFile } from './secret-files.ts';
+import { createFenceStatement, type FenceConfirmation } from './fence-statement.ts';
+import { type ComponentSource, openComponentArtifact } from './open-component.ts';
+import { assertOldNodeFencedAndRecordTakeover } from './plan/unpack-fence.ts';
+import { assertFolderAbsentOrEmpty, unpackSecretFolder, writeSecretFile } from './secret-files.ts';
 
 export interface ExtractRequest extends ComponentSource {
   readonly component: string;
@@ -34,12 +34,17 @@ const TAR_CONTENT_SUFFIX = '-tar';
 /** Writes one captured component to a file, such as a dump for `pg_restore` or the identities. Restores nothing. */
 export async function extractComponent(ctx: VaultContext, request: ExtractRequest): Promise<ExtractResult> {
   const { component, fenced, lookOnly = false } = request;
-  const { set, artifact, bytes } = await openComponent(ctx, request, component);
+  const { set, artifact, bytes } = await openComponentArtifact(ctx, request, component);
   const file = ctx.resolvePath(request.to);
   const unpacked = artifact.content.endsWith(TAR_CONTENT_SUFFIX) && !file.endsWith('.tar');
   if (unpacked && !lookOnly) {
-    await assertFolderFree(file);
-    await fenceUnpacking(ctx, { set, component, to: file, statement: fenced && createStatement(ctx, fenced) });
+    await assertFolderAbsentOrEmpty(file);
+    await assertOldNodeFencedAndRecordTakeover(ctx, {
+      set,
+      component,
+      to: file,
+      statement: fenced && createFenceStatement(ctx, fenced),
+    });
   }
   if (unpacked) await unpackSecretFolder(file, bytes, ctx);
   else await writeSecretFile(file, bytes, ctx.signal);

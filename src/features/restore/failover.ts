@@ -1,16 +1,31 @@
 import { toInstant } from '../../core/names.ts';
 import { assessFailover, type FailoverAssessment, sortSourcesFirst } from '../../core/replication/failover.ts';
 import type { FailoverPlan } from '../../core/replication/failover-plan.ts';
-import { listAffectedParts } from '../../core/restore/network-plan.ts';
+import { listAffectedPartsReadersFirst } from '../../core/restore/network-plan.ts';
 import type { Command } from '../../core/restore/plan.ts';
 import type { Statement } from '../../core/restore/takeover.ts';
 import { quoteShellArg, quoteShellPath } from '../../core/shell-quote.ts';
 import { parseConnection } from '../../io/postgres/connection.ts';
 import type { Context } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { findMembers, listFollowUps, listWaits } from './plan/failover/follow-ups.ts';
-import { hasStandby, readStandbys, readSurvivor, type StandbyMove, type Survivor } from './plan/failover/successors.ts';
-import { type ConfiguredPart, listConfiguredParts, listInvariants, resolvePartIds } from './plan/parts.ts';
+import {
+  findMembersOutsideFailover,
+  listManualStepsForLostCommits,
+  listPostRollbackWaits,
+} from './plan/failover/follow-ups.ts';
+import {
+  checkOldPrimariesAndReadStandbys,
+  hasStandby,
+  type StandbyMove,
+  type Survivor,
+  tryReadSurvivorPosition,
+} from './plan/failover/successors.ts';
+import {
+  type ConfiguredPart,
+  listConfiguredDatabasesWithInvariants,
+  listInvariants,
+  resolvePartIds,
+} from './plan/parts.ts';
 import { writePlan } from './plan-file.ts';
 
 export interface FailoverRequest {
@@ -39,16 +54,16 @@ export interface FailoverResult {
 
 /** Plans the move of lost databases to their standbys. Promotes nothing. */
 export async function planFailover(ctx: Context, request: FailoverRequest): Promise<FailoverResult> {
-  const parts = listConfiguredParts(ctx);
+  const parts = listConfiguredDatabasesWithInvariants(ctx);
   const lost = selectLostParts(parts, request.lost);
   const invariants = listInvariants(parts);
-  const moved = await readStandbys(ctx, lost, request.statement);
+  const moved = await checkOldPrimariesAndReadStandbys(ctx, lost, request.statement);
   // Read readers before their sources, because surviving components may still advance.
-  const others = listAffectedParts(parts, invariants, new Set(lost.map(({ id }) => id))).flatMap((id) => {
+  const others = listAffectedPartsReadersFirst(parts, invariants, new Set(lost.map(({ id }) => id))).flatMap((id) => {
     return parts.find((part) => part.id === id && !lost.includes(part)) ?? [];
   });
   const survivors: Survivor[] = [];
-  for (const part of others) survivors.push(await readSurvivor(ctx, part));
+  for (const part of others) survivors.push(await tryReadSurvivorPosition(ctx, part));
   const { open, ...compared } = assessFailover([...moved, ...survivors], invariants);
   const remedies = new Map(survivors.map(({ id, remedy }) => [id, remedy]));
   const assessment = {
@@ -63,21 +78,21 @@ export async function planFailover(ctx: Context, request: FailoverRequest): Prom
     format: 'ledgerhold/failover-plan/1',
     createdAt: toInstant(ctx.clock.now()),
     network: ctx.config.network,
-    moves: ordered.map(toMove),
-    promote: listPromotions(fitting),
+    moves: ordered.map(toPlannedMove),
+    promote: buildPromotionCommands(fitting),
     start: fitting.map(({ id, to }) => ({ run: `# start ${id}`, why: `its database is now ${to}` })),
-    outside: findMembers(
+    outside: findMembersOutsideFailover(
       [...moved, ...survivors],
       promoted.map(({ id }) => id),
       invariants,
     ),
-    waits: listWaits(promoted),
+    waits: listPostRollbackWaits(promoted),
     after: promoted.flatMap((part) =>
-      moved.filter(({ id }) => id === part.id).flatMap((each) => listFollowUps(part, each)),
+      moved.filter(({ id }) => id === part.id).flatMap((each) => listManualStepsForLostCommits(part, each)),
     ),
   };
   const repair = readers.length === 0 ? undefined : ctx.formatCommand(['restore', 'plan', '--lost', ...readers]);
-  const status = getStatus(assessment);
+  const status = classifyAssessment(assessment);
   const file = status === 'planned' ? await writeFailoverPlan(ctx, request, plan) : null;
   // The standbys that fit can still be promoted, and the events that this undoes must be recorded too.
   const moves = plan.moves.filter(({ id }) => !readers.includes(id));
@@ -88,7 +103,7 @@ export async function planFailover(ctx: Context, request: FailoverRequest): Prom
   return { status, plan, assessment, file, partial, check, repair };
 }
 
-function toMove({ id, from, to, gone, reading, standby }: StandbyMove): FailoverPlan['moves'][number] {
+function toPlannedMove({ id, from, to, gone, reading, standby }: StandbyMove): FailoverPlan['moves'][number] {
   const { hasUntil, isPrimary } = standby;
   if (hasUntil === undefined) return { id, from, to, gone, reading };
   // A standby that is already promoted may have advanced since.
@@ -97,7 +112,7 @@ function toMove({ id, from, to, gone, reading, standby }: StandbyMove): Failover
   return { id, from, to, gone, reading, has };
 }
 
-function getStatus({ forks, open }: FailoverAssessment): FailoverResult['status'] {
+function classifyAssessment({ forks, open }: FailoverAssessment): FailoverResult['status'] {
   if (forks.length > 0) return 'would-fork';
   return open.length > 0 ? 'not-compared' : 'planned';
 }
@@ -119,7 +134,7 @@ function selectLostParts(parts: readonly ConfiguredPart[], names: readonly strin
 }
 
 /** Lists one promotion for each server, and the settings that must change afterwards. */
-function listPromotions(moved: readonly StandbyMove[]): Command[] {
+function buildPromotionCommands(moved: readonly StandbyMove[]): Command[] {
   const servers = [...Map.groupBy(moved, ({ standby }) => standby.server).values()];
   return servers.flatMap((databases): Command[] => {
     const [first] = databases;

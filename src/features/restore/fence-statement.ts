@@ -10,10 +10,10 @@ export interface FenceConfirmation {
   readonly because?: string | undefined;
 }
 
-export const describeActor = ({ actor }: Pick<BaseContext, 'actor'>): string => `${actor} on ${hostname()}`;
+export const formatActorWithHostname = ({ actor }: Pick<BaseContext, 'actor'>): string => `${actor} on ${hostname()}`;
 
 /** The confirmation as it is recorded. It always names the actor, also if they confirm for somebody else. */
-export function createStatement(ctx: Pick<BaseContext, 'actor'>, { by, because }: FenceConfirmation): Statement {
-  const actor = describeActor(ctx);
+export function createFenceStatement(ctx: Pick<BaseContext, 'actor'>, { by, because }: FenceConfirmation): Statement {
+  const actor = formatActorWithHostname(ctx);
   return { by: by === undefined ? actor : `${by}, as ${actor}`, ...(because !== undefined && { because }) };
 }

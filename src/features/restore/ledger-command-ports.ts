@@ -8,18 +8,18 @@ import { readDatabaseRows, readDumpRows } from '../../io/postgres/dumped-rows.ts
 import { openSnapshot } from '../../io/postgres/sessions/snapshot.ts';
 import type { DumpCommandPorts, LedgerCommandPorts } from '../../protocols/ledger-command.ts';
 import { createLedgerRecords, type Deletion } from '../../vault/ledger-records.ts';
-import { loadTrustedKeys } from '../../vault/trust.ts';
+import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
 import { type LoadedConfig, openEncryption } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { openDecryption } from '../shared/decryption.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import { readNewestManifest } from '../shared/newest-manifest.ts';
-import { prepareNode } from '../shared/nodes.ts';
-import { openVaultSigner } from '../shared/signing-keys.ts';
+import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
+import { openSignerAndEndorseEarlierKeys } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openJanitor, openVault } from '../shared/vaults.ts';
-import { describeActor } from './fence-statement.ts';
-import { openComponent } from './open-component.ts';
+import { formatActorWithHostname } from './fence-statement.ts';
+import { openComponentArtifact } from './open-component.ts';
 import { assertPathFree, writeSecretFile } from './secret-files.ts';
 
 /** Creates the ports that a ledger's own commands use. Each resource is opened at its first use. */
@@ -39,23 +39,23 @@ export function createLedgerCommandPorts(
   return {
     ...createNodePorts(ctx, () => clock.now(), signal),
     options,
-    person: describeActor(ctx),
+    person: formatActorWithHostname(ctx),
     formatCommand: (args) => ctx.formatCommand([args]),
     findNewestSet: () => readNewestManifest(vault, node.name),
     openComponent: async (component) => {
-      const { set, bytes } = await openComponent(ctx, source, component);
+      const { set, bytes } = await openComponentArtifact(ctx, source, component);
       return { set: set.manifest.value, bytes };
     },
-    queryFacts: (role, queries) => queryDatabaseFacts(ctx, node, { role, queries }),
+    queryFacts: (role, queries) => tryQueryFactsByRole(ctx, node, { role, queries }),
     readDumpRows: (dump, tables) =>
       readDumpRows(typeof dump === 'string' ? ctx.resolvePath(dump) : dump, tables, { environment: ctx.childEnv }),
     readDatabaseRows: async function* (role, tables) {
-      const database = await findDatabase(ctx, node, role);
+      const database = await findDatabaseByRole(ctx, node, role);
       if (database === undefined)
         throw new UsageError(describeMissingAddress(role), 'Write it into the config, or give a dump.');
       yield* readDatabaseRows(database, tables, { environment: ctx.childEnv });
     },
-    readUserFile: (path, maxBytes) => readBoundedFile(ctx.resolvePath(path), maxBytes),
+    readUserFile: (path, maxBytes) => readFileWithSizeLimit(ctx.resolvePath(path), maxBytes),
     resolveNewFilePath: async (path) => {
       const file = ctx.resolvePath(path);
       await assertPathFree(file);
@@ -67,11 +67,11 @@ export function createLedgerCommandPorts(
       signal,
       network: ctx.config.network,
       node: node.name,
-      signer: () => openVaultSigner(ctx, vault),
-      trust: async () => loadTrustedKeys(vault, await ctx.readTrustedKeys()),
+      signer: () => openSignerAndEndorseEarlierKeys(ctx, vault),
+      trust: async () => loadPinnedAndEndorsedKeys(vault, await ctx.readTrustedKeys()),
       encryption: () => openEncryption(ctx),
       decryption: () => openDecryption(ctx, identity),
-      deletion: () => openDeletion(ctx, vault),
+      deletion: () => openVaultsForRecordDeletion(ctx, vault),
     }),
     note: (message) => ctx.report({ type: 'progress', message }),
     warn: (message) => ctx.report({ type: 'warning', message }),
@@ -79,7 +79,7 @@ export function createLedgerCommandPorts(
 }
 
 /** Opens the vaults to delete records from. As with retention, nothing is deleted in a second vault's bucket. */
-async function openDeletion(
+async function openVaultsForRecordDeletion(
   { config: { vault: first, secondVault }, path }: LoadedConfig,
   vault: Vault,
 ): Promise<Deletion> {
@@ -95,7 +95,7 @@ async function openDeletion(
   return { places: [{ vault: second, janitor: await openJanitor(secondVault, path) }, place], remains: hidden };
 }
 
-async function readBoundedFile(
+async function readFileWithSizeLimit(
   path: string,
   maxBytes: number,
 ): Promise<{ readonly path: string; readonly bytes: Buffer }> {
@@ -112,21 +112,21 @@ async function readBoundedFile(
 }
 
 /** Undefined if the config has no address for the database with this role, as for one in RDS. */
-async function findDatabase(ctx: Context, node: SetNode, role: string): Promise<PostgresSource | undefined> {
-  const { components, databases } = await prepareNode(ctx, node);
+async function findDatabaseByRole(ctx: Context, node: SetNode, role: string): Promise<PostgresSource | undefined> {
+  const { components, databases } = await prepareNodeDatabasesAndOrder(ctx, node);
   const part = components.find((each) => each.role === role);
   return part && databases.get(part.component);
 }
 
 const describeMissingAddress = (role: string): string => `the config has no address of the ${role}’s database`;
 
-async function queryDatabaseFacts(
+async function tryQueryFactsByRole(
   ctx: Context,
   node: SetNode,
   { role, queries }: { readonly role: string; readonly queries: readonly FactQuery[] },
 ): ReturnType<LedgerCommandPorts['queryFacts']> {
   try {
-    const source = await findDatabase(ctx, node, role);
+    const source = await findDatabaseByRole(ctx, node, role);
     if (source === undefined) return { unknown: describeMissingAddress(role) };
     const snapshot = await openSnapshot(parseConnection(source), { environment: ctx.childEnv });
     try {

@@ -6,7 +6,7 @@ import type {
   LedgerCommandOptions,
   LedgerCommandResult,
 } from '../../protocols/ledger-command.ts';
-import { getNode, UnknownNode } from '../shared/config.ts';
+import { requireNamedOrOnlyNode, UnknownNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { createLedgerCommandPorts } from './ledger-command-ports.ts';
 
@@ -25,16 +25,16 @@ export async function runLedgerCommand(
 ): Promise<LedgerCommandResult> {
   const { config } = ctx;
   const nodes = config.nodes.filter(({ protocol }) => protocol === ledger);
-  const node = nodes.length === 0 ? undefined : getNode({ ...config, nodes }, options.node);
+  const node = nodes.length === 0 ? undefined : requireNamedOrOnlyNode({ ...config, nodes }, options.node);
   if (node === undefined || !isSetNode(node)) {
     throw new UnknownNode(`the config has no node of protocol ${ledger}`, 'Name another config with --config.');
   }
   const ports = createLedgerCommandPorts(ctx, node, await ctx.openVault(), options);
-  return command.run(resolveComposeFolder(node, ctx.path), ports);
+  return command.run(withAbsoluteComposeFolder(node, ctx.path), ports);
 }
 
 /** Makes the node's Compose folder absolute, because printed commands may be pasted in any directory. */
-function resolveComposeFolder(node: SetNode, path: (relative: string) => string): SetNode {
+function withAbsoluteComposeFolder(node: SetNode, path: (relative: string) => string): SetNode {
   const compose = node.deployment?.compose;
   return compose === undefined ? node : { ...node, deployment: { compose: { ...compose, dir: path(compose.dir) } } };
 }

@@ -1,9 +1,13 @@
 import { formatSuggestion } from '../../core/nearest.ts';
-import { describeAbsence, findIdentitiesAbsence, isAbsence } from '../../core/sets/absent-identities.ts';
+import {
+  describeAbsentIdentities,
+  findIdentitiesAbsence,
+  isAbsentIdentitiesArtifact,
+} from '../../core/sets/absent-identities.ts';
 import { getProtocol } from '../../protocols/registry.ts';
-import { openArtifact } from '../../vault/artifact.ts';
-import { findSet, listVaultNodes } from '../../vault/manifests.ts';
-import { type VerifiedSet, type VerifySetOptions, verifySingleSet } from '../../vault/verify/verified-set.ts';
+import { openDecodedArtifactStream } from '../../vault/artifact.ts';
+import { listVaultSubfolderNames, requireSetBySelector } from '../../vault/manifests.ts';
+import { type VerifiedSet, type VerifySetOptions, verifySetStructureAndLoad } from '../../vault/verify/verified-set.ts';
 import type { BaseContext, VaultContext } from '../shared/context.ts';
 import { openDecryption } from '../shared/decryption.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -20,12 +24,17 @@ export interface ComponentSource {
 }
 
 /** Opens a component of the named set, else of the newest usable one that has it. Warns if the set is not verified. */
-export async function openComponent(ctx: VaultContext, source: ComponentSource, component: string) {
+export async function openComponentArtifact(ctx: VaultContext, source: ComponentSource, component: string) {
   const vault = await ctx.openVault();
-  const selection = await applyDefaultNode(ctx, source, await listVaultNodes(vault));
+  const selection = await applyDefaultNode(ctx, source, await listVaultSubfolderNames(vault));
   const options = { vault, publicKeys: await ctx.readTrustedKeys(), lookupProtocol: getProtocol, signal: ctx.signal };
-  const selected = await selectSet(ctx, selection, options);
-  const set = await resolveAbsence(ctx, selected, { component, isNamed: source.set !== undefined }, options);
+  const selected = await loadNamedOrNewestUsableSet(ctx, selection, options);
+  const set = await fallBackToSetWithComponent(
+    ctx,
+    selected,
+    { component, isNamed: source.set !== undefined },
+    options,
+  );
   const artifact = requireValidArtifact(set, component);
   const { set: id, status } = set.report;
   if (status !== 'proven') {
@@ -34,45 +43,45 @@ export async function openComponent(ctx: VaultContext, source: ComponentSource, 
       message: `${id} is not verified here: ${listFindingTexts(set, 'unknown').join('; ')}`,
     });
   }
-  const bytes = openArtifact(vault, artifact, await openDecryption(ctx, source.identity));
+  const bytes = openDecodedArtifactStream(vault, artifact, await openDecryption(ctx, source.identity));
   return { set, artifact, bytes };
 }
 
 /** The named set, else the newest usable one. Warns of skipped sets. */
-async function selectSet(
+async function loadNamedOrNewestUsableSet(
   ctx: BaseContext,
   { set, node }: ComponentSource,
   options: VerifySetOptions,
 ): Promise<VerifiedSet> {
   if (set !== undefined) {
-    const { value } = (await findSet(options.vault, set, node)).manifest;
-    return verifySingleSet(value.node, value.seq, options);
+    const { value } = (await requireSetBySelector(options.vault, set, node)).manifest;
+    return verifySetStructureAndLoad(value.node, value.seq, options);
   }
   const newest = await findNewestUsableSet(node, ctx.clock.now(), options);
   for (const { id, why } of newest.passedOver) {
     ctx.report({ type: 'warning', message: `${id} is skipped: ${why.join('; ')}` });
   }
-  return verifySingleSet(newest.node, newest.seq, options);
+  return verifySetStructureAndLoad(newest.node, newest.seq, options);
 }
 
 /** If the newest set has no identities and the user named no set, falls back to the last set that has them. */
-async function resolveAbsence(
+async function fallBackToSetWithComponent(
   ctx: BaseContext,
   set: VerifiedSet,
   { component, isNamed }: { readonly component: string; readonly isNamed: boolean },
   options: VerifySetOptions,
 ): Promise<VerifiedSet> {
   const stored = set.proof.artifacts.find((each) => each.component === component);
-  if (stored === undefined || !isAbsence(stored.artifact)) return set;
+  if (stored === undefined || !isAbsentIdentitiesArtifact(stored.artifact)) return set;
   const absence = findIdentitiesAbsence(set.manifest.value);
   const { lastIn } = absence ?? {};
-  const why = `${set.report.set} has no ${component}: ${absence === undefined ? 'none' : describeAbsence(absence)}`;
+  const why = `${set.report.set} has no ${component}: ${absence === undefined ? 'none' : describeAbsentIdentities(absence)}`;
   if (isNamed || lastIn === undefined) {
     throw new UsageError(why, lastIn === undefined ? 'No earlier set has them.' : `Take them from --set ${lastIn}.`);
   }
   ctx.report({ type: 'warning', message: `${why}; ${lastIn} has them` });
-  const { value } = (await findSet(options.vault, lastIn)).manifest;
-  return verifySingleSet(value.node, value.seq, options);
+  const { value } = (await requireSetBySelector(options.vault, lastIn)).manifest;
+  return verifySetStructureAndLoad(value.node, value.seq, options);
 }
 
 function requireValidArtifact(set: VerifiedSet, component: string) {

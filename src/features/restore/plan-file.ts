@@ -26,7 +26,7 @@ export const readPlan = (ctx: BaseContext, file: string): Promise<AnyPlan> => re
 const CheckablePlan = z.discriminatedUnion('format', [NetworkPlan, FailoverPlan]);
 
 /** Reads a plan that `restore check` takes: a network plan or a failover plan. */
-export const readCheckablePlan = (ctx: BaseContext, file: string): Promise<NetworkPlan | FailoverPlan> =>
+export const readNetworkOrFailoverPlan = (ctx: BaseContext, file: string): Promise<NetworkPlan | FailoverPlan> =>
   readPlanFile(CheckablePlan, ctx, file);
 
 async function readPlanFile<T extends z.ZodType>(schema: T, ctx: BaseContext, file: string): Promise<z.infer<T>> {

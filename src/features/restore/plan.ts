@@ -1,15 +1,15 @@
 import { isChainNode } from '../../config/order.ts';
-import { listVaultNodes } from '../../vault/manifests.ts';
+import { listVaultSubfolderNames } from '../../vault/manifests.ts';
 import type { VaultContext } from '../shared/context.ts';
 import type { ChainPlanResult } from './chain-plan.ts';
 import { assertSetBelongsToNode } from './plan/choose-set.ts';
 import { findConfiguredContext } from './plan/configured-context.ts';
 import { planNetworkRestore } from './plan/network/plan.ts';
 import type { NetworkPlanResult } from './plan/network/plan-folder.ts';
-import { planWithoutConfig, type VaultPlansResult } from './plan/network/without-config.ts';
+import { planLostNodesWithoutConfig, type VaultPlansResult } from './plan/network/without-config.ts';
 import { type NodePlanResult, planNodeRestore } from './plan/node/plan.ts';
 import type { RestorePlanRequest } from './plan/request.ts';
-import { planServerRestore } from './plan/wal/plan.ts';
+import { planWalRestoreIfArchived } from './plan/wal/plan.ts';
 
 export type RestorePlanResult = NodePlanResult | ChainPlanResult | NetworkPlanResult | VaultPlansResult;
 
@@ -18,21 +18,25 @@ export type RestorePlanResult = NodePlanResult | ChainPlanResult | NetworkPlanRe
  * deployment and the database servers if they are reachable. Changes no database, and nothing in the vault.
  */
 export async function planRestore(ctx: VaultContext, original: RestorePlanRequest): Promise<RestorePlanResult> {
-  const request = await resolveLostChain(ctx, original);
+  const request = await convertSingleLostChainToNode(ctx, original);
   assertSetBelongsToNode(request.node, request.set);
   const configured = findConfiguredContext(ctx);
-  const servers = request.at === undefined ? undefined : configured && (await planServerRestore(configured, request));
+  const servers =
+    request.at === undefined ? undefined : configured && (await planWalRestoreIfArchived(configured, request));
   if (servers !== undefined) return servers;
   if (request.lost === undefined) return planNodeRestore(ctx, request);
-  return configured === undefined ? planWithoutConfig(ctx, request) : planNetworkRestore(configured, request);
+  return configured === undefined ? planLostNodesWithoutConfig(ctx, request) : planNetworkRestore(configured, request);
 }
 
 /** Treats a single lost chain as the node to restore: every plan of a chain has the steps for a lost network. */
-async function resolveLostChain(ctx: VaultContext, request: RestorePlanRequest): Promise<RestorePlanRequest> {
+async function convertSingleLostChainToNode(
+  ctx: VaultContext,
+  request: RestorePlanRequest,
+): Promise<RestorePlanRequest> {
   const { lost = [], ...rest } = request;
   const [node, another] = lost;
   if (node === undefined || another !== undefined) return request;
   const configured = (ctx.findConfig()?.config.nodes ?? []).filter(isChainNode).map(({ name }) => name);
-  const stored = ctx.access.vault === undefined ? [] : await listVaultNodes(await ctx.openVault(), 'chain');
+  const stored = ctx.access.vault === undefined ? [] : await listVaultSubfolderNames(await ctx.openVault(), 'chain');
   return [...configured, ...stored].includes(node) ? { ...rest, node } : request;
 }

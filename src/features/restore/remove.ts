@@ -1,15 +1,15 @@
 import * as z from 'zod';
-import { getPayloadNodes } from '../../config/payloads.ts';
+import { listChainCompanionNodes } from '../../config/payloads.ts';
 import { findNewestSetSeq, readManifest } from '../../vault/manifests.ts';
-import { getNode } from '../shared/config.ts';
+import { requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import { openVault } from '../shared/vaults.ts';
 import { NotLeftOver } from './apply/errors.ts';
 import { dropLeftoverDatabases, type FoundDatabase } from './apply/leftover-databases.ts';
 import { formatRemoveCommand } from './plan/leftover-databases.ts';
-import { prepareStoppedNode } from './plan/prepare-stopped.ts';
-import { resolveRestoreSources } from './plan/sources.ts';
+import { prepareNodeWithCapturedNameFallback } from './plan/prepare-stopped.ts';
+import { resolveSourcesWithSuperuserLogin } from './plan/sources.ts';
 
 export interface RemoveRequest {
   readonly databases: readonly string[];
@@ -33,10 +33,10 @@ export const RemoveJson = z.strictObject({
 export type RemoveResult = Json<typeof RemoveJson>;
 
 /** Drops databases that restores have left. Refuses any other database, and one that is in use. */
-export async function removeLeftovers(ctx: Context, request: RemoveRequest): Promise<RemoveResult> {
+export async function dropNamedLeftoverDatabases(ctx: Context, request: RemoveRequest): Promise<RemoveResult> {
   const { config } = ctx;
   const vault = await openVault(config.vault, ctx.path);
-  const nodes = [...config.nodes, ...getPayloadNodes(config)].map(({ name }) => name);
+  const nodes = [...config.nodes, ...listChainCompanionNodes(config)].map(({ name }) => name);
   // A restore puts the node's name into the names of the databases that it leaves.
   const byNode = Map.groupBy(request.databases, (database) => nodes.find((node) => database.includes(`_${node}-`)));
   const [unknown] = byNode.get(undefined) ?? [];
@@ -44,20 +44,25 @@ export async function removeLeftovers(ctx: Context, request: RemoveRequest): Pro
   const databases: FoundDatabase[] = [];
   for (const [name = '', names] of byNode) {
     const newest = await readManifest(vault, name, await findNewestSetSeq(vault, name));
-    const { node } = await prepareStoppedNode(ctx, getNode(config, name), vault, newest);
-    const sources = [...(await resolveRestoreSources(ctx, node)).values()];
+    const { node } = await prepareNodeWithCapturedNameFallback(
+      ctx,
+      requireNamedOrOnlyNode(config, name),
+      vault,
+      newest,
+    );
+    const sources = [...(await resolveSourcesWithSuperuserLogin(ctx, node)).values()];
     const { removed, orphans } = await dropLeftoverDatabases(name, names, sources, {
       environment: ctx.childEnv,
       vault,
     });
     databases.push(...removed);
-    reportOrphans(ctx, orphans);
+    warnRestoreCannotBeUndone(ctx, orphans);
   }
   return { databases };
 }
 
 /** Warns that a restore can no longer be undone, with the command that removes the rest of its old databases. */
-function reportOrphans(ctx: Context, orphans: readonly FoundDatabase[]): void {
+function warnRestoreCannotBeUndone(ctx: Context, orphans: readonly FoundDatabase[]): void {
   for (const [set, databases] of Map.groupBy(orphans, (orphan) => orphan.set)) {
     const names = databases.map(({ database }) => database);
     const message = `the restore from ${set} cannot be undone any more, so ${names.join(', ')} is of no use: ${formatRemoveCommand(ctx, names)}`;

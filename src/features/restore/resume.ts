@@ -1,14 +1,18 @@
 import * as z from 'zod';
-import { findImpliedReplacement, findReplacement, type Move } from '../../core/restore/backup-guard.ts';
+import {
+  findImpliedMoveReplacingAddress,
+  findMoveReplacingAddress,
+  type Move,
+} from '../../core/restore/backup-guard.ts';
 import { sha256 } from '../../io/digest.ts';
-import { readBackupGuard } from '../../vault/sets/backup-guard.ts';
-import { listAddresses } from '../backup/source-addresses.ts';
-import { getNode } from '../shared/config.ts';
+import { buildBackupGuardFromRestoreLog } from '../../vault/sets/backup-guard.ts';
+import { listLocalAndDeployedSourceAddresses } from '../backup/source-addresses.ts';
+import { requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
-import { prepareNode } from '../shared/nodes.ts';
+import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
 import { openWritableVault } from '../shared/vaults.ts';
-import { addGuardEntry } from './plan/guard/entries.ts';
+import { appendSignedBackupGuardEntry } from './plan/guard/entries.ts';
 
 export interface ResumeBackupsRequest {
   readonly node?: string;
@@ -28,25 +32,30 @@ export interface ResumedBackups {
 }
 
 /** Unblocks the backups of a node after an abandoned restore. Changes no database. */
-export async function resumeBackups(ctx: Context, request: ResumeBackupsRequest): Promise<ResumedBackups> {
-  const config = getNode(ctx.config, request.node);
+export async function unblockBackupsAfterRestore(ctx: Context, request: ResumeBackupsRequest): Promise<ResumedBackups> {
+  const config = requireNamedOrOnlyNode(ctx.config, request.node);
   const node = config.name;
   const vault = await openWritableVault(ctx.config.vault, ctx.path);
-  const guard = await readBackupGuard(vault, node);
+  const guard = await buildBackupGuardFromRestoreLog(vault, node);
   const implied = [...guard.implied, ...guard.doubted];
   const hasMoves = guard.moves.length + implied.length > 0;
-  const addresses = !hasMoves ? [] : listAddresses(ctx.config, await prepareNode(ctx, config));
+  const addresses = !hasMoves
+    ? []
+    : listLocalAndDeployedSourceAddresses(ctx.config, await prepareNodeDatabasesAndOrder(ctx, config));
   const replaced = [...addresses].flatMap(([component, at]): Move[] => {
-    const move = findImpliedReplacement(implied, component, at) ?? findReplacement(guard, component, at);
+    const move =
+      findImpliedMoveReplacingAddress(implied, component, at) ?? findMoveReplacingAddress(guard, component, at);
     return move === undefined ? [] : [{ component, at, replaces: [move.at] }];
   });
   const reused = request.reuseAddress === true ? replaced : [];
   const refused = request.reuseAddress === true ? [] : replaced;
   const { unfinished } = guard;
   const context = { ctx, vault };
-  if (unfinished !== undefined) await addGuardEntry(context, { node, act: 'ended', plan: unfinished.plan });
+  if (unfinished !== undefined)
+    await appendSignedBackupGuardEntry(context, { node, act: 'ended', plan: unfinished.plan });
   // The entry belongs to no plan, so undoing a restore does not revert it.
-  if (reused.length > 0) await addGuardEntry(context, { node, act: 'moved', plan: NO_PLAN, sources: reused });
+  if (reused.length > 0)
+    await appendSignedBackupGuardEntry(context, { node, act: 'moved', plan: NO_PLAN, sources: reused });
   const status = refused.length === 0 ? 'RESUMED' : 'STILL_REFUSED';
   return { status, node, ended: unfinished?.at ?? null, reused, replaced: refused };
 }

@@ -15,13 +15,13 @@ export async function writeSecretFile(
   signal: AbortSignal,
 ): Promise<void> {
   await assertPathFree(path);
-  await removeUnfinished(path);
+  await removeStaleTemporaryFiles(path);
   const unfinished = `${path}.unfinished-${randomUUID()}`;
   const file = await open(unfinished, 'wx', 0o600).catch((cause: unknown) => {
     throw new FileNotWritten(`${path} cannot be written`, 'Name another file with --to.', { cause });
   });
   try {
-    await writeChunks(file, path, bytes, signal);
+    await writeChunksSyncAndClose(file, path, bytes, signal);
     await link(unfinished, path).catch((cause: NodeJS.ErrnoException) => {
       if (cause.code === 'EEXIST') throw createFileExistsError(path, { cause });
       throw new FileNotWritten(`${path} cannot be created`, 'Name a file on another file system with --to.', {
@@ -42,7 +42,7 @@ export async function unpackSecretFolder(
   archive: AsyncIterable<Uint8Array>,
   { childEnv, signal }: BaseContext,
 ): Promise<void> {
-  await assertFolderFree(path);
+  await assertFolderAbsentOrEmpty(path);
   const unfinished = `${path}.unfinished-${randomUUID()}`;
   await mkdir(unfinished, { mode: 0o700 }).catch((cause: unknown) => {
     throw new FileNotWritten(`${path} cannot be written`, 'Name another folder with --to.', { cause });
@@ -62,7 +62,7 @@ export async function unpackSecretFolder(
  * Removes the temporary files of a killed run, which may contain unencrypted keys. If another run is writing the same
  * file now, that run fails: two runs cannot both create the file.
  */
-async function removeUnfinished(path: string): Promise<void> {
+async function removeStaleTemporaryFiles(path: string): Promise<void> {
   const folder = dirname(path);
   const start = `${basename(path)}.unfinished-`;
   const names = await readdir(folder).catch(() => []);
@@ -70,7 +70,7 @@ async function removeUnfinished(path: string): Promise<void> {
 }
 
 /** Rejects with `FileExists` unless the path is free or an empty folder. */
-export async function assertFolderFree(path: string): Promise<void> {
+export async function assertFolderAbsentOrEmpty(path: string): Promise<void> {
   if ((await exists(path)) && !(await isEmptyFolder(path))) throw createFileExistsError(path);
 }
 
@@ -95,7 +95,7 @@ const exists = (path: string): Promise<boolean> =>
 const createFileExistsError = (path: string, options?: ErrorOptions) =>
   new FileExists(`${path} exists; it was left as it is`, 'Name another file with --to.', options);
 
-async function writeChunks(
+async function writeChunksSyncAndClose(
   file: FileHandle,
   path: string,
   bytes: AsyncIterable<Uint8Array>,

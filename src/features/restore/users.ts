@@ -2,16 +2,16 @@ import * as z from 'zod';
 import { formatSetId } from '../../core/names.ts';
 import { UsersDocument } from '../../protocols/canton-users/document.ts';
 import { createLedgerApi } from '../../protocols/canton-users/ledger-api.ts';
-import { type RestoreUsersResult, restoreMissingUsers } from '../../protocols/canton-users/restore-users.ts';
+import { type RestoreUsersResult, restoreMissingUsersAndParties } from '../../protocols/canton-users/restore-users.ts';
 import { getProtocol } from '../../protocols/registry.ts';
-import { findSet } from '../../vault/manifests.ts';
-import { type VerifySetOptions, verifySingleSet } from '../../vault/verify/verified-set.ts';
+import { requireSetBySelector } from '../../vault/manifests.ts';
+import { type VerifySetOptions, verifySetStructureAndLoad } from '../../vault/verify/verified-set.ts';
 import type { Context } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import { findNewestUsableSet } from './plan/choose-set.ts';
 import { findCaptureBeforeRestore } from './plan/users/captures.ts';
-import { getUsersNode, readVerifiedUsers } from './plan/users/read.ts';
+import { readVerifiedUsers, requireCantonUsersNode } from './plan/users/read.ts';
 
 export interface RestoreUsersRequest {
   readonly node?: string;
@@ -34,25 +34,25 @@ export interface RestoredUsers extends RestoreUsersResult {
 
 /** Creates the users, rights, identity providers and parties that a restored participant is missing. */
 export async function restoreUsers(ctx: Context, request: RestoreUsersRequest): Promise<RestoredUsers> {
-  const node = getUsersNode(ctx.config, request.node);
+  const node = requireCantonUsersNode(ctx.config, request.node);
   const vault = await ctx.openVault();
   const options = { vault, publicKeys: await ctx.readTrustedKeys(), lookupProtocol: getProtocol, signal: ctx.signal };
   const capture =
     request.set === undefined
-      ? await chooseCapture(ctx, node.name, options)
-      : (await findSet(vault, request.set, node.name)).manifest.value;
-  const set = await verifySingleSet(capture.node, capture.seq, options);
+      ? await choosePreRestoreUsersCapture(ctx, node.name, options)
+      : (await requireSetBySelector(vault, request.set, node.name)).manifest.value;
+  const set = await verifySetStructureAndLoad(capture.node, capture.seq, options);
   const users = await readVerifiedUsers(ctx, set, vault, request.identity);
   const now = () => ctx.clock.now();
   const api = createLedgerApi(node, createNodePorts(ctx, now, ctx.signal));
   const dryRun = request.dryRun === true;
-  const result = await restoreMissingUsers(api, users, { dryRun, caughtUp: request.caughtUp === true, now });
+  const result = await restoreMissingUsersAndParties(api, users, { dryRun, caughtUp: request.caughtUp === true, now });
   const status = dryRun ? 'PREVIEWED' : result.failed.length === 0 ? 'USERS_RESTORED' : 'USERS_MISSING';
   return { status, ...result, set: set.report.set, capturedAt: users.at, ledgerApi: node.ledgerApi, dryRun };
 }
 
 /** Chooses the newest capture from before the participant's restore. Later ones are missing what the restore lost. */
-async function chooseCapture(
+async function choosePreRestoreUsersCapture(
   ctx: Context,
   node: string,
   options: VerifySetOptions,

@@ -68,11 +68,11 @@ export interface AlarmBoard {
 export function createAlarmBoard({ network, clock, channels, warn, known }: BoardPorts): AlarmBoard {
   const raised = new Set<string>();
   const reasons = new Map(Object.entries(known?.before ?? {}));
-  const outboxes = channels.map((channel) => createOutbox(channel, clock, warn));
+  const outboxes = channels.map((channel) => createNotificationRetryQueue(channel, clock, warn));
   const flush = async (signal: AbortSignal) => void (await Promise.all(outboxes.map((box) => box.flush(signal))));
   const serially = pLimit(1);
   let hasWarned = false;
-  const saveReasons = async () => {
+  const persistRaisedAlarms = async () => {
     try {
       await serially(() => known?.file.write(reasons.size === 0 ? undefined : Object.fromEntries(reasons)));
     } catch (error) {
@@ -81,7 +81,7 @@ export function createAlarmBoard({ network, clock, channels, warn, known }: Boar
       hasWarned = true;
     }
   };
-  const notify = async (
+  const logAndSendNotification = async (
     alarm: ServeAlarm,
     node: string,
     state: Notification['state'],
@@ -99,13 +99,13 @@ export function createAlarmBoard({ network, clock, channels, warn, known }: Boar
       state,
       at: clock.now().toISOString(),
       means: ALARMS[alarm].means,
-      what: toSafeText(what),
+      what: truncateAndEscape(what),
       runbook,
       ...(slot !== undefined && { slot }),
       ...(error !== undefined && { error: toNotificationError(error) }),
     };
     for (const box of outboxes) box.put(notification);
-    await saveReasons();
+    await persistRaisedAlarms();
     await flush(signal);
   };
   return {
@@ -114,12 +114,12 @@ export function createAlarmBoard({ network, clock, channels, warn, known }: Boar
       raised.add(key);
       if (reasons.get(key) === reason) return;
       reasons.set(key, reason);
-      await notify(alarm, node, 'raised', event, signal);
+      await logAndSendNotification(alarm, node, 'raised', event, signal);
     },
     clear: async (alarm, node, what, signal) => {
       const key = `${node}/${alarm}`;
       raised.delete(key);
-      if (reasons.delete(key)) await notify(alarm, node, 'cleared', { what }, signal);
+      if (reasons.delete(key)) await logAndSendNotification(alarm, node, 'cleared', { what }, signal);
     },
     adopt: (alarm, node, reason) => {
       const key = `${node}/${alarm}`;
@@ -148,13 +148,13 @@ interface Outbox {
 }
 
 /** Creates a queue that sends a channel's notifications in order, and keeps those that were not accepted. */
-function createOutbox(channel: Channel, clock: Clock, warn: (line: string) => void): Outbox {
+function createNotificationRetryQueue(channel: Channel, clock: Clock, warn: (line: string) => void): Outbox {
   const waiting: Notification[] = [];
   let last: Promise<void> = Promise.resolve();
   let adopted: Promise<void> | undefined;
   let savedCount = 0;
   let failedAt = Number.NEGATIVE_INFINITY;
-  const adopt = async () => {
+  const loadUnsentNotifications = async () => {
     const earlier = (await channel.unsent?.read()) ?? [];
     savedCount = earlier.length;
     waiting.unshift(...earlier);
@@ -164,17 +164,17 @@ function createOutbox(channel: Channel, clock: Clock, warn: (line: string) => vo
     await channel.unsent?.write(waiting.length === 0 ? undefined : waiting);
     savedCount = waiting.length;
   };
-  const warnNotSaved = (error: unknown) =>
+  const warnQueueNotSaved = (error: unknown) =>
     warn(
       `notifications that ${channel.name} did not accept are lost when this process ends: ${getErrorMessage(error)}`,
     );
-  const send = async (signal: AbortSignal) => {
-    adopted ??= adopt().catch(warnNotSaved);
+  const sendUnlessBackingOffAndSave = async (signal: AbortSignal) => {
+    adopted ??= loadUnsentNotifications().catch(warnQueueNotSaved);
     await adopted;
     try {
       if (clock.now().getTime() >= failedAt + CHANNEL_BACKOFF_MS) await sendQueued(signal);
     } finally {
-      await saveQueue().catch(warnNotSaved);
+      await saveQueue().catch(warnQueueNotSaved);
     }
   };
   const sendQueued = async (signal: AbortSignal) => {
@@ -206,17 +206,17 @@ function createOutbox(channel: Channel, clock: Clock, warn: (line: string) => vo
     },
     // Flushes run one at a time: two concurrent ones would both send the first notification.
     flush: (signal) => {
-      last = last.catch(() => {}).then(() => send(signal));
+      last = last.catch(() => {}).then(() => sendUnlessBackingOffAndSave(signal));
       return last;
     },
   };
 }
 
 /** Shortens and escapes text for a chat or a terminal, because it may contain a server's response. */
-const toSafeText = (text: string): string => escapeInvisible(text.slice(0, 2000));
+const truncateAndEscape = (text: string): string => escapeInvisible(text.slice(0, 2000));
 
 function toNotificationError(error: unknown): NonNullable<Notification['error']> {
   const { name, message } = error instanceof Error ? error : { name: 'Unexpected', message: String(error) };
   const remedy = error instanceof LedgerholdError ? { remedy: error.remedy } : {};
-  return { name, message: toSafeText(message), ...remedy };
+  return { name, message: truncateAndEscape(message), ...remedy };
 }

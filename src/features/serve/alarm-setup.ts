@@ -1,40 +1,40 @@
-import { getPayloadNode } from '../../config/payloads.ts';
+import { getChainCompanionNode } from '../../config/payloads.ts';
 import { readSecret } from '../../config/secrets.ts';
 import { getErrorMessage, LedgerholdError } from '../../core/errors.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import { createGuardedHttp } from '../../io/http.ts';
-import { allowOrigins } from '../../io/http-guard.ts';
+import { createOriginAllowlist } from '../../io/http-guard.ts';
 import { createJsonStore } from '../../local/json-store.ts';
 import { pause } from '../../local/timers.ts';
 import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
 import { PROCESS_GONE, readNodeBackupStatus } from '../backup/node-status.ts';
-import { getNode, type LoadedConfig } from '../shared/config.ts';
+import { type LoadedConfig, requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { Interrupted } from '../shared/interrupted.ts';
 import { resolveProgramPath } from '../shared/paths.ts';
 import { type AlarmBoard, type Channel, createAlarmBoard, type KnownAlarms } from './alarm-board.ts';
 import { logWarning, type ServeContext } from './context.ts';
 import type { ServedNode } from './node-schedule.ts';
-import { createCommandChannel, createWebhookChannel, ping } from './notify.ts';
+import { createCommandChannel, createWebhookChannel, pingDeadMansSwitch } from './notify.ts';
 import type { ServePorts } from './scheduler.ts';
-import { formatAlarmReason, getRunAlarm } from './slot-work.ts';
+import { formatAlarmReason, getAlarmForRunError } from './slot-work.ts';
 
 /** Creates the alarm board with the config's channels, and with the alarms that earlier processes left raised. */
 export async function openAlarmBoard(ctx: ServeContext, nodes: readonly ServedNode[]): Promise<AlarmBoard> {
   const warn = (message: string) => logWarning(ctx, message);
-  const known = await loadKnownAlarms(ctx);
+  const known = await loadPersistedAlarms(ctx);
   const alarms = createAlarmBoard({
     network: ctx.config.network,
     clock: ctx.clock,
-    channels: createChannels(ctx),
+    channels: createNotificationChannels(ctx),
     warn,
     known,
   });
-  await adoptFailures(ctx, nodes, alarms);
+  await restoreAlarmsForRecordedFailures(ctx, nodes, alarms);
   return alarms;
 }
 
-async function loadKnownAlarms(ctx: Context) {
+async function loadPersistedAlarms(ctx: Context) {
   const file = createJsonStore<KnownAlarms>(ctx.path(`.ledgerhold/alarms-${ctx.config.network}.json`));
   try {
     return { before: (await file.read()) ?? {}, file };
@@ -44,7 +44,7 @@ async function loadKnownAlarms(ctx: Context) {
   }
 }
 
-function createChannels(ctx: Context): Channel[] {
+function createNotificationChannels(ctx: Context): Channel[] {
   const { command, webhook } = ctx.config.notify ?? {};
   const channels: Channel[] = [];
   const withUnsentStore = (channel: Channel, name: string): Channel => ({
@@ -61,7 +61,7 @@ function createChannels(ctx: Context): Channel[] {
     const key = secret === undefined ? {} : { secret: () => readSecret(secret, ctx.secrets) };
     channels.push(
       withUnsentStore(
-        createWebhookChannel({ url, http: createHttpClient(url), clock: ctx.clock, pause, ...key }),
+        createWebhookChannel({ url, http: createSingleOriginHttpClient(url), clock: ctx.clock, pause, ...key }),
         'webhook',
       ),
     );
@@ -69,34 +69,38 @@ function createChannels(ctx: Context): Channel[] {
   return channels;
 }
 
-export function createPingPorts({ config }: LoadedConfig): Pick<ServePorts, 'ping' | 'pingSeconds'> {
+export function createDeadMansSwitchPorts({ config }: LoadedConfig): Pick<ServePorts, 'ping' | 'pingSeconds'> {
   const { deadMansSwitch } = config.notify ?? {};
   if (deadMansSwitch === undefined) return { ping: async () => {} };
   const { url, every } = deadMansSwitch;
-  const http = createHttpClient(url);
+  const http = createSingleOriginHttpClient(url);
   return {
-    ping: (signal) => ping({ url, http, pause }, signal),
+    ping: (signal) => pingDeadMansSwitch({ url, http, pause }, signal),
     ...(every !== undefined && { pingSeconds: every }),
   };
 }
 
-const createHttpClient = (url: string) => createGuardedHttp(allowOrigins([url]));
+const createSingleOriginHttpClient = (url: string) => createGuardedHttp(createOriginAllowlist([url]));
 
 /** Takes over the alarms for failures that earlier processes recorded in the vault, and have already notified. */
-async function adoptFailures(ctx: ServeContext, nodes: readonly ServedNode[], alarms: AlarmBoard): Promise<void> {
+async function restoreAlarmsForRecordedFailures(
+  ctx: ServeContext,
+  nodes: readonly ServedNode[],
+  alarms: AlarmBoard,
+): Promise<void> {
   for (const { name } of nodes) {
-    const missing = await findIdentitiesError(ctx, name);
+    const missing = await findMissingIdentitiesError(ctx, name);
     if (missing !== undefined) alarms.adopt('IDENTITIES_MISSING', name, missing);
-    const payloads = getPayloadNode(getNode(ctx.config, name));
+    const payloads = getChainCompanionNode(requireNamedOrOnlyNode(ctx.config, name));
     const failed = (await findLastFailure(ctx, name)) ?? (payloads && (await findLastFailure(ctx, payloads.name)));
     // No notification was sent for an interruption or a killed process.
     if (failed === undefined || [Interrupted.name, PROCESS_GONE].includes(failed.error)) continue;
-    alarms.adopt(getRunAlarm(failed.error), name, formatAlarmReason(failed.slot, failed.error));
+    alarms.adopt(getAlarmForRunError(failed.error), name, formatAlarmReason(failed.slot, failed.error));
   }
 }
 
 /** The error for which the newest set, if scheduled, has no identities. Ignores an unreadable vault: a run reports it. */
-async function findIdentitiesError({ vault }: ServeContext, node: string): Promise<string | undefined> {
+async function findMissingIdentitiesError({ vault }: ServeContext, node: string): Promise<string | undefined> {
   try {
     for await (const { value } of readManifestsNewestFirst(vault, node)) {
       const identities = getIdentitiesState(value);

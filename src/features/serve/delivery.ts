@@ -7,11 +7,11 @@ import { evaluateMemberAlarms } from '../../core/members/alarms.ts';
 import { isDeliveryDue, type Member } from '../../core/members/members.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 import { checkDueMembers } from '../../vault/members/check.ts';
-import type { DeliveryEnd } from '../../vault/members/deliver.ts';
+import type { DeliveryResult } from '../../vault/members/deliver.ts';
 import { readMembers } from '../../vault/members/members.ts';
-import { readBackMember } from '../../vault/members/read-back-member.ts';
+import { readBackAndVerifyMemberFiles } from '../../vault/members/read-back-member.ts';
 import { isMemberDisabled } from '../members/disabled.ts';
-import { deliverLocally, listLocalMembers } from '../members/local-delivery.ts';
+import { deliverLocally, listMembersServedByThisMachine } from '../members/local-delivery.ts';
 import { readMembersOverview } from '../members/overview.ts';
 import type { OpenRegistry } from '../members/registry.ts';
 import { openSigner } from '../shared/config.ts';
@@ -37,7 +37,11 @@ interface Round extends Omit<RoundPorts, 'open'> {
  * The work of `serve` for the members, every hour and after each sealed run: deliveries, checks and alarms. A member with a
  * running delivery is skipped, and gets another one afterwards. So nobody waits for a slow member.
  */
-export function createDeliveryRound({ open, ctx, alarms }: RoundPorts): (signal: AbortSignal) => Promise<void> {
+export function createMemberDeliveryAndCheckJob({
+  open,
+  ctx,
+  alarms,
+}: RoundPorts): (signal: AbortSignal) => Promise<void> {
   const inFlight = new Map<string, boolean>();
   const serially = pLimit(1);
   let isReading = false;
@@ -47,18 +51,18 @@ export function createDeliveryRound({ open, ctx, alarms }: RoundPorts): (signal:
       await deliverToDueMembers(round, () => true);
       // Damage to one member or chain must not stop the steps after it.
       await serially(() =>
-        runAndLogFailure(round, 'not every destination was checked', () => checkDestinations(round)),
+        runAndLogFailure(round, 'not every destination was checked', () => checkDueMemberDestinations(round)),
       );
       if (!isReading) {
         isReading = true;
-        await runAndLogFailure(round, 'what members have was not read back', () => readBackMembers(round)).finally(
-          () => {
-            isReading = false;
-          },
-        );
+        await runAndLogFailure(round, 'what members have was not read back', () =>
+          verifyDeliveredObjectsByReadBack(round),
+        ).finally(() => {
+          isReading = false;
+        });
       }
       await serially(() =>
-        runAndLogFailure(round, 'the progress of the members cannot be read', () => updateAlarms(round)),
+        runAndLogFailure(round, 'the progress of the members cannot be read', () => updateMemberAlarms(round)),
       );
     });
 }
@@ -66,7 +70,7 @@ export function createDeliveryRound({ open, ctx, alarms }: RoundPorts): (signal:
 /** Runs `work`, and logs a `LedgerholdError` instead of throwing it: the next hour retries. Any other error is a bug. */
 async function runAndLogFailure(
   { ctx, signal }: Pick<Round, 'ctx' | 'signal'>,
-  what: string,
+  failureMessage: string,
   work: () => Promise<void>,
 ) {
   signal.throwIfAborted();
@@ -75,7 +79,7 @@ async function runAndLogFailure(
   } catch (error) {
     signal.throwIfAborted();
     if (!(error instanceof LedgerholdError)) throw error;
-    logProgress(ctx, `${what}: ${error.message}`);
+    logProgress(ctx, `${failureMessage}: ${error.message}`);
   }
 }
 
@@ -84,7 +88,7 @@ async function deliverToDueMembers(round: Round, isSelected: (member: string) =>
   const { registry, ctx, signal, inFlight } = round;
   const claimed = new Set<string>();
   const followUps: Promise<void>[] = [];
-  const claim = (each: Member): boolean => {
+  const tryClaimDueMember = (each: Member): boolean => {
     const { member } = each;
     if (!isSelected(member) || !isDeliveryDue(each, registry.clock.now())) return false;
     const isFree = !inFlight.has(member);
@@ -92,7 +96,7 @@ async function deliverToDueMembers(round: Round, isSelected: (member: string) =>
     if (isFree) claimed.add(member);
     return isFree;
   };
-  const release = (member: string): void => {
+  const releaseMemberAndRedeliverIfSkipped = (member: string): void => {
     if (!claimed.delete(member)) return;
     const wasSkipped = inFlight.get(member) === true;
     inFlight.delete(member);
@@ -102,22 +106,25 @@ async function deliverToDueMembers(round: Round, isSelected: (member: string) =>
     followUp.catch(() => {});
     followUps.push(followUp);
   };
-  const onArrived = (member: string, end: DeliveryEnd | undefined): void => {
+  const logDeliveryAndReleaseMember = (member: string, end: DeliveryResult | undefined): void => {
     if (end !== undefined && end.objects > 0) {
       logProgress(
         ctx,
         `${member}: ${formatCount(end.objects, 'object')} delivered, ${formatBytes(end.totals.bytes)} in all`,
       );
     }
-    release(member);
+    releaseMemberAndRedeliverIfSkipped(member);
   };
   try {
     await runAndLogFailure(round, 'the delivery to members failed', async () => {
-      const { damages } = await deliverLocally({ ...ctx, signal }, registry, { takes: claim, onArrived });
+      const { damages } = await deliverLocally({ ...ctx, signal }, registry, {
+        takes: tryClaimDueMember,
+        onArrived: logDeliveryAndReleaseMember,
+      });
       for (const { message } of damages) logProgress(ctx, `the delivery to members failed: ${message}`);
     });
   } finally {
-    for (const member of claimed) release(member);
+    for (const member of claimed) releaseMemberAndRedeliverIfSkipped(member);
     await Promise.all(followUps);
   }
 }
@@ -125,18 +132,20 @@ async function deliverToDueMembers(round: Round, isSelected: (member: string) =>
 /** The most bytes that are read back for each member and hour. A disk needs some minutes for this. */
 const MAX_READ_BACK_BYTES = 32 * 2 ** 30;
 
-const readLocalMembers = async (registry: OpenRegistry): Promise<Member[]> =>
-  listLocalMembers(registry, (await readMembers(registry.vault)).members);
+const readLocallyServedMembers = async (registry: OpenRegistry): Promise<Member[]> =>
+  listMembersServedByThisMachine(registry, (await readMembers(registry.vault)).members);
 
-const checkDestinations = async ({ registry }: Round): Promise<void> =>
-  checkDueMembers(registry, await readLocalMembers(registry));
+const checkDueMemberDestinations = async ({ registry }: Round): Promise<void> =>
+  checkDueMembers(registry, await readLocallyServedMembers(registry));
 
 /** Reads delivered objects back to verify them. One member at a time, because this is not urgent. */
-async function readBackMembers({ registry, ctx, signal }: Round): Promise<void> {
+async function verifyDeliveredObjectsByReadBack({ registry, ctx, signal }: Round): Promise<void> {
   const ports = { ...registry, signer: await openSigner(ctx), signal };
-  for (const member of await readLocalMembers(registry)) {
+  for (const member of await readLocallyServedMembers(registry)) {
     try {
-      const { objects, bytes, fault } = await readBackMember(ports, member, { bytes: MAX_READ_BACK_BYTES });
+      const { objects, bytes, fault } = await readBackAndVerifyMemberFiles(ports, member, {
+        bytes: MAX_READ_BACK_BYTES,
+      });
       if (objects > 0)
         logProgress(ctx, `${member.member}: ${formatCount(objects, 'object')} read back, ${formatBytes(bytes)}`);
       if (fault !== undefined) logProgress(ctx, `${member.member}: ${fault.name}: ${fault.message}`);
@@ -148,7 +157,7 @@ async function readBackMembers({ registry, ctx, signal }: Round): Promise<void> 
   }
 }
 
-async function updateAlarms({ registry, ctx, alarms, signal }: Round): Promise<void> {
+async function updateMemberAlarms({ registry, ctx, alarms, signal }: Round): Promise<void> {
   const { vault, clock } = registry;
   const { statuses, unreadable, warnings } = await readMembersOverview(vault);
   for (const line of warnings) logProgress(ctx, line);
@@ -158,11 +167,12 @@ async function updateAlarms({ registry, ctx, alarms, signal }: Round): Promise<v
   for (const { member, chains, lastReceiptAt } of statuses) {
     if (isMemberDisabled(ctx.config, member)) continue;
     const behindSince = chains.map((chain) => chain.behindSince);
-    for (const [alarm, what] of Object.entries(
+    for (const [alarm, failureMessage] of Object.entries(
       evaluateMemberAlarms({ ...member, lastReceiptAt, behindSince }, clock.now()),
     )) {
       const name = alarm as ServeAlarm;
-      if (what !== undefined) await alarms.raise(name, member.member, member.fault?.name ?? '', { what }, signal);
+      if (failureMessage !== undefined)
+        await alarms.raise(name, member.member, member.fault?.name ?? '', { what: failureMessage }, signal);
       // With a damaged chain it is unknown if a member has everything.
       else if (warnings.length === 0) await alarms.clear(name, member.member, 'it has all of its files', signal);
     }

@@ -1,7 +1,7 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import type { KmsKeyStatus } from '../../core/kms.ts';
 import { formatSetRanges } from '../../core/rotation/format-set-ranges.ts';
-import { createRetainedSetsReader, type RetainedSets } from '../../vault/rotation/retained-sets.ts';
+import { createCachedRetainedSetsReader, type RetainedSets } from '../../vault/rotation/retained-sets.ts';
 import type { AlarmBoard } from './alarm-board.ts';
 import { logProgress, type ServeContext } from './context.ts';
 
@@ -11,21 +11,22 @@ type KeyInspector = (key: string) => Promise<KmsKeyStatus>;
  * Creates a check that raises KEY_ENDANGERED for each node whose retained sets need a KMS key that is disabled or will be
  * deleted. `inspectKey` defaults to KMS with this machine's credentials. The check rejects only when `signal` aborts.
  */
-export function createKeyWatch(
+export function createKmsKeyAlarmCheck(
   ctx: Pick<ServeContext, 'vault' | 'clock' | 'report'>,
   alarms: AlarmBoard,
   inspectKey?: KeyInspector,
 ): (signal: AbortSignal) => Promise<void> {
-  const readRetainedSets = createRetainedSetsReader(ctx.vault, ctx.clock);
+  const readRetainedSets = createCachedRetainedSetsReader(ctx.vault, ctx.clock);
   // Loads the AWS SDK only if a set needs a key.
-  const open = async (): Promise<KeyInspector> => inspectKey ?? (await import('../../aws/open.ts')).openKeyInspector();
+  const openInspector = async (): Promise<KeyInspector> =>
+    inspectKey ?? (await import('../../aws/open.ts')).openKeyInspector();
   let inspector: Promise<KeyInspector> | undefined;
   return async (signal) => {
     try {
       const retained = await readRetainedSets();
       const statuses = new Map<string, KmsKeyStatus>();
       for (const key of retained.byKey.keys()) {
-        inspector ??= open();
+        inspector ??= openInspector();
         const status = await (await inspector)(key);
         statuses.set(key, status);
         if (status.unseen !== undefined) logProgress(ctx, `the KMS key ${key} is not watched: ${status.unseen}`);

@@ -26,7 +26,7 @@ export interface ServedNode {
 }
 
 /** The slot to work on: the one that is due, or a later one that continues an unfinished run. */
-export async function chooseSlot(
+export async function chooseDueOrContinuationSlot(
   { name, findContinuation }: ServedNode,
   due: Date,
   log: (line: string) => void,
@@ -56,7 +56,7 @@ export async function readCurrentSchedule(
 }
 
 /** Whether a slot after `slot` is already due, because the chain's settings have changed. */
-export async function isAnotherDue(
+export async function isLaterChainSlotDue(
   node: ServedNode,
   slot: string,
   now: Date,

@@ -114,7 +114,7 @@ export function createWebhookChannel({ url, secret, http, clock, pause }: Webhoo
     send: async (notification, signal) => {
       const body = JSON.stringify(notification);
       const key = await secret?.();
-      await callWithRetry({ http, pause, url }, signal, () => {
+      await callHttpWithRetry({ http, pause, url }, signal, () => {
         const timestamp = String(Math.floor(clock.now().getTime() / 1000));
         const headers = { 'content-type': 'application/json', 'ledgerhold-timestamp': timestamp };
         const signature = key === undefined ? {} : { 'ledgerhold-signature': signWebhookBody(key, timestamp, body) };
@@ -129,8 +129,8 @@ export const signWebhookBody = (secret: string, timestamp: string, body: string)
   createHmac('sha256', secret).update(`${timestamp}.${body}`).digest('hex');
 
 /** Fetches the URL of a dead man's switch, whose server raises an alarm if no call comes. */
-export const ping = (options: CallOptions, signal: AbortSignal): Promise<void> =>
-  callWithRetry(options, signal, () => ({}));
+export const pingDeadMansSwitch = (options: CallOptions, signal: AbortSignal): Promise<void> =>
+  callHttpWithRetry(options, signal, () => ({}));
 
 export interface CallOptions {
   readonly url: string;
@@ -141,15 +141,15 @@ export interface CallOptions {
 /** Seconds between attempts. Three calls of at most 30 s take at most 96 s in all. */
 const RETRY_DELAYS = [1, 5] as const;
 
-const callWithRetry = (options: CallOptions, signal: AbortSignal, buildCall: () => HttpCall): Promise<void> =>
-  withRetry(() => callOnce(options, { ...buildCall(), signal }, signal), {
+const callHttpWithRetry = (options: CallOptions, signal: AbortSignal, buildCall: () => HttpCall): Promise<void> =>
+  withRetry(() => callHttpOnceOrThrow(options, { ...buildCall(), signal }, signal), {
     delays: RETRY_DELAYS,
     pause: (seconds) => options.pause(seconds, signal),
     isRetryable: (error) => error instanceof NotificationFailed,
   });
 
 /** Rejects with `NotificationFailed` if a retry may succeed, and else with `NotificationRefused`. */
-async function callOnce({ url, http }: CallOptions, call: HttpCall, signal: AbortSignal): Promise<void> {
+async function callHttpOnceOrThrow({ url, http }: CallOptions, call: HttpCall, signal: AbortSignal): Promise<void> {
   const failure = await findCallFailure(url, http(url, call), signal);
   if (failure === undefined) return;
   // The message leaves out the URL's path, which is often a secret.

@@ -1,26 +1,26 @@
 import { isChainNode } from '../../config/order.ts';
-import { getPayloadNode } from '../../config/payloads.ts';
-import { findSecrets, readSecret, SecretMissing } from '../../config/secrets.ts';
+import { getChainCompanionNode } from '../../config/payloads.ts';
+import { findSecretReferences, readSecret, SecretMissing } from '../../config/secrets.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { pause } from '../../local/timers.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
-import { findNewestSignedManifest } from '../../vault/chain/newest-history.ts';
+import { findNewestTrustedChainManifest } from '../../vault/chain/newest-history.ts';
 import { readRecoveryPoint } from '../../vault/chain/observations.ts';
-import { findNewestVerifiedSet } from '../../vault/sets/newest.ts';
-import { loadTrustedKeys } from '../../vault/trust.ts';
+import { findNewestTrustedSetWithProvenVerdict } from '../../vault/sets/newest.ts';
+import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
 import { restartStoppedNodesOrWarn } from '../backup/halted-nodes.ts';
 import type { NodeReplication } from '../doctor/replication.ts';
-import { needsReplicationCheck, readNodeReplication } from '../doctor/replication.ts';
-import { findReplicaFault } from '../lightning/use-cases/faults.ts';
-import { openRegistry } from '../members/registry.ts';
-import { getNode, type LoadedConfig, openSigner } from '../shared/config.ts';
+import { needsReplicationCheck, queryNodeReplicationProblems } from '../doctor/replication.ts';
+import { findSpoolOrReplicaFault } from '../lightning/use-cases/faults.ts';
+import { openOrInitializeMemberRegistry } from '../members/registry.ts';
+import { type LoadedConfig, openSigner, requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
-import { prepareNode } from '../shared/nodes.ts';
+import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
-import { createPingPorts, openAlarmBoard } from './alarm-setup.ts';
+import { createDeadMansSwitchPorts, openAlarmBoard } from './alarm-setup.ts';
 import { logProgress, logWarning, type ServeContext } from './context.ts';
-import { createDeliveryRound } from './delivery.ts';
-import { createKeyWatch } from './key-watch.ts';
+import { createMemberDeliveryAndCheckJob } from './delivery.ts';
+import { createKmsKeyAlarmCheck } from './key-watch.ts';
 import type { ServedNode } from './node-schedule.ts';
 import type { ServePorts } from './scheduler.ts';
 import { listServedNodes } from './served-nodes.ts';
@@ -44,8 +44,12 @@ export async function prepareServe(base: Context): Promise<ServeSetup> {
   await warnOfMissingSecrets(ctx);
   const steps = await createSlotSteps(ctx);
   const alarms = await openAlarmBoard(ctx, nodes);
-  const serveMembers = createDeliveryRound({ open: () => openRegistry(ctx), ctx, alarms });
-  const watchKeys = createKeyWatch(ctx, alarms);
+  const serveMembers = createMemberDeliveryAndCheckJob({
+    open: () => openOrInitializeMemberRegistry(ctx),
+    ctx,
+    alarms,
+  });
+  const watchKeys = createKmsKeyAlarmCheck(ctx, alarms);
   const ports: ServePorts = {
     steps,
     alarms,
@@ -54,22 +58,27 @@ export async function prepareServe(base: Context): Promise<ServeSetup> {
     log,
     // The KMS keys are checked as often as members are served: once an hour, and after each sealed set.
     deliver: async (signal) => void (await Promise.all([serveMembers(signal), watchKeys(signal)])),
-    replication: () => readDatabaseReplication(ctx, nodes),
-    replicas: () => readLightningReplication(ctx, nodes),
-    readLastVerifiedTime: (node, since) => readLastVerifiedTime(ctx, node, since),
-    ...createPingPorts(ctx),
+    replication: () => queryDatabaseReplicationProblems(ctx, nodes),
+    replicas: () => queryLightningReplicaProblems(ctx, nodes),
+    readLastVerifiedTime: (node, since) => readNewestVerifiedBackupTime(ctx, node, since),
+    ...createDeadMansSwitchPorts(ctx),
   };
   return { nodes, ports };
 }
 
-async function readDatabaseReplication(ctx: Context, nodes: readonly ServedNode[]): Promise<NodeReplication[]> {
+async function queryDatabaseReplicationProblems(
+  ctx: Context,
+  nodes: readonly ServedNode[],
+): Promise<NodeReplication[]> {
   const found: NodeReplication[] = [];
   for (const { name } of nodes) {
-    const node = getNode(ctx.config, name);
+    const node = requireNamedOrOnlyNode(ctx.config, name);
     if (isChainNode(node)) continue;
     try {
-      const prepared = await prepareNode(ctx, node);
-      const replication = needsReplicationCheck(prepared) ? await readNodeReplication(ctx, prepared) : undefined;
+      const prepared = await prepareNodeDatabasesAndOrder(ctx, node);
+      const replication = needsReplicationCheck(prepared)
+        ? await queryNodeReplicationProblems(ctx, prepared)
+        : undefined;
       if (replication !== undefined) found.push(replication);
     } catch (error) {
       // The node's next run reports this error.
@@ -80,16 +89,16 @@ async function readDatabaseReplication(ctx: Context, nodes: readonly ServedNode[
 }
 
 /** Checks the replica of each node whose database `ledgerhold lightning` replicates. */
-async function readLightningReplication(
+async function queryLightningReplicaProblems(
   { config }: LoadedConfig,
   nodes: readonly ServedNode[],
 ): Promise<NodeReplication[]> {
   const found: NodeReplication[] = [];
   for (const { name } of nodes) {
-    const node = getNode(config, name);
+    const node = requireNamedOrOnlyNode(config, name);
     const folder = isChainNode(node) ? undefined : getSetLedger(node.protocol).getReplicationFolder?.(node);
     if (folder === undefined) continue;
-    const fault = await findReplicaFault(folder);
+    const fault = await findSpoolOrReplicaFault(folder);
     // The fault's code is the alarm's reason, because its text changes with the amount of missing data.
     found.push({ node: name, ...(fault ? { problems: [fault.what], reason: fault.code } : { problems: [] }) });
   }
@@ -99,7 +108,7 @@ async function readLightningReplication(
 /** Warns of missing secrets at the start, not at the first alarm or run that needs them. */
 async function warnOfMissingSecrets(ctx: Context): Promise<void> {
   const { config, secrets } = ctx;
-  for (const { path, secret } of findSecrets(config)) {
+  for (const { path, secret } of findSecretReferences(config)) {
     // Secrets Manager is skipped, so that the start does not depend on another service.
     if (secret.secretsManager !== undefined) continue;
     try {
@@ -112,19 +121,20 @@ async function warnOfMissingSecrets(ctx: Context): Promise<void> {
 }
 
 /** When the node's newest verified backup was sealed. Undefined if there is none after `since`. */
-async function readLastVerifiedTime(ctx: ServeContext, node: string, since: Date): Promise<Date | undefined> {
+async function readNewestVerifiedBackupTime(ctx: ServeContext, node: string, since: Date): Promise<Date | undefined> {
   const { vault } = ctx;
-  const trust = await loadTrustedKeys(vault, await readConfigPublicKeys(ctx));
-  const configured = getNode(ctx.config, node);
-  const payloads = getPayloadNode(configured);
-  const readSetTime = async (name: string) => (await findNewestVerifiedSet(vault, name, trust, since))?.value.sealedAt;
-  const readChainTime = async () => {
-    const manifest = await findNewestSignedManifest(vault, node, trust, since);
+  const trust = await loadPinnedAndEndorsedKeys(vault, await readConfigPublicKeys(ctx));
+  const configured = requireNamedOrOnlyNode(ctx.config, node);
+  const payloads = getChainCompanionNode(configured);
+  const readNewestVerifiedSealTime = async (name: string) =>
+    (await findNewestTrustedSetWithProvenVerdict(vault, name, trust, since))?.value.sealedAt;
+  const readChainRecoveryPoint = async () => {
+    const manifest = await findNewestTrustedChainManifest(vault, node, trust, since);
     return manifest && (await readRecoveryPoint(vault, manifest.value));
   };
   const times = [
-    isChainNode(configured) ? await readChainTime() : await readSetTime(node),
-    ...(payloads === undefined ? [] : [await readSetTime(payloads.name)]),
+    isChainNode(configured) ? await readChainRecoveryPoint() : await readNewestVerifiedSealTime(node),
+    ...(payloads === undefined ? [] : [await readNewestVerifiedSealTime(payloads.name)]),
   ];
   // A chain with payloads is only as current as the older of the two.
   const oldest = Math.min(...times.map((time) => (time === undefined ? Number.NaN : Date.parse(time))));

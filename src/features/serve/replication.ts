@@ -14,7 +14,7 @@ export interface ReplicationPorts {
   readonly alarms: AlarmBoard;
 }
 
-interface Watch {
+interface ReplicationWatch {
   readonly read: ReplicationReader | undefined;
   readonly alarm: ServeAlarm;
   readonly everySeconds: number;
@@ -22,7 +22,7 @@ interface Watch {
   readonly clearedText: string;
 }
 
-const listWatches = ({ replication, replicas }: ReplicationPorts): readonly Watch[] => [
+const listReplicationWatches = ({ replication, replicas }: ReplicationPorts): readonly ReplicationWatch[] => [
   {
     read: replication,
     alarm: 'REPLICATION_UNSAFE',
@@ -42,21 +42,21 @@ const listWatches = ({ replication, replicas }: ReplicationPorts): readonly Watc
 const CONFIRM_SECONDS = 30;
 
 /** Starts one watch loop for each kind of replication. */
-export const watchReplication = (ports: ReplicationPorts, signal: AbortSignal): Promise<void>[] =>
-  listWatches(ports).map(async (watch) => {
+export const startReplicationWatchLoops = (ports: ReplicationPorts, signal: AbortSignal): Promise<void>[] =>
+  listReplicationWatches(ports).map(async (watch) => {
     while (watch.read !== undefined) {
-      await checkWatch(watch, ports, signal);
+      await updateAlarmsForConfirmedProblems(watch, ports, signal);
       await ports.pause(watch.everySeconds, signal);
     }
   });
 
 /** Raises an alarm for each problem that two checks in a row find, and clears the alarms of healthy nodes. */
-export async function checkReplication(ports: ReplicationPorts, signal: AbortSignal): Promise<void> {
-  for (const watch of listWatches(ports)) await checkWatch(watch, ports, signal);
+export async function updateReplicationAlarms(ports: ReplicationPorts, signal: AbortSignal): Promise<void> {
+  for (const watch of listReplicationWatches(ports)) await updateAlarmsForConfirmedProblems(watch, ports, signal);
 }
 
-async function checkWatch(
-  { read, alarm, clearedText }: Watch,
+async function updateAlarmsForConfirmedProblems(
+  { read, alarm, clearedText }: ReplicationWatch,
   { pause, alarms }: ReplicationPorts,
   signal: AbortSignal,
 ): Promise<void> {

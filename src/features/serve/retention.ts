@@ -1,18 +1,18 @@
 import pLimit from 'p-limit';
 import { isSetNode } from '../../config/order.ts';
-import { getPayloadNodes } from '../../config/payloads.ts';
+import { listChainCompanionNodes } from '../../config/payloads.ts';
 import type { VaultLocation } from '../../config/schema.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
 import type { VolumeJanitor } from '../../core/sets/volumes.ts';
 import type { SnapshotJanitor } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
-import { refillReserve, withReserve } from '../../local/reserve.ts';
-import { copyVault } from '../../vault/copies/copy-vault.ts';
+import { refillReserveFile, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
+import { copyMissingVaultObjects } from '../../vault/copies/copy-vault.ts';
 import { applyRetention, type KeepCounts, planRetention, type RetentionResult } from '../../vault/sets/retain.ts';
 import { getNodeRetention } from '../backup/snapshot-budget.ts';
-import { getNode, openSigner } from '../shared/config.ts';
-import { getMaxGapHours, openRdsJanitor, openVolumeJanitor } from '../shared/node-snapshots.ts';
+import { openSigner, requireNamedOrOnlyNode } from '../shared/config.ts';
+import { getMaxRestorableAgeHours, openRdsJanitor, openVolumeJanitor } from '../shared/node-snapshots.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openJanitor, openVault, openWritableVault } from '../shared/vaults.ts';
@@ -26,7 +26,7 @@ export async function applyNodeRetention(
   signal: AbortSignal,
 ): Promise<RetentionSummary> {
   const { config } = ctx;
-  const named = getNode(config, node);
+  const named = requireNamedOrOnlyNode(config, node);
   const keep = isSetNode(named) ? getNodeRetention(config, named) : {};
   const first = {
     vault: ctx.vault,
@@ -34,12 +34,12 @@ export async function applyNodeRetention(
     rds: await openRdsJanitor(config, node),
     volumes: await openVolumeJanitor(ctx, config, node),
   };
-  const { damaged, ...result } = await expireSets(ctx, first, node, keep, signal);
+  const { damaged, ...result } = await planAndApplyRetention(ctx, first, node, keep, signal);
   return { done: describeRetention(result), damaged };
 }
 
 /** Creates the step that copies to the second vault. Undefined if the config has none. */
-export async function createCopyStep(ctx: ServeContext): Promise<SlotSteps['copy']> {
+export async function createSecondVaultCopyStep(ctx: ServeContext): Promise<SlotSteps['copy']> {
   const { vault } = ctx;
   const { secondVault } = ctx.config;
   if (secondVault === undefined) return undefined;
@@ -49,19 +49,23 @@ export async function createCopyStep(ctx: ServeContext): Promise<SlotSteps['copy
   }
   // All nodes share the vaults, so one copy at a time is enough.
   const serially = pLimit(1);
-  return (signal) => serially(() => copyToSecondVault(ctx, secondVault, signal));
+  return (signal) => serially(() => copyToSecondVaultAndExpireSets(ctx, secondVault, signal));
 }
 
-async function copyToSecondVault(ctx: ServeContext, location: VaultLocation, signal: AbortSignal): Promise<string[]> {
+async function copyToSecondVaultAndExpireSets(
+  ctx: ServeContext,
+  location: VaultLocation,
+  signal: AbortSignal,
+): Promise<string[]> {
   const second = await openWritableVault(location, ctx.path);
-  const { objects, bytes } = await copyVault(ctx.vault, second, { signal });
+  const { objects, bytes } = await copyMissingVaultObjects(ctx.vault, second, { signal });
   const lines = objects === 0 ? [] : [`${formatCount(objects, 'object')} copied, ${formatBytes(bytes)}`];
   // This machine should not have permission to delete from a second bucket. A lifecycle rule does that.
   if (location.folder === undefined) return lines;
   const { config } = ctx;
-  for (const { name } of [...config.nodes.filter(isSetNode), ...getPayloadNodes(config)]) {
+  for (const { name } of [...config.nodes.filter(isSetNode), ...listChainCompanionNodes(config)]) {
     // Without retention rules nothing new expires, so this removes only what has expired in the first vault.
-    lines.push(...describeRetention(await expireSets(ctx, { vault: second, location }, name, {}, signal)));
+    lines.push(...describeRetention(await planAndApplyRetention(ctx, { vault: second, location }, name, {}, signal)));
   }
   return lines;
 }
@@ -74,7 +78,7 @@ interface RetentionTarget {
   readonly volumes?: VolumeJanitor | undefined;
 }
 
-async function expireSets(
+async function planAndApplyRetention(
   ctx: ServeContext,
   { vault, location, rds, volumes }: RetentionTarget,
   node: string,
@@ -92,13 +96,13 @@ async function expireSets(
     timeZone,
     publicKeys,
     now: clock.now(),
-    maxGapHours: getMaxGapHours,
+    maxGapHours: getMaxRestorableAgeHours,
     ...(rds && { snapshots: await rds.list(node) }),
     ...(volumes && { volumes: await volumes.list(node) }),
   });
   const janitor = await openJanitor(location, ctx.path);
   const folder = location.folder === undefined ? undefined : ctx.path(location.folder);
-  const writing = folder === undefined ? vault : withReserve(vault, folder);
+  const writing = folder === undefined ? vault : withReserveReleaseOnDiskFull(vault, folder);
   const ports = {
     vault: writing,
     janitor,
@@ -108,7 +112,7 @@ async function expireSets(
     ...(volumes && { volumes }),
   };
   const result = await applyRetention(plan, ports, signal);
-  if (folder !== undefined) await refillReserve(folder);
+  if (folder !== undefined) await refillReserveFile(folder);
   return {
     ...result,
     damaged: plan.damaged.map(({ set, key }) => `${set.stored.id}: ${key} is missing or incomplete`),

@@ -4,10 +4,15 @@ import { RPO_FACTOR } from '../../core/alarms/alarms.ts';
 import { getErrorMessage } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
 import { toSlot } from '../../core/schedule.ts';
-import { chooseSlot, isAnotherDue, readCurrentSchedule, type ServedNode } from './node-schedule.ts';
-import { checkReplaced } from './replaced-blocks.ts';
-import { checkReplication, type ReplicationPorts, watchReplication } from './replication.ts';
-import { isUnfinished, processSlot, type SlotPorts, type SlotResult } from './slot-work.ts';
+import {
+  chooseDueOrContinuationSlot,
+  isLaterChainSlotDue,
+  readCurrentSchedule,
+  type ServedNode,
+} from './node-schedule.ts';
+import { updateBlocksReplacedAlarm } from './replaced-blocks.ts';
+import { type ReplicationPorts, startReplicationWatchLoops, updateReplicationAlarms } from './replication.ts';
+import { isSealedWithMoreToExport, runBackupRetentionAndCopy, type SlotPorts, type SlotResult } from './slot-work.ts';
 
 /** The ports that `serve` needs. */
 export interface ServePorts extends SlotPorts, Pick<ReplicationPorts, 'replication' | 'replicas'> {
@@ -58,20 +63,22 @@ export async function runSchedulerOnce(
     isPinging = false;
   };
   // Replication is checked before the runs, because a ping after a run reports that no alarm is raised.
-  await checkReplication(ports, signal);
-  const results = await Promise.all(nodes.map((node) => limit(() => runDueSlots(node, { ...ports, ping }, signal))));
+  await updateReplicationAlarms(ports, signal);
+  const results = await Promise.all(
+    nodes.map((node) => limit(() => runDueSlotAndContinuations(node, { ...ports, ping }, signal))),
+  );
   const ends = results.flat();
   await ports.deliver?.(signal);
   await ports.alarms.flush(signal);
   return ends;
 }
 
-async function runDueSlots(node: ServedNode, ports: ServePorts, signal: AbortSignal) {
-  const results: NonNullable<Awaited<ReturnType<typeof runDueSlot>>>[] = [];
+async function runDueSlotAndContinuations(node: ServedNode, ports: ServePorts, signal: AbortSignal) {
+  const results: NonNullable<Awaited<ReturnType<typeof runNewestDueSlot>>>[] = [];
   for (;;) {
-    const done = await runDueSlot(node, undefined, ports, signal);
+    const done = await runNewestDueSlot(node, undefined, ports, signal);
     if (done !== undefined) results.push(done);
-    if (done === undefined || !isUnfinished(done.end)) return results;
+    if (done === undefined || !isSealedWithMoreToExport(done.end)) return results;
   }
 }
 
@@ -89,12 +96,12 @@ export async function runScheduler(
   signal.addEventListener('abort', stop, { once: true });
   const limit = pLimit(RUN_CONCURRENCY);
   const startedAt = ports.clock.now();
-  const sealed = createTrigger();
+  const sealed = createRepeatableEvent();
   const loops = [
     ...nodes.map((node) => runNodeLoop(node, startedAt, ports, limit, end.signal, sealed.fire)),
     runDeliveryLoop(ports, sealed, end),
-    runWatchLoop(nodes, startedAt, ports, end.signal),
-    ...watchReplication(ports, end.signal),
+    runPeriodicAlarmChecks(nodes, startedAt, ports, end.signal),
+    ...startReplicationWatchLoops(ports, end.signal),
     runPingLoop(ports, end.signal),
   ];
   // If one loop ends, all end. Wait for all of them.
@@ -115,7 +122,7 @@ async function runNodeLoop(
   let failures = 0;
   let current = '';
   for (;;) {
-    const done = await limit(() => runDueSlot(node, startedAt, ports, signal));
+    const done = await limit(() => runNewestDueSlot(node, startedAt, ports, signal));
     const recheckAt = new Date(ports.clock.now().getTime() + RECHECK_SECONDS * 1000);
     if (done === undefined) {
       await sleepUntil(recheckAt, ports, signal);
@@ -123,18 +130,18 @@ async function runNodeLoop(
     }
     const { slot, end, schedule } = done;
     if (end.state === 'done' && end.run.outcome === 'sealed') onSealed();
-    if (isUnfinished(end)) continue;
+    if (isSealedWithMoreToExport(end)) continue;
     failures = end.state !== 'failed' ? 0 : slot === current ? failures + 1 : 1;
     current = slot;
     const next = schedule.next(new Date(slot)).getTime();
-    const again = ports.clock.now().getTime() + getRetrySeconds(end, failures, schedule.everySeconds) * 1000;
-    const shouldWakeEarly = () => isAnotherDue(node, slot, ports.clock.now(), ports.log);
+    const again = ports.clock.now().getTime() + computeRetryDelaySeconds(end, failures, schedule.everySeconds) * 1000;
+    const shouldWakeEarly = () => isLaterChainSlotDue(node, slot, ports.clock.now(), ports.log);
     await sleepUntil(new Date(end.state === 'done' ? next : Math.min(next, again)), ports, signal, shouldWakeEarly);
   }
 }
 
 /** Creates a repeatable event: `fire` resolves the promise that `next` returned, and starts a new one. */
-function createTrigger() {
+function createRepeatableEvent() {
   let event = Promise.withResolvers<void>();
   const fire = () => {
     event.resolve();
@@ -149,7 +156,7 @@ function createTrigger() {
  */
 async function runDeliveryLoop(
   { deliver, pause }: ServePorts,
-  sealed: ReturnType<typeof createTrigger>,
+  sealed: ReturnType<typeof createRepeatableEvent>,
   end: AbortController,
 ) {
   if (deliver === undefined) return;
@@ -170,7 +177,7 @@ async function runDeliveryLoop(
 }
 
 /** The retry delay: 1, 2, 4, 8, 16, 30, 30 … minutes, at most a quarter of the period. A 4-hour slot gets 12 attempts. */
-function getRetrySeconds(end: SlotResult, failures: number, everySeconds: number): number {
+function computeRetryDelaySeconds(end: SlotResult, failures: number, everySeconds: number): number {
   const longest = everySeconds / 4;
   if (end.state === 'running') return Math.min(RECHECK_SECONDS, longest);
   return Math.min(60 * 2 ** (failures - 1), 1800, longest);
@@ -180,34 +187,46 @@ function getRetrySeconds(end: SlotResult, failures: number, everySeconds: number
  * Works on the newest slot that is due. Older missed slots are skipped, because their state is gone. Undefined: no slot is
  * due.
  */
-async function runDueSlot(node: ServedNode, startedAt: Date | undefined, ports: ServePorts, signal: AbortSignal) {
+async function runNewestDueSlot(node: ServedNode, startedAt: Date | undefined, ports: ServePorts, signal: AbortSignal) {
   signal.throwIfAborted();
   const { slot: due, schedule } = await readCurrentSchedule(node, ports.clock.now(), ports.log);
-  if (due === undefined) return checkVault(node, startedAt, ports, signal).then(() => undefined);
-  const slot = toSlot(await chooseSlot(node, due, ports.log));
-  const end = await processSlot(node.name, slot, ports, signal);
+  if (due === undefined) return updateReplacedBlocksAndRpoAlarms(node, startedAt, ports, signal).then(() => undefined);
+  const slot = toSlot(await chooseDueOrContinuationSlot(node, due, ports.log));
+  const end = await runBackupRetentionAndCopy(node.name, slot, ports, signal);
   // After an unfinished run the next one follows at once, so the age is checked only when that one ends.
-  await (isUnfinished(end) ? checkReplaced(node, ports, signal) : checkVault(node, startedAt, ports, signal));
-  if (end.state === 'done') await pingIfQuiet(ports, signal);
+  await (isSealedWithMoreToExport(end)
+    ? updateBlocksReplacedAlarm(node, ports, signal)
+    : updateReplacedBlocksAndRpoAlarms(node, startedAt, ports, signal));
+  if (end.state === 'done') await pingIfNoAlarmRaised(ports, signal);
   return { node: node.name, slot, end, schedule };
 }
 
 /** Checks the age of each node's sets independently of the runs, so that a hanging run raises the alarm too. */
-async function runWatchLoop(nodes: readonly ServedNode[], startedAt: Date, ports: ServePorts, signal: AbortSignal) {
+async function runPeriodicAlarmChecks(
+  nodes: readonly ServedNode[],
+  startedAt: Date,
+  ports: ServePorts,
+  signal: AbortSignal,
+) {
   for (;;) {
     await ports.pause(WATCH_SECONDS, signal);
-    for (const node of nodes) await checkVault(node, startedAt, ports, signal);
+    for (const node of nodes) await updateReplacedBlocksAndRpoAlarms(node, startedAt, ports, signal);
     await ports.alarms.flush(signal);
   }
 }
 
-async function checkVault(node: ServedNode, startedAt: Date | undefined, ports: ServePorts, signal: AbortSignal) {
-  await checkReplaced(node, ports, signal);
-  await checkAge(node, startedAt, ports, signal);
+async function updateReplacedBlocksAndRpoAlarms(
+  node: ServedNode,
+  startedAt: Date | undefined,
+  ports: ServePorts,
+  signal: AbortSignal,
+) {
+  await updateBlocksReplacedAlarm(node, ports, signal);
+  await updateRpoAlarm(node, startedAt, ports, signal);
 }
 
 /** Raises or clears RPO_EXCEEDED. `startedAt` is when this process started; undefined with `serve --once`. */
-async function checkAge(node: ServedNode, startedAt: Date | undefined, ports: ServePorts, signal: AbortSignal) {
+async function updateRpoAlarm(node: ServedNode, startedAt: Date | undefined, ports: ServePorts, signal: AbortSignal) {
   const { alarms, clock, readLastVerifiedTime } = ports;
   const { name } = node;
   const { enabled, schedule, since: setAt } = await readCurrentSchedule(node, clock.now(), ports.log);
@@ -215,7 +234,9 @@ async function checkAge(node: ServedNode, startedAt: Date | undefined, ports: Se
   const seconds = schedule.everySeconds * RPO_FACTOR;
   const since = new Date(clock.now().getTime() - seconds * 1000);
   const once = startedAt === undefined;
-  const verifiedAt = await tryReadAge(ports, name, () => readLastVerifiedTime(name, once ? new Date(0) : since));
+  const verifiedAt = await readOrLogAgeFailure(ports, name, () =>
+    readLastVerifiedTime(name, once ? new Date(0) : since),
+  );
   if (verifiedAt !== undefined && verifiedAt >= since) {
     return alarms.clear('RPO_EXCEEDED', name, `a set of ${verifiedAt.toISOString()} is proven`, signal);
   }
@@ -227,7 +248,7 @@ async function checkAge(node: ServedNode, startedAt: Date | undefined, ports: Se
 }
 
 /** Logs a failed read and returns undefined, so that the node counts as one without a verified set. */
-async function tryReadAge<T>(ports: ServePorts, node: string, read: () => Promise<T>): Promise<T | undefined> {
+async function readOrLogAgeFailure<T>(ports: ServePorts, node: string, read: () => Promise<T>): Promise<T | undefined> {
   try {
     return await read();
   } catch (error) {
@@ -241,12 +262,12 @@ async function runPingLoop(ports: ServePorts, signal: AbortSignal) {
   if (pingSeconds === undefined) return;
   for (;;) {
     await ports.pause(pingSeconds, signal);
-    await pingIfQuiet(ports, signal);
+    await pingIfNoAlarmRaised(ports, signal);
   }
 }
 
 /** Pings the dead man's switch unless an alarm is raised. A failed ping is only logged: its absence is the alarm. */
-async function pingIfQuiet({ alarms, ping, log }: ServePorts, signal: AbortSignal): Promise<void> {
+async function pingIfNoAlarmRaised({ alarms, ping, log }: ServePorts, signal: AbortSignal): Promise<void> {
   if (!alarms.isQuiet()) return;
   try {
     await ping(signal);

@@ -1,17 +1,17 @@
-import { getInitialSettings, getIntervalSeconds } from '../../config/every.ts';
+import { getInitialChainSettings, getIntervalSeconds } from '../../config/every.ts';
 import { runsOnAws } from '../../config/from-aws.ts';
 import type { AnyNode, EthereumNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
-import { findDueSlot, getIntervalSeconds as getChainIntervalSeconds } from '../../core/chain/settings.ts';
+import { findLatestDueSlot, getIntervalSeconds as getChainIntervalSeconds } from '../../core/chain/settings.ts';
 import { createSchedule } from '../../core/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
-import { findContinuationSlot } from '../../vault/chain/newest-history.ts';
-import { findRecentReplacement } from '../../vault/chain/observations.ts';
-import { readCurrentSettings } from '../../vault/chain/settings.ts';
-import { findChainDeployment } from '../backup/chain/on-aws.ts';
+import { findCatchUpSlotIfFileLimitReached } from '../../vault/chain/newest-history.ts';
+import { findRecentFinalBlockReplacement } from '../../vault/chain/observations.ts';
+import { readStoredOrDefaultSettings } from '../../vault/chain/settings.ts';
+import { getDeploymentIfChainRunsOnAws } from '../backup/chain/on-aws.ts';
 import { assertLocalCaptureSupported } from '../backup/snapshot-sources.ts';
 import { type LoadedConfig } from '../shared/config.ts';
-import { prepareNode } from '../shared/nodes.ts';
+import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { logProgress, type ServeContext } from './context.ts';
 import type { CurrentSchedule, ServedNode } from './node-schedule.ts';
@@ -22,15 +22,15 @@ export async function listServedNodes(ctx: ServeContext): Promise<ServedNode[]> 
   const nodes: ServedNode[] = [];
   // The vault may enable a chain that the config has disabled, without a restart.
   const enabled = ctx.config.nodes.filter((node) => node.enabled || isChainNode(node));
-  const onAws = enabled.filter((node) => isOnAws(ctx, node));
-  const local = enabled.filter((node) => !isOnAws(ctx, node));
+  const onAws = enabled.filter((node) => isBackedUpOnAws(ctx, node));
+  const local = enabled.filter((node) => !isBackedUpOnAws(ctx, node));
   for (const { name } of onAws) logProgress(ctx, `${name}: its runs and alarms are on AWS, not here`);
   for (const each of local) {
     if (isChainNode(each)) {
       const { timeZone } = ctx.config;
       const readSchedule = (now: Date) => readChainSchedule(vault, each, timeZone, now);
-      const findContinuation = () => findContinuationSlot(vault, each.name);
-      const findReplacement = (now: Date) => findRecentReplacement(vault, each.name, now);
+      const findContinuation = () => findCatchUpSlotIfFileLimitReached(vault, each.name);
+      const findReplacement = (now: Date) => findRecentFinalBlockReplacement(vault, each.name, now);
       nodes.push({
         name: each.name,
         schedule: createSchedule(getIntervalSeconds(each), timeZone),
@@ -40,7 +40,7 @@ export async function listServedNodes(ctx: ServeContext): Promise<ServedNode[]> 
       });
       continue;
     }
-    const prepared = await prepareNode(ctx, each);
+    const prepared = await prepareNodeDatabasesAndOrder(ctx, each);
     assertLocalCaptureSupported(prepared);
     const { name } = prepared.node;
     nodes.push({ name, schedule: createSchedule(getIntervalSeconds(prepared.node), ctx.config.timeZone) });
@@ -57,8 +57,8 @@ export async function listServedNodes(ctx: ServeContext): Promise<ServedNode[]> 
 }
 
 /** Whether the deployed schedules run this node. */
-const isOnAws = ({ config }: LoadedConfig, node: AnyNode): boolean =>
-  isChainNode(node) ? findChainDeployment(config, node) !== undefined : runsOnAws(config, node);
+const isBackedUpOnAws = ({ config }: LoadedConfig, node: AnyNode): boolean =>
+  isChainNode(node) ? getDeploymentIfChainRunsOnAws(config, node) !== undefined : runsOnAws(config, node);
 
 async function readChainSchedule(
   vault: Vault,
@@ -66,9 +66,9 @@ async function readChainSchedule(
   timeZone: string,
   now: Date,
 ): Promise<CurrentSchedule> {
-  const settings = await readCurrentSettings(vault, node.name, getInitialSettings(node));
+  const settings = await readStoredOrDefaultSettings(vault, node.name, getInitialChainSettings(node));
   const { enabled, since } = settings;
-  const slot = findDueSlot(settings, timeZone, now);
+  const slot = findLatestDueSlot(settings, timeZone, now);
   const every = createSchedule(getChainIntervalSeconds(settings), timeZone);
   return { enabled, schedule: every, slot, since: since === null ? undefined : new Date(since) };
 }

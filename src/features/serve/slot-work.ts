@@ -46,25 +46,25 @@ export type SlotResult =
   /** `run` is present if the set was sealed, and only retention or the copy failed. */
   | { readonly state: 'failed'; readonly errors: readonly unknown[]; readonly run?: RunResult };
 
-export const isUnfinished = (end: SlotResult): boolean =>
+export const isSealedWithMoreToExport = (end: SlotResult): boolean =>
   end.state === 'done' && end.run.outcome === 'sealed' && end.run.unfinished === true;
 
 /** Does a slot's remaining work: the run, retention, the copy to the second vault. Rejects only when `signal` aborts. */
-export async function processSlot(
+export async function runBackupRetentionAndCopy(
   node: string,
   slot: string,
   ports: SlotPorts,
   signal: AbortSignal,
 ): Promise<SlotResult> {
   const job = { node, slot, ports, signal };
-  const run = await runWithAlarm(job, getRunAlarm, () => runSlot(job));
+  const run = await runAndRaiseAlarmOnError(job, getAlarmForRunError, () => backUpSlotUnlessSealed(job));
   if ('error' in run) return { state: 'failed', errors: [run.error] };
   if (run.value.outcome === 'running') {
     ports.log(`${node}: another process works on slot ${slot}`);
     return { state: 'running' };
   }
-  await updateRunAlarms(job, run.value);
-  const errors = [...(await retainNode(job)), ...(await copyVault(job))];
+  await updateAlarmsAfterSuccessfulRun(job, run.value);
+  const errors = [...(await runRetentionAndUpdateAlarms(job)), ...(await copyToSecondVaultAndUpdateAlarm(job))];
   return errors.length === 0 ? { state: 'done', run: run.value } : { state: 'failed', errors, run: run.value };
 }
 
@@ -82,19 +82,22 @@ const RUN_ALARMS: Readonly<Record<string, ServeAlarm>> = {
   DiskTooFull: 'DISK_TOO_FULL',
 };
 
-export const getRunAlarm = (errorName: string): ServeAlarm => RUN_ALARMS[errorName] ?? 'RUN_FAILED';
+export const getAlarmForRunError = (errorName: string): ServeAlarm => RUN_ALARMS[errorName] ?? 'RUN_FAILED';
 
 /** Formats the reason of an alarm, so that there is one notification for each slot and kind of error. */
 export const formatAlarmReason = (slot: string, errorName: string): string => `${slot} ${errorName}`;
 
-async function runSlot({ node, slot, ports: { steps, log }, signal }: SlotJob): Promise<RunResult> {
+async function backUpSlotUnlessSealed({ node, slot, ports: { steps, log }, signal }: SlotJob): Promise<RunResult> {
   if (await steps.isSealed(node, slot)) return { outcome: 'already' };
   log(`${node}: slot ${slot} starts`);
   return steps.backup(node, slot, signal);
 }
 
 /** Updates the alarms after a run that did not fail. */
-async function updateRunAlarms({ node, slot, ports: { alarms, log }, signal }: SlotJob, run: RunResult): Promise<void> {
+async function updateAlarmsAfterSuccessfulRun(
+  { node, slot, ports: { alarms, log }, signal }: SlotJob,
+  run: RunResult,
+): Promise<void> {
   const what = `slot ${slot} is sealed`;
   for (const alarm of ['RUN_FAILED', ...Object.values(RUN_ALARMS)] as const) {
     await alarms.clear(alarm, node, what, signal);
@@ -120,9 +123,9 @@ async function updateIdentitiesAlarm(
   await alarms.raise('IDENTITIES_MISSING', node, error, { what, slot }, signal);
 }
 
-async function retainNode(job: SlotJob): Promise<unknown[]> {
+async function runRetentionAndUpdateAlarms(job: SlotJob): Promise<unknown[]> {
   const { node, slot, ports, signal } = job;
-  const end = await runWithAlarm(
+  const end = await runAndRaiseAlarmOnError(
     job,
     () => 'RETENTION_FAILED',
     () => ports.steps.retain(node, signal),
@@ -136,11 +139,11 @@ async function retainNode(job: SlotJob): Promise<unknown[]> {
   return [];
 }
 
-async function copyVault(job: SlotJob): Promise<unknown[]> {
+async function copyToSecondVaultAndUpdateAlarm(job: SlotJob): Promise<unknown[]> {
   const { node, ports, signal } = job;
   const { copy } = ports.steps;
   if (copy === undefined) return [];
-  const end = await runWithAlarm(
+  const end = await runAndRaiseAlarmOnError(
     job,
     () => 'SECOND_VAULT_BEHIND',
     () => copy(signal),
@@ -152,7 +155,7 @@ async function copyVault(job: SlotJob): Promise<unknown[]> {
 }
 
 /** Runs `act`. If it fails, raises an alarm and returns the error. Rejects if `signal` has aborted. */
-async function runWithAlarm<T>(
+async function runAndRaiseAlarmOnError<T>(
   { node, slot, ports: { alarms }, signal }: SlotJob,
   getAlarm: (errorName: string) => ServeAlarm,
   act: () => Promise<T>,

@@ -1,62 +1,69 @@
 import type { EthereumNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
-import { getPayloadNode } from '../../config/payloads.ts';
-import { hasReachedFileLimit } from '../../core/chain/chain.ts';
+import { getChainCompanionNode } from '../../config/payloads.ts';
+import { hasReachedFilesPerRunLimit } from '../../core/chain/chain.ts';
 import { formatSetId, Slot } from '../../core/names.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
-import { assertEnoughSpace, DiskTooFull } from '../../local/free-space.ts';
-import { createHolderId, isHolderDead } from '../../local/holder.ts';
-import { isDiskFull, withReserve } from '../../local/reserve.ts';
-import { isInHistory } from '../../vault/chain/newest-history.ts';
-import { recordRefusal } from '../../vault/leases.ts';
+import { assertSpaceForNextSet, DiskTooFull } from '../../local/free-space.ts';
+import { createLeaseHolderId, isHolderProcessCertainlyDead } from '../../local/holder.ts';
+import { isVaultDiskFullError, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
+import { hasChainManifestForSlot } from '../../vault/chain/newest-history.ts';
+import { recordRefusalAsFailedLease } from '../../vault/leases.ts';
 import { SETS } from '../../vault/manifest-log.ts';
-import { hasSetForSlot, readNewestSetSize } from '../../vault/sets/newest.ts';
-import { createChainProgress } from '../backup/chain/backup.ts';
-import { runChain } from '../backup/chain/run.ts';
+import { hasSetForSlot, readBytesAddedByNewestSet } from '../../vault/sets/newest.ts';
+import { createChainProgressCallbacks } from '../backup/chain/backup.ts';
+import { runChainBackupLocally } from '../backup/chain/run.ts';
 import { readRunWarnings } from '../backup/chain/run-warnings.ts';
-import { runBackup, SlotRunning } from '../backup/run-backup.ts';
-import { getNode } from '../shared/config.ts';
-import { prepareNode } from '../shared/nodes.ts';
-import { listKeyWarnings } from '../shared/signing-keys.ts';
+import { runSetBackupLocally, SlotRunning } from '../backup/run-backup.ts';
+import { requireNamedOrOnlyNode } from '../shared/config.ts';
+import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
+import { listSigningKeyWarnings } from '../shared/signing-keys.ts';
 import { logProgress, logWarning, type ServeContext } from './context.ts';
-import { applyNodeRetention, createCopyStep } from './retention.ts';
+import { applyNodeRetention, createSecondVaultCopyStep } from './retention.ts';
 import type { RunResult, SlotSteps } from './slot-work.ts';
 
 /** Creates the steps of a slot's work for this config. */
 export async function createSlotSteps(ctx: ServeContext): Promise<SlotSteps> {
-  const copy = await createCopyStep(ctx);
-  const findChain = (name: string) => {
-    const node = getNode(ctx.config, name);
+  const copy = await createSecondVaultCopyStep(ctx);
+  const getNodeIfChain = (name: string) => {
+    const node = requireNamedOrOnlyNode(ctx.config, name);
     return isChainNode(node) ? node : undefined;
   };
   return {
     isSealed: async (node, slot) => {
-      const chain = findChain(node);
+      const chain = getNodeIfChain(node);
       if (chain === undefined) return hasSetForSlot(ctx.vault, node, slot);
-      const payloads = getPayloadNode(chain);
-      if (!(await isInHistory(ctx.vault, node, slot))) return false;
+      const payloads = getChainCompanionNode(chain);
+      if (!(await hasChainManifestForSlot(ctx.vault, node, slot))) return false;
       return payloads === undefined || hasSetForSlot(ctx.vault, payloads.name, slot);
     },
     backup: (name, slot, signal) => {
-      const chain = findChain(name);
-      return chain === undefined ? backupSet(ctx, name, slot, signal) : backupChain(ctx, chain, slot, signal);
+      const chain = getNodeIfChain(name);
+      return chain === undefined
+        ? runScheduledSetBackup(ctx, name, slot, signal)
+        : backUpChainAndPayloads(ctx, chain, slot, signal);
     },
     // Files of a chain never expire. Payloads expire like any set.
     retain: async (name, signal) => {
-      const chain = findChain(name);
-      const node = chain === undefined ? name : getPayloadNode(chain)?.name;
+      const chain = getNodeIfChain(name);
+      const node = chain === undefined ? name : getChainCompanionNode(chain)?.name;
       return node === undefined ? { done: [], damaged: [] } : applyNodeRetention(ctx, node, signal);
     },
     ...(copy && { copy }),
   };
 }
 
-async function backupSet(ctx: ServeContext, name: string, slot: string, signal: AbortSignal): Promise<RunResult> {
+async function runScheduledSetBackup(
+  ctx: ServeContext,
+  name: string,
+  slot: string,
+  signal: AbortSignal,
+): Promise<RunResult> {
   const { clock } = ctx;
-  await ensureDiskSpace(ctx, name, slot, signal);
-  await warnOfKeyProblems(ctx, name);
+  await ensureDiskSpaceByRunningRetention(ctx, name, slot, signal);
+  await warnOfSigningKeyProblems(ctx, name);
   // Prepared for each run, because a secret may have changed.
-  const prepared = await prepareNode(ctx, getNode(ctx.config, name));
+  const prepared = await prepareNodeDatabasesAndOrder(ctx, requireNamedOrOnlyNode(ctx.config, name));
   const onCapture = (component: string, { kind }: { readonly kind: string }) => {
     if (kind !== 'progress') logProgress(ctx, `${name}: ${component} ${kind}`);
   };
@@ -64,7 +71,7 @@ async function backupSet(ctx: ServeContext, name: string, slot: string, signal: 
     const request = { slot: Slot.parse(slot), reason: 'schedule' } as const;
     const warn = (message: string) => logWarning(ctx, message);
     const running = { clock, env: ctx.childEnv, signal, onCapture, warn };
-    const { outcome, set, manifest } = await runBackup(ctx, prepared, request, running);
+    const { outcome, set, manifest } = await runSetBackupLocally(ctx, prepared, request, running);
     if (outcome === 'already-sealed') return { outcome: 'already' };
     const identities = getIdentitiesState(manifest.value);
     const verdict = manifest.value.verdict.status === 'proven' ? 'proven' : 'unknown';
@@ -76,23 +83,23 @@ async function backupSet(ctx: ServeContext, name: string, slot: string, signal: 
 }
 
 /** Exports the chain, then captures its payloads. An earlier attempt may have done only the first part. */
-async function backupChain(
+async function backUpChainAndPayloads(
   ctx: ServeContext,
   node: EthereumNode,
   slot: string,
   signal: AbortSignal,
 ): Promise<RunResult> {
   const exported = await exportChain(ctx, node, slot, signal);
-  const payloads = getPayloadNode(node);
+  const payloads = getChainCompanionNode(node);
   if (payloads === undefined || exported.outcome === 'running') return exported;
-  const captured = await backupSet(ctx, payloads.name, slot, signal);
+  const captured = await runScheduledSetBackup(ctx, payloads.name, slot, signal);
   if (exported.outcome === 'already' || captured.outcome !== 'sealed') return captured;
   return { ...exported, ...captured, set: `${exported.set} and ${captured.set}` };
 }
 
 /** Warns of problems with the signing key. Call it before the run, which records a new key in the vault. */
-async function warnOfKeyProblems(ctx: ServeContext, node: string): Promise<void> {
-  for (const warning of await listKeyWarnings(ctx)) logWarning(ctx, `${node}: ${warning}`);
+async function warnOfSigningKeyProblems(ctx: ServeContext, node: string): Promise<void> {
+  for (const warning of await listSigningKeyWarnings(ctx)) logWarning(ctx, `${node}: ${warning}`);
 }
 
 async function exportChain(
@@ -101,11 +108,11 @@ async function exportChain(
   slot: string,
   signal: AbortSignal,
 ): Promise<RunResult> {
-  await warnOfKeyProblems(ctx, node.name);
-  const progress = createChainProgress({ note: (line) => logProgress(ctx, `${node.name}: ${line}`) });
+  await warnOfSigningKeyProblems(ctx, node.name);
+  const progress = createChainProgressCallbacks({ note: (line) => logProgress(ctx, `${node.name}: ${line}`) });
   try {
     const request = { slot: Slot.parse(slot), reason: 'schedule' } as const;
-    const { outcome, manifest, vault } = await runChain(ctx, node, request, {
+    const { outcome, manifest, vault } = await runChainBackupLocally(ctx, node, request, {
       clock: ctx.clock,
       warn: (message) => logWarning(ctx, message),
       signal,
@@ -116,7 +123,7 @@ async function exportChain(
       logWarning(ctx, `${node.name}: ${warning}`);
     // Every block of a history was agreed on and verified.
     const set = formatSetId(node.name, manifest.value.seq);
-    return { outcome, set, verdict: 'proven', unfinished: hasReachedFileLimit(manifest.value) };
+    return { outcome, set, verdict: 'proven', unfinished: hasReachedFilesPerRunLimit(manifest.value) };
   } catch (error) {
     if (error instanceof SlotRunning) return { outcome: 'running' };
     throw error;
@@ -127,36 +134,47 @@ async function exportChain(
  * If the disk has no room for the next set, retention runs before the run. Rejects with `DiskTooFull`, and writes this error
  * into the slot's lease.
  */
-async function ensureDiskSpace(ctx: ServeContext, node: string, slot: string, signal: AbortSignal): Promise<void> {
+async function ensureDiskSpaceByRunningRetention(
+  ctx: ServeContext,
+  node: string,
+  slot: string,
+  signal: AbortSignal,
+): Promise<void> {
   const { vault } = ctx;
   const { folder } = ctx.config.vault;
   if (folder === undefined) return;
   const path = ctx.path(folder);
-  const lastBytes = await readNewestSetSize(vault, node);
+  const lastBytes = await readBytesAddedByNewestSet(vault, node);
   try {
-    await assertEnoughSpace(path, lastBytes).catch(async (error: unknown) => {
+    await assertSpaceForNextSet(path, lastBytes).catch(async (error: unknown) => {
       if (!(error instanceof DiskTooFull)) throw error;
       await applyNodeRetention(ctx, node, signal).catch((cause: unknown) => {
-        throw isDiskFull(cause) ? error : cause;
+        throw isVaultDiskFullError(cause) ? error : cause;
       });
-      await assertEnoughSpace(path, lastBytes);
+      await assertSpaceForNextSet(path, lastBytes);
     });
   } catch (error) {
-    if (error instanceof DiskTooFull) await recordDiskFull(ctx, path, { node, slot }, error);
+    if (error instanceof DiskTooFull) await recordDiskFullInLease(ctx, path, { node, slot }, error);
     throw error;
   }
 }
 
 /** Records in the slot's lease that the run was refused for lack of space, so that `status` can show it. */
-async function recordDiskFull(
+async function recordDiskFullInLease(
   ctx: ServeContext,
   folder: string,
   run: { readonly node: string; readonly slot: string },
   { name, message, remedy }: DiskTooFull,
 ): Promise<void> {
-  const ports = { vault: withReserve(ctx.vault, folder), clock: ctx.clock, isHolderGone: isHolderDead };
-  await recordRefusal(ports, SETS, createHolderId(), run, { name, message, remedy }).catch((error: unknown) => {
-    if (!isDiskFull(error)) throw error;
-    logProgress(ctx, `${run.node}: the vault has no room to record why slot ${run.slot} failed`);
-  });
+  const ports = {
+    vault: withReserveReleaseOnDiskFull(ctx.vault, folder),
+    clock: ctx.clock,
+    isHolderGone: isHolderProcessCertainlyDead,
+  };
+  await recordRefusalAsFailedLease(ports, SETS, createLeaseHolderId(), run, { name, message, remedy }).catch(
+    (error: unknown) => {
+      if (!isVaultDiskFullError(error)) throw error;
+      logProgress(ctx, `${run.node}: the vault has no room to record why slot ${run.slot} failed`);
+    },
+  );
 }

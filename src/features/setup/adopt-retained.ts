@@ -1,14 +1,19 @@
 import { writeFile } from 'node:fs/promises';
-import type { NodeClients, RetainedResources, RetainedSecondVault, RetainedSecrets } from '../../aws/retained.ts';
-import { getRegionForNames } from '../../config/named-region.ts';
+import type {
+  KmsSecretsSfnClients,
+  RetainedResources,
+  RetainedSecondVault,
+  RetainedSecrets,
+} from '../../aws/retained.ts';
+import { getRegionIfUsedInNames } from '../../config/named-region.ts';
 import type { Config } from '../../config/schema.ts';
-import { getSecondStackName, getSecondVaultKeyAlias } from '../../core/deployed-names.ts';
+import { getSecondVaultKeyAlias, getSecondVaultStackName } from '../../core/deployed-names.ts';
 import { defineError } from '../../core/errors.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import type { Context } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
-import { withRetained } from './deployed-config.ts';
+import { setAwsRetainedInYaml } from './deployed-config.ts';
 import type { AdoptedResourcesJson, RetainedJson } from './json.ts';
 
 /** The config does not say which vault and keys the earlier deployment had. */
@@ -31,19 +36,19 @@ export interface AdoptedResources {
 type FirstAccountResources = RetainedSecrets & Partial<Pick<RetainedResources, 'bucket'>>;
 
 /** Writes the secrets and vaults that outlived their stacks into the config, so that `cdk deploy` reuses them. */
-export async function adoptRetainedResources(ctx: Context): Promise<AdoptedResources> {
+export async function writeRetainedResourcesIntoConfig(ctx: Context): Promise<AdoptedResources> {
   const { config, configText } = ctx;
   const { aws } = config;
   if (aws === undefined) {
     throw new NothingRetained(`${ctx.configFile} has no \`aws\``, 'Write it as it was for the earlier deployment.');
   }
   const { mayBeFirstAccount, second } = await discoverSecondVault(config);
-  const first = mayBeFirstAccount ? await discoverFirstAccount(ctx, aws.region) : undefined;
+  const first = mayBeFirstAccount ? await discoverRetainedInFirstAccount(ctx, aws.region) : undefined;
   const { retained: before } = aws;
   // A retained vault comes with all of its keys, so earlier entries are dropped.
   const keys = first?.bucket === undefined ? { ...before?.keys, ...first?.keys } : first.keys;
   const retained = { ...before, ...first, keys, ...(second && { second }) };
-  const changed = withRetained(configText, retained);
+  const changed = setAwsRetainedInYaml(configText, retained);
   const file = ctx.resolvePath(ctx.configFile);
   if (changed !== configText) await writeFile(file, changed);
   const needsNewKeys = first?.bucket !== undefined && !('signing' in first.keys);
@@ -51,16 +56,18 @@ export async function adoptRetainedResources(ctx: Context): Promise<AdoptedResou
 }
 
 /** Finds retained resources in the first account. While the first stack exists, it owns the vault and the keys. */
-async function discoverFirstAccount(ctx: Context, region: string): Promise<FirstAccountResources> {
+async function discoverRetainedInFirstAccount(ctx: Context, region: string): Promise<FirstAccountResources> {
   const { network } = ctx.config;
-  const { findRetainedSecrets, isDeployed, openNodeClients } = await import('../../aws/retained.ts');
-  const clients = openNodeClients(region);
-  const hasStack = await isDeployed(clients, network);
-  return hasStack ? findRetainedSecrets(clients, network) : discoverVault(ctx, clients);
+  const { findRetainedSecrets, isVaultStackDeployed, createKmsSecretsSfnClients } = await import(
+    '../../aws/retained.ts'
+  );
+  const clients = createKmsSecretsSfnClients(region);
+  const hasStack = await isVaultStackDeployed(clients, network);
+  return hasStack ? findRetainedSecrets(clients, network) : discoverRetainedVaultAndKeys(ctx, clients);
 }
 
 /** Finds the vault, keys and secrets of a network whose stacks were deleted. */
-async function discoverVault(ctx: Context, clients: NodeClients): Promise<RetainedResources> {
+async function discoverRetainedVaultAndKeys(ctx: Context, clients: KmsSecretsSfnClients): Promise<RetainedResources> {
   const { network, aws, vault, secondVault, signing, encryption } = ctx.config;
   const backups = encryption === 'none' ? undefined : encryption.kms;
   if (vault.s3 === undefined || signing.kms === undefined || backups === undefined) {
@@ -75,25 +82,26 @@ async function discoverVault(ctx: Context, clients: NodeClients): Promise<Retain
       'Remove `secondVault`, or name another bucket there.',
     );
   }
-  assertNetworkPrefix(vault.s3, network);
-  await assertVaultNetwork(await ctx.openVault(), network);
-  const { resolveKeyArn } = await import('../../aws/key-states.ts');
+  assertPrefixIsNetworkName(vault.s3, network);
+  await assertVaultBelongsToNetwork(await ctx.openVault(), network);
+  const { tryResolveKeyAliasToArn } = await import('../../aws/key-states.ts');
   const { discoverRetainedResources } = await import('../../aws/retained.ts');
   const address = { region: aws?.region, account: aws?.account, ...vault.s3 };
-  const areKeysLost = [signing.kms, backups].every((key) => isInOtherRegion(key, aws?.region));
+  const areKeysLost = [signing.kms, backups].every((key) => isKeyInOtherRegion(key, aws?.region));
   const resources = await discoverRetainedResources(clients, address, {
     network,
     ...(!areKeysLost && { signing: signing.kms, backups }),
   });
-  if (resources.keys.vault !== (await resolveKeyArn(clients.kms, getSecondVaultKeyAlias(network)))) return resources;
+  if (resources.keys.vault !== (await tryResolveKeyAliasToArn(clients.kms, getSecondVaultKeyAlias(network))))
+    return resources;
   throw new NothingRetained(
-    `the bucket ${resources.bucket} still belongs to the stack ${getSecondStackName(network)}, and two stacks cannot have it`,
+    `the bucket ${resources.bucket} still belongs to the stack ${getSecondVaultStackName(network)}, and two stacks cannot have it`,
     'Delete that stack first: bucket, key and copies stay. docs/region-lost.md has the commands.',
   );
 }
 
 /** A stack can only use a vault whose prefix is the network's name. */
-function assertNetworkPrefix({ bucket, prefix = '' }: NonNullable<Config['vault']['s3']>, network: string): void {
+function assertPrefixIsNetworkName({ bucket, prefix = '' }: NonNullable<Config['vault']['s3']>, network: string): void {
   const folder = prefix.replace(/\/$/, '');
   if (folder === network) return;
   const from = `s3://${bucket}/${folder === '' ? '' : `${folder}/`}`;
@@ -104,7 +112,7 @@ function assertNetworkPrefix({ bucket, prefix = '' }: NonNullable<Config['vault'
 }
 
 /** Stacks cannot use a key of another Region. After the loss of the first Region, they create new keys. */
-function isInOtherRegion(key: string, region: string | undefined): boolean {
+function isKeyInOtherRegion(key: string, region: string | undefined): boolean {
   const [, , , keyRegion] = key.split(':');
   return keyRegion !== undefined && keyRegion !== region;
 }
@@ -118,18 +126,18 @@ async function discoverSecondVault(
   const { account, region } = s3 ?? {};
   if (s3 === undefined || account === undefined || region === undefined || s3.endpoint !== undefined)
     return { mayBeFirstAccount: true };
-  const { discoverRetainedSecondVault, fetchCallerAccount } = await import('../../aws/retained.ts');
+  const { discoverRetainedSecondVault, tryFetchCallerAccount } = await import('../../aws/retained.ts');
   const mayBeFirstAccount = account === aws?.account;
-  if (!mayBeFirstAccount && (await fetchCallerAccount(region)) !== account) return { mayBeFirstAccount: true };
+  if (!mayBeFirstAccount && (await tryFetchCallerAccount(region)) !== account) return { mayBeFirstAccount: true };
   const second = await discoverRetainedSecondVault(
     region,
     s3,
-    getSecondVaultKeyAlias(network, getRegionForNames(config)),
+    getSecondVaultKeyAlias(network, getRegionIfUsedInNames(config)),
   );
   return { mayBeFirstAccount, ...(second && { second }) };
 }
 
-async function assertVaultNetwork(vault: Vault, network: string): Promise<void> {
+async function assertVaultBelongsToNetwork(vault: Vault, network: string): Promise<void> {
   const format = await readVaultFormat(vault);
   if (format?.network === network) return;
   throw new NothingRetained(

@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { getErrorCode } from '../../core/errors.ts';
-import { assertNoForeignFiles, FolderTaken } from '../../local/foreign-files.ts';
+import { assertOnlyVaultFiles, FolderTaken } from '../../local/foreign-files.ts';
 import { ledgers } from '../../protocols/ledgers.ts';
 import type { BaseContext } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
@@ -26,13 +26,16 @@ export interface NewConfig extends Json<typeof NewConfigJson> {
 }
 
 /** Writes a commented config and a .gitignore for the keys. Never overwrites a file. Rejects with `FileExists`. */
-export async function createConfig(ctx: BaseContext, { configFile, protocol }: NewConfigRequest): Promise<NewConfig> {
+export async function writeExampleConfigAndGitignore(
+  ctx: BaseContext,
+  { configFile, protocol }: NewConfigRequest,
+): Promise<NewConfig> {
   const file = ctx.resolvePath(configFile);
   const example = await readFile(
     join(PACKAGE_ROOT, 'examples', EXAMPLES.get(protocol) ?? '', 'ledgerhold.yaml'),
     'utf8',
   );
-  const text = example.replace('./vault', await chooseVaultFolder(file));
+  const text = example.replace('./vault', await chooseUnoccupiedVaultFolder(file));
   if (!(await writeIfAbsent(file, text))) {
     throw new FileExists(`${file} exists; it was left as it is`, 'Edit it, or name another with --config FILE.');
   }
@@ -70,13 +73,13 @@ async function findMissingLines(file: string, lines: readonly string[]): Promise
 }
 
 /** Picks a folder next to the config: `./vault`, unless it has other files. Rejects with `FolderTaken`. */
-async function chooseVaultFolder(file: string): Promise<string> {
+async function chooseUnoccupiedVaultFolder(file: string): Promise<string> {
   try {
-    await assertNoForeignFiles(join(dirname(file), 'vault'));
+    await assertOnlyVaultFiles(join(dirname(file), 'vault'));
     return './vault';
   } catch (error) {
     if (!(error instanceof FolderTaken)) throw error;
   }
-  await assertNoForeignFiles(join(dirname(file), 'ledgerhold-vault'));
+  await assertOnlyVaultFiles(join(dirname(file), 'ledgerhold-vault'));
   return './ledgerhold-vault';
 }

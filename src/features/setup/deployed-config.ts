@@ -12,7 +12,7 @@ export const NotWritable = defineError('NotWritable', 'usage', (key: string, val
 ]);
 
 /** The config values that come from a deployed stack's outputs, each as one line of YAML. */
-export interface DeployedParts {
+export interface DeployedConfigValues {
   readonly vault: string;
   readonly signing: string;
   readonly encryption: string;
@@ -23,16 +23,16 @@ const Outputs = z.record(z.string(), z.record(z.string(), z.string()));
 const Vault = z.object({ s3: z.object({ prefix: z.string() }) });
 
 /** Finds the parts of a network in the outputs of all stacks. Throws `OutputsMissing`. */
-export function findDeployedParts(outputs: unknown, network: string | undefined): DeployedParts {
+export function extractConfigValuesFromOutputs(outputs: unknown, network: string | undefined): DeployedConfigValues {
   const stacks = Outputs.safeParse(outputs).data ?? {};
   for (const stack of Object.values(stacks)) {
     for (const [name, vault] of Object.entries(stack)) {
       const [, before] = /^(.*)VaultForConfig/.exec(name) ?? [];
       if (before === undefined || parseVaultPrefix(vault) !== network) continue;
-      const findOutput = (part: string) =>
+      const findConfigOutputValue = (part: string) =>
         Object.entries(stack).find(([key]) => key.startsWith(`${before}${part}ForConfig`))?.[1];
-      const signing = findOutput('Signing');
-      const encryption = findOutput('Encryption');
+      const signing = findConfigOutputValue('Signing');
+      const encryption = findConfigOutputValue('Encryption');
       if (signing !== undefined && encryption !== undefined) return { vault, signing, encryption };
     }
   }
@@ -54,18 +54,18 @@ export function findNetworkName(text: string): string | undefined {
  * Writes these parts into a config, and leaves all other characters as they are. Keeps earlier signing keys, and an
  * existing `encryption`, which is for nodes that this machine backs up. Throws `NotWritable`.
  */
-export function withParts(text: string, { vault, signing, encryption }: DeployedParts): string {
+export function setDeployedValuesInYaml(text: string, { vault, signing, encryption }: DeployedConfigValues): string {
   const hasEncryption = parseDocument(text).has('encryption');
   const earlier = parseDocument(text).getIn(['signing', 'earlier']);
   const signed = earlier === undefined ? signing : signing.replace(/ }$/, `, earlier: ${JSON.stringify(earlier)} }`);
   const parts = { vault, signing: signed, ...(!hasEncryption && { encryption }) };
-  return Object.entries(parts).reduce((before, [key, value]) => withPart(before, key, value), text);
+  return Object.entries(parts).reduce((before, [key, value]) => setAndVerifyYamlKey(before, key, value), text);
 }
 
-function withPart(text: string, key: string, value: string): string {
+function setAndVerifyYamlKey(text: string, key: string, value: string): string {
   const { contents } = parseDocument(text);
   if (!isMap(contents)) throw new NotWritable(key, value);
-  const changed = spliceYamlValue(text, contents as YAMLMap<Ranged, Ranged>, key, value);
+  const changed = replaceOrInsertYamlValue(text, contents as YAMLMap<YamlNodeWithRange, YamlNodeWithRange>, key, value);
   const after = parseDocument(changed);
   const isWritten = after.errors.length === 0 && JSON.stringify(after.toJS()[key]) === JSON.stringify(parse(value));
   if (!isWritten) throw new NotWritable(key, value);
@@ -76,10 +76,12 @@ function withPart(text: string, key: string, value: string): string {
  * Writes `retained` as the first part of `aws`, or replaces the one that is there. All other characters stay. Throws
  * `NotWritable`.
  */
-export function withRetained(text: string, retained: object): string {
+export function setAwsRetainedInYaml(text: string, retained: object): string {
   const value = stringify(retained, { collectionStyle: 'flow', lineWidth: 0 }).trim();
   const aws = parseDocument(text).get('aws');
-  const [start, end] = isMap(aws) ? findRetainedRange(aws as YAMLMap<Ranged, Ranged>) : [];
+  const [start, end] = isMap(aws)
+    ? findRetainedRangeOrInsertOffset(aws as YAMLMap<YamlNodeWithRange, YamlNodeWithRange>)
+    : [];
   if (!isMap(aws) || start === undefined) throw new NotWritable('aws.retained', value);
   const column = start - (text.lastIndexOf('\n', start - 1) + 1);
   const added = aws.flow === true ? `{ retained: ${value},` : `retained: ${value}\n${' '.repeat(column)}`;
@@ -94,19 +96,27 @@ export function withRetained(text: string, retained: object): string {
 }
 
 /** The start and end offsets of the value of `retained`, or only the offset at which it can be added. */
-function findRetainedRange({ items, range }: YAMLMap<Ranged, Ranged>): readonly (number | undefined)[] {
+function findRetainedRangeOrInsertOffset({
+  items,
+  range,
+}: YAMLMap<YamlNodeWithRange, YamlNodeWithRange>): readonly (number | undefined)[] {
   const existing = items.find(({ key }) => key.value === 'retained')?.value?.range;
   return existing === undefined || existing === null ? [range?.[0]] : [existing[0], existing[1]];
 }
 
-interface Ranged {
+interface YamlNodeWithRange {
   readonly value?: unknown;
   /** The offsets of the start of the YAML node, the end of its value, and its end. */
   readonly range?: readonly [number, number, number] | null;
 }
 
 /** Replaces the value of a top-level key. A missing key is inserted before `nodes`, or else at the end. */
-function spliceYamlValue(text: string, { items }: YAMLMap<Ranged, Ranged>, key: string, value: string): string {
+function replaceOrInsertYamlValue(
+  text: string,
+  { items }: YAMLMap<YamlNodeWithRange, YamlNodeWithRange>,
+  key: string,
+  value: string,
+): string {
   const [start, end] = items.find(({ key: { value: name } }) => name === key)?.value?.range ?? [];
   if (start !== undefined && end !== undefined) {
     const lineEnd = text.slice(start, end).endsWith('\n') ? '\n' : '';

@@ -5,11 +5,11 @@ import { readTextFile } from '../../io/text-file.ts';
 import type { BaseContext } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import {
-  type DeployedParts,
-  findDeployedParts,
+  type DeployedConfigValues,
+  extractConfigValuesFromOutputs,
   findNetworkName,
   OutputsMissing,
-  withParts,
+  setDeployedValuesInYaml,
 } from './deployed-config.ts';
 import type { StackOutputsJson } from './json.ts';
 
@@ -23,13 +23,13 @@ export interface StackOutputsRequest {
 export interface ImportedOutputs {
   /** The config's absolute path. */
   readonly file: string;
-  readonly parts: DeployedParts;
+  readonly parts: DeployedConfigValues;
   /** False if the config had these values already. */
   readonly isChanged: boolean;
 }
 
 /** Writes the vault and keys of a deployed stack into a config. */
-export async function importStackOutputs(
+export async function writeStackOutputsIntoConfig(
   ctx: BaseContext,
   { configFile, outputs }: StackOutputsRequest,
 ): Promise<ImportedOutputs> {
@@ -41,8 +41,8 @@ export async function importStackOutputs(
     const remedy = 'Name the file that `npx cdk deploy --outputs-file FILE` has written.';
     throw new OutputsMissing(`the outputs ${outputs} cannot be read`, remedy, { cause });
   });
-  const parts = findDeployedParts(tryParseJson(outputsText), findNetworkName(text));
-  const changed = withParts(text, parts);
+  const parts = extractConfigValuesFromOutputs(tryParseJson(outputsText), findNetworkName(text));
+  const changed = setDeployedValuesInYaml(text, parts);
   if (changed !== text) await writeFile(file, changed);
   return { file, parts, isChanged: changed !== text };
 }

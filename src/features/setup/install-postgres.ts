@@ -1,5 +1,5 @@
 import { formatBytes } from '../../core/format-bytes.ts';
-import { fetchPostgres, selectPostgresRelease } from '../../io/postgres/packages/fetch.ts';
+import { installPostgresUnlessCached, selectPostgresRelease } from '../../io/postgres/packages/fetch.ts';
 import type { BaseContext } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -27,7 +27,10 @@ export async function installPostgres(
     const { version, packages } = release;
     const size = formatBytes(packages.reduce((sum, each) => sum + each.bytes, 0));
     ctx.report({ type: 'progress', message: `PostgreSQL ${version}: ${size} from conda-forge, unless it is cached` });
-    const { folder, kept } = await fetchPostgres(release, { environment: ctx.childEnv, signal: ctx.signal });
+    const { folder, kept } = await installPostgresUnlessCached(release, {
+      environment: ctx.childEnv,
+      signal: ctx.signal,
+    });
     installed.push({ part: 'server', version, folder, kept } as const);
   }
   return { installed, hasServerWithoutIcu: versions.some((version) => Number(version) < FIRST_WITH_ICU) };

@@ -3,7 +3,7 @@ import type { Clock } from '../../core/ports.ts';
 const MINUTE_MS = 60_000;
 
 /** Wraps `load` so that its result for a key, even a rejection, is reused for one minute. */
-export function withCache<Rest extends unknown[], Value>(
+export function withOneMinuteCache<Rest extends unknown[], Value>(
   clock: Clock,
   load: (key: string, ...rest: Rest) => Promise<Value>,
 ): (key: string, ...rest: Rest) => Promise<Value> {

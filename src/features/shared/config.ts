@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import { ConfigMissing } from '../../config/missing.ts';
 import type { AnyNode } from '../../config/nodes.ts';
 import { parseConfig } from '../../config/parse.ts';
-import { getPayloadNode, getPayloadNodes } from '../../config/payloads.ts';
+import { getChainCompanionNode, listChainCompanionNodes } from '../../config/payloads.ts';
 import type { Config } from '../../config/schema.ts';
 import type { SecretSources } from '../../config/secrets.ts';
 import { decodeText } from '../../core/decode-text.ts';
@@ -55,8 +55,8 @@ export async function loadConfig(
 }
 
 /** The named node, or the only one. Throws `UnknownNode`. */
-export function getNode({ nodes }: Config, name: string | undefined): AnyNode {
-  const all = [...nodes, ...getPayloadNodes({ nodes })];
+export function requireNamedOrOnlyNode({ nodes }: Config, name: string | undefined): AnyNode {
+  const all = [...nodes, ...listChainCompanionNodes({ nodes })];
   const names = all.map((node) => node.name);
   const [first, second] = nodes;
   if (name === undefined && first !== undefined && second === undefined) return first;
@@ -67,9 +67,10 @@ export function getNode({ nodes }: Config, name: string | undefined): AnyNode {
 }
 
 /** The nodes for `--node`: the named one, or all enabled ones. A chain includes its payloads. */
-export function selectNodes(config: Config, name: string | undefined): AnyNode[] {
-  const selected = name === undefined ? config.nodes.filter(({ enabled }) => enabled) : [getNode(config, name)];
-  return selected.flatMap((node) => [node, getPayloadNode(node) ?? []].flat());
+export function selectNamedOrEnabledNodes(config: Config, name: string | undefined): AnyNode[] {
+  const selected =
+    name === undefined ? config.nodes.filter(({ enabled }) => enabled) : [requireNamedOrOnlyNode(config, name)];
+  return selected.flatMap((node) => [node, getChainCompanionNode(node) ?? []].flat());
 }
 
 /** Opens the encryption for the config's age recipients or KMS key. The result cannot decrypt. */

@@ -35,7 +35,7 @@ export function formatTable(rows: readonly (readonly string[])[]): string[] {
 }
 
 /** `3 h 5 min ago`. */
-export function formatAge(instant: string, now: Date): string {
+export function formatTimeAgo(instant: string, now: Date): string {
   const seconds = (now.getTime() - Date.parse(instant)) / 1000;
   return seconds < 0 ? `${formatSeconds(-seconds)} ahead of this clock` : `${formatSeconds(Math.floor(seconds))} ago`;
 }

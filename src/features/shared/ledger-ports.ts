@@ -1,12 +1,12 @@
 import { readSecret } from '../../config/secrets.ts';
 import { createGuardedHttp, type HttpSettings } from '../../io/http.ts';
-import { allowOrigins } from '../../io/http-guard.ts';
+import { createOriginAllowlist } from '../../io/http-guard.ts';
 import type { Calls, NodePorts } from '../../protocols/fetched.ts';
 import type { LoadedConfig } from './config.ts';
 
 /** The HTTP calls of ledgers' own functions. */
 export const createHttpCalls = (signal: AbortSignal, limits?: HttpSettings): Calls => ({
-  http: (urls, settings) => createGuardedHttp(allowOrigins(urls), { ...limits, ...settings }),
+  http: (urls, settings) => createGuardedHttp(createOriginAllowlist(urls), { ...limits, ...settings }),
   signal,
 });
 

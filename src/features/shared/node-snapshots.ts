@@ -7,12 +7,12 @@ import { parseEbsSnapshotId } from '../../core/sets/volumes-ebs.ts';
 import type { ManagedSnapshot, SnapshotJanitor } from '../../core/snapshots/janitor.ts';
 import { createVolumeJanitor } from '../../io/volumes/janitor.ts';
 import { type Cluster, createKubectl } from '../../io/volumes/kubectl.ts';
-import { listFetchedComponents, protocols } from '../../protocols/registry.ts';
+import { listNonDatabaseComponents, protocols } from '../../protocols/registry.ts';
 import type { Volume } from '../../protocols/volumes.ts';
 import type { BaseContext } from './context.ts';
 
 /** The longest gap between retained sets at which the ledger accepts a restored node. Undefined for unknown ledgers. */
-export function getMaxGapHours(protocol: string): number | undefined {
+export function getMaxRestorableAgeHours(protocol: string): number | undefined {
   const days = protocols.find(({ name }) => name === protocol)?.restore.maxAgeDays;
   return days === undefined ? undefined : days * 24;
 }
@@ -40,7 +40,7 @@ export const getDatabaseVolumes = ({ components }: SetNode): ReadonlyMap<string,
 
 /** The volumes of a node that are backed up by snapshots. */
 export const listNodeVolumes = (node: SetNode): Volume[] => [
-  ...listFetchedComponents(node).flatMap(({ volume }) => volume ?? []),
+  ...listNonDatabaseComponents(node).flatMap(({ volume }) => volume ?? []),
   ...getDatabaseVolumes(node).values(),
 ];
 
@@ -63,7 +63,8 @@ export async function openVolumeJanitor(
   const clusterJanitor = createVolumeJanitor(config.network, [...clusters.values()], (cluster) =>
     createKubectl(cluster, environment, signal),
   );
-  const ebs = regions.size === 0 ? undefined : (await import('../../aws/volumes/open.ts')).openEbs();
+  const ebs =
+    regions.size === 0 ? undefined : (await import('../../aws/volumes/open.ts')).createEbsSnapshotOperations();
   const getRegionJanitor = (region: string) => ebs?.janitor(config.network, region) ?? clusterJanitor;
   return {
     list: async (owner) => {

@@ -1,15 +1,15 @@
 import type { AnyNode, PostgresConfig, SetNode } from '../../config/nodes.ts';
-import { findFirstConflict, getComponents, isChainNode, toRunComponent } from '../../config/order.ts';
+import { findFirstCaptureOrderConflict, getComponents, isChainNode, toRunComponent } from '../../config/order.ts';
 import { ConfigInvalid } from '../../config/parse.ts';
 import { createProblem } from '../../config/problems.ts';
 import { omitSecretVariables, readSecret } from '../../config/secrets.ts';
 import { parseWithSourceMap } from '../../config/source-map.ts';
-import { type ConfiguredComponent, getQuiesceSupport } from '../../config/topology.ts';
+import { type ConfiguredComponent, getQuiesceStatus } from '../../config/topology.ts';
 import { Slot } from '../../core/names.ts';
 import { parseUserTime } from '../../core/parse-time.ts';
 import { toSlot } from '../../core/schedule.ts';
 import type { Reason } from '../../core/sets/manifest.ts';
-import { scopeInvariantsToComponents } from '../../core/sets/positions.ts';
+import { restrictInvariantsToDeclaredSources } from '../../core/sets/positions.ts';
 import { Run } from '../../core/sets/run.ts';
 import { type SourceIdentity, sortIntoWaves, type WavePlan } from '../../core/sets/waves.ts';
 import { encodeUrlPassword, type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
@@ -37,7 +37,7 @@ export type DatabaseNames = ReadonlyMap<string, string>;
  * Resolves secret addresses and sorts the components. Asks the deployment for databases that are missing in `names`. Rejects
  * with `ConfigInvalid`, `SecretMissing` or `DeploymentSilent`.
  */
-export async function prepareNode(
+export async function prepareNodeDatabasesAndOrder(
   ctx: LoadedConfig,
   node: AnyNode,
   names: DatabaseNames = new Map(),
@@ -51,8 +51,8 @@ export async function prepareNode(
   const path = ['nodes', ctx.config.nodes.indexOf(node.chain ?? node)];
   const identities = new Map([...databases].map(([component, source]) => [component, getSourceIdentity(source)]));
   const components = getComponents(node, path, (component) => identities.get(component));
-  const protocol = { ...known, laws: scopeInvariantsToComponents(components, known.laws) };
-  const refused = findFirstConflict(components, protocol, getQuiesceSupport(node));
+  const protocol = { ...known, laws: restrictInvariantsToDeclaredSources(components, known.laws) };
+  const refused = findFirstCaptureOrderConflict(components, protocol, getQuiesceStatus(node));
   if (refused !== undefined) {
     const message = `${refused.error.message}. ${refused.error.remedy}`;
     const problem = createProblem(refused.path, message, parseWithSourceMap(ctx.configFile, ctx.configText), {
@@ -60,7 +60,7 @@ export async function prepareNode(
     });
     throw new ConfigInvalid(ctx.configFile, [problem], { cause: refused.error });
   }
-  const plan = sortIntoWaves(components, protocol, getQuiesceSupport(node));
+  const plan = sortIntoWaves(components, protocol, getQuiesceStatus(node));
   if (node.chain === undefined) return { node, protocol, components, databases, plan };
   const reason = `after the history of ${node.chain.name} is sealed: ${protocol.orderReason}`;
   const reasons = Object.fromEntries(components.map(({ component }) => [component, reason]));
@@ -88,13 +88,13 @@ export async function resolvePostgresSource(
   name?: string,
 ): Promise<PostgresSource> {
   const { url, database, sslRootCert, via, tools } = postgres;
-  const given = typeof url === 'string' ? url : await readSecret(url, secrets);
+  const configuredUrl = typeof url === 'string' ? url : await readSecret(url, secrets);
   return {
     url:
       database === undefined
-        ? given
-        : withDatabase(
-            given,
+        ? configuredUrl
+        : replaceDatabaseInUrl(
+            configuredUrl,
             name ?? (await queryDatabaseName(database.command, omitSecretVariables(secrets.env, config))),
           ),
     ...(sslRootCert === undefined ? {} : { sslRootCert: path(sslRootCert) }),
@@ -105,7 +105,7 @@ export async function resolvePostgresSource(
 
 const LOOPBACK = new Set(['localhost', '127.0.0.1', '::1']);
 
-function withDatabase(url: string, name: string): string {
+function replaceDatabaseInUrl(url: string, name: string): string {
   const address = new URL(encodeUrlPassword(url));
   address.pathname = `/${encodeURIComponent(name)}`;
   return address.href;
@@ -119,7 +119,7 @@ function getSourceIdentity(source: PostgresSource): SourceIdentity {
 }
 
 /** The input of the backup workflow. Contains only names. */
-export function buildRun(
+export function buildBackupRunInput(
   { config }: LoadedConfig,
   { node, components }: PreparedNode,
   slot: Slot,

@@ -1,7 +1,7 @@
 import type { SetNode } from '../../config/nodes.ts';
 import type { ComponentName } from '../../core/names.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
-import { buildRestoreTags, type Endpoint, getNextCopyStep } from '../../core/restore/rds.ts';
+import { buildRestoreTags, type Endpoint, getNextRdsRestoreStep } from '../../core/restore/rds.ts';
 import type { PostgresSource } from '../../io/postgres/connection.ts';
 import type { LoadedConfig } from './config.ts';
 import { resolvePostgresSource } from './nodes.ts';
@@ -25,7 +25,7 @@ export interface RdsDatabase {
  * Looks up a component's database in RDS: the copy that `plan` restored, or without a plan the one in the config.
  * Resolves to the reason if the database cannot be read yet.
  */
-export async function findRdsDatabase(
+export async function resolveRdsDatabaseOrReason(
   ctx: LoadedConfig,
   { id, component, config }: RdsComponent,
   plan: RestorePlan | undefined,
@@ -35,11 +35,11 @@ export async function findRdsDatabase(
   const target = plan && findRdsTarget(plan, component);
   const kind = target?.snapshot.kind ?? (rds === undefined && rdsCluster !== undefined ? 'cluster' : 'instance');
   const name = target?.beside ?? rds ?? rdsCluster ?? '';
-  const { openSnapshotCopies } = await import('../../aws/snapshots/open.ts');
+  const { openSnapshotRestorer } = await import('../../aws/snapshots/open.ts');
   const region = target?.snapshot.arn.split(':')[3] ?? ctx.config.aws?.region;
-  const found = await openSnapshotCopies(region).find({ beside: name, snapshot: { kind } });
+  const found = await openSnapshotRestorer(region).find({ beside: name, snapshot: { kind } });
   if (target !== undefined && plan !== undefined) {
-    const step = getNextCopyStep(target, buildRestoreTags(plan, target), found);
+    const step = getNextRdsRestoreStep(target, buildRestoreTags(plan, target), found);
     if (step.next !== 'done')
       return `${id} is not restored yet: ${name} ${'status' in step ? `is ${step.status}` : 'is missing'}`;
   }

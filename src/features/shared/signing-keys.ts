@@ -2,7 +2,7 @@ import type { Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import { KeyFileUnusable } from '../../local/key-file-signer.ts';
-import { endorseKey, isFingerprint, listKeyFingerprints, loadTrustedKeys } from '../../vault/trust.ts';
+import { endorseKey, isFingerprint, listKeyFingerprints, loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
 import { type LoadedConfig, openSigner } from './config.ts';
 import { UsageError } from './usage-error.ts';
 import { openVault } from './vaults.ts';
@@ -12,7 +12,7 @@ import { openVault } from './vaults.ts';
  * only the earlier ones.
  */
 export async function readConfigPublicKeys(ctx: LoadedConfig, signer?: Signer): Promise<string[]> {
-  const earlier = await readEarlierKeys(ctx);
+  const earlier = await readEarlierPublicKeys(ctx);
   try {
     return [await (signer ?? (await openSigner(ctx))).publicKeyPem(), ...earlier];
   } catch (error) {
@@ -22,7 +22,7 @@ export async function readConfigPublicKeys(ctx: LoadedConfig, signer?: Signer): 
 }
 
 /** The keys in `signing.earlier`. Each is a fingerprint, PEM, or the path of a PEM file. */
-const readEarlierKeys = ({ config: { signing }, path }: LoadedConfig): Promise<string[]> =>
+const readEarlierPublicKeys = ({ config: { signing }, path }: LoadedConfig): Promise<string[]> =>
   Promise.all((signing.earlier ?? []).map((key) => readPublicKey(key, path)));
 
 /** Reads a PEM file. Returns a fingerprint or PEM text unchanged. */
@@ -40,12 +40,12 @@ export async function readPublicKey(key: string, path: (relative: string) => str
  * Opens the signing key for this vault, and signs the earlier keys that were used here. The current public key then
  * suffices to verify everything.
  */
-export async function openVaultSigner(ctx: LoadedConfig, vault: Vault): Promise<Signer> {
+export async function openSignerAndEndorseEarlierKeys(ctx: LoadedConfig, vault: Vault): Promise<Signer> {
   const signer = await openSigner(ctx);
-  const earlier = await readEarlierKeys(ctx);
+  const earlier = await readEarlierPublicKeys(ctx);
   if (earlier.length === 0) return signer;
   const stored = new Set(await listKeyFingerprints(vault));
-  for (const [fingerprint, pem] of await loadTrustedKeys(vault, earlier)) {
+  for (const [fingerprint, pem] of await loadPinnedAndEndorsedKeys(vault, earlier)) {
     if (stored.has(fingerprint) && fingerprint !== (await signer.fingerprint())) await endorseKey(vault, signer, pem);
   }
   return signer;
@@ -59,12 +59,12 @@ export interface KeyProblem {
 }
 
 /** Compares the config's keys with those in the vault. Undefined: no problem. */
-export async function findKeyProblem(ctx: LoadedConfig, vault: Vault): Promise<KeyProblem | undefined> {
+export async function findSigningKeyMismatch(ctx: LoadedConfig, vault: Vault): Promise<KeyProblem | undefined> {
   const stored = await listKeyFingerprints(vault);
   if (stored.length === 0) return undefined;
   const signer = await openSigner(ctx);
   const own = await signer.fingerprint();
-  const trust = await loadTrustedKeys(vault, await readConfigPublicKeys(ctx, signer));
+  const trust = await loadPinnedAndEndorsedKeys(vault, await readConfigPublicKeys(ctx, signer));
   const unknown = stored.filter((key) => !trust.has(key));
   const isNew = !stored.includes(own);
   if (unknown.length > 0) {
@@ -91,7 +91,7 @@ const NEW_KEY_REMEDY =
 const LOST_KEY_REMEDY = `If the earlier key is lost, name its public key (file or fingerprint) under \`signing.earlier\`: until then its sets are not proven and never expire. ${NEW_KEY_REMEDY}`;
 
 /** The problem with the signing key as a warning, if there is one. `vault`: default: the config's. */
-export async function listKeyWarnings(ctx: LoadedConfig, vault?: Vault): Promise<string[]> {
-  const problem = await findKeyProblem(ctx, vault ?? (await openVault(ctx.config.vault, ctx.path)));
+export async function listSigningKeyWarnings(ctx: LoadedConfig, vault?: Vault): Promise<string[]> {
+  const problem = await findSigningKeyMismatch(ctx, vault ?? (await openVault(ctx.config.vault, ctx.path)));
   return problem === undefined ? [] : [`${problem.text}. ${problem.remedy}`];
 }

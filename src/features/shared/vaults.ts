@@ -2,9 +2,9 @@ import { fileURLToPath } from 'node:url';
 import type { VaultLocation } from '../../config/schema.ts';
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import { createFolderJanitor, createFolderVault } from '../../local/folder-vault.ts';
-import { assertNoForeignFiles, FolderTaken } from '../../local/foreign-files.ts';
-import { assertMounted, recordMountPoint } from '../../local/mounted.ts';
-import { probeDisk } from '../../local/probe-disk.ts';
+import { assertOnlyVaultFiles, FolderTaken } from '../../local/foreign-files.ts';
+import { assertRecordedDiskStillMounted, recordMountPoint } from '../../local/mounted.ts';
+import { assertFileSystemSupportsVault } from '../../local/probe-disk.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { type LoadedConfig } from './config.ts';
 import { resolveUserPath } from './paths.ts';
@@ -24,23 +24,24 @@ export async function openVault(location: VaultLocation, path: (relative: string
 export async function openWritableVault(location: VaultLocation, path: (relative: string) => string): Promise<Vault> {
   const vault = await openVault(location, path);
   if (location.folder === undefined || (await vault.stat(FORMAT_KEY)) === undefined)
-    await probeVaultLocation(location, path);
+    await checkVaultLocationSuitability(location, path);
   if (location.folder !== undefined) await recordMountPoint(path('.ledgerhold'), path(location.folder));
   return vault;
 }
 
 /** Tests a vault's folder or bucket. False if no test write was made, as on AWS. `again`: repeat an earlier test. */
-export async function probeVaultLocation(
+export async function checkVaultLocationSuitability(
   { folder, s3 }: VaultLocation,
   path: (relative: string) => string,
-  again = false,
+  shouldRetest = false,
 ): Promise<boolean> {
-  if (folder === undefined) return (await import('../../aws/open-bucket.ts')).testBucketSuitability(s3, again);
+  if (folder === undefined)
+    return (await import('../../aws/open-bucket.ts')).testS3CompatibilityByAddress(s3, shouldRetest);
   const target = path(folder);
-  await probeDisk(target);
+  await assertFileSystemSupportsVault(target);
   if ((await createFolderVault(target).stat(FORMAT_KEY)) !== undefined) return true;
-  await assertMounted(path('.ledgerhold'), target);
-  await assertNoForeignFiles(target);
+  await assertRecordedDiskStillMounted(path('.ledgerhold'), target);
+  await assertOnlyVaultFiles(target);
   // In an earlier version `~` was a folder beside the config.
   const before = path(`./${folder}`);
   if (!folder.startsWith('~') || (await createFolderVault(before).stat(FORMAT_KEY)) === undefined) return true;

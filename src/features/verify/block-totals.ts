@@ -3,7 +3,7 @@ import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
 
 export type BlockTotals = Pick<ChainFileReport, 'blocks' | 'transactions' | 'bytes' | 'unchecked' | 'rules'>;
 
-export function sumReports(reports: readonly ChainFileReport[]): BlockTotals {
+export function sumBlockTotals(reports: readonly ChainFileReport[]): BlockTotals {
   const sum = (field: Exclude<keyof BlockTotals, 'rules'>) => reports.reduce((total, each) => total + each[field], 0);
   const rules: Partial<Record<HashRule, number>> = {};
   for (const report of reports) {

@@ -11,8 +11,13 @@ import { openChainFile } from '../../vault/chain/file.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { describeCommittedRanges } from './committed-ranges.ts';
-import { type Genesis, readNodeConsensus, verifyGenesis } from './genesis.ts';
-import { getFileKey, toBlockFinding, type VerifiedRecord, verifyRecordFiles } from './record-files.ts';
+import { type Genesis, readConsensusFromNodeGenesis, verifyGenesisAndGetConsensus } from './genesis.ts';
+import {
+  getRecordChainFileKey,
+  toBlockFindingOrRethrow,
+  type VerifiedRecord,
+  verifyChainFilesAgainstRecords,
+} from './record-files.ts';
 import type { TrackFiles } from './threads.ts';
 
 /**
@@ -31,19 +36,23 @@ export function createChainVerifier(
     const canonical = dropOrphanedRecords(records);
     const [first] = canonical;
     if (first === undefined) return [];
-    const { consensus, findings: genesisFindings } = await findConsensus(vault, first, async (blocks) => {
-      const genesis = geneses.get(first.node);
-      if (genesis !== undefined) return await verifyGenesis(genesis, blocks);
-      cached ??= { config: findConfigOrWarn(ctx) };
-      return await readConfiguredConsensus(cached.config, first, blocks);
-    });
-    const verified = await verifyRecordFiles(ctx, records, { vault, consensus, trackFiles });
+    const { consensus, findings: genesisFindings } = await readConsensusOrErrorFindings(
+      vault,
+      first,
+      async (blocks) => {
+        const genesis = geneses.get(first.node);
+        if (genesis !== undefined) return await verifyGenesisAndGetConsensus(genesis, blocks);
+        cached ??= { config: findConfigOrWarn(ctx) };
+        return await readConsensusFromConfiguredGenesis(cached.config, first, blocks);
+      },
+    );
+    const verified = await verifyChainFilesAgainstRecords(ctx, records, { vault, consensus, trackFiles });
     const findings = [...genesisFindings, ...verified.flatMap((each) => each.findings)];
     // Seals are not checked if any block is invalid, because they would prove nothing.
     if (consensus === undefined || findings.length > 0) return findings;
     const included = new Set(canonical);
     const sealed = verified.filter(({ record }) => included.has(record));
-    const sealFindings = checkSeals(first.node, sealed, consensus);
+    const sealFindings = listValidatorSealFindings(first.node, sealed, consensus);
     // If only the newest files were read, the validators may depend on earlier ones.
     return first.start.number === 0 ? sealFindings : sealFindings.map(downgradeUnknownToNote);
   };
@@ -84,30 +93,31 @@ interface ConsensusLookup {
 
 type Blocks = AsyncIterable<Uint8Array>;
 
-async function readConfiguredConsensus(
+async function readConsensusFromConfiguredGenesis(
   source: LoadedConfig | undefined,
   record: ChainRecord,
   blocks: Blocks,
 ): Promise<Consensus | undefined> {
   const node = source?.config.nodes.find(({ name }) => name === record.node);
   if (source?.config.network !== record.network || node === undefined || !isChainNode(node)) return undefined;
-  return await readNodeConsensus(source, node, blocks);
+  return await readConsensusFromNodeGenesis(source, node, blocks);
 }
 
 /** Calls `read` with the blocks from block 0 on, and turns its errors into findings. */
-async function findConsensus(
+async function readConsensusOrErrorFindings(
   vault: Vault,
   record: ChainRecord,
   read: (blocks: Blocks) => Promise<Consensus | undefined>,
 ): Promise<ConsensusLookup> {
   // If only the newest files are read, block 0 is not among them.
-  const blocks = record.start.number === 0 ? openChainFile(vault, record.node, record.file).blocks : streamNothing();
+  const blocks =
+    record.start.number === 0 ? openChainFile(vault, record.node, record.file).blocks : createEmptyByteStream();
   try {
     const consensus = await read(blocks);
     return { findings: [], ...(consensus && { consensus }) };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
-    const about = getFileKey(record);
+    const about = getRecordChainFileKey(record);
     const text = `the validators’ seals are not checked: ${error.message}`;
     return {
       findings: [
@@ -119,10 +129,10 @@ async function findConsensus(
   }
 }
 
-async function* streamNothing(): AsyncGenerator<Uint8Array, void> {}
+async function* createEmptyByteStream(): AsyncGenerator<Uint8Array, void> {}
 
 /** Returns the problems of the seals, then notes about who committed the blocks. */
-function checkSeals(node: string, files: readonly VerifiedRecord[], consensus: Consensus): Finding[] {
+function listValidatorSealFindings(node: string, files: readonly VerifiedRecord[], consensus: Consensus): Finding[] {
   const unchecked = files.map(({ record, seals }) => ({
     record,
     seals,
@@ -131,7 +141,7 @@ function checkSeals(node: string, files: readonly VerifiedRecord[], consensus: C
   }));
   const { reports, ranges } = verifySeals(unchecked, consensus, true);
   const findings = reports.flatMap(({ record, problems }) =>
-    problems.map((problem) => toBlockFinding(record, toSealError(problem))),
+    problems.map((problem) => toBlockFindingOrRethrow(record, toSealError(problem))),
   );
   const notes = describeCommittedRanges(ranges).map(
     (line): Finding => ({ level: 'note', code: 'BLOCKS_COMMITTED', about: node, text: `${node}: ${line.trim()}` }),

@@ -1,7 +1,7 @@
-import { type Finding, getFindingsStatus } from '../../core/proof.ts';
+import { type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import {
   type Comparison,
-  describePrunedReaders,
+  describeReadersBehindPruning,
   evaluateInvariants,
   type Invariant,
   type Reading,
@@ -19,7 +19,7 @@ export interface DumpFinding extends Finding {
 }
 
 export interface DumpsVerdict {
-  readonly status: ReturnType<typeof getFindingsStatus>;
+  readonly status: ReturnType<typeof getWorstFindingStatus>;
   readonly comparisons: readonly Comparison[];
   readonly findings: readonly DumpFinding[];
 }
@@ -28,22 +28,22 @@ export interface DumpsVerdict {
  * Checks whether dumps can be restored together. Dumps that cannot be compared are excluded with a finding, so that
  * they do not hide the problems of the others. `readFindings`: the findings from reading the files.
  */
-export function checkDumps(
+export function checkDumpsRestorableTogether(
   nodes: readonly DumpedNode[],
   invariants: readonly Invariant[],
   readFindings: readonly DumpFinding[] = [],
 ): DumpsVerdict {
   const exclusions = [
-    ...findDuplicateNodes(nodes),
-    ...findAmbiguousApps(nodes),
-    ...findForeignApps(nodes),
-    ...findForeignSynchronizers(nodes),
-    ...findUnpairedNodes(nodes, invariants),
+    ...findDumpsOfSameNode(nodes),
+    ...findAppsWithAmbiguousParticipant(nodes),
+    ...findAppsOfOtherParticipants(nodes),
+    ...findNodesOfOtherSynchronizers(nodes),
+    ...findDumpsWithoutComparablePeer(nodes, invariants),
   ];
   const compared = nodes.filter((node) => !exclusions.some((each) => each.nodes.includes(node)));
   const readings = compared.map(({ about, reading }) => ({ component: about, role: reading.role, reading }));
   const verdict = evaluateInvariants({ laws: invariants, sameIdentity: [], readings });
-  const pruned = describePrunedReaders(verdict.comparisons, readings);
+  const pruned = describeReadersBehindPruning(verdict.comparisons, readings);
   const findings = [
     ...readFindings,
     ...exclusions.map(({ finding }) => finding),
@@ -53,9 +53,11 @@ export function checkDumps(
     ),
     ...(verdict.status === 'unknown' && compared.length > 1 ? verdict.reasons : [])
       .filter((text) => !pruned.includes(text))
-      .map((text) => createUnknown('POSITIONS_UNKNOWN', 'order', text, 'Check that all dumps belong to one network.')),
+      .map((text) =>
+        createUnknownLevelFinding('POSITIONS_UNKNOWN', 'order', text, 'Check that all dumps belong to one network.'),
+      ),
   ];
-  return { status: getFindingsStatus(findings), comparisons: verdict.comparisons, findings };
+  return { status: getWorstFindingStatus(findings), comparisons: verdict.comparisons, findings };
 }
 
 export const DUMP_ORDER_REMEDY =
@@ -72,7 +74,7 @@ const createDumpViolation = (code: string, about: string, text: string, remedy: 
   remedy,
 });
 
-export const createUnknown = (code: string, about: string, text: string, remedy: string): DumpFinding => ({
+export const createUnknownLevelFinding = (code: string, about: string, text: string, remedy: string): DumpFinding => ({
   level: 'unknown',
   code,
   about,
@@ -91,7 +93,7 @@ const filterByRole = (nodes: readonly DumpedNode[], role: string): readonly Dump
 
 const joinNames = (nodes: readonly DumpedNode[]): string => nodes.map(({ about }) => about).join(' and ');
 
-function findDuplicateNodes(nodes: readonly DumpedNode[]): Exclusion[] {
+function findDumpsOfSameNode(nodes: readonly DumpedNode[]): Exclusion[] {
   const groups = Map.groupBy(nodes, ({ reading }) => reading.identity);
   return [...groups].flatMap(([identity, dumps]) => {
     if (identity === null || dumps.length < 2) return [];
@@ -99,14 +101,14 @@ function findDuplicateNodes(nodes: readonly DumpedNode[]): Exclusion[] {
     return [
       {
         nodes: dumps,
-        finding: createUnknown('SAME_NODE_TWICE', joinNames(dumps), text, 'Give one of them at a time.'),
+        finding: createUnknownLevelFinding('SAME_NODE_TWICE', joinNames(dumps), text, 'Give one of them at a time.'),
       },
     ];
   });
 }
 
 /** Apps whose database names a participant that none of the dumps belongs to. */
-function findForeignApps(nodes: readonly DumpedNode[]): Exclusion[] {
+function findAppsOfOtherParticipants(nodes: readonly DumpedNode[]): Exclusion[] {
   const participants = filterByRole(nodes, 'participant');
   if (participants.length === 0) return [];
   return filterByRole(nodes, 'app')
@@ -120,33 +122,33 @@ function findForeignApps(nodes: readonly DumpedNode[]): Exclusion[] {
 }
 
 /** Offsets are specific to a participant, and some apps do not record which participant they read from. */
-function findAmbiguousApps(nodes: readonly DumpedNode[]): Exclusion[] {
+function findAppsWithAmbiguousParticipant(nodes: readonly DumpedNode[]): Exclusion[] {
   const apps = filterByRole(nodes, 'app').filter(({ reading }) => reading.readsFrom === undefined);
   const participants = filterByRole(nodes, 'participant');
   if (apps.length === 0 || new Set(participants.map(({ reading }) => reading.identity)).size < 2) return [];
   const text = `nothing in ${joinNames(apps)} says which participant it reads from: ${joinNames(participants)}`;
   const remedy = 'Give each app with its own participant alone.';
-  return [{ nodes: apps, finding: createUnknown('APP_OF_SEVERAL', joinNames(apps), text, remedy) }];
+  return [{ nodes: apps, finding: createUnknownLevelFinding('APP_OF_SEVERAL', joinNames(apps), text, remedy) }];
 }
 
-const getScopes = ({ reading }: DumpedNode): ReadonlySet<string> =>
+const getCounterScopes = ({ reading }: DumpedNode): ReadonlySet<string> =>
   new Set(reading.counters.flatMap(({ scope }) => scope ?? []));
 
-function findForeignSynchronizers(nodes: readonly DumpedNode[]): Exclusion[] {
+function findNodesOfOtherSynchronizers(nodes: readonly DumpedNode[]): Exclusion[] {
   const sequencers = filterByRole(nodes, 'sequencer');
-  const sequencerScopes = new Set(sequencers.flatMap((sequencer) => [...getScopes(sequencer)]));
+  const sequencerScopes = new Set(sequencers.flatMap((sequencer) => [...getCounterScopes(sequencer)]));
   return nodes.flatMap((node) => {
-    const scopes = getScopes(node);
+    const scopes = getCounterScopes(node);
     if (sequencerScopes.size === 0 || scopes.size === 0 || [...scopes].some((scope) => sequencerScopes.has(scope)))
       return [];
     const text = `${node.about} has events of ${[...scopes].join(', ')}, but ${joinNames(sequencers)} of ${[...sequencerScopes].join(', ')}`;
     const remedy = 'Give the dump of the sequencer that this node was connected to.';
-    return [{ nodes: [node], finding: createUnknown('OTHER_SYNCHRONIZER', node.about, text, remedy) }];
+    return [{ nodes: [node], finding: createUnknownLevelFinding('OTHER_SYNCHRONIZER', node.about, text, remedy) }];
   });
 }
 
 /** Dumps without any other that they could be compared with. */
-function findUnpairedNodes(nodes: readonly DumpedNode[], invariants: readonly Invariant[]): Exclusion[] {
+function findDumpsWithoutComparablePeer(nodes: readonly DumpedNode[], invariants: readonly Invariant[]): Exclusion[] {
   return nodes.flatMap((node) => {
     const { role } = node.reading;
     const others = invariants.flatMap(({ lower, upper }) =>
@@ -155,6 +157,6 @@ function findUnpairedNodes(nodes: readonly DumpedNode[], invariants: readonly In
     if (others.some((other) => filterByRole(nodes, other).length > 0)) return [];
     const text = `${node.about} is the database of a node with the role ${role}, and there is nothing to compare it with`;
     const remedy = `Also give a dump of the same night with one of these roles: ${others.join(', ')}.`;
-    return [{ nodes: [node], finding: createUnknown('NOTHING_TO_COMPARE', node.about, text, remedy) }];
+    return [{ nodes: [node], finding: createUnknownLevelFinding('NOTHING_TO_COMPARE', node.about, text, remedy) }];
   });
 }

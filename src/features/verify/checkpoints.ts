@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { getErrorMessage } from '../../core/errors.ts';
 import type { Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
-import { createCheckpointStore } from '../../local/checkpoint-file.ts';
+import { createSignedCheckpointStore } from '../../local/checkpoint-file.ts';
 import { KeyFileUnusable } from '../../local/key-file-signer.ts';
 import type { Checkpoints } from '../../vault/verify/checkpoint.ts';
 import { type LoadedConfig, openSigner } from '../shared/config.ts';
@@ -14,7 +14,7 @@ import { PACKAGE_ROOT } from '../shared/package-root.ts';
  * Opens the checkpoints of the config's own vault. Undefined for another vault or other keys, because a checkpoint is
  * only valid for the key that signed it. Without `resume`, a new checkpoint is written, but the last one is not read.
  */
-export async function openCheckpoints(
+export async function openCheckpointsIfOwnVault(
   ctx: VaultContext,
   vault: Vault,
   { resume }: { readonly resume: boolean },
@@ -23,7 +23,7 @@ export async function openCheckpoints(
   const config = ctx.findConfig();
   const signer = config && (await tryOpenSigner(config));
   if (config === undefined || signer === undefined) return undefined;
-  const store = createCheckpointStore(config.path('.ledgerhold'), vault.url, signer);
+  const store = createSignedCheckpointStore(config.path('.ledgerhold'), vault.url, signer);
   return {
     clock: ctx.clock,
     version: await readPackageVersion(),

@@ -13,11 +13,11 @@ import {
 } from '../../core/seen.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readSeenFile, updateSeenFile } from '../../local/seen-file.ts';
-import { readOtherHistories } from '../../vault/chain/other-history.ts';
+import { verifyChainManifestsOfOtherCopy } from '../../vault/chain/other-history.ts';
 import { ForeignVault, readVaultFormat } from '../../vault/format.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
-import { loadTrustedKeys, type Trust } from '../../vault/trust.ts';
-import { type VerifyReport, withFindings } from '../../vault/verify/verify.ts';
+import { loadPinnedAndEndorsedKeys, type Trust } from '../../vault/trust.ts';
+import { addFindingsAndRecomputeStatus, type VerifyReport } from '../../vault/verify/verify.ts';
 import { readOrAddFinding } from '../../vault/verify-log.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -44,7 +44,7 @@ export interface Baselines {
   readonly copies: readonly OtherCopy[];
 }
 
-interface Target {
+interface VaultToCompare {
   readonly vault: Vault;
   readonly publicKeys: readonly string[];
   /** If only some sets are verified, there is no history to compare. */
@@ -60,21 +60,21 @@ interface OtherCopy {
 }
 
 /** Reads what the vault will be compared with. Call before the long verification, to report a wrong path at once. */
-export async function readBaselines(
+export async function readSavedStateAndOtherCopies(
   ctx: BaseContext,
   { remember, compare = [] }: ComparisonRequest,
-  target: Target,
+  target: VaultToCompare,
 ): Promise<Baselines> {
   if (target.hasNamedSets && (remember !== undefined || compare.length > 0)) {
     throw new UsageError('--remember and --compare do not work with named sets', 'Leave out the sets.');
   }
   const file = remember === undefined ? undefined : ctx.resolvePath(remember);
-  const seen = file === undefined ? undefined : await readSavedState(file);
-  return { file, seen, copies: compare.length === 0 ? [] : await readOtherCopies(ctx, compare, target) };
+  const seen = file === undefined ? undefined : await readPreviouslySeenManifests(file);
+  return { file, seen, copies: compare.length === 0 ? [] : await readManifestLogsToCompare(ctx, compare, target) };
 }
 
 /** Compares a verified vault with the baselines, and remembers its state if nothing is wrong. */
-export async function compareVault(
+export async function compareWithBaselinesAndSaveState(
   ctx: BaseContext,
   { file, seen, copies }: Baselines,
   report: VerifyReport,
@@ -88,13 +88,13 @@ export async function compareVault(
     chains: trails.flatMap(({ node, seals }) => seals.slice(-1).map((head) => ({ node, ...head }))),
   }));
   if (file === undefined) return { findings, compared };
-  const combined = withFindings(report, findings);
-  const conflicts = await saveState(ctx, file, combined);
+  const combined = addFindingsAndRecomputeStatus(report, findings);
+  const conflicts = await saveSeenManifestsIfVerified(ctx, file, combined);
   const written = combined.status === 'proven' && conflicts.length === 0;
   return { findings: [...findings, ...conflicts], compared, remembered: { file, written } };
 }
 
-async function readSavedState(file: string): Promise<Seen | undefined> {
+async function readPreviouslySeenManifests(file: string): Promise<Seen | undefined> {
   const folder = await stat(dirname(file)).catch(() => undefined);
   if (folder?.isDirectory() !== true) {
     throw new UsageError(`${dirname(file)} is not a folder`, 'Name a file in an existing folder.');
@@ -103,7 +103,7 @@ async function readSavedState(file: string): Promise<Seen | undefined> {
 }
 
 /** Saves only a verified state. If a concurrent run has saved a conflicting one, resolves to the differences. */
-async function saveState(
+async function saveSeenManifestsIfVerified(
   { clock }: BaseContext,
   file: string,
   { status, network, trails }: VerifyReport,
@@ -118,16 +118,16 @@ async function saveState(
   return conflicts;
 }
 
-async function readOtherCopies(
+async function readManifestLogsToCompare(
   ctx: BaseContext,
   addresses: readonly string[],
-  { vault, publicKeys }: Target,
+  { vault, publicKeys }: VaultToCompare,
 ): Promise<OtherCopy[]> {
   const network = (await readOrAddFinding([], FORMAT_KEY, () => readVaultFormat(vault)))?.network;
-  const trust = await loadTrustedKeys(vault, publicKeys);
+  const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
   const others: OtherCopy[] = [];
   for (const address of new Set(addresses)) {
-    const other = await readOtherCopy(ctx, address, { network, trust });
+    const other = await readManifestLogsFromVaultOrFile(ctx, address, { network, trust });
     if (other.trails.length + other.findings.length === 0) {
       const remedy = 'Name it like a `--vault`: the folder or prefix that contains `chain/`.';
       throw new UsageError(`${address} has no history to compare`, remedy);
@@ -137,7 +137,7 @@ async function readOtherCopies(
   return others;
 }
 
-async function readOtherCopy(
+async function readManifestLogsFromVaultOrFile(
   ctx: BaseContext,
   address: string,
   { network, trust }: { readonly network: NetworkName | undefined; readonly trust: Trust },
@@ -152,7 +152,10 @@ async function readOtherCopy(
   }
   if (location.folder === undefined || stats?.isDirectory() === true) {
     const vault = await openVault(location, (path) => path);
-    return { where: vault.url, ...(await readOtherHistories(vault, { network, trust, signal: ctx.signal })) };
+    return {
+      where: vault.url,
+      ...(await verifyChainManifestsOfOtherCopy(vault, { network, trust, signal: ctx.signal })),
+    };
   }
   const seen = await readSeenFile(location.folder);
   if (seen !== undefined && network !== undefined && seen.network !== network) {

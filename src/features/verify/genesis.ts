@@ -18,15 +18,18 @@ export interface Genesis {
 
 /** Reads the genesis file of a network. `name` is for messages. Rejects with `UsageError`. */
 export async function readGenesis(file: string, name: string): Promise<Genesis> {
-  const createError = (what: string) =>
+  const createGenesisUsageError = (what: string) =>
     new UsageError(`the genesis ${name} ${what}`, 'Give the genesis file of the network.');
   const text = await readTextFile(file).catch((error: NodeJS.ErrnoException) => {
-    throw createError(error.code === 'ENOENT' ? 'is missing' : `cannot be read: ${error.code ?? error.message}`);
+    throw createGenesisUsageError(
+      error.code === 'ENOENT' ? 'is missing' : `cannot be read: ${error.code ?? error.message}`,
+    );
   });
   const genesis = tryParseJson(text);
-  if (typeof genesis !== 'object' || genesis === null) throw createError('is not JSON');
+  if (typeof genesis !== 'object' || genesis === null) throw createGenesisUsageError('is not JSON');
   const consensus = parseConsensus(genesis);
-  if (consensus === undefined) throw createError('is not a genesis: its `config` is missing or has an unknown form');
+  if (consensus === undefined)
+    throw createGenesisUsageError('is not a genesis: its `config` is missing or has an unknown form');
   return { genesis, consensus };
 }
 
@@ -34,18 +37,18 @@ export async function readGenesis(file: string, name: string): Promise<Genesis> 
  * Reads the consensus from a node's `restore.genesis`; undefined if the node has none. `blocks` begins with block 0.
  * Rejects with `OtherGenesis` if that block belongs to another genesis, and with `UsageError` if the file is unusable.
  */
-export async function readNodeConsensus(
+export async function readConsensusFromNodeGenesis(
   { path }: LoadedConfig,
   { restore }: EthereumNode,
   blocks: AsyncIterable<Uint8Array>,
 ): Promise<Consensus | undefined> {
   const file = restore?.genesis;
   if (file === undefined) return undefined;
-  return await verifyGenesis(await readGenesis(path(file), file), blocks);
+  return await verifyGenesisAndGetConsensus(await readGenesis(path(file), file), blocks);
 }
 
 /** Returns the consensus of a genesis. Rejects with `OtherGenesis` if block 0, the first of `blocks`, does not match. */
-export async function verifyGenesis(
+export async function verifyGenesisAndGetConsensus(
   { genesis, consensus }: Genesis,
   blocks: AsyncIterable<Uint8Array>,
 ): Promise<Consensus> {
@@ -80,13 +83,13 @@ export async function readGenesisFiles(
  * Adds a check that new blocks are committed by the validators, if the config names the network's genesis. If that
  * file is unusable, the backup continues with a warning; `doctor` and `verify --deep` fail.
  */
-export async function withSealCheck(
+export async function addSealCheckIfGenesisConfigured(
   source: ChainSource,
   config: LoadedConfig,
   node: EthereumNode,
   { signal, report }: Pick<BaseContext, 'signal' | 'report'>,
 ): Promise<ChainSource> {
-  const consensus = await readNodeConsensus(config, node, source.monitor.streamBlocks(0, 0, signal)).catch(
+  const consensus = await readConsensusFromNodeGenesis(config, node, source.monitor.streamBlocks(0, 0, signal)).catch(
     (error: unknown) => {
       if (!(error instanceof LedgerholdError)) throw error;
       report({ type: 'warning', message: `${node.name}: the validators’ seals are not checked: ${error.message}` });

@@ -1,12 +1,12 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readStoredBytes } from '../../io/decompressed-file.ts';
+import { streamRawFileBytes } from '../../io/decompressed-file.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import { type Checksums, findChecksumProblems } from '../../protocols/ethereum/files/checksums.ts';
 import {
   concatStreams,
   type InputFile,
-  readFileParts,
+  readBlockStreamsAndChecksumLists,
   tryReadChecksumFile,
 } from '../../protocols/ethereum/files/parts.ts';
 import { groupSplitFiles } from '../../protocols/ethereum/files/split-files.ts';
@@ -16,8 +16,11 @@ import type { BaseContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 
 /** Expands folders, and groups split files. Names stay as given: local paths mean nothing to readers of the result. */
-export async function listInputFiles(ctx: BaseContext, given: readonly string[]): Promise<readonly InputFile[]> {
-  const names = (await Promise.all(given.map((name) => expandFolder(ctx, name)))).flat();
+export async function expandFoldersAndGroupSplitFiles(
+  ctx: BaseContext,
+  inputs: readonly string[],
+): Promise<readonly InputFile[]> {
+  const names = (await Promise.all(inputs.map((name) => listFolderFilesOrPathItself(ctx, name)))).flat();
   const files = names.map((name) => ctx.resolvePath(name));
   const twice = names.find((_, at) => files.indexOf(files[at] ?? '') !== at);
   if (twice !== undefined) throw new UsageError(`${twice} is named twice`, 'Name each file of the history once.');
@@ -25,11 +28,11 @@ export async function listInputFiles(ctx: BaseContext, given: readonly string[])
 }
 
 /** Separates lists of checksums from files of blocks. */
-export async function separateChecksumLists(given: readonly InputFile[]) {
+export async function separateChecksumLists(inputs: readonly InputFile[]) {
   const keccak = await createKeccak256();
   const files: InputFile[] = [];
   const lists: Checksums[] = [];
-  for (const file of given) {
+  for (const file of inputs) {
     const list = await tryReadChecksumFile(file, keccak);
     if (list === undefined) files.push(file);
     else lists.push(list);
@@ -45,7 +48,7 @@ export function listChecksumProblems(
   files: readonly InputFile[],
   reports: readonly ChainFileReport[],
 ): HistoryProblem[] {
-  const byFile = Map.groupBy(reports, ({ file }) => findInputFile(files, file)?.name ?? file);
+  const byFile = Map.groupBy(reports, ({ file }) => findInputFileOrContainingArchive(files, file)?.name ?? file);
   const summed = [...byFile].map(([name, [first]]) => ({ name, sums: first?.sums ?? [] }));
   return findChecksumProblems(lists, summed).map((problem) => ({
     ...problem,
@@ -54,20 +57,20 @@ export function listChecksumProblems(
 }
 
 /** Finds the input file that a report is about, or the archive that contains it. */
-const findInputFile = (files: readonly InputFile[], file: string): InputFile | undefined =>
+const findInputFileOrContainingArchive = (files: readonly InputFile[], file: string): InputFile | undefined =>
   files.find(({ name }) => file === name || file.startsWith(`${name}/`));
 
 /** Reads the blocks of a reported file again. */
-export async function* readBlocks(files: readonly InputFile[], file: string): AsyncGenerator<Uint8Array> {
-  const { name = file, paths = [] } = findInputFile(files, file) ?? {};
-  const stored = concatStreams(paths.map((path) => readStoredBytes(path, () => {})));
-  for await (const part of readFileParts(stored, name, await createKeccak256())) {
+export async function* readBlocksOfNamedFile(files: readonly InputFile[], file: string): AsyncGenerator<Uint8Array> {
+  const { name = file, paths = [] } = findInputFileOrContainingArchive(files, file) ?? {};
+  const stored = concatStreams(paths.map((path) => streamRawFileBytes(path, () => {})));
+  for await (const part of readBlockStreamsAndChecksumLists(stored, name, await createKeccak256())) {
     if ('blocks' in part && part.name === file) return yield* part.blocks;
   }
 }
 
 /** Lists the files in a folder, except hidden ones. Any other path is returned as it is. */
-async function expandFolder(ctx: BaseContext, name: string): Promise<string[]> {
+async function listFolderFilesOrPathItself(ctx: BaseContext, name: string): Promise<string[]> {
   const path = ctx.resolvePath(name);
   const isFolder = await stat(path).then(
     (stats) => stats.isDirectory(),

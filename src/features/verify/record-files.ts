@@ -6,7 +6,11 @@ import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import { decompressStream } from '../../io/compression/decompress.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
-import { type ExpectedRange, verifyRange, verifyRangeFile } from '../../protocols/ethereum/export-range.ts';
+import {
+  type ExpectedRange,
+  requireFindingsMatchExpectedRange,
+  verifyRangeFile,
+} from '../../protocols/ethereum/export-range.ts';
 import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
 import type { Consensus } from '../../protocols/ethereum/seals/consensus.ts';
 import type { SealSpan } from '../../protocols/ethereum/seals/spans.ts';
@@ -29,19 +33,23 @@ interface RecordFilesOptions {
 }
 
 /** Verifies the blocks in each record's file, and compares them with the record. Uses threads for a folder vault. */
-export const verifyRecordFiles = (
+export const verifyChainFilesAgainstRecords = (
   ctx: BaseContext,
   records: readonly ChainRecord[],
   options: RecordFilesOptions,
 ): Promise<VerifiedRecord[]> =>
-  (options.vault.url.startsWith('file:') ? verifyLocalFiles : verifyStreamedFiles)(ctx, records, options);
+  (options.vault.url.startsWith('file:') ? verifyLocalRecordFilesInThreads : verifyRecordFilesByStreaming)(
+    ctx,
+    records,
+    options,
+  );
 
-export const getFileKey = ({ node, file }: ChainRecord): string => getChainFileKey(node, file.name);
+export const getRecordChainFileKey = ({ node, file }: ChainRecord): string => getChainFileKey(node, file.name);
 
 /** Turns an error about a file's blocks into a finding. Throws any other error. */
-export function toBlockFinding(record: ChainRecord, error: unknown): Finding {
+export function toBlockFindingOrRethrow(record: ChainRecord, error: unknown): Finding {
   if (!(error instanceof LedgerholdError)) throw error;
-  const about = getFileKey(record);
+  const about = getRecordChainFileKey(record);
   const text = `${about}: ${error.message}`;
   if (error.kind === 'violation') return createViolation('BLOCKS_WRONG', about, text);
   if (error.kind === 'unknown') return { level: 'unknown', code: 'BLOCKS_UNKNOWN', about, text };
@@ -55,39 +63,45 @@ const getExpectedRange = ({ start, end }: ChainRecord): ExpectedRange => ({
   endHash: end.hash,
 });
 
-async function verifyLocalFiles(
+async function verifyLocalRecordFilesInThreads(
   ctx: BaseContext,
   records: readonly ChainRecord[],
   { vault, consensus, trackFiles }: RecordFilesOptions,
 ): Promise<VerifiedRecord[]> {
   const folder = fileURLToPath(vault.url);
-  const files = records.map((record) => join(folder, ...getFileKey(record).split('/')));
+  const files = records.map((record) => join(folder, ...getRecordChainFileKey(record).split('/')));
   const reports = await verifyFilesInThreads(ctx, files, { rule: 'auto', ...(consensus && { consensus }) }, trackFiles);
   return records.flatMap((record, at) => {
     const report = reports[at];
     if (report === undefined) return [];
-    const findings = [...checkCompression(record, report), ...checkRange(record, report)];
+    const findings = [
+      ...checkCompressionMatchesRecord(record, report),
+      ...checkBlockRangeMatchesRecord(record, report),
+    ];
     return [{ record, findings, seals: report.seals ?? [] }];
   });
 }
 
 /** Compares the recorded compression with the detected one: worker threads ignore the record's value. */
-function checkCompression(record: ChainRecord, { compression, problems }: ChainFileReport): Finding[] {
+function checkCompressionMatchesRecord(record: ChainRecord, { compression, problems }: ChainFileReport): Finding[] {
   const recorded = record.file.compression;
   if (compression === recorded || problems.length > 0) return [];
-  const key = getFileKey(record);
+  const key = getRecordChainFileKey(record);
   return [createViolation('BLOCKS_WRONG', key, `${key}: its compression is ${compression}, not ${recorded}`)];
 }
 
-function checkRange(record: ChainRecord, report: ChainFileReport): Finding[] {
+function checkBlockRangeMatchesRecord(record: ChainRecord, report: ChainFileReport): Finding[] {
   try {
-    return verifyRecordAgainstBlocks(record, verifyRange(report, getExpectedRange(record), report.bytes));
+    return verifyRecordAgainstBlocks(
+      record,
+      requireFindingsMatchExpectedRange(report, getExpectedRange(record), report.bytes),
+    );
   } catch (error) {
-    return [toBlockFinding(record, error)];
+    return [toBlockFindingOrRethrow(record, error)];
   }
 }
 
-async function verifyStreamedFiles(
+async function verifyRecordFilesByStreaming(
   ctx: BaseContext,
   records: readonly ChainRecord[],
   { vault, consensus }: RecordFilesOptions,
@@ -101,10 +115,10 @@ async function verifyStreamedFiles(
     ctx.signal.throwIfAborted();
     const reader = createSealReader?.();
     // Rejects bytes after the compressed data, as the threads do. The reader that restores use ignores them.
-    const blocks = decompressStream(vault.read(getFileKey(record)), record.file.compression);
+    const blocks = decompressStream(vault.read(getRecordChainFileKey(record)), record.file.compression);
     const findings = await verifyRangeFile(blocks, getExpectedRange(record), keccak, reader?.readBlock)
       .then((range) => verifyRecordAgainstBlocks(record, range))
-      .catch((error: unknown) => [toBlockFinding(record, error)]);
+      .catch((error: unknown) => [toBlockFindingOrRethrow(record, error)]);
     verified.push({ record, findings, seals: reader?.getSpans() ?? [] });
     ctx.report({ type: 'progress', message: `${record.file.name}: blocks verified` });
   }

@@ -9,7 +9,7 @@ import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
 import type { VerifyFileTask } from '../../protocols/ethereum/verify-file-worker.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { PACKAGE_ROOT } from '../shared/package-root.ts';
-import { type BlockTotals, sumReports } from './block-totals.ts';
+import { type BlockTotals, sumBlockTotals } from './block-totals.ts';
 
 /** Receives the progress of files that are verified in parallel. */
 export interface FileProgress {
@@ -70,7 +70,7 @@ export async function verifyFilesInThreads(
       signal,
       onStart: ({ file }) => progress?.onStart(file),
       onProgress: ({ file }, bytes) => progress?.onProgress(file, { bytes, of: sizes.get(file) ?? 0 }),
-      onEnd: ({ file }, found) => progress && reportFileEnd(progress, file, found),
+      onEnd: ({ file }, found) => progress && reportFileVerifiedOrFailed(progress, file, found),
       toError: (_task, failure) => deserializeError(failure),
     });
     return reports.flat();
@@ -79,8 +79,8 @@ export async function verifyFilesInThreads(
   }
 }
 
-function reportFileEnd(progress: FileProgress, file: string, reports: readonly ChainFileReport[]): void {
+function reportFileVerifiedOrFailed(progress: FileProgress, file: string, reports: readonly ChainFileReport[]): void {
   const [problem] = reports.flatMap(({ problems }) => problems);
-  if (problem === undefined) progress.onVerified(file, sumReports(reports));
+  if (problem === undefined) progress.onVerified(file, sumBlockTotals(reports));
   else progress.onFailed(file, problem.text);
 }

@@ -9,7 +9,7 @@ import type { VaultContext } from '../shared/context.ts';
 import { describeUpgradeSinceSet } from '../shared/network-upgrade.ts';
 
 /** Lists the network upgrades since each node's newest set, as notes. They do not change the verdict. */
-export async function listUpgradeNotes(
+export async function listUpgradesSinceNewestSets(
   ctx: VaultContext,
   vault: Vault,
   heads: VerifyReport['heads'],

@@ -1,18 +1,28 @@
 import type { Vault } from '../../core/vault.ts';
 import { getProtocol } from '../../protocols/registry.ts';
-import { findSet, listVaultNodes } from '../../vault/manifests.ts';
-import { verifySinceCheckpoint } from '../../vault/verify/checkpoint.ts';
+import { listVaultSubfolderNames, requireSetBySelector } from '../../vault/manifests.ts';
+import { verifyVaultUsingCheckpoints } from '../../vault/verify/checkpoint.ts';
 import { verifySetContents } from '../../vault/verify/deep.ts';
-import { type VerifyOptions, type VerifyReport, verifyVault, withFindings } from '../../vault/verify/verify.ts';
+import {
+  addFindingsAndRecomputeStatus,
+  type VerifyOptions,
+  type VerifyReport,
+  verifyVault,
+} from '../../vault/verify/verify.ts';
 import type { BaseContext, VaultContext } from '../shared/context.ts';
 import { openDecryption } from '../shared/decryption.ts';
 import { createChainVerifier } from './chain-verifier.ts';
-import { openCheckpoints } from './checkpoints.ts';
-import { type ComparisonRequest, type ComparisonSummary, compareVault, readBaselines } from './comparison.ts';
+import { openCheckpointsIfOwnVault } from './checkpoints.ts';
+import {
+  type ComparisonRequest,
+  type ComparisonSummary,
+  compareWithBaselinesAndSaveState,
+  readSavedStateAndOtherCopies,
+} from './comparison.ts';
 import { readGenesisFiles } from './genesis.ts';
 import type { TrackFiles } from './threads.ts';
-import { listUpgradeNotes } from './upgrade-notes.ts';
-import { createVolumeVerifier } from './volume-snapshots.ts';
+import { listUpgradesSinceNewestSets } from './upgrade-notes.ts';
+import { createSnapshotExistenceVerifier } from './volume-snapshots.ts';
 
 /**
  * How much is read.
@@ -51,43 +61,49 @@ export async function verifyBackups(ctx: VaultContext, request: VerifyRequest): 
   const hasNamedSets = typeof sets !== 'string';
   const vault = await ctx.openVault();
   const publicKeys = await ctx.readTrustedKeys();
-  const geneses = genesis && (await readGenesisFiles(ctx, genesis, await listVaultNodes(vault, 'chain')));
-  const baselines = await readBaselines(ctx, request, { vault, publicKeys, hasNamedSets });
+  const geneses = genesis && (await readGenesisFiles(ctx, genesis, await listVaultSubfolderNames(vault, 'chain')));
+  const baselines = await readSavedStateAndOtherCopies(ctx, request, { vault, publicKeys, hasNamedSets });
   const decrypt = await openDecryption(ctx, request.identity);
-  const common = { vault, lookupProtocol: getProtocol, signal: ctx.signal, onBytes: createByteReporter(ctx) };
+  const common = { vault, lookupProtocol: getProtocol, signal: ctx.signal, onBytes: createPerGibProgressReporter(ctx) };
   const options: VerifyOptions = {
     ...common,
     publicKeys,
-    ...(await selectSets(vault, sets)),
+    ...(await resolveSetSelectionOptions(vault, sets)),
     depth: mode === 'structure' ? 'structure' : 'bytes',
     chainFiles: mode !== 'without-chain-files',
-    ...(mode === 'deep' && { deep: createSetVerifier(ctx, { ...common, ...(decrypt && { decrypt }) }) }),
+    ...(mode === 'deep' && { deep: createDeepSetVerifier(ctx, { ...common, ...(decrypt && { decrypt }) }) }),
     ...(mode !== 'structure' && { deepChain: createChainVerifier(ctx, vault, geneses, request.trackFiles) }),
     ...(expectHead !== undefined && { expectHead }),
   };
   const resume = sets === 'newest' && mode !== 'deep' && request.checkpoint !== false;
   const canCheckpoint = !hasNamedSets && mode !== 'without-chain-files';
-  const checkpoints = canCheckpoint ? await openCheckpoints(ctx, vault, { resume }) : undefined;
-  const verified = await (checkpoints ? verifySinceCheckpoint(options, checkpoints) : verifyVault(options));
-  const { findings, ...summary } = await compareVault(ctx, baselines, verified);
-  const report = withFindings(verified, [...findings, ...(await listUpgradeNotes(ctx, vault, verified.heads))]);
+  const checkpoints = canCheckpoint ? await openCheckpointsIfOwnVault(ctx, vault, { resume }) : undefined;
+  const verified = await (checkpoints ? verifyVaultUsingCheckpoints(options, checkpoints) : verifyVault(options));
+  const { findings, ...summary } = await compareWithBaselinesAndSaveState(ctx, baselines, verified);
+  const report = addFindingsAndRecomputeStatus(verified, [
+    ...findings,
+    ...(await listUpgradesSinceNewestSets(ctx, vault, verified.heads)),
+  ]);
   return { vault: vault.url, mode, report, ...summary };
 }
 
-async function selectSets(vault: Vault, sets: VerifyRequest['sets']): Promise<Pick<VerifyOptions, 'sets' | 'newest'>> {
+async function resolveSetSelectionOptions(
+  vault: Vault,
+  sets: VerifyRequest['sets'],
+): Promise<Pick<VerifyOptions, 'sets' | 'newest'>> {
   if (sets === 'all') return {};
   if (sets === 'newest') return { newest: true };
   const ids: string[] = [];
-  for (const name of sets) ids.push((await findSet(vault, name)).id);
+  for (const name of sets) ids.push((await requireSetBySelector(vault, name)).id);
   return { sets: ids };
 }
 
 /** Opens a set's artifacts, and checks that its volume snapshots still exist. */
-function createSetVerifier(
+function createDeepSetVerifier(
   ctx: VaultContext,
   options: Parameters<typeof verifySetContents>[2],
 ): NonNullable<VerifyOptions['deep']> {
-  const verifyVolumes = createVolumeVerifier(ctx);
+  const verifyVolumes = createSnapshotExistenceVerifier(ctx);
   return async (verification, manifest) => {
     const { findings, bytes } = await verifySetContents(verification, manifest, options);
     return { findings: [...findings, ...(await verifyVolumes(manifest.value))], bytes };
@@ -97,7 +113,7 @@ function createSetVerifier(
 const GIB = 2 ** 30;
 
 /** Reports a line of progress after each GiB. */
-function createByteReporter({ report }: BaseContext): (count: number, about: string) => void {
+function createPerGibProgressReporter({ report }: BaseContext): (count: number, about: string) => void {
   let bytes = 0;
   let reported = 0;
   return (count, about) => {

@@ -1,6 +1,6 @@
 import type { RuleChoice } from '../../protocols/ethereum/blocks/hash-rules.ts';
 import type { InputFile } from '../../protocols/ethereum/files/parts.ts';
-import { assertNoPartialSplitFile } from '../../protocols/ethereum/files/split-files.ts';
+import { assertNoDamagedFileIsSplitPart } from '../../protocols/ethereum/files/split-files.ts';
 import {
   type ChainStatus,
   findHistoryProblems,
@@ -18,9 +18,14 @@ import {
   verifySeals,
 } from '../../protocols/ethereum/seals/verify-seals.ts';
 import type { BaseContext } from '../shared/context.ts';
-import { type BlockTotals, sumReports } from './block-totals.ts';
+import { type BlockTotals, sumBlockTotals } from './block-totals.ts';
 import { type Genesis, readGenesis } from './genesis.ts';
-import { listChecksumProblems, listInputFiles, readBlocks, separateChecksumLists } from './input-files.ts';
+import {
+  expandFoldersAndGroupSplitFiles,
+  listChecksumProblems,
+  readBlocksOfNamedFile,
+  separateChecksumLists,
+} from './input-files.ts';
 import { type TrackFiles, verifyFilesInThreads } from './threads.ts';
 
 export interface ChainFilesRequest {
@@ -58,18 +63,18 @@ export interface ChainFilesResult {
 /** Verifies files that an Ethereum client has exported, as one history. Needs no vault and no network. */
 export async function verifyChainFiles(ctx: BaseContext, request: ChainFilesRequest): Promise<ChainFilesResult> {
   const { expected = {}, rule = 'auto' } = request;
-  const { files, lists } = await separateChecksumLists(await listInputFiles(ctx, request.files));
+  const { files, lists } = await separateChecksumLists(await expandFoldersAndGroupSplitFiles(ctx, request.files));
   const genesis =
     request.genesis === undefined ? undefined : await readGenesis(ctx.resolvePath(request.genesis), request.genesis);
   const task = { rule, hash: lists.length > 0, ...(genesis && { consensus: genesis.consensus }) };
   const sorted = sortByFirstBlock(await verifyFilesInThreads(ctx, files, task, request.trackFiles));
-  assertNoPartialSplitFile(sorted);
+  assertNoDamagedFileIsSplitPart(sorted);
   const problems = [...listChecksumProblems(lists, files, sorted), ...findHistoryProblems(sorted, expected)];
   const isTrusted = expected.head !== undefined && problems.length === 0;
   const { reports, ranges } =
     genesis === undefined ? { reports: sorted } : await verifyAgainstGenesis(files, sorted, genesis, isTrusted);
   const status = getChainStatus([...problems, ...reports.flatMap((report) => report.problems)]);
-  const totals = sumReports(reports);
+  const totals = sumBlockTotals(reports);
   const genesisBlocks = reports[0]?.first?.number === 0 ? 1 : 0;
   return {
     status,
@@ -93,7 +98,7 @@ async function verifyAgainstGenesis(
 ): Promise<Partial<SealVerification> & Pick<SealVerification, 'reports'>> {
   const [first, ...rest] = reports;
   if (first?.first?.number === 0) {
-    const differing = await findGenesisProblems(genesis, readBlocks(files, first.file));
+    const differing = await findGenesisProblems(genesis, readBlocksOfNamedFile(files, first.file));
     if (differing.length > 0) return { reports: [{ ...first, problems: [...differing, ...first.problems] }, ...rest] };
   }
   return verifySeals(reports, consensus, isTrusted);

@@ -1,14 +1,20 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Reading } from '../../core/sets/positions.ts';
-import { readDumpFile } from '../../io/postgres/dumps/dump-file.ts';
-import type { DumpReading } from '../../io/postgres/dumps/reading.ts';
+import { readDumpFileSummariesAndFacts } from '../../io/postgres/dumps/dump-file.ts';
+import type { DumpSummaryAndFacts } from '../../io/postgres/dumps/reading.ts';
 import { canton } from '../../protocols/canton/canton.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { splice } from '../../protocols/splice/splice.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { toErrorCode } from '../shared/error-code.ts';
-import { checkDumps, createUnknown, type DumpedNode, type DumpFinding, type DumpsVerdict } from './check-dumps.ts';
+import {
+  checkDumpsRestorableTogether,
+  createUnknownLevelFinding,
+  type DumpedNode,
+  type DumpFinding,
+  type DumpsVerdict,
+} from './check-dumps.ts';
 
 export interface DumpsRequest {
   /** Files that `pg_dump` or `pg_dumpall` wrote. */
@@ -23,11 +29,14 @@ export interface DumpsResult extends DumpsVerdict {
 const FILE_CONCURRENCY = 4;
 
 /** Checks whether dumps of a Canton network that other tools have made can be restored together. */
-export async function verifyDumps(ctx: BaseContext, { files }: DumpsRequest): Promise<DumpsResult> {
-  const contents = await mapConcurrent(files, (file) => readNodes(ctx, file), FILE_CONCURRENCY);
+export async function verifyDumpFilesRestorableTogether(
+  ctx: BaseContext,
+  { files }: DumpsRequest,
+): Promise<DumpsResult> {
+  const contents = await mapConcurrent(files, (file) => readNodePositionsFromDump(ctx, file), FILE_CONCURRENCY);
   const nodes = contents.flatMap((each) => each.nodes);
   const findings = contents.flatMap((each) => each.findings);
-  return { nodes, ...checkDumps(nodes, canton.laws, findings) };
+  return { nodes, ...checkDumpsRestorableTogether(nodes, canton.laws, findings) };
 }
 
 interface DumpContents {
@@ -35,12 +44,16 @@ interface DumpContents {
   readonly findings: readonly DumpFinding[];
 }
 
-async function readNodes(ctx: BaseContext, file: string): Promise<DumpContents> {
+async function readNodePositionsFromDump(ctx: BaseContext, file: string): Promise<DumpContents> {
   ctx.report({ type: 'progress', message: `reading ${file}` });
   const queries = canton.positions.queries;
-  let databases: readonly DumpReading[];
+  let databases: readonly DumpSummaryAndFacts[];
   try {
-    databases = await readDumpFile(ctx.resolvePath(file), { queries, environment: ctx.childEnv, signal: ctx.signal });
+    databases = await readDumpFileSummariesAndFacts(ctx.resolvePath(file), {
+      queries,
+      environment: ctx.childEnv,
+      signal: ctx.signal,
+    });
   } catch (error) {
     // An unreadable file becomes a finding, because the other dumps may still show a violation.
     if (!(error instanceof LedgerholdError) || (error.kind !== 'violation' && error.kind !== 'unknown')) throw error;
@@ -56,12 +69,14 @@ async function readNodes(ctx: BaseContext, file: string): Promise<DumpContents> 
     const text = `${file} has no table of a Canton node or of a Splice app`;
     return {
       nodes: [],
-      findings: [createUnknown('OTHER_DATABASE', file, text, 'Give the dump of the database that the node uses.')],
+      findings: [
+        createUnknownLevelFinding('OTHER_DATABASE', file, text, 'Give the dump of the database that the node uses.'),
+      ],
     };
   }
   const read = nodeDatabases.map((database) => {
     const about = databases.length === 1 ? file : `${file}:${database.summary.database ?? '?'}`;
-    return { about, reading: detectReading(database) };
+    return { about, reading: detectRoleAndReadPositions(database) };
   });
   return {
     nodes: read.flatMap(({ about, reading }) => (reading.status === 'known' ? [{ about, reading }] : [])),
@@ -69,7 +84,7 @@ async function readNodes(ctx: BaseContext, file: string): Promise<DumpContents> 
       reading.status === 'known'
         ? []
         : [
-            createUnknown(
+            createUnknownLevelFinding(
               'POSITIONS_MISSING',
               about,
               `${about} does not show how far its node had got: ${reading.reason}`,
@@ -84,12 +99,12 @@ async function readNodes(ctx: BaseContext, file: string): Promise<DumpContents> 
 const PROTOCOLS = [canton, splice];
 
 /** Reads the database's positions with the first role that matches its tables. */
-function detectReading({ facts }: DumpReading): Reading {
-  const readRoles = ({ roles, positions }: Protocol) =>
+function detectRoleAndReadPositions({ facts }: DumpSummaryAndFacts): Reading {
+  const readPositionsForEachDatabaseRole = ({ roles, positions }: Protocol) =>
     Object.keys(roles)
       .filter((role) => roles[role]?.kind === 'database')
       .map((role) => positions.read(role, facts));
-  const results = PROTOCOLS.flatMap(readRoles);
+  const results = PROTOCOLS.flatMap(readPositionsForEachDatabaseRole);
   const known = results.find((result) => result.status === 'known' && result.counters.length > 0);
   if (known?.status === 'known') return known;
   const reasons = results.flatMap((result) => (result.status === 'unknown' ? [result.reason] : []));

@@ -10,13 +10,13 @@ import { openVolumeJanitor } from '../shared/node-snapshots.ts';
  * Creates a function that checks that a set's volume snapshots still exist. The vault has only their names, so the
  * result is `unknown` without a config that says where they are.
  */
-export function createVolumeVerifier(ctx: VaultContext): (set: Manifest) => Promise<Finding[]> {
+export function createSnapshotExistenceVerifier(ctx: VaultContext): (set: Manifest) => Promise<Finding[]> {
   const lists = new Map<string, Promise<VolumeListing | string>>();
   return async (set) => {
     const needed = Map.groupBy(set.components, ({ component }) => getVolumeSnapshotId(set, component));
     needed.delete(undefined);
     if (needed.size === 0) return [];
-    const listing = lists.get(set.node) ?? listNodeSnapshots(ctx, set);
+    const listing = lists.get(set.node) ?? listVolumeSnapshotsOrFailureReason(ctx, set);
     lists.set(set.node, listing);
     const found = await listing;
     return [...needed].flatMap(([id = '', parts]): Finding[] => {
@@ -40,7 +40,7 @@ export function createVolumeVerifier(ctx: VaultContext): (set: Manifest) => Prom
 }
 
 /** Lists the volume snapshots of a set's node. Resolves to the reason if they cannot be listed. */
-async function listNodeSnapshots(
+async function listVolumeSnapshotsOrFailureReason(
   ctx: VaultContext,
   { network, node: name }: Manifest,
 ): Promise<VolumeListing | string> {

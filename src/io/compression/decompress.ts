@@ -4,7 +4,7 @@ import { crc32, createInflateRaw, createZstdDecompress } from 'node:zlib';
 import { getErrorCode } from '../../core/errors.ts';
 import { CompressionDamaged } from '../file-errors.ts';
 import { type ByteReader, createByteReader } from './byte-reader.ts';
-import { readGzipHeader, verifyGzipTrailer } from './gzip-members.ts';
+import { validateAndSkipGzipHeader, verifyGzipTrailer } from './gzip-members.ts';
 import { createZstdFrameReader } from './zstd-frames.ts';
 
 export type Compression = 'none' | 'gzip' | 'zstd';
@@ -28,7 +28,7 @@ export async function* decompressStream(
   compression: Compression,
 ): AsyncGenerator<Uint8Array> {
   if (compression === 'none') return yield* source;
-  const input = createCompressedReader(source, compression);
+  const input = createByteReaderForCompressedData(source, compression);
   try {
     yield* compression === 'gzip' ? decompressGzip(input) : decompressZstd(input);
   } finally {
@@ -36,7 +36,10 @@ export async function* decompressStream(
   }
 }
 
-export const createCompressedReader = (source: AsyncIterable<Uint8Array>, compression: Compression): ByteReader =>
+export const createByteReaderForCompressedData = (
+  source: AsyncIterable<Uint8Array>,
+  compression: Compression,
+): ByteReader =>
   createByteReader(
     source,
     (offset, within) => new CompressionDamaged(`${compression}: the file ends after ${offset} bytes, inside ${within}`),
@@ -46,7 +49,7 @@ export const createCompressedReader = (source: AsyncIterable<Uint8Array>, compre
 async function* decompressGzip(input: ByteReader): AsyncGenerator<Uint8Array> {
   do {
     const at = input.getOffset();
-    await readGzipHeader(input);
+    await validateAndSkipGzipHeader(input);
     const inflate = createInflateRaw({ chunkSize: CHUNK_BYTES });
     const lent = input.lend(() => inflate.bytesWritten);
     const data = { crc: 0, size: 0 };

@@ -33,7 +33,7 @@ export function decompressLz4(frame: Buffer): Buffer {
 function decompressBlock(block: Buffer, output: Buffer, start: number): number {
   let at = 0;
   let end = start;
-  const readLength = (nibble: number): number => {
+  const readExtendedLength = (nibble: number): number => {
     let length = nibble;
     for (let more = nibble === 15 ? 255 : 0; more === 255; at += 1) {
       more = block[at] ?? 0;
@@ -44,13 +44,13 @@ function decompressBlock(block: Buffer, output: Buffer, start: number): number {
   while (at < block.length) {
     const token = block.readUInt8(at);
     at += 1;
-    const literals = readLength(token >> 4);
+    const literals = readExtendedLength(token >> 4);
     end += block.copy(output, end, Math.min(at, block.length), at + literals);
     at += literals;
     if (at === block.length) break;
     const distance = at + 2 > block.length ? 0 : block.readUInt16LE(at);
     at += 2;
-    const length = readLength(token & 15) + MIN_MATCH;
+    const length = readExtendedLength(token & 15) + MIN_MATCH;
     if (distance === 0 || distance > end || end + length > output.length) {
       throw new CompressionDamaged('lz4: a block refers to bytes outside of the data');
     }

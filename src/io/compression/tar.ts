@@ -35,7 +35,7 @@ export async function* readTarFiles(input: ByteReader): AsyncGenerator<TarFile> 
     const at = input.getOffset();
     const head = await input.read(TAR_BLOCK_BYTES, 'the header of an entry');
     if (isZero(head)) return assertArchiveEnd(input);
-    const { path: headerName, size: headerSize, type } = parseEntryHeader(head, at);
+    const { path: headerName, size: headerSize, type } = parseAndVerifyTarHeader(head, at);
     const { name = headerName, size = headerSize } = next;
     if (type === 'x' || type === 'L') {
       if (size > MAX_NAME_BYTES) throw new TarEntryRefused(`byte ${at}: the name of an entry has ${size} bytes`);
@@ -45,7 +45,7 @@ export async function* readTarFiles(input: ByteReader): AsyncGenerator<TarFile> 
         ...(type === 'L' ? { name: text.toString().replace(/\0$/, '') } : parsePaxAttributes(text, at)),
       };
     } else {
-      assertSafeEntry(name, type, size);
+      assertRelativeFileOrFolder(name, type, size);
       next = {};
       const bytes = input.readChunks(size, `the file ${name}`);
       const end = input.getOffset() + size;
@@ -73,7 +73,7 @@ async function assertArchiveEnd(input: ByteReader): Promise<void> {
 }
 
 /** Accepts only a well-formed header that matches its checksum. */
-function parseEntryHeader(head: Buffer, at: number): TarHeader {
+function parseAndVerifyTarHeader(head: Buffer, at: number): TarHeader {
   const header = parseTarHeader(head);
   const createMalformedError = () => new ArchiveDamaged(`byte ${at}: no tar entry starts here`);
   if (Number.isNaN(header.checksum)) throw createMalformedError();
@@ -106,7 +106,7 @@ function parsePaxAttributes(bytes: Buffer, at: number): { name?: string; size?: 
 
 const KINDS: Readonly<Record<string, string>> = { 1: 'a link', 2: 'a link' };
 
-function assertSafeEntry(name: string, type: string, size: number): void {
+function assertRelativeFileOrFolder(name: string, type: string, size: number): void {
   if (name.startsWith('/') || name.split('/').includes('..')) {
     throw new TarEntryRefused(`the tar archive has ${name}, which points outside of it`);
   }

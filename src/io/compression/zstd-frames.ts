@@ -34,7 +34,7 @@ export function createZstdFrameReader(input: ByteReader): ZstdFrameReader {
     if (!(await input.hasMore())) return false;
     if (wasEmpty) throw new CompressionDamaged(`byte ${input.getOffset()}: the preceding zstd frame is empty`);
     if (isSkippable((await input.peek(4, 'a frame')).readUInt32LE())) {
-      expectedEnd = await readLengthPrefix(input);
+      expectedEnd = await readFrameEndFromPzstdPrefix(input);
       if (!(await input.hasMore()))
         throw createHiddenBytesError(input, 'nothing follows a zstd frame that programs skip');
     }
@@ -69,7 +69,7 @@ const EMPTY_LAST = 1;
  * Consumes the skippable frame in which `pzstd` stores the next frame's length, and returns that frame's end offset.
  * Any other skippable frame is rejected, because it could hide bytes.
  */
-async function readLengthPrefix(input: ByteReader): Promise<number> {
+async function readFrameEndFromPzstdPrefix(input: ByteReader): Promise<number> {
   const head = await input.peek(12, 'a frame');
   if (head.readUInt32LE(4) !== 4) {
     throw createHiddenBytesError(input, `a zstd frame has ${head.readUInt32LE(4)} bytes that programs skip`);

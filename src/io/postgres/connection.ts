@@ -34,7 +34,7 @@ export interface Connection {
 
 /** Throws `BadPostgresSource`. The message does not have the URL, because it has the password. */
 export function parseConnection(source: PostgresSource): Connection {
-  const url = parseUrl(source.url);
+  const url = parsePostgresUrl(source.url);
   const hostname = url.hostname === NO_HOST ? '' : decodeUrlPart(url.hostname.replace(/^\[(.*)\]$/, '$1'));
   const host = url.searchParams.get('host') ?? hostname;
   const via = source.via === undefined ? [] : splitShellWords(source.via);
@@ -60,7 +60,7 @@ export function parseConnection(source: PostgresSource): Connection {
 /** Placeholder for a missing host, which libpq allows but URLs in general do not. */
 const NO_HOST = 'none.invalid';
 
-function parseUrl(text: string): URL {
+function parsePostgresUrl(text: string): URL {
   if (!/^postgres(?:ql)?:\/\//.test(text)) throw createUrlError('it does not begin with postgres://');
   const url = URL.parse(encodeUrlPassword(text).replace(/^([a-z]+:\/\/[^@/]*@)(?=\/)/, `$1${NO_HOST}`));
   if (url === null)
@@ -114,8 +114,8 @@ function assertNoSecretArguments(via: readonly string[]): void {
 
 function parseSslMode(url: URL, { sslRootCert }: PostgresSource): SslMode {
   if (sslRootCert !== undefined) return 'verify-full';
-  const given = url.searchParams.get('sslmode') ?? 'prefer';
-  const mode = SSL_MODES.find((one) => one === given);
+  const requestedMode = url.searchParams.get('sslmode') ?? 'prefer';
+  const mode = SSL_MODES.find((one) => one === requestedMode);
   if (mode === undefined) throw createUrlError(`its sslmode is not valid; use ${SSL_MODES.join(', ')}`);
   return mode;
 }
@@ -136,7 +136,7 @@ const createUrlError = (why: string, options?: ErrorOptions) =>
   );
 
 /** The source's address for receipts and people, without user and password. */
-export function describeSource(source: PostgresSource): string {
+export function formatSourceWithoutCredentials(source: PostgresSource): string {
   const { host, port, database, via } = parseConnection(source);
   const at = host.includes(':') ? `[${host}]` : encodeURIComponent(host);
   const url = `postgres://${at}:${port}/${encodeURIComponent(database)}`;
@@ -144,14 +144,14 @@ export function describeSource(source: PostgresSource): string {
 }
 
 /** Extracts the database name from the output of `describeSource`; undefined for any other text. */
-export function parseDescribedDatabase(text: string): string | undefined {
+export function parseDatabaseNameFromAddress(text: string): string | undefined {
   const url = /^postgres:\S+/.exec(text)?.[0];
   const path = url === undefined ? undefined : URL.parse(url)?.pathname.slice(1);
   return path === undefined || path === '' ? undefined : decodeUrlPart(path);
 }
 
 /** libpq's connection string without the password, for a command line. */
-export function buildConnectionString(connection: Connection): string {
+export function buildPasswordlessConnectionString(connection: Connection): string {
   const { host, port, user, database, sslMode, sslRootCert } = connection;
   const parts = {
     ...(host === '' ? {} : { host }),

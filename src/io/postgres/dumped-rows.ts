@@ -5,15 +5,15 @@ import { openDecompressed } from '../decompressed-file.ts';
 import { FileUnreadable } from '../file-errors.ts';
 import { type Program, startProgram } from '../process/program.ts';
 import { type PostgresSource, parseConnection } from './connection.ts';
-import { assertNotConverted } from './dumps/converted.ts';
-import { decodeByteString, unescapeCopy } from './dumps/copy-text.ts';
+import { assertNotReencodedOrRecompressed } from './dumps/converted.ts';
+import { decodeLatin1BytesAsUtf8, unescapeCopy } from './dumps/copy-text.ts';
 import { parseCopyColumns, parseTableKey } from './dumps/table-shape.ts';
-import { findDumpTool, queryServerVersion } from './dumps/tool.ts';
+import { queryServerVersion, requireCompatiblePgDump } from './dumps/tool.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from './errors.ts';
 import { createToolError } from './failures.ts';
 import { selectRestoreTools } from './start-restore.ts';
 import { listToolFolders } from './tool-folder.ts';
-import { getToolEnvironment, startTool, type ToolOptions } from './tools.ts';
+import { getEnvironmentWithoutPgVariables, startTool, type ToolOptions } from './tools.ts';
 
 export interface DumpedRow {
   /** The database's name in a `pg_dumpall` dump; empty in a `pg_dump` dump. */
@@ -47,7 +47,7 @@ export async function* readDumpRows(
     return yield* readArchiveRows(bytes, { tables, options, minor: head[TAR_HEADER_BYTES + MINOR_VERSION_OFFSET] });
   if (text.startsWith('\xfd7zXZ'))
     throw new UnsupportedDump('it is compressed by xz', 'Unpack it first: `xz -dk FILE`.');
-  assertNotConverted(head);
+  assertNotReencodedOrRecompressed(head);
   if (!/^\s*--/.test(text)) throw new NotADump('it does not begin like one');
   yield* parseCopyRows(bytes, tables);
 }
@@ -59,7 +59,7 @@ export async function* readDatabaseRows(
   options: ToolOptions,
 ): AsyncGenerator<DumpedRow, void> {
   const connection = parseConnection(source);
-  const tool = await findDumpTool(connection, await queryServerVersion(connection, options), options);
+  const tool = await requireCompatiblePgDump(connection, await queryServerVersion(connection, options), options);
   const wanted = tables.map((table) => `--table=*.${table}`);
   const program = await startTool('pg_dump', tool.connection, ['--data-only', ...wanted], options);
   try {
@@ -105,7 +105,7 @@ async function peekHead(
   return { head, bytes: replayStream() };
 }
 
-interface Archive {
+interface ArchiveReadOptions {
   readonly tables: readonly string[];
   readonly options: ToolOptions;
   readonly minor: number | undefined;
@@ -115,13 +115,13 @@ interface Archive {
 
 async function* readArchiveRows(
   archive: AsyncGenerator<Uint8Array, void> | undefined,
-  { tables, options, minor = 0, from = [] }: Archive,
+  { tables, options, minor = 0, from = [] }: ArchiveReadOptions,
 ): AsyncGenerator<DumpedRow, void> {
   const found = await listToolFolders(['pg_restore'], undefined, options.environment);
   const { folder } = selectRestoreTools(found, { minor }, NO_SERVER);
   const wanted = tables.map((table) => `--table=${table}`);
   const argv = [join(folder, 'pg_restore'), '--data-only', '--file=-', ...wanted, ...from];
-  const program = startProgram({ argv, environment: getToolEnvironment(options) });
+  const program = startProgram({ argv, environment: getEnvironmentWithoutPgVariables(options) });
   try {
     const inputDone = pipeArchiveToStdin(program, archive);
     // Avoids an unhandled rejection: the promise is awaited only after the last row.
@@ -169,8 +169,8 @@ async function* parseCopyRows(
       const { table, columns } = copied;
       if (tables.includes(table)) yield { database, table, row: parseCopyRow(line, columns) };
     } else if (line.startsWith('COPY ') && line.endsWith(' FROM stdin;')) {
-      copied = { table: parseTableName('COPY ', line), columns: parseCopyColumns(decodeByteString(line)) };
-    } else if (line.startsWith('\\connect ')) database = decodeByteString(line.slice('\\connect '.length));
+      copied = { table: parseTableName('COPY ', line), columns: parseCopyColumns(decodeLatin1BytesAsUtf8(line)) };
+    } else if (line.startsWith('\\connect ')) database = decodeLatin1BytesAsUtf8(line.slice('\\connect '.length));
     else if (line.startsWith('INSERT INTO ') && tables.includes(parseTableName('INSERT INTO ', line))) {
       throw new UnsupportedDump('its rows are INSERT statements', 'Dump the database again, without --inserts.');
     }
@@ -179,14 +179,15 @@ async function* parseCopyRows(
 }
 
 const parseTableName = (keywordPrefix: string, line: string): string =>
-  (JSON.parse(parseTableKey(decodeByteString(line.slice(keywordPrefix.length)))) as string[])[1] ?? '';
+  (JSON.parse(parseTableKey(decodeLatin1BytesAsUtf8(line.slice(keywordPrefix.length)))) as string[])[1] ?? '';
 
 function parseCopyRow(line: string, columns: readonly string[]): FactRow {
   const values = line.split('\t').map(unescapeCopy);
-  return Object.fromEntries(columns.map((name, at) => [name, decodeValue(values[at] ?? null)]));
+  return Object.fromEntries(columns.map((name, at) => [name, decodeNullableByteString(values[at] ?? null)]));
 }
 
-const decodeValue = (value: string | null): string | null => (value === null ? null : decodeByteString(value));
+const decodeNullableByteString = (value: string | null): string | null =>
+  value === null ? null : decodeLatin1BytesAsUtf8(value);
 
 /** Yields lines as byte strings (latin1: one character per byte). */
 async function* splitLines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string, void> {

@@ -135,7 +135,7 @@ const FAILURES: readonly FailureRule[] = [
 ];
 
 /** Creates the matching `CaptureFailed` subclass, with a remedy, from a server's or a program's error text. */
-export function classifyFailure(
+export function createClassifiedPostgresError(
   stderr: string,
   connection: Connection,
   { code = '', ...options }: ErrorOptions & { code?: string } = {},
@@ -158,5 +158,8 @@ export function createToolError(
   connection: Connection,
 ) {
   const how = signal === null ? `exited with status ${status}` : `was killed by ${signal}`;
-  return classifyFailure(stderr === '' ? `${program} ${how}` : `${program} ${how}: ${stderr}`, connection);
+  return createClassifiedPostgresError(
+    stderr === '' ? `${program} ${how}` : `${program} ${how}: ${stderr}`,
+    connection,
+  );
 }

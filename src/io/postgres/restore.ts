@@ -2,7 +2,7 @@ import type { Writable } from 'node:stream';
 import type { LeftOut } from '../../core/restore/left-out.ts';
 import type { FactQuery, Facts } from '../../core/sets/facts.ts';
 import { type Connection, type PostgresSource, parseConnection } from './connection.ts';
-import { type OpenedArchive, openArchive } from './dumps/archive-part.ts';
+import { type OpenedArchive, openCustomFormatArchive } from './dumps/archive-part.ts';
 import { CUSTOM_DUMP } from './dumps/dump.ts';
 import { PLAIN_DUMP } from './dumps/pglite-dump.ts';
 import { DatabaseNotReadable, PostgresToolFailed, UnsupportedDump } from './errors.ts';
@@ -11,10 +11,10 @@ import { quoteIdentifier } from './quote.ts';
 import { DatabaseFiller } from './restores/fill.ts';
 import { type DumpedDatabase, parseDumpedDatabase } from './servers/database-options.ts';
 import { queryDatabaseOwner, queryServerFacts } from './servers/facts.ts';
-import { beginSnapshot, createFactsQuerier } from './sessions/query-facts.ts';
-import { openSession, queryValue } from './sessions/session.ts';
+import { beginReadOnlySnapshotTransaction, createFactsQuerier } from './sessions/query-facts.ts';
+import { openSession, queryRequiredValue } from './sessions/session.ts';
 import { createStatementRunner } from './sessions/statement-runner.ts';
-import { startRestore, stripTransactionTimeout } from './start-restore.ts';
+import { startPgRestoreFromStdin, stripTransactionTimeout } from './start-restore.ts';
 import { parseMajorVersion } from './tool-folder.ts';
 import { PSQL_WRITES, type RunningTool, startTool, type Tool, type ToolEnd, type ToolOptions } from './tools.ts';
 
@@ -40,19 +40,19 @@ export interface OpenedDump {
 }
 
 /** Rejects with `UnsupportedDump`, `DumpDamaged`, or the error of `dump`. */
-export async function openDump(
+export async function openDumpForRestore(
   content: string,
   dump: AsyncIterable<Uint8Array>,
   options: OpenOptions = {},
 ): Promise<OpenedDump> {
-  const bytes = countBytes(dump, options);
+  const bytes = streamWithByteProgress(dump, options);
   if (content === PLAIN_DUMP) return { database: undefined, archive: undefined, bytes, close: async () => {} };
   if (content !== CUSTOM_DUMP) throw new UnsupportedDump(`it is ${content}, which this software cannot restore`);
-  const archive = await openArchive(bytes);
+  const archive = await openCustomFormatArchive(bytes);
   return { database: parseDumpedDatabase(archive.head), archive, bytes, close: archive.close };
 }
 
-async function* countBytes(
+async function* streamWithByteProgress(
   dump: AsyncIterable<Uint8Array>,
   { onBytes }: OpenOptions,
 ): AsyncGenerator<Uint8Array, void> {
@@ -77,7 +77,7 @@ export async function restoreOpenedDump(
 ): Promise<LeftOut[]> {
   options.signal?.throwIfAborted();
   const connection = { ...parseConnection(source), database };
-  const { facts, owner, tablespace } = await queryRestoreTarget(connection, options);
+  const { facts, owner, tablespace } = await queryServerFactsOwnerAndTablespace(connection, options);
   const role = facts.superuser || owner === facts.user ? undefined : owner;
   const { archive } = dump;
   if (archive === undefined) {
@@ -97,23 +97,29 @@ export async function restoreOpenedDump(
     await filler.createPreDataObjects();
     await attempts.close();
     const args = ['--no-owner', '--exit-on-error', ...(role === undefined ? [] : [`--role=${role}`])];
-    const start = () => startRestore(connection, args, archive.head, options);
-    await pipeIntoTool('pg_restore', start, connection, archive.streamEntries(filler.selectRestoreEntries()), options);
+    const start = () => startPgRestoreFromStdin(connection, args, archive.head, options);
+    await pipeIntoTool(
+      'pg_restore',
+      start,
+      connection,
+      archive.streamEntries(filler.selectEntriesForPgRestore()),
+      options,
+    );
     await filler.createDeferredObjects();
     await filler.applyDatabaseProperties(database, options.as ?? database);
-    filler.reportRemainingOmissions();
+    filler.appendRemainingOmissions();
     return filler.leftOut;
   } finally {
     await attempts.close();
   }
 }
 
-async function queryRestoreTarget(connection: Connection, options: ToolOptions) {
+async function queryServerFactsOwnerAndTablespace(connection: Connection, options: ToolOptions) {
   const session = await openSession(connection, options);
   try {
     const facts = await queryServerFacts(session);
     const owner = (await queryDatabaseOwner(session, connection.database)) ?? facts.user;
-    const tablespace = await queryValue(
+    const tablespace = await queryRequiredValue(
       session,
       'SELECT spcname FROM pg_tablespace t JOIN pg_database ON dattablespace = t.oid WHERE datname = current_database()',
     );
@@ -220,7 +226,7 @@ export async function queryDatabaseFacts(
 ): Promise<Facts> {
   const session = await openSession({ ...parseConnection(source), database }, options);
   try {
-    await beginSnapshot(session);
+    await beginReadOnlySnapshotTransaction(session);
     return await createFactsQuerier(session)(queries);
   } finally {
     await session.close();

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import type { LargeProgram, Program, ProgramEnd } from '../process/program.ts';
-import { startLargeProgram } from '../process/program.ts';
+import type { LargeOutputProgram, Program, ProgramEnd } from '../process/program.ts';
+import { startProgramWithLargeOutput } from '../process/program.ts';
 import type { Connection } from './connection.ts';
 import { queryServerVersion, queryVersionViaCommand } from './dumps/tool.ts';
 import {
@@ -10,7 +10,7 @@ import {
   parseMajorVersion,
   type ToolFolder,
 } from './tool-folder.ts';
-import { getToolEnvironment, PSQL_WRITES, startTool, type ToolOptions } from './tools.ts';
+import { getEnvironmentWithoutPgVariables, PSQL_WRITES, startTool, type ToolOptions } from './tools.ts';
 
 /** The version of a custom dump's archive: 1.`minor`. It decides which programs can read it. */
 interface ArchiveVersion {
@@ -32,7 +32,7 @@ const isCompatibleWithServer = (major: number, server: number): boolean => major
  * `ended` describes the one that failed first. Rejects with `NoPostgresTools`, or with a subclass of `CaptureFailed` if
  * the server does not answer.
  */
-export async function startRestore(
+export async function startPgRestoreFromStdin(
   connection: Connection,
   args: readonly string[],
   archive: ArchiveVersion,
@@ -85,7 +85,7 @@ async function startRestoreViaPsql(
   options: ToolOptions,
 ): Promise<Program> {
   const argv = [join(folder, 'pg_restore'), ...args, '--file=-'];
-  const reader = await startLargeProgram({ argv, environment: getToolEnvironment(options) });
+  const reader = await startProgramWithLargeOutput({ argv, environment: getEnvironmentWithoutPgVariables(options) });
   try {
     const psql = await startTool('psql', connection, PSQL_ARGS, options);
     const stop = async () => void (await Promise.all([reader.stop(), psql.stop()]));
@@ -100,7 +100,7 @@ async function startRestoreViaPsql(
  * Pipes `reader` into `psql`. Resolves to the exit of the one that failed first. `psql`'s stdin is closed normally
  * only if `reader` succeeded.
  */
-async function pipeIntoPsql(reader: LargeProgram, psql: Program): Promise<ProgramEnd> {
+async function pipeIntoPsql(reader: LargeOutputProgram, psql: Program): Promise<ProgramEnd> {
   let psqlExited = false;
   void psql.ended.then(() => {
     psqlExited = true;

@@ -29,17 +29,20 @@ const SYSTEM = [
  */
 export async function listToolFolders(
   programs: readonly string[],
-  given: string | undefined,
+  configuredFolder: string | undefined,
   environment: NodeJS.ProcessEnv,
 ): Promise<ToolFolder[]> {
   const path = (environment['PATH'] ?? '').split(delimiter).filter((folder) => folder !== '');
   const others = [...path, ...(await listSystemToolFolders()), ...(await listCachedToolFolders(environment))];
-  const named = given === undefined ? [] : [given];
-  const folders = [...named, ...(await Promise.all(others.map((folder) => resolveToolFolder(folder, programs))))];
+  const named = configuredFolder === undefined ? [] : [configuredFolder];
+  const folders = [
+    ...named,
+    ...(await Promise.all(others.map((folder) => resolveToolFolderSymlinks(folder, programs)))),
+  ];
   const found = [...new Set(folders)].map(async (folder): Promise<ToolFolder[]> => {
     const version = folder === undefined ? undefined : await readToolVersion(folder, programs);
     if (folder === undefined || version === undefined) return [];
-    return [{ folder, version, major: parseMajorVersion(version), given: folder === given }];
+    return [{ folder, version, major: parseMajorVersion(version), given: folder === configuredFolder }];
   });
   return (await Promise.all(found)).flat();
 }
@@ -47,14 +50,16 @@ export async function listToolFolders(
 /** Returns the configured folder, or else the first one found. Rejects with `NoPostgresTools`. */
 export async function requireToolFolder(
   programs: readonly string[],
-  given: string | undefined,
+  configuredFolder: string | undefined,
   environment: NodeJS.ProcessEnv,
 ): Promise<ToolFolder> {
-  const found = (await listToolFolders(programs, given, environment)).find((each) => given === undefined || each.given);
+  const found = (await listToolFolders(programs, configuredFolder, environment)).find(
+    (each) => configuredFolder === undefined || each.given,
+  );
   if (found !== undefined) return found;
   throw new NoPostgresTools(
-    `no ${programs.join(' and ')} in ${given ?? 'the PATH, /usr/lib/postgresql/*/bin or the installed versions'}`,
-    given === undefined ? formatInstallRemedy() : `Correct or remove \`tools\`. ${formatInstallRemedy()}`,
+    `no ${programs.join(' and ')} in ${configuredFolder ?? 'the PATH, /usr/lib/postgresql/*/bin or the installed versions'}`,
+    configuredFolder === undefined ? formatInstallRemedy() : `Correct or remove \`tools\`. ${formatInstallRemedy()}`,
   );
 }
 
@@ -77,7 +82,7 @@ async function listSystemToolFolders(): Promise<string[]> {
 }
 
 /** Follows links to the version's own folder, which has all of its programs. */
-async function resolveToolFolder(folder: string, programs: readonly string[]): Promise<string | undefined> {
+async function resolveToolFolderSymlinks(folder: string, programs: readonly string[]): Promise<string | undefined> {
   const paths = await Promise.all(programs.map((program) => realpath(join(folder, program)).catch(() => '')));
   // Debian's wrapper chooses a version by its own rules. The real programs are found anyway.
   if (paths.some((path) => path === '' || basename(path) === 'pg_wrapper')) return undefined;

@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import {
   type Command,
   INHERITED_FILE,
-  type LargeProgram,
+  type LargeOutputProgram,
   type Program,
   type ProgramEnd,
-  startLargeProgram,
   startProgram,
+  startProgramWithLargeOutput,
 } from '../process/program.ts';
-import { buildConnectionString, type Connection } from './connection.ts';
+import { buildPasswordlessConnectionString, type Connection } from './connection.ts';
 import { requireToolFolder } from './tool-folder.ts';
 
 /** Lets `psql` write even if its user defaults to read-only transactions. */
@@ -40,12 +40,12 @@ export const startTool = (
 ): Promise<Program> => startConnectedTool(startProgram, tool, connection, args, options);
 
 /** Like `startTool`, for programs that write gigabytes. */
-export const startLargeTool = (
+export const startToolWithLargeOutput = (
   tool: Tool,
   connection: Connection,
   args: readonly string[],
   options: ToolOptions,
-): Promise<LargeProgram> => startConnectedTool(startLargeProgram, tool, connection, args, options);
+): Promise<LargeOutputProgram> => startConnectedTool(startProgramWithLargeOutput, tool, connection, args, options);
 
 type Starter<P> = (command: Command) => P | Promise<P>;
 
@@ -57,10 +57,10 @@ async function startConnectedTool<P extends Pick<Program, 'stdin'>>(
   options: ToolOptions,
 ): Promise<P> {
   const { password, via } = connection;
-  const environment = getToolEnvironment(options);
+  const environment = getEnvironmentWithoutPgVariables(options);
   // Only pg_restore needs the read-only default turned off here: psql does it itself, and pg_dump only reads.
   const writes = tool === 'pg_restore' ? ` options='-c default_transaction_read_only=off'` : '';
-  const withTarget = [`--dbname=${buildConnectionString(connection)}${writes}`, '--no-password', ...args];
+  const withTarget = [`--dbname=${buildPasswordlessConnectionString(connection)}${writes}`, '--no-password', ...args];
   const argv = [...(await resolveToolArgv(tool, connection, options)), ...withTarget];
   if (password === undefined) return start({ argv, environment });
   if (via.length > 0) {
@@ -68,7 +68,7 @@ async function startConnectedTool<P extends Pick<Program, 'stdin'>>(
     program.stdin.write(`${password}\n`);
     return program;
   }
-  const file = await createPasswordFile(password);
+  const file = await createUnlinkedPgpassFile(password);
   try {
     return await start({ argv, environment: { ...environment, PGPASSFILE: INHERITED_FILE }, file: file.fd });
   } finally {
@@ -81,7 +81,7 @@ const READ_PASSWORD = 'IFS= read -r PGPASSWORD; export PGPASSWORD; exec "$@"';
 /** Starts `tool --version`, locally or through the connection's `via` command. */
 export async function startVersionCommand(tool: Tool, connection: Connection, options: ToolOptions): Promise<Program> {
   const argv = [...(await resolveToolArgv(tool, connection, options)), '--version'];
-  return startProgram({ argv, environment: getToolEnvironment(options) });
+  return startProgram({ argv, environment: getEnvironmentWithoutPgVariables(options) });
 }
 
 async function resolveToolArgv(tool: Tool, { via, tools }: Connection, options: ToolOptions): Promise<string[]> {
@@ -91,11 +91,11 @@ async function resolveToolArgv(tool: Tool, { via, tools }: Connection, options: 
 }
 
 /** Returns the environment without `PG*` variables, so that only the source decides where a program connects. */
-export const getToolEnvironment = ({ environment }: ToolOptions): NodeJS.ProcessEnv =>
+export const getEnvironmentWithoutPgVariables = ({ environment }: ToolOptions): NodeJS.ProcessEnv =>
   Object.fromEntries(Object.entries(environment).filter(([name]) => !name.startsWith('PG')));
 
 /** A file that nobody else can open. It disappears with the last process that has it open, even if we are killed. */
-async function createPasswordFile(password: string): Promise<FileHandle> {
+async function createUnlinkedPgpassFile(password: string): Promise<FileHandle> {
   const file = await openUnlinkedFile();
   try {
     // Written at position 0, so that the program reads from the start.

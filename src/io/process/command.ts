@@ -23,7 +23,11 @@ const OUTPUT_TAIL_BYTES = 500;
  * Runs a command that may start a service which outlives this process. Its output goes to an unlinked file, not a pipe,
  * because the service keeps it open. The command is killed after the timeout.
  */
-export async function runCommand(command: string, timeoutSeconds: number, { cwd, env }: CommandContext): Promise<void> {
+export async function runDetachedCommandOrThrow(
+  command: string,
+  timeoutSeconds: number,
+  { cwd, env }: CommandContext,
+): Promise<void> {
   const argv = splitShellWords(command);
   const path = join(tmpdir(), `ledgerhold-said-${randomUUID()}`);
   const outputFile = await open(path, 'wx+', 0o600);

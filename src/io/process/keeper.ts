@@ -1,5 +1,5 @@
 /** How the watchdog (a wrapper shell that stops a program when this process exits) signals its program. */
-export interface KeeperOptions {
+export interface WatchdogOptions {
   readonly signal: 'TERM' | 'QUIT';
   /** `group`: the program and all its descendants. */
   readonly target: 'program' | 'group';
@@ -12,7 +12,7 @@ export interface KeeperOptions {
  * is killed. The shell traps that signal, so that it survives if the whole group gets it, and waits for the program
  * again. `cat` must not hold our output open, and the program must not hold our stdin.
  */
-const KEEPER_SCRIPT = `
+const WATCHDOG_SCRIPT = `
 exec 3<&0
 signal=$1 target=$2 folder=$3; shift 3
 "$@" </dev/null 3<&- & program=$!
@@ -27,6 +27,9 @@ kill "$watcher" 2>/dev/null
 exit "$status"`;
 
 /** Wraps a command line in a watchdog: a shell that stops the program when the shell's stdin closes. */
-export function wrapInKeeper(argv: readonly string[], { signal, target, deleteAfter = '' }: KeeperOptions): string[] {
-  return ['/bin/sh', '-c', KEEPER_SCRIPT, 'sh', signal, target, deleteAfter, ...argv];
+export function wrapInStdinWatchdogShell(
+  argv: readonly string[],
+  { signal, target, deleteAfter = '' }: WatchdogOptions,
+): string[] {
+  return ['/bin/sh', '-c', WATCHDOG_SCRIPT, 'sh', signal, target, deleteAfter, ...argv];
 }

@@ -28,7 +28,7 @@ const MAX_QUEUED_CHUNKS = 4;
 
 const openFile = promisify(open);
 
-export async function openLargePipe(): Promise<LargePipe> {
+export async function openBufferedNamedPipe(): Promise<LargePipe> {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-'));
   try {
     const path = join(folder, 'pipe');
@@ -36,7 +36,7 @@ export async function openLargePipe(): Promise<LargePipe> {
     // In this order, neither call blocks.
     const readEnd = await openFile(path, constants.O_RDONLY | constants.O_NONBLOCK);
     const writeEnd = await openFile(path, 'w');
-    await enlargePipe(writeEnd);
+    await tryEnlargePipeBuffer(writeEnd);
     return { writeEnd, closeWriteEnd: () => promisify(close)(writeEnd), ...createChunkReader(readEnd) };
   } finally {
     // Both ends are open, so the name is no longer needed.
@@ -48,7 +48,7 @@ export async function openLargePipe(): Promise<LargePipe> {
  * Enlarges the pipe from Linux's 64 KiB to 1 MiB, so that writer and reader wait less. Node has no `fcntl`, so this
  * uses Perl. Without Perl or permission, the pipe keeps its size.
  */
-function enlargePipe(pipe: number): Promise<void> {
+function tryEnlargePipeBuffer(pipe: number): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   const F_SETPIPE_SZ = 1031;
   const child = spawn('perl', ['-e', `fcntl(STDOUT, ${F_SETPIPE_SZ}, 1048576)`], { stdio: ['ignore', pipe, 'ignore'] });
@@ -69,13 +69,13 @@ function createChunkReader(readEnd: number): Pick<LargePipe, 'chunks' | 'close'>
     used = 0;
     chunkReady.resolve();
   };
-  const onRead = (size: number, readBuffer: Uint8Array) => {
+  const appendToCurrentChunk = (size: number, readBuffer: Uint8Array) => {
     filling?.set(size === readBuffer.length ? readBuffer : readBuffer.subarray(0, size), used);
     used += size;
     if (used > CHUNK_BYTES - MAX_READ_BYTES) flushChunk();
     return filling !== undefined;
   };
-  const onread = { buffer: Buffer.allocUnsafeSlow(MAX_READ_BYTES), callback: onRead };
+  const onread = { buffer: Buffer.allocUnsafeSlow(MAX_READ_BYTES), callback: appendToCurrentChunk };
   const socket = new Socket({ fd: readEnd, readable: true, writable: false, onread });
   let failure: Error | undefined;
   socket.once('error', (error) => {

@@ -1,5 +1,5 @@
-import { killGroup, makeIdempotent, spawnDetached, waitAtMost } from './child.ts';
-import { wrapInKeeper } from './keeper.ts';
+import { killGroup, memoizeFirstCall, spawnDetached, waitForPromiseOrTimeout } from './child.ts';
+import { wrapInStdinWatchdogShell } from './keeper.ts';
 
 /** A program and all its descendants. None of them outlives this process. */
 export interface ProgramGroup {
@@ -17,7 +17,7 @@ const STOP_TIMEOUT_MS = 60_000;
 const MAX_OUTPUT_CHARS = 2000;
 
 export function startProgramGroup(argv: readonly string[], cwd: string, env: NodeJS.ProcessEnv): ProgramGroup {
-  const child = spawnDetached(wrapInKeeper(argv, { signal: 'TERM', target: 'group' }), { cwd, env });
+  const child = spawnDetached(wrapInStdinWatchdogShell(argv, { signal: 'TERM', target: 'group' }), { cwd, env });
   let outputTail = '';
   for (const output of [child.stdout, child.stderr]) {
     output?.setEncoding('utf8').on('data', (text: string) => {
@@ -27,9 +27,9 @@ export function startProgramGroup(argv: readonly string[], cwd: string, env: Nod
   const end = Promise.withResolvers<number | NodeJS.Signals>();
   child.once('exit', (status, signal) => end.resolve(status ?? signal ?? 127));
   child.once('error', () => end.resolve(127));
-  const stop = makeIdempotent(async () => {
+  const stop = memoizeFirstCall(async () => {
     child.stdin?.destroy();
-    await waitAtMost(end.promise, STOP_TIMEOUT_MS);
+    await waitForPromiseOrTimeout(end.promise, STOP_TIMEOUT_MS);
     killGroup(child, 'SIGKILL');
     await end.promise;
     for (const output of [child.stdout, child.stderr]) output?.destroy();

@@ -2,8 +2,8 @@ import type { ChildProcess, StdioOptions } from 'node:child_process';
 import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
 import { isNativeError } from 'node:util/types';
-import { killGroup, spawnDetached, waitAtMost } from './child.ts';
-import { openLargePipe } from './large-pipe.ts';
+import { killGroup, spawnDetached, waitForPromiseOrTimeout } from './child.ts';
+import { openBufferedNamedPipe } from './large-pipe.ts';
 
 /** How a program ended, with the tail of its standard error. */
 export interface ProgramEnd {
@@ -24,7 +24,7 @@ export interface Program {
 }
 
 /** A program whose output is delivered in large chunks. */
-export interface LargeProgram extends Omit<Program, 'stdout'> {
+export interface LargeOutputProgram extends Omit<Program, 'stdout'> {
   readonly chunks: AsyncIterable<Buffer>;
 }
 
@@ -73,8 +73,8 @@ export async function runProgram(
   return { ...end, stdout: Buffer.concat(chunks) };
 }
 
-export async function startLargeProgram(command: Command): Promise<LargeProgram> {
-  const pipe = await openLargePipe();
+export async function startProgramWithLargeOutput(command: Command): Promise<LargeOutputProgram> {
+  const pipe = await openBufferedNamedPipe();
   try {
     const child = spawnChild(command, pipe.writeEnd);
     if (child.stdin === null) throw new TypeError('a child without the pipe that was asked for');
@@ -122,7 +122,7 @@ async function stopChild(child: ChildProcess, ended: Promise<ProgramEnd>): Promi
   // Unread output would prevent the child's `close` event.
   child.stdout?.destroy();
   child.stdin?.destroy();
-  await waitAtMost(ended, STOP_TIMEOUT_MS);
+  await waitForPromiseOrTimeout(ended, STOP_TIMEOUT_MS);
   if (isRunning()) killGroup(child, 'SIGKILL');
   await ended;
 }

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import { makeIdempotent, waitAtMost } from './child.ts';
-import { wrapInKeeper } from './keeper.ts';
+import { memoizeFirstCall, waitForPromiseOrTimeout } from './child.ts';
+import { wrapInStdinWatchdogShell } from './keeper.ts';
 import { type ProgramEnd, startProgram } from './program.ts';
 
 /** A child process that never outlives this process. */
@@ -16,11 +16,14 @@ export interface SupervisedProgram {
 const STOP_TIMEOUT_MS = 120_000;
 
 export function startSupervisedProgram(argv: readonly string[], environment: NodeJS.ProcessEnv): SupervisedProgram {
-  const program = startProgram({ argv: wrapInKeeper(argv, { signal: 'TERM', target: 'program' }), environment });
+  const program = startProgram({
+    argv: wrapInStdinWatchdogShell(argv, { signal: 'TERM', target: 'program' }),
+    environment,
+  });
   program.stdout.resume();
-  const stop = makeIdempotent(async () => {
+  const stop = memoizeFirstCall(async () => {
     program.stdin.end();
-    await waitAtMost(program.ended, STOP_TIMEOUT_MS);
+    await waitForPromiseOrTimeout(program.ended, STOP_TIMEOUT_MS);
     await program.stop();
   });
   return { ended: program.ended, stop };

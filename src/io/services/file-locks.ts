@@ -2,13 +2,13 @@ import { readdir, readFile, readlink, realpath, stat } from 'node:fs/promises';
 import { getErrorCode } from '../../core/errors.ts';
 
 /** Whether a process holds an fcntl lock on the file. */
-export const isLocked = async (path: string): Promise<boolean> => (await findLockHolder(path)) !== undefined;
+export const isLocked = async (path: string): Promise<boolean> => (await findLockHolderPid(path)) !== undefined;
 
 /**
  * Returns the pid that holds an fcntl lock on the file, from `/proc/locks`; Node has no such API. Linux lists the locks
  * of all users, but only within this PID namespace: a container sees no locks of the host.
  */
-export async function findLockHolder(path: string): Promise<string | undefined> {
+export async function findLockHolderPid(path: string): Promise<string | undefined> {
   const found = await stat(path, { bigint: true }).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return undefined;
     throw error;
@@ -22,12 +22,12 @@ export async function findLockHolder(path: string): Promise<string | undefined> 
   });
   const real = await realpath(path);
   // An inode number is not unique, and some file systems give `stat` another device id, so confirm by the open files.
-  for (const pid of holders) if (await hasFileOpen(pid, real)) return pid;
+  for (const pid of holders) if (await mayHaveFileOpen(pid, real)) return pid;
   return undefined;
 }
 
 /** Also returns true if this user may not list the process's open files. */
-async function hasFileOpen(pid: string, path: string): Promise<boolean> {
+async function mayHaveFileOpen(pid: string, path: string): Promise<boolean> {
   const folder = `/proc/${pid}/fd`;
   try {
     for (const name of await readdir(folder)) {

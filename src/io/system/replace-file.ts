@@ -13,25 +13,29 @@ export interface ReplaceOptions {
 }
 
 /** Creates or replaces a file atomically. Only its owner can read it. */
-export async function replaceFile(
+export async function writeFileAtomically(
   path: string,
   text: string,
   { durable = true, shared }: ReplaceOptions = {},
 ): Promise<void> {
-  const unfinished = getUnfinishedPath(path, shared);
+  const unfinished = getTemporaryFilePath(path, shared);
   await writeFile(unfinished, text, { mode: 0o600, flush: durable });
   await rename(unfinished, path);
   if (durable) await syncFolder(dirname(path));
 }
 
-export function replaceFileSync(path: string, text: string, { durable = true, shared }: ReplaceOptions = {}): void {
-  const unfinished = getUnfinishedPath(path, shared);
+export function writeFileAtomicallySync(
+  path: string,
+  text: string,
+  { durable = true, shared }: ReplaceOptions = {},
+): void {
+  const unfinished = getTemporaryFilePath(path, shared);
   writeFileSync(unfinished, text, { mode: 0o600, flush: durable });
   renameSync(unfinished, path);
   if (durable) syncFolderSync(dirname(path));
 }
 
-const getUnfinishedPath = (path: string, shared = false): string =>
+const getTemporaryFilePath = (path: string, shared = false): string =>
   `${path}${shared ? `.${process.pid}` : ''}${UNFINISHED_SUFFIX}`;
 
 /** Makes new, renamed and removed files in the folder survive a power loss. */

@@ -26,7 +26,7 @@ export function createVolumeJanitor(
     list: async (node) => {
       const found: ManagedVolumeSnapshot[] = [];
       for (const cluster of clusters)
-        found.push(...(await listOwnSnapshots(cluster, getKubectl(cluster), network, node)));
+        found.push(...(await listNodeVolumeSnapshots(cluster, getKubectl(cluster), network, node)));
       return found;
     },
     remove: async ({ id, context }) => {
@@ -37,7 +37,12 @@ export function createVolumeJanitor(
   };
 }
 
-async function listOwnSnapshots({ namespace, context }: Cluster, kubectl: Kubectl, network: string, node: string) {
+async function listNodeVolumeSnapshots(
+  { namespace, context }: Cluster,
+  kubectl: Kubectl,
+  network: string,
+  node: string,
+) {
   const { items } = await kubectl.runJson(['get', 'volumesnapshots', `--selector=${NODE_LABEL}=${node}`], SnapshotList);
   return items.flatMap(({ metadata, status }): ManagedVolumeSnapshot[] => {
     const { name, annotations = {}, deletionTimestamp } = metadata;

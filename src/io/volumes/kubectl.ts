@@ -1,6 +1,6 @@
 import type * as z from 'zod';
 import { tryParseJson } from '../../core/json.ts';
-import { toPrintableLine } from '../../core/printable.ts';
+import { escapeAndTruncateLine } from '../../core/printable.ts';
 import { runProgram } from '../process/program.ts';
 import { KubectlFailed } from './errors.ts';
 
@@ -47,5 +47,8 @@ async function runKubectl(
 ): Promise<string> {
   const { status, stdout, stderr } = await runProgram({ argv, environment }, { input: JSON.stringify(input), signal });
   if (status === 0) return stdout.toString();
-  throw new KubectlFailed(argv.join(' '), toPrintableLine(stderr.split('\n').at(-1) || `it exited with ${status}`));
+  throw new KubectlFailed(
+    argv.join(' '),
+    escapeAndTruncateLine(stderr.split('\n').at(-1) || `it exited with ${status}`),
+  );
 }

@@ -131,13 +131,13 @@ export async function beginVolumeSnapshot(
       );
     },
     waitUntilReady: async (reading) => {
-      const getBoundContentName = (status: Status) =>
+      const getContentNameIfReady = (status: Status) =>
         status.readyToUse === true ? status.boundVolumeSnapshotContentName : undefined;
       const late = { name, seconds: readyWithin, TooLate: VolumeNotReady };
-      const bound = await pollSnapshotStatus(getBoundContentName, late, kubectl, signal);
+      const bound = await pollSnapshotStatus(getContentNameIfReady, late, kubectl, signal);
       const content = await kubectl.runJson(['get', 'volumesnapshotcontent', bound], Content);
-      return buildVolumeFile(
-        buildRestoringClaim({ claim, namespace, name }, volume, content),
+      return serializeClaimWithNotes(
+        buildClaimFromSnapshot({ claim, namespace, name }, volume, content),
         content.spec.deletionPolicy,
         reading,
       );
@@ -173,7 +173,7 @@ async function pollSnapshotStatus(
   }
 }
 
-function buildRestoringClaim(
+function buildClaimFromSnapshot(
   { claim, namespace, name }: Readonly<Record<'claim' | 'namespace' | 'name', string>>,
   { spec, status }: z.infer<typeof Claim>,
   content: z.infer<typeof Content>,
@@ -199,7 +199,7 @@ function buildRestoringClaim(
 }
 
 /** `deletionPolicy` (`Delete` or `Retain`) says whether deleting the Kubernetes object deletes the stored snapshot. */
-function buildVolumeFile(
+function serializeClaimWithNotes(
   { metadata, spec, ...claim }: RestoringClaim,
   deletionPolicy: string,
   reading?: object,

@@ -12,15 +12,15 @@ import {
 import type { MemberFault } from '../../core/members/members.ts';
 import { getMemberPrefix } from '../../core/names.ts';
 import { type Vault, VaultUnavailable, VaultUnfit } from '../../core/vault.ts';
-import { getStuckCalls } from '../../io/stuck-calls.ts';
+import { getOrCreateStuckCallSet } from '../../io/stuck-calls.ts';
 import { InvalidKey } from '../../vault/keys.ts';
 import { systemTimer, type Timer, withIdleTimeout } from '../../vault/members/idle-timeout.ts';
-import { hasDiskFullCode, ignoreErrorCodes, translateDiskErrors } from '../disk-errors.ts';
+import { hasDiskFullCode, ignoreOrTranslateDiskErrors, translateDiskErrors } from '../disk-errors.ts';
 import { createHashingWriter } from '../folder-fill.ts';
 import { createFolderTree, type FolderTree, NOT_FOUND_CODES } from '../folder-tree.ts';
 import { createTreeVault } from '../folder-vault.ts';
-import { type ContentWriter, probeWriteAccess, storeOnce } from '../folder-write.ts';
-import { probeDisk } from '../probe-disk.ts';
+import { type ContentWriter, probeWriteAccess, writeObjectIfAbsent } from '../folder-write.ts';
+import { assertFileSystemSupportsVault } from '../probe-disk.ts';
 import { resolveRealPath } from '../real-path.ts';
 import type { SealedFiles } from './sealed-files.ts';
 
@@ -46,9 +46,9 @@ export function createFolderDestination(
   options: FolderOptions = {},
 ): Destination {
   const { wasSound = false, timer = systemTimer, files } = options;
-  return withIdleTimeout(createUntimedDestination(path, { network, member, wasSound }, files), {
+  return withIdleTimeout(createFolderDestinationWithoutTimeout(path, { network, member, wasSound }, files), {
     timer,
-    stuck: getStuckCalls(path),
+    stuck: getOrCreateStuckCallSet(path),
   });
 }
 
@@ -58,11 +58,15 @@ interface MemberFolderInfo {
   readonly wasSound: boolean;
 }
 
-function createUntimedDestination(path: string, info: MemberFolderInfo, files: SealedFiles | undefined): Destination {
+function createFolderDestinationWithoutTimeout(
+  path: string,
+  info: MemberFolderInfo,
+  files: SealedFiles | undefined,
+): Destination {
   let known: Promise<void> | undefined;
   const memberPrefix = getMemberPrefix(info.network, info.member);
   const tree = createFolderTree(`${path}/${memberPrefix}`, () =>
-    assertSameFolder(path, memberPrefix, known !== undefined),
+    assertNoSymlinkAndStillMounted(path, memberPrefix, known !== undefined),
   );
   const vault = createTreeVault(tree);
   const assertCanaryExists = async (): Promise<void> => {
@@ -95,12 +99,16 @@ function createUntimedDestination(path: string, info: MemberFolderInfo, files: S
 }
 
 /** Refuses symbolic links, and a folder whose disk is no longer mounted. */
-async function assertSameFolder(path: string, memberPrefix: string, existedBefore: boolean): Promise<void> {
+async function assertNoSymlinkAndStillMounted(
+  path: string,
+  memberPrefix: string,
+  existedBefore: boolean,
+): Promise<void> {
   const root = resolve(path, memberPrefix);
   const real = await translateDiskErrors(path, resolveRealPath(path));
   const realRoot = await translateDiskErrors(path, resolveRealPath(root));
   if (realRoot !== resolve(real, memberPrefix)) throw new MemberRefused(createSymlinkFault(path));
-  if (existedBefore && (await ignoreErrorCodes(path, NOT_FOUND_CODES, lstat(root))) === undefined)
+  if (existedBefore && (await ignoreOrTranslateDiskErrors(path, NOT_FOUND_CODES, lstat(root))) === undefined)
     throw new MemberRefused(createMissingCanaryFault(path));
 }
 
@@ -118,7 +126,7 @@ async function checkMemberFolder(
     // If an earlier check left a canary, a folder without one is a different folder.
     if (wasSound && (await vault.stat(CANARY)) === undefined) return [createMissingCanaryFault(path)];
     // Probe the file names and hard links that a delivery needs, before anything is written.
-    await probeDisk(tree.root);
+    await assertFileSystemSupportsVault(tree.root);
     if (await vault.putOnce(CANARY, canaryText)) return [];
     const stored = await vault.get(CANARY);
     if (stored === undefined || Buffer.compare(stored, canaryText) !== 0) return [createForeignCanaryFault(path)];
@@ -148,41 +156,43 @@ async function putDeliverable(
 ): Promise<Stored> {
   // Errors of the source are ours; errors of the disk are the member's.
   let sourceError: unknown;
-  const recordSourceError = (error: unknown): never => {
+  const recordAndRethrowSourceError = (error: unknown): never => {
     sourceError = error;
     throw error;
   };
-  async function* readSource(): AsyncGenerator<Uint8Array> {
+  async function* streamBodyRecordingErrors(): AsyncGenerator<Uint8Array> {
     try {
       yield* body();
     } catch (error) {
-      recordSourceError(error);
+      recordAndRethrowSourceError(error);
     }
   }
   const copyFromVault: ContentWriter<object> = async (file, path) => {
-    await files?.verify(item).catch(recordSourceError);
+    await files?.verifyDigestOnce(item).catch(recordAndRethrowSourceError);
     signal.throwIfAborted();
-    await files?.copy(item, path);
+    await files?.copyVerifiedFile(item, path);
     await translateDiskErrors(tree.root, file.sync());
     signal.throwIfAborted();
     return {};
   };
   try {
     signal.throwIfAborted();
-    const written = await storeOnce(
+    const written = await writeObjectIfAbsent(
       tree,
       item.key,
-      files?.canCopy(item) === true ? copyFromVault : createHashingWriter(tree, readSource(), signal),
+      files?.isSmallUncachedFile(item) === true
+        ? copyFromVault
+        : createHashingWriter(tree, streamBodyRecordingErrors(), signal),
     );
     if (written !== undefined) return { outcome: 'written' };
   } catch (error) {
     if (error === sourceError || signal.aborted) throw error;
     throw toMemberDiskFullError(error, vault.url) ?? toMemberError(error);
   }
-  return verifyExistingFile(vault, item.key, item.sha256);
+  return verifyExistingFileDigest(vault, item.key, item.sha256);
 }
 
-async function verifyExistingFile(vault: Vault, key: string, sha256: string): Promise<Stored> {
+async function verifyExistingFileDigest(vault: Vault, key: string, sha256: string): Promise<Stored> {
   const hash = createHash('sha256');
   for await (const chunk of translateMemberStreamErrors(vault.read(key))) hash.update(chunk);
   if (hash.digest('hex') === sha256) return { outcome: 'same' };

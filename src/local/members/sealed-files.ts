@@ -26,12 +26,12 @@ export class SealedFiles {
     this.#tree = createFolderTree(path);
   }
 
-  canCopy({ size, bytes }: Deliverable): boolean {
+  isSmallUncachedFile({ size, bytes }: Deliverable): boolean {
     return bytes === undefined && size <= MAX_COPY_BYTES;
   }
 
   /** Checks the file against its sealed digest. Rejects with `HistoryDamaged`, or an error of the vault. */
-  verify(item: Deliverable): Promise<string> {
+  verifyDigestOnce(item: Deliverable): Promise<string> {
     const known = this.#verifications.get(item.key);
     if (known !== undefined) return known;
     const verification = this.#verifyDigest(item);
@@ -42,11 +42,11 @@ export class SealedFiles {
   }
 
   /** Copies the file to `target`, overwriting it. Rejects with `HistoryDamaged` if it changed after it was verified. */
-  async copy(item: Deliverable, target: string): Promise<void> {
-    const verifiedState = await this.verify(item);
+  async copyVerifiedFile(item: Deliverable, target: string): Promise<void> {
+    const verifiedState = await this.verifyDigestOnce(item);
     const source = join(this.#tree.root, item.key);
     await copyFile(source, target);
-    if (formatFileState(await translateDiskErrors(this.#tree.root, lstat(source))) !== verifiedState)
+    if (formatInodeSizeAndMtime(await translateDiskErrors(this.#tree.root, lstat(source))) !== verifiedState)
       throw createChangedObjectError(item);
   }
 
@@ -62,11 +62,11 @@ export class SealedFiles {
         }
       });
       if (hash.digest('hex') !== sha256) throw createChangedObjectError({ key });
-      return formatFileState(stats);
+      return formatInodeSizeAndMtime(stats);
     } finally {
       await file.close();
     }
   }
 }
 
-const formatFileState = ({ ino, size, mtimeMs }: Stats): string => `${ino} ${size} ${mtimeMs}`;
+const formatInodeSizeAndMtime = ({ ino, size, mtimeMs }: Stats): string => `${ino} ${size} ${mtimeMs}`;

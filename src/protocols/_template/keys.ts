@@ -29,7 +29,7 @@ export async function captureKeys(rpc: string, { http, signal, now, store }: Fet
   const { body } = await http([rpc])(rpc, { method: 'POST', headers, body: call, signal });
   try {
     // Store the response only if it can be parsed.
-    const reading = parseKeysReading(body);
+    const reading = parseKeyOwnerReading(body);
     if (reading.status === 'unknown') throw new CaptureFailed(reading.reason, `Check the answer of ${rpc}.`);
     const artifact = await store(body, { name: '.json', content: KEYS_CONTENT });
     return { startedAt, endedAt: toInstant(now()), artifacts: [artifact], reading, versions: {}, notes: {} };
@@ -41,7 +41,7 @@ export async function captureKeys(rpc: string, { http, signal, now, store }: Fet
 const ExportKeysResponse = z.object({ result: z.object({ node: z.string(), keys: z.array(z.string()).min(1) }) });
 
 /** Reads which node owns the keys. Error messages never contain key material. */
-export function parseKeysReading(bytes: Uint8Array): Reading {
+export function parseKeyOwnerReading(bytes: Uint8Array): Reading {
   const answer = ExportKeysResponse.safeParse(tryParseJson(bytes));
   if (!answer.success) return { status: 'unknown', reason: 'the node’s answer has no keys' };
   return { status: 'known', role: 'keys', identity: answer.data.result.node, counters: [] };

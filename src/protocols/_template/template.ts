@@ -1,8 +1,8 @@
 import type { Facts } from '../../core/sets/facts.ts';
 import type { Counter } from '../../core/sets/positions.ts';
 import type { Protocol } from '../protocol.ts';
-import { requireInteger, requireSingleRow, tryReadPositions, WrongDatabase } from '../tables.ts';
-import { KEYS_CONTENT, parseKeysReading } from './keys.ts';
+import { convertPositionErrorsToResult, requireInteger, requireSingleRow, WrongDatabase } from '../tables.ts';
+import { KEYS_CONTENT, parseKeyOwnerReading } from './keys.ts';
 import { templateOrdering } from './ordering.ts';
 
 /**
@@ -30,7 +30,7 @@ export const template: Protocol = {
     // Throw `PositionUnclear` if the position cannot be determined, which gives `unknown`. Throw `WrongDatabase` if
     // this is certainly the wrong database.
     read: (role, facts) =>
-      tryReadPositions(() => ({
+      convertPositionErrorsToResult(() => ({
         status: 'known',
         role,
         identity: null,
@@ -38,7 +38,7 @@ export const template: Protocol = {
       })),
   },
   // Reads artifacts that are not dumps, when a set is verified or a restore is tested.
-  contents: { [KEYS_CONTENT]: parseKeysReading },
+  contents: { [KEYS_CONTENT]: parseKeyOwnerReading },
   sameIdentity: [],
   restore: {
     maxAgeDays: 365,
@@ -50,11 +50,11 @@ export const template: Protocol = {
 };
 
 const COUNTERS: Readonly<Record<string, (facts: Facts) => Counter>> = {
-  node: createCounterReader('height', 'blocks', 'number'),
-  indexer: createCounterReader('indexed', 'indexer_cursor', 'block'),
+  node: createBlockNumberCounterReader('height', 'blocks', 'number'),
+  indexer: createBlockNumberCounterReader('indexed', 'indexer_cursor', 'block'),
 };
 
-function createCounterReader(name: string, table: string, column: string): (facts: Facts) => Counter {
+function createBlockNumberCounterReader(name: string, table: string, column: string): (facts: Facts) => Counter {
   return (facts) => ({
     name,
     unit: 'block',

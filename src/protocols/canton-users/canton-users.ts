@@ -1,5 +1,5 @@
 import type { Protocol } from '../protocol.ts';
-import { tryReadPositions, WrongDatabase } from '../tables.ts';
+import { convertPositionErrorsToResult, WrongDatabase } from '../tables.ts';
 import { parseUsersReading, USERS_CONTENT } from './document.ts';
 import { cantonUsersOrdering } from './ordering.ts';
 
@@ -10,7 +10,7 @@ export const cantonUsers: Protocol = {
   positions: {
     queries: [],
     read: (role) =>
-      tryReadPositions(() => {
+      convertPositionErrorsToResult(() => {
         throw new WrongDatabase(`the ${role} of a participant are captured by its API, not from a database`);
       }),
   },

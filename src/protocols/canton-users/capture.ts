@@ -2,7 +2,13 @@ import pLimit from 'p-limit';
 import { toInstant } from '../../core/names.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { FetchPorts } from '../fetched.ts';
-import { type Party, parseUsersDocument, toUsersReading, USERS_CONTENT, type UsersDocument } from './document.ts';
+import {
+  type Party,
+  parseUsersDocument,
+  toParticipantIdentityReading,
+  USERS_CONTENT,
+  type UsersDocument,
+} from './document.ts';
 import { type ApiNode, CALL_CONCURRENCY, createLedgerApi, type LedgerApi } from './ledger-api.ts';
 import { IdentityProviders, Packages, ParticipantId, Parties, Rights, Synchronizers, Users } from './responses.ts';
 
@@ -18,9 +24,9 @@ export async function captureUsers(node: ApiNode, ports: FetchPorts): Promise<Ca
     startedAt,
     endedAt: toInstant(ports.now()),
     artifacts: [artifact],
-    reading: toUsersReading(document),
+    reading: toParticipantIdentityReading(document),
     versions: {},
-    notes: buildReceiptNotes(document),
+    notes: buildResourceCountNotes(document),
   };
 }
 
@@ -36,7 +42,7 @@ export async function fetchUsersDocument(api: LedgerApi, now: () => Date): Promi
     format: 'ledgerhold/canton-users/1',
     participant: participantId.startsWith('PAR::') ? participantId : `PAR::${participantId}`,
     at: toInstant(now()),
-    identityProviders: identityProviderConfigs.map(normalizeResource),
+    identityProviders: identityProviderConfigs.map(stripVersionAndEmptyFields),
     users,
     parties,
     packages: packageIds.toSorted(),
@@ -54,7 +60,7 @@ async function fetchUsersWithRights(api: LedgerApi): Promise<UsersDocument['user
           limit(async () => {
             const response = await api.find(`/v2/users/${encodeURIComponent(user.id)}/rights`, Rights);
             // The user was deleted after it was listed.
-            return response === undefined ? [] : [{ user: normalizeResource(user), rights: response.rights }];
+            return response === undefined ? [] : [{ user: stripVersionAndEmptyFields(user), rights: response.rights }];
           }),
         ),
       );
@@ -73,17 +79,18 @@ async function fetchLocalParties(api: LedgerApi, identityProviders: readonly str
   for (const provider of identityProviders) {
     const path = provider === '' ? '' : `?identity-provider-id=${encodeURIComponent(provider)}`;
     for await (const { partyDetails } of api.listPages(`/v2/parties${path}`, Parties)) {
-      for (const party of partyDetails) if (party.isLocal === true) local.set(party.party, normalizeResource(party));
+      for (const party of partyDetails)
+        if (party.isLocal === true) local.set(party.party, stripVersionAndEmptyFields(party));
     }
   }
   return [...local.values()];
 }
 
 /** Recursively removes `resourceVersion` and empty fields. */
-function normalizeResource<Resource extends object>(resource: Resource): Resource {
+function stripVersionAndEmptyFields<Resource extends object>(resource: Resource): Resource {
   const fields = Object.entries(resource).flatMap(([name, value]) => {
-    const normalized = isObject(value) ? normalizeResource(value) : value;
-    return name === 'resourceVersion' || isEmpty(normalized) ? [] : [[name, normalized] as const];
+    const normalized = isObject(value) ? stripVersionAndEmptyFields(value) : value;
+    return name === 'resourceVersion' || isEmptyOrFalse(normalized) ? [] : [[name, normalized] as const];
   });
   return Object.fromEntries(fields) as Resource;
 }
@@ -91,11 +98,16 @@ function normalizeResource<Resource extends object>(resource: Resource): Resourc
 const isObject = (value: unknown): value is object =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-const isEmpty = (value: unknown): boolean =>
+const isEmptyOrFalse = (value: unknown): boolean =>
   [undefined, null, '', false].includes(value as string) || (isObject(value) && Object.keys(value).length === 0);
 
 /** Returns only counts, because the receipt is not encrypted. */
-const buildReceiptNotes = ({ users, parties, packages, identityProviders }: UsersDocument): Record<string, string> => ({
+const buildResourceCountNotes = ({
+  users,
+  parties,
+  packages,
+  identityProviders,
+}: UsersDocument): Record<string, string> => ({
   users: String(users.length),
   parties: String(parties.length),
   packages: String(packages.length),

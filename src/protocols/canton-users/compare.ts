@@ -4,7 +4,7 @@ import type { IdentityProvider, Party, Right, Synchronizer, UsersDocument } from
 type UserRights = UsersDocument['users'][number];
 
 /** The resources that one users document has and another does not. */
-export interface Missing {
+export interface MissingResources {
   readonly identityProviders: readonly IdentityProvider[];
   readonly parties: readonly Party[];
   readonly users: readonly UserRights[];
@@ -14,7 +14,7 @@ export interface Missing {
   readonly synchronizers: readonly Synchronizer[];
 }
 
-export function findMissingResources(actual: UsersDocument, wanted: UsersDocument): Missing {
+export function findMissingResources(actual: UsersDocument, wanted: UsersDocument): MissingResources {
   const known = new Map(actual.users.map((each) => [each.user.id, each]));
   return {
     identityProviders: subtractByKey(
@@ -38,7 +38,7 @@ export function findMissingResources(actual: UsersDocument, wanted: UsersDocumen
  * Describes, one sentence each, the resources that were added or differ from the capture. A restored database can bring
  * back deleted users, revoked rights and deactivated logins.
  */
-export function listDifferences(actual: UsersDocument, captured: UsersDocument): string[] {
+export function describeAddedOrChangedResources(actual: UsersDocument, captured: UsersDocument): string[] {
   const users = new Map(captured.users.map((each) => [each.user.id, each]));
   const parties = new Map(captured.parties.map((each) => [each.party, each]));
   const providers = new Map(captured.identityProviders.map((each) => [each.identityProviderId, each]));
@@ -76,7 +76,12 @@ export const formatMissing = {
 };
 
 /** Formats one line for each missing resource that the API can create. */
-export const formatCreatableLines = ({ identityProviders, parties, users, rights }: Missing): string[] => [
+export const formatMissingCreatableResources = ({
+  identityProviders,
+  parties,
+  users,
+  rights,
+}: MissingResources): string[] => [
   ...identityProviders.map(formatMissing.identityProvider),
   ...parties.map(formatMissing.party),
   ...users.map(formatMissing.user),
@@ -84,7 +89,7 @@ export const formatCreatableLines = ({ identityProviders, parties, users, rights
 ];
 
 /** Formats one line for each missing resource that an operator must restore by hand. */
-export const formatManualLines = ({ packages, synchronizers }: Missing): string[] => [
+export const formatMissingPackagesAndSynchronizers = ({ packages, synchronizers }: MissingResources): string[] => [
   ...packages.map(formatMissing.package),
   ...synchronizers.map(formatMissing.synchronizer),
 ];

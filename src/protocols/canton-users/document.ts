@@ -51,7 +51,7 @@ export function parseUsersDocument(bytes: Uint8Array): UsersDocument {
   throw new UsersDamaged(parsed.error.issues[0]?.path.join('.') || 'it is not a document of this kind');
 }
 
-export const toUsersReading = ({ participant }: Pick<UsersDocument, 'participant'>): Reading => ({
+export const toParticipantIdentityReading = ({ participant }: Pick<UsersDocument, 'participant'>): Reading => ({
   status: 'known',
   role: 'users',
   identity: participant,
@@ -61,7 +61,7 @@ export const toUsersReading = ({ participant }: Pick<UsersDocument, 'participant
 /** Reads the participant's id from a stored document. A damaged document gives the status `unknown`. */
 export function parseUsersReading(bytes: Uint8Array): Reading {
   try {
-    return toUsersReading(parseUsersDocument(bytes));
+    return toParticipantIdentityReading(parseUsersDocument(bytes));
   } catch (error) {
     if (error instanceof UsersDamaged) return { status: 'unknown', reason: error.message };
     throw error;

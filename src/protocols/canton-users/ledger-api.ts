@@ -1,10 +1,10 @@
 import * as z from 'zod';
 import { tryParseJson } from '../../core/json.ts';
-import { toPrintableLine } from '../../core/printable.ts';
+import { escapeAndTruncateLine } from '../../core/printable.ts';
 import { RpcUnavailable } from '../../io/json-rpc-errors.ts';
 import { createTokenProvider, type TokenProvider } from '../../io/oauth.ts';
 import type { NodePorts } from '../fetched.ts';
-import { toAuth } from '../login.ts';
+import { toAuthWithLazySecret } from '../login.ts';
 import { type RetryTiming, systemRetryTiming, withNetworkRetry } from '../retry.ts';
 import { LedgerApiFailed, LedgerApiRefused, NotLedgerApi } from './errors.ts';
 import type { CantonUsersNode } from './schema.ts';
@@ -50,10 +50,13 @@ export function createLedgerApi(
     totalMs: RESPONSE_TIMEOUT_MS,
     maxBytes: MAX_BYTES,
   });
-  const bearer = auth && withTokenCache(createTokenProvider(toAuth(auth, secret), url, call, now), now);
+  const bearer = auth && withTokenCache(createTokenProvider(toAuthWithLazySecret(auth, secret), url, call, now), now);
 
   /** Sends one request. Rejects on a failed login or a retryable status; otherwise returns the status and JSON body. */
-  async function send(path: string, body?: object): Promise<{ readonly status: number; readonly json: unknown }> {
+  async function sendAuthenticatedRequest(
+    path: string,
+    body?: object,
+  ): Promise<{ readonly status: number; readonly json: unknown }> {
     const headers = {
       ...(bearer && { authorization: `Bearer ${await bearer(signal)}` }),
       ...(body && { 'content-type': 'application/json' }),
@@ -67,14 +70,15 @@ export function createLedgerApi(
     return { status, json: tryParseJson(response.body) };
   }
 
-  const sendWithRetry = (path: string, body?: object) => withNetworkRetry(retryOptions, signal, () => send(path, body));
+  const sendWithRetry = (path: string, body?: object) =>
+    withNetworkRetry(retryOptions, signal, () => sendAuthenticatedRequest(path, body));
 
   const formatEndpoint = (path: string): string => base + path.replace(/\?.*/, '');
 
   function toApiError(path: string, status: number, json: unknown): Error {
     const reported = Failure.safeParse(json).data;
     if (reported === undefined) return new NotLedgerApi(formatEndpoint(path), `it answers ${status}`);
-    return new LedgerApiFailed(formatEndpoint(path), toPrintableLine(`${reported.code}, ${reported.cause}`));
+    return new LedgerApiFailed(formatEndpoint(path), escapeAndTruncateLine(`${reported.code}, ${reported.cause}`));
   }
 
   function parseResponse<Schema extends z.ZodType>(path: string, schema: Schema, json: unknown): z.infer<Schema> {
@@ -84,7 +88,10 @@ export function createLedgerApi(
     throw new NotLedgerApi(formatEndpoint(path), `${field} is not as specified`);
   }
 
-  async function find<Schema extends z.ZodType>(path: string, schema: Schema): Promise<z.infer<Schema> | undefined> {
+  async function getJsonIfExists<Schema extends z.ZodType>(
+    path: string,
+    schema: Schema,
+  ): Promise<z.infer<Schema> | undefined> {
     const { status, json } = await sendWithRetry(path);
     if (status === 404 && Failure.safeParse(json).success) return undefined;
     if (status !== 200) throw toApiError(path, status, json);
@@ -92,9 +99,9 @@ export function createLedgerApi(
   }
 
   return {
-    find,
+    find: getJsonIfExists,
     get: async (path, schema) => {
-      const found = await find(path, schema);
+      const found = await getJsonIfExists(path, schema);
       if (found === undefined) throw new NotLedgerApi(formatEndpoint(path), 'it answers 404');
       return found;
     },

@@ -3,7 +3,7 @@ import type { SetLedger } from '../ledger.ts';
 import { cantonUsers } from './canton-users.ts';
 import { captureUsers } from './capture.ts';
 import { usersCheck } from './checks.ts';
-import { cantonUsersOnAws, explainUsersNotOnAws, getUsersCaptureSource } from './on-aws.ts';
+import { cantonUsersOnAws, explainUsersNotOnAws, getUsersAwsCaptureSource } from './on-aws.ts';
 import { CantonUsersNode } from './schema.ts';
 
 export const cantonUsersLedger: SetLedger<CantonUsersNode> = {
@@ -27,6 +27,6 @@ const createUsersComponent = (node: CantonUsersNode): Fetched => ({
   component: 'users',
   source: { kind: 'users', at: node.ledgerApi },
   call: `GET ${node.ledgerApi} /v2/users, /v2/parties and others`,
-  onAws: getUsersCaptureSource(node),
+  onAws: getUsersAwsCaptureSource(node),
   capture: (ports) => captureUsers(node, ports),
 });

@@ -22,9 +22,9 @@ export const cantonUsersOnAws: LedgerOnAws = {
   },
 };
 
-export function getUsersCaptureSource(node: CantonUsersNode): CaptureSource {
+export function getUsersAwsCaptureSource(node: CantonUsersNode): CaptureSource {
   const { ledgerApi, auth, vpc } = node;
-  const secret = getLoginSecret(auth)?.secretsManager;
+  const secret = getLoginSecretReference(auth)?.secretsManager;
   if (secret === undefined || explainUsersNotOnAws(node) !== undefined) {
     return { elsewhere: { kind: 'users', at: ledgerApi } };
   }
@@ -37,7 +37,7 @@ export function getUsersCaptureSource(node: CantonUsersNode): CaptureSource {
 
 /** Returns why a Lambda cannot capture the users, or undefined if it can. */
 export function explainUsersNotOnAws({ ledgerApi, auth, vpc }: CantonUsersNode): string | undefined {
-  if (getLoginSecret(auth)?.secretsManager?.startsWith('arn:') !== true) {
+  if (getLoginSecretReference(auth)?.secretsManager?.startsWith('arn:') !== true) {
     return '`auth` must have a secret in AWS Secrets Manager, named by its ARN';
   }
   if (vpc === undefined && !ledgerApi.startsWith('https:')) {
@@ -46,7 +46,7 @@ export function explainUsersNotOnAws({ ledgerApi, auth, vpc }: CantonUsersNode):
   return undefined;
 }
 
-function getLoginSecret(auth: Login | undefined) {
+function getLoginSecretReference(auth: Login | undefined) {
   if (auth === undefined || 'unsafe' in auth) return undefined;
   return 'privateKey' in auth ? auth.privateKey : auth.clientSecret;
 }

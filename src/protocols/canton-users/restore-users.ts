@@ -1,6 +1,12 @@
 import pLimit from 'p-limit';
 import { fetchUsersDocument } from './capture.ts';
-import { findMissingResources, formatManualLines, formatMissing, listDifferences, type Missing } from './compare.ts';
+import {
+  describeAddedOrChangedResources,
+  findMissingResources,
+  formatMissing,
+  formatMissingPackagesAndSynchronizers,
+  type MissingResources,
+} from './compare.ts';
 import type { Party, UsersDocument } from './document.ts';
 import { LedgerApiFailed, OtherParticipant } from './errors.ts';
 import type { LedgerApi } from './ledger-api.ts';
@@ -9,7 +15,7 @@ import { fetchSynchronizerTimes } from './times.ts';
 /** The result of restoring captured users to a running participant. */
 export interface RestoreUsersResult {
   /** The resources that were missing at the start and that the API can create. */
-  readonly missing: Missing;
+  readonly missing: MissingResources;
   /** One line for each resource that was created. */
   readonly created: readonly string[];
   /** One line for each resource that could not be created, with the reason. */
@@ -32,7 +38,7 @@ export interface RestoreUsersOptions {
  * Creates the captured resources that a running participant is missing. Changes and removes nothing, so it is safe to
  * rerun after an interruption. Rejects with `OtherParticipant`, or an error of `LedgerApi`.
  */
-export async function restoreMissingUsers(
+export async function restoreMissingUsersAndParties(
   api: LedgerApi,
   captured: UsersDocument,
   { dryRun, caughtUp, now }: RestoreUsersOptions,
@@ -44,10 +50,13 @@ export async function restoreMissingUsers(
   const absent = findMissingResources(running, captured);
   const findBlocker =
     absent.parties.length === 0 ? () => undefined : await createPartyBlockerCheck(api, running, captured, caughtUp);
-  const byHand = [...absent.parties.flatMap((party) => findBlocker(party) ?? []), ...formatManualLines(absent)];
+  const byHand = [
+    ...absent.parties.flatMap((party) => findBlocker(party) ?? []),
+    ...formatMissingPackagesAndSynchronizers(absent),
+  ];
   const missing = { ...absent, parties: absent.parties.filter((party) => findBlocker(party) === undefined) };
   const { created, failed } = dryRun ? NOTHING : await createMissingResources(api, missing, running);
-  return { missing, created, failed, byHand, differs: listDifferences(running, captured) };
+  return { missing, created, failed, byHand, differs: describeAddedOrChangedResources(running, captured) };
 }
 
 const NOTHING = { created: [], failed: [] };
@@ -80,7 +89,7 @@ const getNamespace = (id: string): string => id.slice(id.lastIndexOf('::') + 2);
 
 const CREATE_CONCURRENCY = 4;
 
-interface Created {
+interface CreationOutcomes {
   readonly created: string[];
   readonly failed: string[];
 }
@@ -88,23 +97,27 @@ interface Created {
 /** Users come last, because their rights name parties and identity providers. */
 async function createMissingResources(
   api: LedgerApi,
-  missing: Missing,
+  missing: MissingResources,
   { synchronizers }: UsersDocument,
-): Promise<Created> {
+): Promise<CreationOutcomes> {
   const limit = pLimit(CREATE_CONCURRENCY);
-  const done: Created = { created: [], failed: [] };
-  const each = async <Item>(items: readonly Item[], lineOf: (item: Item) => string, act: (item: Item) => unknown) => {
-    const createItem = async (item: Item) => {
+  const done: CreationOutcomes = { created: [], failed: [] };
+  const each = async <Item>(
+    items: readonly Item[],
+    describeItem: (item: Item) => string,
+    createResource: (item: Item) => unknown,
+  ) => {
+    const createItemAndRecordOutcome = async (item: Item) => {
       try {
-        await act(item);
-        done.created.push(lineOf(item));
+        await createResource(item);
+        done.created.push(describeItem(item));
       } catch (error) {
         if (!(error instanceof LedgerApiFailed)) throw error;
-        done.failed.push(`${lineOf(item)}: ${error.message}`);
+        done.failed.push(`${describeItem(item)}: ${error.message}`);
       }
     };
     try {
-      await Promise.all(items.map((item) => limit(createItem, item)));
+      await Promise.all(items.map((item) => limit(createItemAndRecordOutcome, item)));
     } finally {
       // Drop the queued calls after an error that is not specific to one item.
       limit.clearQueue();
@@ -120,11 +133,14 @@ async function createMissingResources(
       identityProviderId,
       synchronizerId,
       userId: '',
-      localMetadata: buildMetadata(localMetadata),
+      localMetadata: addMetadataDefaults(localMetadata),
     }),
   );
   await each(missing.users, formatMissing.user, ({ user, rights }) =>
-    api.create('/v2/users', { user: { ...EMPTY_USER, ...user, metadata: buildMetadata(user['metadata']) }, rights }),
+    api.create('/v2/users', {
+      user: { ...EMPTY_USER, ...user, metadata: addMetadataDefaults(user['metadata']) },
+      rights,
+    }),
   );
   await each(missing.rights, formatMissing.rights, ({ user: { id, identityProviderId = '' }, rights }) =>
     api.create(`/v2/users/${encodeURIComponent(id)}/rights`, { userId: id, identityProviderId, rights }),
@@ -135,7 +151,7 @@ async function createMissingResources(
 /** Defaults for a new user, because Canton 3.4 requires every field. */
 const EMPTY_USER = { primaryParty: '', isDeactivated: false, identityProviderId: '' };
 
-const buildMetadata = (captured: unknown): object => ({
+const addMetadataDefaults = (captured: unknown): object => ({
   resourceVersion: '',
   annotations: {},
   ...(captured as object),

@@ -7,7 +7,7 @@ import { NODE_TABLE, SEQUENCER_HEIGHT, SEQUENCER_INSTANCES } from './positions.t
 import { createPositionReader } from './read.ts';
 import { LEDGER_RELATION_QUERIES, SEQUENCER_RELATION_QUERIES } from './relations.ts';
 import { appReader, mediatorReader, ordererReader, participantReader, sequencerReader } from './roles.ts';
-import { describeLaterUpgrade, toLogicalSynchronizerId } from './upgrades.ts';
+import { describeSynchronizerUpgradeSinceSet, toLogicalSynchronizerId } from './upgrades.ts';
 import { deduplicationWaits } from './waits.ts';
 
 /** Queries for the position of a participant's ledger, and of an app that reads from it. */
@@ -92,7 +92,7 @@ export const canton: Protocol = {
     ],
     waits: deduplicationWaits,
     outsideReader: OUTSIDE_READER,
-    upgraded: describeLaterUpgrade,
+    upgraded: describeSynchronizerUpgradeSinceSet,
     repairs: {
       app: 'reset its state, so that it reads its participant again',
       mediator: 'onboard a new mediator to the synchronizer',

@@ -1,6 +1,6 @@
 import type { NodeKeys } from '../../core/rotation/node-keys.ts';
 import type { FactQuery, Facts } from '../../core/sets/facts.ts';
-import { getTableRows, hasTable, requireText } from '../tables.ts';
+import { hasTable, requireTableRows, requireText } from '../tables.ts';
 
 const PRIVATE = 'common_crypto_private_keys';
 const IN_KMS = 'common_kms_metadata_store';
@@ -15,10 +15,10 @@ export const KEY_QUERIES: readonly FactQuery[] = [
  * Lists the ids of a Canton node's private keys, whether stored in its database or in a KMS. Returns undefined if the
  * database is not a Canton node's. Throws `PositionUnclear`.
  */
-export function readNodeKeys(facts: Facts): NodeKeys | undefined {
+export function readPrivateAndKmsKeyIds(facts: Facts): NodeKeys | undefined {
   if (!hasTable(facts, PRIVATE)) return undefined;
-  const inDatabase = getTableRows(facts, PRIVATE);
-  const inKms = hasTable(facts, IN_KMS) ? getTableRows(facts, IN_KMS) : [];
+  const inDatabase = requireTableRows(facts, PRIVATE);
+  const inKms = hasTable(facts, IN_KMS) ? requireTableRows(facts, IN_KMS) : [];
   return {
     keys: [
       ...inDatabase.map((row) => requireText(row, PRIVATE, 'key_id')),

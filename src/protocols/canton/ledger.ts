@@ -1,6 +1,6 @@
 import type { SetLedger } from '../ledger.ts';
 import { canton } from './canton.ts';
-import { CantonNode, getWriterControls } from './quiesce.ts';
+import { CantonNode, createQuiesceStopStartControls } from './quiesce.ts';
 
 export const cantonLedger: SetLedger<CantonNode> = {
   name: 'canton',
@@ -8,7 +8,7 @@ export const cantonLedger: SetLedger<CantonNode> = {
   protocol: canton,
   node: CantonNode,
   example: 'canton-synchronizer',
-  writers: getWriterControls,
+  writers: createQuiesceStopStartControls,
   explainWhyUnsupportedOnAws: ({ quiesce }) =>
     quiesce === undefined ? undefined : 'only a machine of your own can run the commands of `quiesce`',
 };

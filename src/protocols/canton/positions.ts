@@ -2,11 +2,11 @@ import type { FactRow, Facts } from '../../core/sets/facts.ts';
 import type { Counter } from '../../core/sets/positions.ts';
 import {
   getRowsOfAllSchemas,
-  getTableRows,
   PositionUnclear,
-  quoteValue,
+  quoteAndTruncate,
   requireInteger,
   requireSingleRow,
+  requireTableRows,
   requireText,
   WrongDatabase,
 } from '../tables.ts';
@@ -15,7 +15,7 @@ import {
 function toMemberId(prefix: 'PAR' | 'MED' | 'SEQ', id: string, source: string): string {
   const bare = id.startsWith(`${prefix}::`) ? id.slice(prefix.length + 2) : id;
   if (!/^.+::1220[0-9a-f]{64}$/.test(bare)) {
-    throw new PositionUnclear(`${source} is ${quoteValue(id)}, not name::1220 and 64 hexadecimal digits`);
+    throw new PositionUnclear(`${source} is ${quoteAndTruncate(id)}, not name::1220 and 64 hexadecimal digits`);
   }
   return `${prefix}::${bare}`;
 }
@@ -30,7 +30,7 @@ export function readNodeId(prefix: 'PAR' | 'MED' | 'SEQ', facts: Facts): string 
 }
 
 /** The participant's id in the ledger API's tables. It must be the same as the node's id. */
-export function readParticipantId(facts: Facts): string {
+export function readAndCrossCheckParticipantId(facts: Facts): string {
   const table = 'lapi_parameters';
   const ledger = toMemberId(
     'PAR',
@@ -59,7 +59,7 @@ export function readLedgerEnd(facts: Facts): Counter {
 export function readSequencedTimestamps(facts: Facts): readonly Counter[] {
   const table = 'common_sequenced_events';
   const names = readSynchronizerNames(facts);
-  const counters = getTableRows(facts, table).map((row): Counter => {
+  const counters = requireTableRows(facts, table).map((row): Counter => {
     const index = requireInteger(row, table, 'physical_synchronizer_idx');
     const scope = names.get(index);
     if (scope === undefined) throw new PositionUnclear(`common_static_strings has no name for synchronizer ${index}`);
@@ -74,25 +74,25 @@ export function readSequencedTimestamps(facts: Facts): readonly Counter[] {
 function readSynchronizerNames(facts: Facts): ReadonlyMap<string, string> {
   const table = 'common_static_strings';
   const toEntry = (row: FactRow) => [requireInteger(row, table, 'id'), requireText(row, table, 'string')] as const;
-  return new Map(getTableRows(facts, table).map(toEntry));
+  return new Map(requireTableRows(facts, table).map(toEntry));
 }
 
 /** Returns the position visible to the sequencer's clients: its newest block, capped at the watermark. */
 export function readSequencerPosition(facts: Facts): readonly Counter[] {
   const configuration = 'sequencer_synchronizer_configuration';
   const scope = requireText(requireSingleRow(facts, configuration), configuration, 'physical_synchronizer_id');
-  const [block] = getTableRows(facts, 'seq_block_height');
+  const [block] = requireTableRows(facts, 'seq_block_height');
   const table = 'seq_block_height';
   const column = 'latest_event_ts';
   const ofBlock = block && { value: requireInteger(block, table, column), source: `${table}.${column}` };
-  const watermark = readSafeWatermark(facts);
+  const watermark = readLowestOnlineWatermark(facts);
   const isBehind =
     ofBlock === undefined || (watermark !== undefined && BigInt(watermark.value) < BigInt(ofBlock.value));
   const position = isBehind ? watermark : ofBlock;
   if (position === undefined) throw new PositionUnclear('seq_block_height and sequencer_watermarks are both empty');
   return [
     { name: 'position', scope, unit: 'microseconds', ...position },
-    ...getTableRows(facts, SEQUENCER_HEIGHT).map((height) =>
+    ...requireTableRows(facts, SEQUENCER_HEIGHT).map((height) =>
       toBlockCounter('block-height', height, 'seq_block_height', 'height'),
     ),
   ];
@@ -105,12 +105,12 @@ export const SEQUENCER_INSTANCES = 'sequencer_watermarks.sequencer_online';
  * Returns the lowest watermark of the online instances (`safeWatermark` in Canton's `DbSequencerStore`). If none is
  * online, as after a clean stop, returns the highest watermark, because no earlier event can still be written.
  */
-function readSafeWatermark(facts: Facts): Pick<Counter, 'value' | 'source'> | undefined {
+function readLowestOnlineWatermark(facts: Facts): Pick<Counter, 'value' | 'source'> | undefined {
   const table = 'sequencer_watermarks';
   const column = 'watermark_ts';
-  const [largest] = getTableRows(facts, table);
+  const [largest] = requireTableRows(facts, table);
   if (largest === undefined) return undefined;
-  const instances = facts[SEQUENCER_INSTANCES] === undefined ? [] : getTableRows(facts, SEQUENCER_INSTANCES);
+  const instances = facts[SEQUENCER_INSTANCES] === undefined ? [] : requireTableRows(facts, SEQUENCER_INSTANCES);
   const online = instances.filter(({ sequencer_online: isOnline }) => isOnline === 't' || isOnline === 'true');
   const values = online.map((row) => BigInt(requireInteger(row, table, column)));
   const least = values.reduce<bigint | undefined>(
@@ -127,10 +127,10 @@ function readSafeWatermark(facts: Facts): Pick<Counter, 'value' | 'source'> | un
 export const SEQUENCER_HEIGHT = 'seq_block_height.height';
 
 /** The newest block in the orderer's own database. */
-export const readOrdererBlock = (facts: Facts): readonly Counter[] => {
+export const readNewestOrdererBlockCounter = (facts: Facts): readonly Counter[] => {
   const table = 'ord_metadata_output_blocks';
   const column = 'block_number';
-  return getTableRows(facts, table).map((row) => toBlockCounter('block-number', row, table, column));
+  return requireTableRows(facts, table).map((row) => toBlockCounter('block-number', row, table, column));
 };
 
 const toBlockCounter = (name: string, row: FactRow, table: string, column: string): Counter => ({
@@ -163,6 +163,6 @@ const largest = (values: readonly bigint[]): bigint | undefined =>
 /** Parses a ledger offset of Splice's stores: hexadecimal text, padded with zeros to nine bytes. */
 function parseHexOffset(text: string, source: string): bigint {
   if (!/^[0-9a-f]{18}$/.test(text))
-    throw new PositionUnclear(`${source} is ${quoteValue(text)}, not 18 hexadecimal digits`);
+    throw new PositionUnclear(`${source} is ${quoteAndTruncate(text)}, not 18 hexadecimal digits`);
   return BigInt(`0x${text}`);
 }

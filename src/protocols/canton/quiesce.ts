@@ -20,7 +20,7 @@ export const CantonNode = defineSetNodeSchema('canton', {
 export type CantonNode = z.infer<typeof CantonNode>;
 
 /** Returns functions that stop and start the programs writing to the node's databases. Undefined without `quiesce`. */
-export function getWriterControls({ quiesce }: CantonNode): StoppableService | undefined {
+export function createQuiesceStopStartControls({ quiesce }: CantonNode): StoppableService | undefined {
   if (quiesce === undefined) return undefined;
   return {
     stop: ({ run }) => run(quiesce.stop, quiesce.stopWithin),

@@ -1,7 +1,14 @@
 import type { FactQuery, Facts } from '../../core/sets/facts.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import type { Protocol } from '../protocol.ts';
-import { getTableRows, hasRows, hasTable, PositionUnclear, tryReadPositions, WrongDatabase } from '../tables.ts';
+import {
+  convertPositionErrorsToResult,
+  hasRows,
+  hasTable,
+  PositionUnclear,
+  requireTableRows,
+  WrongDatabase,
+} from '../tables.ts';
 import { NODE_TABLE } from './positions.ts';
 import type { RoleReader } from './roles.ts';
 
@@ -10,7 +17,7 @@ export function createPositionReader(
   queries: readonly FactQuery[],
   readers: Readonly<Record<string, RoleReader>>,
 ): Protocol['positions'] {
-  const read = (role: string, facts: Facts): Reading => {
+  const readRolePositions = (role: string, facts: Facts): Reading => {
     const reader = readers[role];
     if (reader === undefined) throw new PositionUnclear(`nothing is known about databases of the role ${role}`);
     assertDatabaseMatchesRole(reader, Object.values(readers), facts);
@@ -18,13 +25,13 @@ export function createPositionReader(
     const counters = [...reader.counters(facts)];
     return { status: 'known', role, identity, counters, ...reader.relations?.(facts, identity, counters) };
   };
-  return { queries, read: (role, facts) => tryReadPositions(() => read(role, facts)) };
+  return { queries, read: (role, facts) => convertPositionErrorsToResult(() => readRolePositions(role, facts)) };
 }
 
 function assertDatabaseMatchesRole(reader: RoleReader, readers: readonly RoleReader[], facts: Facts): void {
   const { title, marks, mayHold = [], whenEmpty } = reader;
-  const isForeign = (mark: string) => !mayHold.includes(mark) && hasRows(facts, mark);
-  const other = readers.find((each) => each !== reader && each.marks.some(isForeign));
+  const hasForeignMarkerRows = (mark: string) => !mayHold.includes(mark) && hasRows(facts, mark);
+  const other = readers.find((each) => each !== reader && each.marks.some(hasForeignMarkerRows));
   const hasOwnRows = marks.some((mark) => hasRows(facts, mark));
   if (hasOwnRows && other !== undefined)
     throw new PositionUnclear(`the database has rows of ${title} and of ${other.title}`);
@@ -34,6 +41,6 @@ function assertDatabaseMatchesRole(reader: RoleReader, readers: readonly RoleRea
     throw new WrongDatabase(`the database has no table of ${title}: it is empty, or belongs to something else`);
   }
   // If a table or column is missing, this throws `PositionUnclear`. Only a readable table can be called empty.
-  for (const mark of marks) getTableRows(facts, mark);
+  for (const mark of marks) requireTableRows(facts, mark);
   throw new WrongDatabase(`the database has the tables of ${title}, but no rows: it is empty`);
 }

@@ -1,6 +1,6 @@
 import type { FactQuery, FactRow, Facts } from '../../core/sets/facts.ts';
 import type { Counter, KnownReading } from '../../core/sets/positions.ts';
-import { getRowsOfAllSchemas, getTableRows, PositionUnclear, requireInteger, requireText } from '../tables.ts';
+import { getRowsOfAllSchemas, PositionUnclear, requireInteger, requireTableRows, requireText } from '../tables.ts';
 
 /** A node's links to other nodes, read from its database. Optional: positions are still read without these tables. */
 export type Relations = Pick<KnownReading, 'readsFrom' | 'servesFrom' | 'members' | 'peers'>;
@@ -26,10 +26,10 @@ export const SEQUENCER_RELATION_QUERIES: readonly FactQuery[] = [
 const MAX_MEMBERS = 500;
 
 /** The participants that a Splice app's stores were made for. */
-export function readAppRelations(facts: Facts): Relations {
-  const readRows = (table: string) => readOptional(() => getRowsOfAllSchemas(facts, table));
-  const histories = readRows('update_history_descriptors') ?? [];
-  const stores = readRows('store_descriptors') ?? readRows(ONE_DESCRIPTOR) ?? [];
+export function readAppSourceParticipants(facts: Facts): Relations {
+  const readRowsIfAvailable = (table: string) => readUnlessPositionUnclear(() => getRowsOfAllSchemas(facts, table));
+  const histories = readRowsIfAvailable('update_history_descriptors') ?? [];
+  const stores = readRowsIfAvailable('store_descriptors') ?? readRowsIfAvailable(ONE_DESCRIPTOR) ?? [];
   const named = [...histories.map((row) => row['participant_id']), ...stores.map(parseStoreParticipant)];
   const ids = named.flatMap((id) => /^(?:PAR::)?(.+::1220[0-9a-f]{64})$/.exec(id ?? '')?.[1] ?? []);
   return ids.length === 0 ? {} : { readsFrom: [...new Set(ids)].map((id) => `PAR::${id}`).toSorted() };
@@ -39,27 +39,31 @@ const parseStoreParticipant = (row: FactRow): string | undefined =>
   /"participant": ?"([^"\\]+)"/.exec(row['descriptor'] ?? '')?.[1];
 
 /** Reads the pruning bound. An app requests the events after its offset, so it may be at the last pruned offset. */
-export function readParticipantRelations(facts: Facts): Relations {
-  const value = readOptional(
-    () => getTableRows(facts, PRUNED_OFFSET).map((row) => requireInteger(row, 'lapi_parameters', PRUNED_COLUMN))[0],
+export function readParticipantPruningBound(facts: Facts): Relations {
+  const value = readUnlessPositionUnclear(
+    () => requireTableRows(facts, PRUNED_OFFSET).map((row) => requireInteger(row, 'lapi_parameters', PRUNED_COLUMN))[0],
   );
   return value === undefined
     ? {}
     : { servesFrom: [{ name: 'ledger-end', value, unit: 'offset', source: PRUNED_OFFSET }] };
 }
 
-export function readSequencerRelations(facts: Facts, identity: string | null, counters: readonly Counter[]): Relations {
+export function readSequencerBoundMembersAndPeers(
+  facts: Facts,
+  identity: string | null,
+  counters: readonly Counter[],
+): Relations {
   const position = counters.find(({ name }) => name === 'position');
   // A member subscribes from its last event, which must be later than the bound (Canton's `SequencerReader`).
   const servesFrom =
     position &&
-    readOptional(() =>
-      getTableRows(facts, 'sequencer_lower_bound').map((row): Counter => {
+    readUnlessPositionUnclear(() =>
+      requireTableRows(facts, 'sequencer_lower_bound').map((row): Counter => {
         const bound = BigInt(requireInteger(row, 'sequencer_lower_bound', 'ts'));
         return { ...position, value: String(bound + 1n), source: 'sequencer_lower_bound.ts + 1' };
       }),
     );
-  const others = readOptional(() => readEnabledMembers(facts))?.filter((id) => id !== identity);
+  const others = readUnlessPositionUnclear(() => readEnabledMembers(facts))?.filter((id) => id !== identity);
   const peers = others?.filter((id) => id.startsWith('SEQ::')) ?? [];
   const members = others?.filter((id) => !peers.includes(id));
   return {
@@ -70,12 +74,12 @@ export function readSequencerRelations(facts: Facts, identity: string | null, co
 }
 
 const readEnabledMembers = (facts: Facts): string[] =>
-  getTableRows(facts, 'sequencer_members')
+  requireTableRows(facts, 'sequencer_members')
     .filter(({ enabled }) => enabled === 't' || enabled === 'true')
     .map((row) => requireText(row, 'sequencer_members', 'member'))
     .toSorted();
 
-function readOptional<T>(read: () => T): T | undefined {
+function readUnlessPositionUnclear<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch (error) {

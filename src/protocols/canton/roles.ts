@@ -1,15 +1,20 @@
 import type { Facts } from '../../core/sets/facts.ts';
 import type { Counter } from '../../core/sets/positions.ts';
 import {
+  readAndCrossCheckParticipantId,
   readIngestedOffset,
   readLedgerEnd,
+  readNewestOrdererBlockCounter,
   readNodeId,
-  readOrdererBlock,
-  readParticipantId,
   readSequencedTimestamps,
   readSequencerPosition,
 } from './positions.ts';
-import { type Relations, readAppRelations, readParticipantRelations, readSequencerRelations } from './relations.ts';
+import {
+  type Relations,
+  readAppSourceParticipants,
+  readParticipantPruningBound,
+  readSequencerBoundMembersAndPeers,
+} from './relations.ts';
 
 /** How to recognise the database of a role, and how to read it. */
 export interface RoleReader {
@@ -32,7 +37,7 @@ export const appReader: RoleReader = {
   whenEmpty: 'allow',
   identity: () => null,
   counters: (facts) => [readIngestedOffset(facts)],
-  relations: readAppRelations,
+  relations: readAppSourceParticipants,
 };
 
 /** Reads only the ledger API's position, which is enough to compare a participant with an app. */
@@ -40,9 +45,9 @@ export const ledgerReader: RoleReader = {
   title: 'a participant',
   marks: ['lapi_parameters'],
   whenEmpty: 'refuse',
-  identity: readParticipantId,
+  identity: readAndCrossCheckParticipantId,
   counters: (facts) => [readLedgerEnd(facts)],
-  relations: readParticipantRelations,
+  relations: readParticipantPruningBound,
 };
 
 export const participantReader: RoleReader = {
@@ -65,7 +70,7 @@ export const sequencerReader: RoleReader = {
   whenEmpty: 'refuse',
   identity: (facts) => readNodeId('SEQ', facts),
   counters: readSequencerPosition,
-  relations: readSequencerRelations,
+  relations: readSequencerBoundMembersAndPeers,
 };
 
 /** An orderer with its own database. Without one, its blocks are in the sequencer's database. */
@@ -74,5 +79,5 @@ export const ordererReader: RoleReader = {
   marks: ['ord_metadata_output_blocks'],
   whenEmpty: 'allow',
   identity: () => null,
-  counters: readOrdererBlock,
+  counters: readNewestOrdererBlockCounter,
 };

@@ -7,10 +7,15 @@ export const toLogicalSynchronizerId = (physical: string): string => physical.re
 export const getSynchronizerSerial = (physical: string): number => Number(PHYSICAL.exec(physical)?.[1] ?? 0);
 
 /** Explains which synchronizer in `then` (from a set) has a newer serial in `now`. Undefined if none was upgraded. */
-export function describeLaterUpgrade(then: readonly string[], now: readonly string[]): string | undefined {
-  for (const [logical, known] of Map.groupBy(then, toLogicalSynchronizerId)) {
+export function describeSynchronizerUpgradeSinceSet(
+  idsInSet: readonly string[],
+  currentIds: readonly string[],
+): string | undefined {
+  for (const [logical, known] of Map.groupBy(idsInSet, toLogicalSynchronizerId)) {
     const newest = Math.max(...known.map(getSynchronizerSerial));
-    const later = now.find((each) => toLogicalSynchronizerId(each) === logical && getSynchronizerSerial(each) > newest);
+    const later = currentIds.find(
+      (each) => toLogicalSynchronizerId(each) === logical && getSynchronizerSerial(each) > newest,
+    );
     const before = known.find((each) => getSynchronizerSerial(each) === newest);
     if (later !== undefined) {
       return `it is from before the upgrade from ${before} to ${later}, and can continue only while the old one is running`;

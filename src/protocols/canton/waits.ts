@@ -1,6 +1,6 @@
 import type { FactRow } from '../../core/sets/facts.ts';
 import type { Wait } from '../protocol.ts';
-import { getTableRows, requireInteger } from '../tables.ts';
+import { requireInteger, requireTableRows } from '../tables.ts';
 import { readSequencedTimestamps } from './positions.ts';
 import { toLogicalSynchronizerId } from './upgrades.ts';
 
@@ -18,7 +18,7 @@ export const deduplicationWaits: readonly Wait[] = [
     readProgress: (facts) => {
       const table = 'lapi_ledger_end_synchronizer_index';
       const source = (row: FactRow) => `synchronizer ${requireInteger(row, table, 'synchronizer_id')} of the ledger`;
-      return getTableRows(facts, table).map((row) => ({
+      return requireTableRows(facts, table).map((row) => ({
         source: source(row),
         value: requireInteger(row, table, 'record_time'),
       }));

@@ -38,13 +38,13 @@ const BLOCK_METHODS: Readonly<Record<Client, readonly [BlockMethod, ...BlockMeth
 };
 
 /** The client that the node reports takes precedence over the configured one. */
-export const getBlockMethods = (
+export const getBlockRpcMethodsInPreferenceOrder = (
   reported: Client | undefined,
   configured: Client,
 ): readonly [BlockMethod, ...BlockMethod[]] => BLOCK_METHODS[reported ?? configured];
 
 /** The client in a `web3_clientVersion` answer. Undefined if it is unknown. */
-export function parseClientVersion(version: string): Client | undefined {
+export function detectClientFromVersionText(version: string): Client | undefined {
   if (/quorum/i.test(version)) return 'quorum';
   if (/^besu\//i.test(version)) return 'besu';
   return /^geth\//i.test(version) ? 'geth' : undefined;
@@ -71,7 +71,8 @@ export const isPruned = ({ code, message }: RpcFailure): boolean =>
   code === 4444 || /pruned history|history (?:has been |is )?pruned/i.test(message);
 
 /** Whether an error means that the batch response as a whole is too large, rather than a single block. */
-export const isTooLarge = ({ code, message }: RpcFailure): boolean => code === -32003 && /too large/i.test(message);
+export const isResponseTooLarge = ({ code, message }: RpcFailure): boolean =>
+  code === -32003 && /too large/i.test(message);
 
 /** Whether there were too many calls: EIP-1474 "limit exceeded", or similar errors from proxies. */
 export const isRateLimited = ({ code, message }: RpcFailure): boolean =>

@@ -4,7 +4,7 @@ import type { Keccak } from './blocks/keccak.ts';
 import { createBlockVerifier, type Findings, type OnHeader } from './blocks/verify-blocks.ts';
 import { BlockDamaged, ChainBroken, describeUncertainHash, HashRuleUnclear } from './errors.ts';
 import type { ChainProblem, FirstBlock } from './report.ts';
-import { verifyStream } from './verify-file.ts';
+import { feedVerifierAndCountBytes } from './verify-file.ts';
 
 /** The block range to export (`start` and `end` inclusive), and the hashes that it must match. */
 export interface ExpectedRange {
@@ -72,7 +72,7 @@ export function verifyBlockStream(
       filled += block.length;
     }
     // Check before yielding the last chunk, so that a failure also aborts the upload.
-    const range = verifyRange(verifier.report(), expected, offset);
+    const range = requireFindingsMatchExpectedRange(verifier.report(), expected, offset);
     seals?.assertSealed();
     proven = range;
     if (filled > 0) yield chunk.subarray(0, filled);
@@ -87,7 +87,7 @@ export function verifyBlockStream(
 }
 
 /** Checks the range as a whole, and throws the first problem. */
-export function verifyRange(
+export function requireFindingsMatchExpectedRange(
   { problems, first, last, transactions, rules }: Findings,
   { start, end, parentHash, endHash }: ExpectedRange,
   blockBytes: number,
@@ -125,6 +125,6 @@ export async function verifyRangeFile(
   onHeader?: OnHeader,
 ): Promise<VerifiedRange> {
   const verifier = createBlockVerifier(keccak, 'auto', onHeader);
-  const length = await verifyStream(source, verifier);
-  return verifyRange(verifier.report(), expected, length);
+  const length = await feedVerifierAndCountBytes(source, verifier);
+  return requireFindingsMatchExpectedRange(verifier.report(), expected, length);
 }

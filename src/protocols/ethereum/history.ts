@@ -25,14 +25,16 @@ export const sortByFirstBlock = (reports: readonly ChainFileReport[]): readonly 
 /** Compares the sorted files with each other, with their names and with the expectations. */
 export function findHistoryProblems(
   reports: readonly ChainFileReport[],
-  { after, head }: HistoryExpectation,
+  { after: expectedParentHash, head }: HistoryExpectation,
 ): HistoryProblem[] {
   return reports.flatMap((report, position) => {
     const before = reports[position - 1];
     const texts = [
-      ...findNameProblems(report),
-      ...(before === undefined ? findStartProblems(report, after) : findLinkProblems(before, report)),
-      ...(head !== undefined && position === reports.length - 1 ? findHeadProblems(report, head) : []),
+      ...findFileNameRangeMismatch(report),
+      ...(before === undefined
+        ? findFirstParentHashMismatch(report, expectedParentHash)
+        : findBreakBetweenFiles(before, report)),
+      ...(head !== undefined && position === reports.length - 1 ? findHeadHashMismatch(report, head) : []),
     ].map((error) => toHistoryProblem(report.file, error));
     return position === reports.length - 1 && head === undefined
       ? [...texts, ...findUncertainHeadProblems(report)]
@@ -49,7 +51,7 @@ const toHistoryProblem = (file: string, error: ChainBroken | HashRuleUnclear): H
 /** Ledgerhold and Kaleido both put the block range in the file name. */
 const RANGE = /-block-(\d+)-(\d+)[^/]*\.rlp/;
 
-function findNameProblems({ file, first, last }: ChainFileReport): ChainBroken[] {
+function findFileNameRangeMismatch({ file, first, last }: ChainFileReport): ChainBroken[] {
   const [, start, end] = RANGE.exec(basename(file)) ?? [];
   if (start === undefined || first === undefined || last === undefined) return [];
   if (first.number === Number(start) && last.number === Number(end)) return [];
@@ -58,12 +60,15 @@ function findNameProblems({ file, first, last }: ChainFileReport): ChainBroken[]
   ];
 }
 
-function findStartProblems({ first }: ChainFileReport, after: string | undefined): ChainBroken[] {
-  if (after === undefined || first === undefined || first.parentHash === after) return [];
-  return [new ChainBroken(`its first block, ${first.number}, follows ${first.parentHash}, not ${after}`)];
+function findFirstParentHashMismatch(
+  { first }: ChainFileReport,
+  expectedParentHash: string | undefined,
+): ChainBroken[] {
+  if (expectedParentHash === undefined || first === undefined || first.parentHash === expectedParentHash) return [];
+  return [new ChainBroken(`its first block, ${first.number}, follows ${first.parentHash}, not ${expectedParentHash}`)];
 }
 
-function findLinkProblems(
+function findBreakBetweenFiles(
   { file, last }: ChainFileReport,
   { first }: ChainFileReport,
 ): (ChainBroken | HashRuleUnclear)[] {
@@ -80,7 +85,7 @@ function findLinkProblems(
   return [new ChainBroken(`its first block, ${first.number}, follows ${first.parentHash}, but ${before}`)];
 }
 
-function findHeadProblems({ last }: ChainFileReport, head: string): ChainBroken[] {
+function findHeadHashMismatch({ last }: ChainFileReport, head: string): ChainBroken[] {
   if (last === undefined || last.hashes.some(({ hash }) => hash === head)) return [];
   return [new ChainBroken(`its last block, ${last.number}, is ${last.hash}, not ${head}`)];
 }

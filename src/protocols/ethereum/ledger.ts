@@ -1,11 +1,11 @@
 import type { ChainLedger } from '../ledger.ts';
-import { buildPayloadNode } from './payloads.ts';
+import { buildTesseraNodeIfConfigured } from './payloads.ts';
 import { EthereumNode } from './schema.ts';
 
 export const ethereumLedger: ChainLedger = {
   name: 'ethereum',
   keeps: 'chain',
-  getCompanionNode: buildPayloadNode,
+  getCompanionNode: buildTesseraNodeIfConfigured,
   node: EthereumNode,
   example: 'consortium',
 };

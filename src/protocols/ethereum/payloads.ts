@@ -3,18 +3,18 @@ import type { SetNode } from '../node-schema.ts';
 import { type EthereumNode, PAYLOAD_NODE_SUFFIX } from './schema.ts';
 
 /** Returns the node name under which a chain's Tessera database (its private payloads) is backed up. */
-export const toPayloadNodeName = (chain: string): string => `${chain}${PAYLOAD_NODE_SUFFIX}`;
+export const toTesseraNodeName = (chain: string): string => `${chain}${PAYLOAD_NODE_SUFFIX}`;
 
 /**
  * The Tessera database of a chain as its own node: its sets have their own name, and it is captured after the chain.
  * Undefined for a chain without Tessera in the config.
  */
-export function buildPayloadNode(chain: EthereumNode): SetNode | undefined {
+export function buildTesseraNodeIfConfigured(chain: EthereumNode): SetNode | undefined {
   const { name, enabled, rateLimit, components } = chain;
   if (components === undefined) return undefined;
   return {
     protocol: 'tessera',
-    name: NodeName.parse(toPayloadNodeName(name)),
+    name: NodeName.parse(toTesseraNodeName(name)),
     enabled,
     rateLimit,
     chain,

@@ -1,10 +1,10 @@
 import * as z from 'zod';
 import { normalizeServerUrl } from '../../core/normalize-url.ts';
 import { Secret } from '../values.ts';
-import { findAddressProblem } from './nodes/address.ts';
+import { findHttpUrlProblem } from './nodes/address.ts';
 
 const findRpcUrlProblem = (url: string): string | undefined =>
-  findAddressProblem(url) ??
+  findHttpUrlProblem(url) ??
   (/^https?:\/\/[^/?#]*@/i.test(url)
     ? 'the address contains a user or password: move them to `auth`, or give the whole address as { env: NAME }'
     : undefined);
@@ -33,5 +33,5 @@ export const rpcNode = {
 export type RpcNode = z.infer<z.ZodObject<typeof rpcNode>>;
 
 /** The key for comparing two addresses: the server behind the address, or the name of the secret. */
-export const getAddressKey = ({ rpc }: RpcNode): string =>
+export const getRpcAddressComparisonKey = ({ rpc }: RpcNode): string =>
   (typeof rpc === 'string' ? normalizeServerUrl(rpc) : undefined) ?? JSON.stringify(rpc);

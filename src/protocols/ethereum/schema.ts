@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { BLOCKS_PER_FILE, FileCompression } from '../../core/chain/chain.ts';
 import { ComponentName } from '../../core/names.ts';
 import { common, Postgres } from '../node-fields.ts';
-import { getAddressKey, rpcNode } from './rpc-schema.ts';
+import { getRpcAddressComparisonKey, rpcNode } from './rpc-schema.ts';
 
 export const PAYLOAD_NODE_SUFFIX = '-tessera';
 
@@ -37,7 +37,7 @@ export const EthereumNode = z
       .refine((all) => new Set(all.map(({ name }) => name)).size === all.length, {
         error: 'two validators have the same name',
       })
-      .refine((all) => new Set(all.map(getAddressKey)).size === all.length, {
+      .refine((all) => new Set(all.map(getRpcAddressComparisonKey)).size === all.length, {
         error: 'two validators have the same address, so they are one node',
       })
       .describe('The nodes that must report the same block hash as the monitor before a block is exported'),

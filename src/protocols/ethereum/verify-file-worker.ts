@@ -22,7 +22,7 @@ export interface VerifyFileTask {
 /** Often enough for a smooth progress bar. */
 const PROGRESS_INTERVAL_MS = 200;
 
-async function runTask(
+async function verifyFileAndPostResult(
   { file, given, hash = false, rule, consensus }: VerifyFileTask,
   port: MessagePort,
 ): Promise<void> {
@@ -52,4 +52,4 @@ async function runTask(
 }
 
 const port = parentPort;
-port?.on('message', (task: VerifyFileTask) => void runTask(task, port));
+port?.on('message', (task: VerifyFileTask) => void verifyFileAndPostResult(task, port));

@@ -25,12 +25,15 @@ export async function verifyChainFile(file: string, options: VerifyFileOptions):
   const { compression, bytes } = await openDecompressed(file);
   const seals = options.seals?.();
   const verifier = createBlockVerifier(options.keccak, options.rule, seals?.readBlock);
-  const length = await verifyStream(bytes(options.onRead ?? (() => {})), verifier);
+  const length = await feedVerifierAndCountBytes(bytes(options.onRead ?? (() => {})), verifier);
   return { file, compression, bytes: length, ...verifier.report(), ...(seals && { seals: seals.getSpans() }) };
 }
 
 /** Resolves to the number of bytes. If the file itself is damaged, reading stops and the damage is a problem. */
-export async function verifyStream(source: AsyncIterable<Uint8Array>, verifier: BlockVerifier): Promise<number> {
+export async function feedVerifierAndCountBytes(
+  source: AsyncIterable<Uint8Array>,
+  verifier: BlockVerifier,
+): Promise<number> {
   const splitter = createBlockSplitter(verifier.block);
   let length = 0;
   try {
@@ -41,12 +44,12 @@ export async function verifyStream(source: AsyncIterable<Uint8Array>, verifier: 
     splitter.end();
     if (length === 0) throw new ChainFileDamaged('the file is empty');
   } catch (error) {
-    if (!isDamage(error)) throw error;
+    if (!isFileContentError(error)) throw error;
     verifier.problem(error);
   }
   return length;
 }
 
 /** Whether an error is about a file's content rather than about I/O. */
-export const isDamage = (error: unknown): error is LedgerholdError =>
+export const isFileContentError = (error: unknown): error is LedgerholdError =>
   error instanceof LedgerholdError && (error.kind === 'violation' || error.kind === 'unknown');

@@ -3,25 +3,30 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { toInstant } from '../../core/names.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
-import { describeFileError } from '../../io/file-errors.ts';
+import { getFileErrorCodeOrFallback } from '../../io/file-errors.ts';
 import type { Fetched, FetchPorts } from '../fetched.ts';
 import { HsmSecretOfOtherNode, HsmSecretUnusable, RecoveryUnreadable } from './errors.ts';
-import { parseRecoveryReading, RECOVERY_CONTENT } from './recovery.ts';
+import { buildRecoveryReadingFromFileSize, RECOVERY_CONTENT } from './recovery.ts';
 import { createLightningRpc, type LightningRpc, MethodMissing } from './rpc.ts';
 import type { LightningNode } from './schema.ts';
-import { deriveNodeId, detectSecretFormat, parseSecretReading, SECRET_CONTENT } from './secret.ts';
+import { deriveNodeId, deriveNodeIdReadingFromSecret, detectSecretFormat, SECRET_CONTENT } from './secret.ts';
 
 /** The response of `getinfo`. */
 export const Info = z.object({ id: z.string().regex(/^0[23][0-9a-f]{64}$/), version: z.string() });
 
 export const listLightningComponents = (node: LightningNode): readonly Fetched[] => [
-  createComponent(node, 'hsm-secret', 'reads hsm_secret', captureSecret),
-  createComponent(node, 'emergency-recover', 'getemergencyrecoverdata', captureRecovery),
+  createLightningFetchedComponent(node, 'hsm-secret', 'reads hsm_secret', verifyAndCaptureHsmSecret),
+  createLightningFetchedComponent(node, 'emergency-recover', 'getemergencyrecoverdata', captureEmergencyRecoverFile),
 ];
 
 type Capture = (folder: string, rpc: LightningRpc, ports: FetchPorts) => Promise<Omit<Captured, 'endedAt'>>;
 
-function createComponent({ folder }: LightningNode, name: string, call: string, capture: Capture): Fetched {
+function createLightningFetchedComponent(
+  { folder }: LightningNode,
+  name: string,
+  call: string,
+  capture: Capture,
+): Fetched {
   const source = { kind: 'lightning', at: folder };
   return {
     component: name,
@@ -36,12 +41,12 @@ function createComponent({ folder }: LightningNode, name: string, call: string, 
 }
 
 /** Rejects a secret that is not the running node's, because that mistake would otherwise show only at restore time. */
-async function captureSecret(folder: string, rpc: LightningRpc, ports: FetchPorts) {
+async function verifyAndCaptureHsmSecret(folder: string, rpc: LightningRpc, ports: FetchPorts) {
   const startedAt = toInstant(ports.now());
   const path = join(folder, 'hsm_secret');
   const { id, version } = await rpc('getinfo', {}, Info);
   const bytes = await readFile(path).catch((error: unknown) => {
-    throw new HsmSecretUnusable(path, describeFileError(error));
+    throw new HsmSecretUnusable(path, getFileErrorCodeOrFallback(error));
   });
   try {
     const form = detectSecretFormat(bytes);
@@ -53,7 +58,7 @@ async function captureSecret(folder: string, rpc: LightningRpc, ports: FetchPort
     return {
       startedAt,
       artifacts: [artifact],
-      reading: parseSecretReading(bytes),
+      reading: deriveNodeIdReadingFromSecret(bytes),
       versions: { lightningd: version },
       notes: { node: id, form },
     };
@@ -71,7 +76,7 @@ const Recovery = z.object({
 /** An entry for each channel in the database. lightningd writes `emergency.recover` from them. */
 const StaticBackup = z.object({ scb: z.array(z.unknown()) });
 
-async function captureRecovery(folder: string, rpc: LightningRpc, ports: FetchPorts) {
+async function captureEmergencyRecoverFile(folder: string, rpc: LightningRpc, ports: FetchPorts) {
   const startedAt = toInstant(ports.now());
   const path = join(folder, 'emergency.recover');
   const { version } = await rpc('getinfo', {}, Info);
@@ -80,16 +85,16 @@ async function captureRecovery(folder: string, rpc: LightningRpc, ports: FetchPo
     // Core Lightning before 24.11 has no such method, so read the file instead.
     async (error: unknown) => {
       if (!(error instanceof MethodMissing)) throw error;
-      return { bytes: await readFile(path).catch(createReadErrorHandler(path)), channels: undefined };
+      return { bytes: await readFile(path).catch(createRecoveryUnreadableThrower(path)), channels: undefined };
     },
   );
-  const reading = parseRecoveryReading(bytes);
+  const reading = buildRecoveryReadingFromFileSize(bytes);
   if (reading.status === 'unknown') throw new RecoveryUnreadable(path, reading.reason);
   const artifact = await ports.store(bytes, { name: '.bin', content: RECOVERY_CONTENT });
   const notes = { channels: String(channels ?? (await rpc('staticbackup', {}, StaticBackup)).scb.length) };
   return { startedAt, artifacts: [artifact], reading, versions: { lightningd: version }, notes };
 }
 
-const createReadErrorHandler = (path: string) => (error: unknown) => {
-  throw new RecoveryUnreadable(path, describeFileError(error));
+const createRecoveryUnreadableThrower = (path: string) => (error: unknown) => {
+  throw new RecoveryUnreadable(path, getFileErrorCodeOrFallback(error));
 };

@@ -2,7 +2,7 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { formatBytes } from '../../core/format-bytes.ts';
-import { describeFileError } from '../../io/file-errors.ts';
+import { getFileErrorCodeOrFallback } from '../../io/file-errors.ts';
 import type { NodeCheck, NodeFinding } from '../ledger.ts';
 import { Info } from './captures.ts';
 import { HsmSecretUnusable } from './errors.ts';
@@ -18,7 +18,7 @@ export const secretCheck: NodeCheck<LightningNode> = {
     const { id } = await createLightningRpc({ folder }, signal)('getinfo', {}, Info);
     const path = join(folder, 'hsm_secret');
     const bytes = await readFile(path).catch((error: unknown) => {
-      throw new HsmSecretUnusable(path, describeFileError(error));
+      throw new HsmSecretUnusable(path, getFileErrorCodeOrFallback(error));
     });
     const form = detectSecretFormat(bytes);
     const owner = deriveNodeId(bytes);
@@ -53,16 +53,16 @@ export const databaseCheck: NodeCheck<LightningNode> = {
     const rpc = createLightningRpc({ folder }, signal);
     const { configs } = await rpc('listconfigs', {}, Settings);
     // Do not print the wallet URL: it can contain a password.
-    if (configs.wallet?.value_str?.startsWith('postgres://') === true) return [buildPostgresFinding(name)];
-    const has = (setting: 'plugin' | 'important-plugin') =>
+    if (configs.wallet?.value_str?.startsWith('postgres://') === true) return [buildPostgresNotReplicatedWarning(name)];
+    const isPluginInSetting = (setting: 'plugin' | 'important-plugin') =>
       configs[setting]?.values_str?.some((path) => PLUGIN_FILE.test(path)) === true;
-    if (has('important-plugin')) {
+    if (isPluginInSetting('important-plugin')) {
       const { plugins } = await rpc('plugin', { subcommand: 'list' }, Plugins);
       return plugins.some((plugin) => PLUGIN_FILE.test(plugin.name))
         ? [{ level: 'ok', text: `${name}: the plugin sends each change of its database to a replica` }]
         : [buildPluginRemovedFinding(name)];
     }
-    const text = has('plugin')
+    const text = isPluginInSetting('plugin')
       ? `${name}: it would continue without its replica: ${PLUGIN} is set with plugin=, not important-plugin=`
       : `${name}: its database is not replicated: if its disk fails, every channel is closed`;
     return [{ level: 'warn', text, remedy: 'Run `ledgerhold lightning setup`, and restart the node.' }];
@@ -78,16 +78,16 @@ export const spoolCheck: NodeCheck<LightningNode> = {
   run: async ({ name, folder }) => {
     const spool = join(folder, 'ledgerhold-spool');
     const names = await readdir(spool, { recursive: true }).catch((error: unknown) => {
-      if (describeFileError(error) === 'ENOENT') return [];
+      if (getFileErrorCodeOrFallback(error) === 'ENOENT') return [];
       throw error;
     });
     // The plugin may delete a spool file between the listing and the `stat`.
-    const readFileSize = (file: string) =>
+    const readSpoolFileSizeOrZero = (file: string) =>
       stat(join(spool, file)).then(
         ({ size }) => size,
         () => 0,
       );
-    const sizes = await Promise.all(names.filter((each) => each.endsWith('.log')).map(readFileSize));
+    const sizes = await Promise.all(names.filter((each) => each.endsWith('.log')).map(readSpoolFileSizeOrZero));
     const size = sizes.reduce((sum, each) => sum + each, 0);
     if (size === 0) return [{ level: 'ok', text: `${name}: no change waits for its replica` }];
     const text = `${name}: it is running without its replica, and ${formatBytes(size)} of changes are only in ${spool}`;
@@ -108,7 +108,7 @@ const buildPluginRemovedFinding = (name: string): NodeFinding => ({
     'Stop the node. `ledgerhold lightning check` names the line that removes the plugin; then run `ledgerhold lightning snapshot`.',
 });
 
-const buildPostgresFinding = (name: string): NodeFinding => ({
+const buildPostgresNotReplicatedWarning = (name: string): NodeFinding => ({
   level: 'warn',
   text: `${name}: its database is on PostgreSQL, where lightningd tells plugins nothing: Ledgerhold cannot replicate it`,
   remedy: 'Let PostgreSQL replicate it synchronously, such as RDS Multi-AZ. Never restore an older state of it.',

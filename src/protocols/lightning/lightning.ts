@@ -1,8 +1,8 @@
 import type { Protocol } from '../protocol.ts';
-import { tryReadPositions, WrongDatabase } from '../tables.ts';
+import { convertPositionErrorsToResult, WrongDatabase } from '../tables.ts';
 import { lightningOrdering } from './ordering.ts';
-import { parseRecoveryReading, RECOVERY_CONTENT } from './recovery.ts';
-import { parseSecretReading, SECRET_CONTENT } from './secret.ts';
+import { buildRecoveryReadingFromFileSize, RECOVERY_CONTENT } from './recovery.ts';
+import { deriveNodeIdReadingFromSecret, SECRET_CONTENT } from './secret.ts';
 
 export const lightning: Protocol = {
   ...lightningOrdering,
@@ -10,13 +10,13 @@ export const lightning: Protocol = {
   positions: {
     queries: [],
     read: (role) =>
-      tryReadPositions(() => {
+      convertPositionErrorsToResult(() => {
         throw new WrongDatabase(
           `a copy of a Core Lightning database is no ${role}: it loses the funds of the channels`,
         );
       }),
   },
-  contents: { [SECRET_CONTENT]: parseSecretReading, [RECOVERY_CONTENT]: parseRecoveryReading },
+  contents: { [SECRET_CONTENT]: deriveNodeIdReadingFromSecret, [RECOVERY_CONTENT]: buildRecoveryReadingFromFileSize },
   sameIdentity: [],
   // Channels normally close one by one. A sudden drop to zero suggests that the node started without its database.
   losses: { 'emergency-recover.channels': (now, before) => now === 0 && before > 0 },

@@ -7,7 +7,7 @@ export const RECOVERY_CONTENT = 'lightning-emergency-recover';
 const MIN_BYTES = 24 + 17;
 
 /** Checks only the file's size, because decrypting it needs the node's secret. */
-export const parseRecoveryReading = (bytes: Uint8Array): Reading =>
+export const buildRecoveryReadingFromFileSize = (bytes: Uint8Array): Reading =>
   bytes.length < MIN_BYTES
     ? { status: 'unknown', reason: `it has ${bytes.length} bytes, which is too few` }
     : { status: 'known', role: 'emergency-recover', identity: null, counters: [] };

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { defineError } from '../../core/errors.ts';
 import { tryParseJson } from '../../core/json.ts';
-import { describeFileError } from '../../io/file-errors.ts';
+import { getFileErrorCodeOrFallback } from '../../io/file-errors.ts';
 import { LightningRefuses, LightningSilent } from './errors.ts';
 import type { LightningNode } from './schema.ts';
 
@@ -65,7 +65,7 @@ async function sendRequest(path: string, request: string, signal: AbortSignal): 
   } catch (error) {
     signal.throwIfAborted();
     if (error instanceof LightningSilent) throw error;
-    throw new LightningSilent(path, deadline.aborted ? 'it takes too long' : describeFileError(error));
+    throw new LightningSilent(path, deadline.aborted ? 'it takes too long' : getFileErrorCodeOrFallback(error));
   } finally {
     socket.destroy();
   }

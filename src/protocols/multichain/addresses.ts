@@ -51,7 +51,7 @@ function derivePublicKey(secret: Buffer): Buffer | undefined {
  * MultiChain splits the payload into equal parts, each preceded by one version byte. The last part takes the remainder.
  */
 function encodeBase58Check(payload: Buffer, version: Buffer, format: ChecksumFormat): string {
-  const part = getPartLength(payload.length, version);
+  const part = getPayloadBytesPerVersionByte(payload.length, version);
   const body = Buffer.concat(
     [...version].flatMap((byte, at) => {
       const end = at === version.length - 1 ? payload.length : (at + 1) * part;
@@ -66,7 +66,7 @@ function decodeBase58Check(text: string, version: Buffer, format: AddressFormat)
   const bytes = tryDecodeBase58(text);
   if (bytes === undefined || bytes.length <= version.length + CHECKSUM_BYTES) return undefined;
   const body = bytes.subarray(0, -CHECKSUM_BYTES);
-  const part = getPartLength(body.length - version.length, version);
+  const part = getPayloadBytesPerVersionByte(body.length - version.length, version);
   const versionOffsets = [...version.keys()].map((at) => at * (part + 1));
   const isOurs =
     computeChecksum(body, format).equals(bytes.subarray(-CHECKSUM_BYTES)) &&
@@ -88,7 +88,7 @@ const CHECKSUM_BYTES = 4;
 
 type ChecksumFormat = Pick<AddressFormat, 'address-checksum-value'>;
 
-const getPartLength = (length: number, version: Buffer): number => Math.floor(length / version.length);
+const getPayloadBytesPerVersionByte = (length: number, version: Buffer): number => Math.floor(length / version.length);
 
 function computeChecksum(body: Buffer, format: ChecksumFormat): Buffer {
   const mask = decodeHex(format['address-checksum-value']);

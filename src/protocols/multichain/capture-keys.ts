@@ -5,12 +5,17 @@ import type { FetchPorts } from '../fetched.ts';
 import { readTip, selectMiners } from './chain.ts';
 import { ChainParameters, KEYS_CONTENT, KeysDocument, toKeysReading } from './document.ts';
 import { readHandshakeAddresses } from './fence/other-nodes.ts';
-import { findKeyUsedByOtherNode, type TwinNode } from './fence/twin.ts';
+import { findOwnAddressUsedByOtherActiveNode, type TwinNode } from './fence/twin.ts';
 import { createWalletRpc, ignoreRefusedCall, type WalletRpc } from './rpc.ts';
 import type { MultiChainNode } from './schema.ts';
-import { readSubscribed } from './subscriptions.ts';
-import { queryAddresses, readBalances, readUnlistedKeys, readWallet } from './wallet.ts';
-import { ignoreDamagedWalletError, isEncrypted, readWalletInfo, withUnlockedWallet } from './wallet-lock.ts';
+import { listSubscribedStreamsAndAssets } from './subscriptions.ts';
+import { callRpcForAddressGroups, exportKeysAndAddresses, readBalances, readUnlistedKeys } from './wallet.ts';
+import {
+  ignoreDamagedWalletError,
+  isEncrypted,
+  readWalletInfoUnlessDamaged,
+  withUnlockedWallet,
+} from './wallet-lock.ts';
 
 type KeysNode = TwinNode & Pick<MultiChainNode, 'walletPassphrase' | 'addresses'>;
 
@@ -21,12 +26,12 @@ type KeysNode = TwinNode & Pick<MultiChainNode, 'walletPassphrase' | 'addresses'
 export async function captureKeys(
   node: KeysNode,
   ports: FetchPorts,
-  copied: readonly string[] = [],
+  copiedAddresses: readonly string[] = [],
 ): Promise<Captured> {
   const startedAt = toInstant(ports.now());
   const rpc = await createWalletRpc(node, ports);
-  const document = await withUnlockedWallet(node, rpc, ports, () => fetchKeysDocument(node, rpc, copied));
-  const network = await readNetworkNotes(node, rpc, document, ports);
+  const document = await withUnlockedWallet(node, rpc, ports, () => fetchKeysDocument(node, rpc, copiedAddresses));
+  const network = await fetchPeerCountAndSharedKeyNotes(node, rpc, document, ports);
   const bytes = Buffer.from(JSON.stringify(document));
   try {
     const artifact = await ports.store(bytes, { name: '.json', content: KEYS_CONTENT });
@@ -47,14 +52,18 @@ export async function captureKeys(
 const Info = z.looseObject({ version: z.string() });
 
 /** Fetches everything about the node that cannot be recovered from its peers. */
-async function fetchKeysDocument(node: KeysNode, rpc: WalletRpc, copied: readonly string[]): Promise<KeysDocument> {
+async function fetchKeysDocument(
+  node: KeysNode,
+  rpc: WalletRpc,
+  copiedAddresses: readonly string[],
+): Promise<KeysDocument> {
   const parameters = await rpc.call('getblockchainparams', [], ChainParameters);
   const info = await ignoreDamagedWalletError(rpc.call('getinfo', [], Info));
   const runtime = await rpc.call('getruntimeparams', [], KeysDocument.shape.runtime);
-  const listed = await readWallet(node.name, rpc, parameters, copied);
+  const listed = await exportKeysAndAddresses(node.name, rpc, parameters, copiedAddresses);
   const unlisted = await readUnlistedKeys(node.name, rpc, parameters, listed, node.addresses ?? []);
   const found = { ...listed, keys: [...listed.keys, ...unlisted] };
-  const wallet = await readWalletInfo(rpc);
+  const wallet = await readWalletInfoUnlessDamaged(rpc);
   const addresses = Object.values(found).flatMap((each) => each.map(({ address }) => address));
   // The node rejects balance queries for addresses that it does not list.
   const hidden = new Set(found.keys.filter((key) => key.unlisted === true).map(({ address }) => address));
@@ -66,8 +75,10 @@ async function fetchKeysDocument(node: KeysNode, rpc: WalletRpc, copied: readonl
     runtime,
     wallet: wallet ?? {},
     ...found,
-    permissions: (await queryAddresses(rpc, 'listpermissions', addresses, KeysDocument.shape.permissions)).flat(),
-    ...(await readSubscribed(rpc)),
+    permissions: (
+      await callRpcForAddressGroups(rpc, 'listpermissions', addresses, KeysDocument.shape.permissions)
+    ).flat(),
+    ...(await listSubscribedStreamsAndAssets(rpc)),
     balances: await readBalances(
       rpc,
       addresses.filter((address) => !hidden.has(address)),
@@ -97,7 +108,7 @@ function buildReceiptNotes(document: KeysDocument): Record<string, string> {
   };
 }
 
-async function readNetworkNotes(
+async function fetchPeerCountAndSharedKeyNotes(
   node: KeysNode,
   rpc: WalletRpc,
   { keys }: KeysDocument,
@@ -105,6 +116,11 @@ async function readNetworkNotes(
 ): Promise<Record<string, string>> {
   const handshakes = await ignoreRefusedCall(readHandshakeAddresses(rpc));
   if (handshakes === undefined) return {};
-  const twin = await findKeyUsedByOtherNode(node, handshakes, new Set(keys.map(({ address }) => address)), ports);
+  const twin = await findOwnAddressUsedByOtherActiveNode(
+    node,
+    handshakes,
+    new Set(keys.map(({ address }) => address)),
+    ports,
+  );
   return { peers: String(handshakes.peers.length), ...(twin !== undefined && { twin }) };
 }

@@ -8,7 +8,10 @@ export type Tip = z.infer<typeof Block>;
 export const readTip = (rpc: WalletRpc): Promise<Tip> => rpc.call('getlastblockinfo', [], Block);
 
 /** Whether a node's active chain has a block. `forked`: it has another block at that height. */
-export async function locateBlock(rpc: WalletRpc, { height, hash }: Tip): Promise<'present' | 'behind' | 'forked'> {
+export async function checkBlockOnActiveChain(
+  rpc: WalletRpc,
+  { height, hash }: Tip,
+): Promise<'present' | 'behind' | 'forked'> {
   if ((await readTip(rpc)).height < height) return 'behind';
   return (await rpc.call('getblockhash', [height], z.string())) === hash ? 'present' : 'forked';
 }
@@ -25,7 +28,7 @@ const MAX_POLLS = 10;
 const POLL_SECONDS = 0.5;
 
 /** Calls `read` until `isGood` accepts the result, for a few seconds at most. Resolves to the last result. */
-export async function pollBriefly<T>(
+export async function pollUntilAcceptedOrReturnLast<T>(
   signal: AbortSignal,
   read: () => Promise<T>,
   isGood: (value: T) => boolean,
@@ -37,10 +40,14 @@ export async function pollBriefly<T>(
   }
 }
 
-export async function compareChains(node: WalletRpc, other: WalletRpc, signal: AbortSignal): Promise<Comparison> {
+export async function compareChainsWaitingForCatchUp(
+  node: WalletRpc,
+  other: WalletRpc,
+  signal: AbortSignal,
+): Promise<Comparison> {
   // Fix the target height first, so that the node can reach it even while the chain grows.
   const { height: target } = await readTip(other);
-  const compare = async (): Promise<Comparison> => {
+  const compareChainsOnce = async (): Promise<Comparison> => {
     const { height: otherHeight } = await readTip(other);
     const { height } = await readTip(node);
     const common = Math.min(target, otherHeight, height);
@@ -50,10 +57,14 @@ export async function compareChains(node: WalletRpc, other: WalletRpc, signal: A
     if (hash !== otherHash) return { state: 'forked', height, otherHeight };
     return { state: height < Math.min(target, otherHeight) ? 'behind' : 'level', height, otherHeight };
   };
-  return await pollBriefly(signal, compare, ({ state }) => state === 'level');
+  return await pollUntilAcceptedOrReturnLast(signal, compareChainsOnce, ({ state }) => state === 'level');
 }
 
-export function describeComparison(node: string, other: string, { state, height, otherHeight }: Comparison): string {
+export function describeChainComparison(
+  node: string,
+  other: string,
+  { state, height, otherHeight }: Comparison,
+): string {
   const how = { level: 'is', behind: 'is behind,', forked: 'is on another branch,' }[state];
   return `${node} ${how} at block ${height}, and ${other} at ${otherHeight}`;
 }
@@ -65,7 +76,7 @@ export const FORK_CAUTION =
 const Permission = z.looseObject({ address: z.string(), type: z.string() });
 
 /** The addresses with an explicit permission to mine. */
-export async function listMiners(rpc: WalletRpc): Promise<string[]> {
+export async function listAddressesWithMinePermission(rpc: WalletRpc): Promise<string[]> {
   return selectMiners(await rpc.call('listpermissions', ['mine'], z.array(Permission)));
 }
 

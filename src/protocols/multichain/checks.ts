@@ -2,15 +2,15 @@ import * as z from 'zod';
 import { formatCount } from '../../core/format-count.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { NodeCheck, NodeFinding } from '../ledger.ts';
-import { describeDamage, describeDumpOnDisk } from './health/risks.ts';
+import { describeDamagedWalletRisk, describeUnencryptedDumpOnDiskRisk } from './health/risks.ts';
 import { createWalletRpc } from './rpc.ts';
 import type { MultiChainNode } from './schema.ts';
-import { createNoPrivateKeysError, listAddresses } from './wallet.ts';
-import { assertFolderShared, isInMemory } from './wallet-files.ts';
+import { createNoPrivateKeysError, listOwnedAndWatchedAddresses } from './wallet.ts';
+import { assertNodeCanWriteToFolder, isOnMemoryFileSystem } from './wallet-files.ts';
 import {
   isEncrypted,
   LONG_UNLOCK_SECONDS,
-  readWalletInfo,
+  readWalletInfoUnlessDamaged,
   type WalletInfo,
   withUnlockedWallet,
 } from './wallet-lock.ts';
@@ -21,21 +21,21 @@ export const walletCheck: NodeCheck<MultiChainNode> = {
   title: 'MultiChain wallet',
   run: async (node, ports) => {
     const rpc = await createWalletRpc(node, ports);
-    const listed = await listAddresses(rpc);
+    const listed = await listOwnedAndWatchedAddresses(rpc);
     const owned = [...listed.values()].filter(({ ismine, isscript }) => ismine && !isscript);
     const [first] = owned;
     if (first === undefined) throw await createNoPrivateKeysError(node.name, rpc);
     await withUnlockedWallet(node, rpc, ports, () => rpc.call('dumpprivkey', [first.address], z.string()));
-    const info = await readWalletInfo(rpc);
+    const info = await readWalletInfoUnlessDamaged(rpc);
     const watched = [...listed.values()].filter(({ ismine, isscript }) => !ismine && !isscript).length;
     const scripts = listed.size - owned.length - watched;
     const newest = await ports.newestSet();
     return [
       { level: 'ok', text: `${node.name}: ${owned.length} private keys, ${scripts} multisig addresses` },
-      ...(info === undefined ? [{ level: 'fail', ...describeDamage(node.name) } as const] : []),
-      ...checkUnlock(node, info, ports.now()),
+      ...(info === undefined ? [{ level: 'fail', ...describeDamagedWalletRisk(node.name) } as const] : []),
+      ...warnIfWalletLockedOrLockingSoon(node, info, ports.now()),
       ...(watched === 0 ? [] : [reportWatchOnlyAddresses(node.name, watched)]),
-      ...(newest === undefined ? [] : compareWithNewestSet(node.name, newest, owned.length, listed.size)),
+      ...(newest === undefined ? [] : compareWalletCountsWithNewestSet(node.name, newest, owned.length, listed.size)),
     ];
   },
 };
@@ -43,7 +43,11 @@ export const walletCheck: NodeCheck<MultiChainNode> = {
 /** How long before the wallet locks itself the warning starts. */
 const UNLOCK_WARNING_SECONDS = 7 * 86_400;
 
-function checkUnlock({ name, blockchain }: MultiChainNode, info: WalletInfo | undefined, now: Date): NodeFinding[] {
+function warnIfWalletLockedOrLockingSoon(
+  { name, blockchain }: MultiChainNode,
+  info: WalletInfo | undefined,
+  now: Date,
+): NodeFinding[] {
   const until = info?.unlocked_until;
   if (until === undefined || until > now.getTime() / 1000 + UNLOCK_WARNING_SECONDS) return [];
   const when = until === 0 ? 'is locked' : `locks at ${new Date(until * 1000).toISOString()}`;
@@ -61,9 +65,10 @@ export const walletFolderCheck: NodeCheck<MultiChainNode> = {
   run: async (node, ports) => {
     const { name, walletFolder: folder } = node;
     if (folder === undefined) return [];
-    await assertFolderShared(node, folder, ports);
-    const wallet = await readWalletInfo(await createWalletRpc(node, ports));
-    if (isEncrypted(wallet) && !isInMemory(folder)) return [{ level: 'warn', ...describeDumpOnDisk(name, folder) }];
+    await assertNodeCanWriteToFolder(node, folder, ports);
+    const wallet = await readWalletInfoUnlessDamaged(await createWalletRpc(node, ports));
+    if (isEncrypted(wallet) && !isOnMemoryFileSystem(folder))
+      return [{ level: 'warn', ...describeUnencryptedDumpOnDiskRisk(name, folder) }];
     return [{ level: 'ok', text: `${name} can write its wallet to ${folder}` }];
   },
 };
@@ -74,7 +79,7 @@ const reportWatchOnlyAddresses = (node: string, watched: number): NodeFinding =>
 });
 
 /** A wallet only gains keys and addresses, so one with fewer than the newest set was replaced or is damaged. */
-function compareWithNewestSet(
+function compareWalletCountsWithNewestSet(
   node: string,
   { seq, facts }: { readonly seq: number; readonly facts: Readonly<Record<string, string>> },
   keys: number,
@@ -85,14 +90,15 @@ function compareWithNewestSet(
     Number(facts[`keys.${name}`] ?? 0),
   );
   const had = all - unlisted;
-  const reportLoss = (now: string, before: number): NodeFinding => ({
+  const buildWalletShrunkFinding = (now: string, before: number): NodeFinding => ({
     level: 'fail',
     text: `${node}: the wallet has ${now}, and the newest set, ${set}, has ${before}`,
     remedy: 'Find out what happened to its wallet.dat; then restore the keys.',
   });
-  if (keys < had) return [reportLoss(`${formatCount(keys, 'private key')}`, had)];
+  if (keys < had) return [buildWalletShrunkFinding(`${formatCount(keys, 'private key')}`, had)];
   const fresh = addresses - had - watchOnly - scripts;
-  if (fresh < 0) return [reportLoss(`${formatCount(addresses, 'address', 'addresses')}`, addresses - fresh)];
+  if (fresh < 0)
+    return [buildWalletShrunkFinding(`${formatCount(addresses, 'address', 'addresses')}`, addresses - fresh)];
   if (fresh === 0) return [];
   const remedy = `Run \`ledgerhold backup --node ${node}\`, and lower \`every\`.`;
   return [{ level: 'warn', text: `${node}: addresses that the newest set, ${set}, does not have: ${fresh}`, remedy }];

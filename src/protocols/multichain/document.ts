@@ -93,7 +93,7 @@ export const KEY_COUNT = 'private-keys';
  * Counts the addresses owned by a copied wallet. The counter's scope is the digest of the address list, as by
  * `sort | sha256sum`, so it is only compared with counters for the same addresses.
  */
-export const buildCopiedKeysCounter = (addresses: readonly string[], source: string): Counter => ({
+export const buildKeyCountScopedByAddresses = (addresses: readonly string[], source: string): Counter => ({
   name: KEY_COUNT,
   unit: 'offset',
   value: String(addresses.length),
@@ -122,7 +122,7 @@ export function toKeysReading({
     counters: [
       { name: 'height', unit: 'block', value: String(lastBlock.height), source: 'getlastblockinfo' },
       { name: KEY_COUNT, unit: 'offset', value: String(keys.length), source: 'dumpprivkey' },
-      ...(copied.length === 0 ? [] : [buildCopiedKeysCounter(copied, 'dumpprivkey')]),
+      ...(copied.length === 0 ? [] : [buildKeyCountScopedByAddresses(copied, 'dumpprivkey')]),
     ],
   };
 }

@@ -19,14 +19,14 @@ interface GatedNode {
   readonly state?: { readonly gate?: Gate | undefined } | undefined;
 }
 
-export const getGate = ({ gate, state }: GatedNode): Gate | undefined => state?.gate ?? gate;
+export const getGateConfig = ({ gate, state }: GatedNode): Gate | undefined => state?.gate ?? gate;
 
 /** Applies to both `gate.close` and `gate.open`. */
 const GATE_TIMEOUT_SECONDS = 300;
 
 /** Keeps users out during a restore, because balances are wrong until the node has rescanned the chain for all keys. */
-export function createRestoreGate(node: GatedNode): StoppableService | undefined {
-  const gate = getGate(node);
+export function createGateCloseOpenControls(node: GatedNode): StoppableService | undefined {
+  const gate = getGateConfig(node);
   return (
     gate && {
       stop: (ports) => ports.run(gate.close, GATE_TIMEOUT_SECONDS),

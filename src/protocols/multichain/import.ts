@@ -2,7 +2,7 @@ import { formatCount } from '../../core/format-count.ts';
 import type { KeysDocument } from './document.ts';
 import { ImportIncomplete } from './errors.ts';
 import type { WalletRpc } from './rpc.ts';
-import { type ListedAddress, listAddresses, splitIntoGroups } from './wallet.ts';
+import { type ListedAddress, listOwnedAndWatchedAddresses, splitIntoGroups } from './wallet.ts';
 
 /** The keys and addresses to import into a wallet. */
 export type Wallet = Pick<KeysDocument, 'keys' | 'watchOnly' | 'scripts'>;
@@ -26,11 +26,11 @@ const IMPORT_BATCH_SIZE = 500;
  * them. Rejects with `ImportIncomplete`, or an error of `rpc`; a rerun resumes. The timeout of `rpc` must cover a
  * rescan.
  */
-export async function importWallet(name: string, rpc: WalletRpc, wallet: Wallet): Promise<Imported> {
-  const before = await listAddresses(rpc);
-  const others = await importWatched(rpc, wallet, before);
-  const keys = await importKeys(rpc, wallet, before);
-  const after = await ensureRescanned(name, rpc);
+export async function importMissingEntriesAndRescan(name: string, rpc: WalletRpc, wallet: Wallet): Promise<Imported> {
+  const before = await listOwnedAndWatchedAddresses(rpc);
+  const others = await importMissingWatchOnlyAndMultisig(rpc, wallet, before);
+  const keys = await importMissingKeysWithRescan(rpc, wallet, before);
+  const after = await rescanIfNeededAndListAddresses(name, rpc);
   assertImportComplete(name, wallet, after);
   return { keys, others, size: after.size };
 }
@@ -38,22 +38,25 @@ export async function importWallet(name: string, rpc: WalletRpc, wallet: Wallet)
 type Watched = Pick<Wallet['scripts'][number], 'address' | 'multisig'>;
 
 /** A node that only watches a multisig address cannot sign for it. */
-const isMissing = ({ address, multisig }: Watched, existing: ReadonlyMap<string, ListedAddress>): boolean =>
-  multisig === undefined ? !existing.has(address) : existing.get(address)?.hex === undefined;
+const isAddressOrMultisigScriptMissing = (
+  { address, multisig }: Watched,
+  existing: ReadonlyMap<string, ListedAddress>,
+): boolean => (multisig === undefined ? !existing.has(address) : existing.get(address)?.hex === undefined);
 
 /** Imports watch-only and multisig addresses without a rescan. One rescan for all addresses follows later. */
-async function importWatched(
+async function importMissingWatchOnlyAndMultisig(
   rpc: WalletRpc,
   { watchOnly, scripts }: Wallet,
   existing: ReadonlyMap<string, ListedAddress>,
 ): Promise<number> {
-  const missing = <T extends Watched>(all: readonly T[]) => all.filter((each) => isMissing(each, existing));
+  const missing = <T extends Watched>(all: readonly T[]) =>
+    all.filter((each) => isAddressOrMultisigScriptMissing(each, existing));
   const multisigs = missing(scripts);
   for (const { multisig } of multisigs) {
     if (multisig !== undefined) await rpc.callOnce('addmultisigaddress', [multisig.signatures, multisig.keys]);
   }
   const plain = [...missing(watchOnly), ...multisigs.filter(({ multisig }) => multisig === undefined)];
-  for (const [label, group] of groupByLabel(plain)) {
+  for (const [label, group] of splitIntoBatchesByLabel(plain)) {
     const addresses = group.map(({ address }) => address);
     await rpc.callOnce('importaddress', [addresses, label, false]);
   }
@@ -61,13 +64,13 @@ async function importWatched(
 }
 
 /** Only the last batch triggers a rescan, which also covers everything imported before it. */
-async function importKeys(
+async function importMissingKeysWithRescan(
   rpc: WalletRpc,
   { keys }: Wallet,
   existing: ReadonlyMap<string, ListedAddress>,
 ): Promise<number> {
   const missing = keys.filter(({ address }) => existing.get(address)?.ismine !== true);
-  const groups = groupByLabel(missing);
+  const groups = splitIntoBatchesByLabel(missing);
   for (const [at, [label, group]] of groups.entries()) {
     const isLast = at === groups.length - 1;
     await rpc.callOnce('importprivkey', [group.map(({ key }) => key), label, isLast]);
@@ -76,7 +79,9 @@ async function importKeys(
 }
 
 /** Splits entries into batches that share a label, because one import call takes only one label. */
-const groupByLabel = <T extends { readonly label?: string | undefined }>(all: readonly T[]): [string, T[]][] =>
+const splitIntoBatchesByLabel = <T extends { readonly label?: string | undefined }>(
+  all: readonly T[],
+): [string, T[]][] =>
   [...Map.groupBy(all, ({ label = '' }) => label)].flatMap(([label, group]) =>
     splitIntoGroups(group, IMPORT_BATCH_SIZE).map((some): [string, T[]] => [label, some]),
   );
@@ -85,10 +90,13 @@ const groupByLabel = <T extends { readonly label?: string | undefined }>(all: re
  * Rescans the chain if any address still needs it, and returns the wallet's addresses. Re-importing known keys, as
  * after an interruption, does not trigger a rescan, but re-importing a known address does.
  */
-async function ensureRescanned(name: string, rpc: WalletRpc): Promise<ReadonlyMap<string, ListedAddress>> {
-  const [first] = listUnsynchronized(await listAddresses(rpc));
+async function rescanIfNeededAndListAddresses(
+  name: string,
+  rpc: WalletRpc,
+): Promise<ReadonlyMap<string, ListedAddress>> {
+  const [first] = listUnsynchronized(await listOwnedAndWatchedAddresses(rpc));
   if (first !== undefined) await rpc.callOnce('importaddress', [[first.address], first.account ?? '', true]);
-  const listed = await listAddresses(rpc);
+  const listed = await listOwnedAndWatchedAddresses(rpc);
   const remaining = listUnsynchronized(listed).length;
   if (remaining > 0)
     throw new ImportIncomplete(name, `has not read the chain for ${formatCount(remaining, 'address', 'addresses')}`);
@@ -108,7 +116,7 @@ function assertImportComplete(
 ) {
   const lost = [
     ...keys.filter(({ address }) => after.get(address)?.ismine !== true),
-    ...[...watchOnly, ...scripts].filter((each) => isMissing(each, after)),
+    ...[...watchOnly, ...scripts].filter((each) => isAddressOrMultisigScriptMissing(each, after)),
   ];
   const [first] = lost;
   if (first !== undefined)

@@ -1,11 +1,11 @@
 import type { Fetched } from '../fetched.ts';
 import { captureKeys } from './capture-keys.ts';
 import { parseKeysDocument } from './document.ts';
-import { getKeysCaptureSource } from './on-aws.ts';
+import { getKeysAwsCaptureSource } from './on-aws.ts';
 import { preflightRestore } from './restore/preflight.ts';
 import { restoreKeys } from './restore/restore-keys.ts';
 import type { MultiChainNode } from './schema.ts';
-import { getCopiedAddresses } from './state/copied-wallet.ts';
+import { getCachedWalletAddresses } from './state/copied-wallet.ts';
 
 /** The wallet's keys, read over JSON-RPC while the node runs. */
 export function createKeysComponent(node: MultiChainNode): Fetched {
@@ -14,8 +14,8 @@ export function createKeysComponent(node: MultiChainNode): Fetched {
     component: 'keys',
     source,
     call: `dumpprivkey for every address of ${node.blockchain} at ${node.rpc}`,
-    onAws: getKeysCaptureSource(node),
-    capture: (ports) => captureKeys(node, ports, getCopiedAddresses(node)),
+    onAws: getKeysAwsCaptureSource(node),
+    capture: (ports) => captureKeys(node, ports, getCachedWalletAddresses(node)),
     preflight: async (bytes, ports) => (await preflightRestore(node, parseKeysDocument(bytes), ports)).warnings,
     restoreIntoNode: (bytes, ports) => restoreKeys(node, bytes, ports),
   };

@@ -3,16 +3,16 @@ import { walletCheck, walletFolderCheck } from './checks.ts';
 import { isUnencryptedRemoteUrl } from './endpoint.ts';
 import { multichainFence } from './fence/fence.ts';
 import { multichainCommands, standbyChecks } from './fence/standby.ts';
-import { createRestoreGate } from './gate.ts';
+import { createGateCloseOpenControls } from './gate.ts';
 import { miningCheck, peersCheck } from './health/network-checks.ts';
 import { omitUncapturable } from './health/omissions.ts';
 import { listSetRisks } from './health/risks.ts';
 import { createKeysComponent } from './keys.ts';
 import { multichain } from './multichain.ts';
 import { explainKeysNotOnAws, multichainOnAws } from './on-aws.ts';
-import { listFileSteps } from './restore/file-steps.ts';
+import { listManualStepsForRestoredFile } from './restore/file-steps.ts';
 import { MultiChainNode } from './schema.ts';
-import { listStateComponents, stateChecks } from './state/state.ts';
+import { listDataFolderComponentIfConfigured, stateChecks } from './state/state.ts';
 import { listWalletFileComponents } from './wallet-files.ts';
 
 export const multichainLedger: SetLedger<MultiChainNode> = {
@@ -21,16 +21,20 @@ export const multichainLedger: SetLedger<MultiChainNode> = {
   protocol: multichain,
   node: MultiChainNode,
   example: 'multichain',
-  fetched: (node) => [...listStateComponents(node), createKeysComponent(node), ...listWalletFileComponents(node)],
+  fetched: (node) => [
+    ...listDataFolderComponentIfConfigured(node),
+    createKeysComponent(node),
+    ...listWalletFileComponents(node),
+  ],
   warnings: ({ name, rpc }) =>
     isUnencryptedRemoteUrl(rpc) ? [`${name}: its private keys travel unencrypted to ${rpc}: ${TUNNEL}`] : [],
   checks: [walletCheck, walletFolderCheck, peersCheck, miningCheck, ...stateChecks, ...standbyChecks],
   omitUncapturable,
   listSetRisks,
-  listFileSteps,
+  listFileSteps: listManualStepsForRestoredFile,
   commands: multichainCommands,
   fence: multichainFence,
-  gate: createRestoreGate,
+  gate: createGateCloseOpenControls,
   // One secret for the JSON-RPC password, and one for the copy of the keys.
   secretsOnAws: 2,
   onAws: multichainOnAws,
@@ -39,7 +43,9 @@ export const multichainLedger: SetLedger<MultiChainNode> = {
 
 /** Components that are read from the node's own disk cannot be captured on AWS. Undefined if there are none. */
 function explainFilesNotOnAws(node: MultiChainNode): string | undefined {
-  const files = [...listStateComponents(node), ...listWalletFileComponents(node)].map(({ component }) => component);
+  const files = [...listDataFolderComponentIfConfigured(node), ...listWalletFileComponents(node)].map(
+    ({ component }) => component,
+  );
   return files.length === 0 ? undefined : `only the node’s own machine can capture ${files.join(' and ')}`;
 }
 

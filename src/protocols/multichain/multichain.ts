@@ -1,5 +1,5 @@
 import type { Protocol } from '../protocol.ts';
-import { tryReadPositions, WrongDatabase } from '../tables.ts';
+import { convertPositionErrorsToResult, WrongDatabase } from '../tables.ts';
 import { KEY_COUNT, KEYS_CONTENT, parseKeysReading } from './document.ts';
 import { multichainOrdering } from './ordering.ts';
 import { WALLET_FILE_READINGS } from './wallet-file-formats.ts';
@@ -19,7 +19,7 @@ export const multichain: Protocol = {
   positions: {
     queries: [],
     read: (role) =>
-      tryReadPositions(() => {
+      convertPositionErrorsToResult(() => {
         throw new WrongDatabase(`MultiChain keeps its ${role} in no database`);
       }),
   },

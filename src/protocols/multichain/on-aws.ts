@@ -19,7 +19,7 @@ export const multichainOnAws: LedgerOnAws = {
   },
 };
 
-export function getKeysCaptureSource(node: MultiChainNode): CaptureSource {
+export function getKeysAwsCaptureSource(node: MultiChainNode): CaptureSource {
   const { blockchain, rpc, auth, vpc } = node;
   const { secretsManager: password } = auth.password;
   if (password === undefined || explainKeysNotOnAws(node) !== undefined) {

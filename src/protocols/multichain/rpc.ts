@@ -19,7 +19,7 @@ export interface WalletRpc {
     method: string,
     params: readonly (readonly unknown[])[],
     schema: Schema,
-    read: (result: z.infer<Schema>, at: number) => Value,
+    parseResultOrThrow: (result: z.infer<Schema>, at: number) => Value,
     batch?: number,
   ): Promise<Value[]>;
   /** Makes a call without retries and ignores its result. Success does not guarantee a change, so check afterwards. */
@@ -73,12 +73,18 @@ export async function createWalletRpc(
   const buildCall = (method: string, params: readonly unknown[]) => ({ method, params, chain_name: blockchain });
 
   /** A batch that is rejected as too large is split in halves, down to single calls, which report their own errors. */
-  async function sendBatch(method: string, params: readonly (readonly unknown[])[]): Promise<unknown[]> {
+  async function sendBatchSplittingIfTooLarge(
+    method: string,
+    params: readonly (readonly unknown[])[],
+  ): Promise<unknown[]> {
     const calls = params.map((each) => buildCall(method, each));
     const batch = await withNetworkRetry(systemRetryTiming, signal, () => send(calls, signal));
     if (batch.kind === 'answers') return batch.outcomes.map((outcome) => unwrapResult(method, outcome));
     const half = Math.ceil(params.length / 2);
-    return [...(await sendBatch(method, params.slice(0, half))), ...(await sendBatch(method, params.slice(half)))];
+    return [
+      ...(await sendBatchSplittingIfTooLarge(method, params.slice(0, half))),
+      ...(await sendBatchSplittingIfTooLarge(method, params.slice(half))),
+    ];
   }
 
   function unwrapResult(method: string, outcome: RpcOutcome | undefined): unknown {
@@ -94,7 +100,11 @@ export async function createWalletRpc(
     return new WalletCallFailed(name, method, `${code} ${message}`);
   }
 
-  function read<Schema extends z.ZodType>(method: string, schema: Schema, result: unknown): z.infer<Schema> {
+  function parseResultOrThrow<Schema extends z.ZodType>(
+    method: string,
+    schema: Schema,
+    result: unknown,
+  ): z.infer<Schema> {
     const parsed = schema.safeParse(result);
     if (parsed.success) return parsed.data;
     const [issue] = parsed.error.issues;
@@ -106,20 +116,20 @@ export async function createWalletRpc(
 
   return {
     call: async (method, params, schema) => {
-      const [result] = await sendBatch(method, [params]);
-      return read(method, schema, result);
+      const [result] = await sendBatchSplittingIfTooLarge(method, [params]);
+      return parseResultOrThrow(method, schema, result);
     },
     callOnce: async (method, params) => {
       const batch = await send([buildCall(method, params)], signal);
       if (batch.kind === 'answers') unwrapResult(method, batch.outcomes[0]);
     },
-    callBatched: async (method, params, schema, take, batch = DEFAULT_BATCH_SIZE) => {
+    callBatched: async (method, params, schema, mapResult, batch = DEFAULT_BATCH_SIZE) => {
       const limit = pLimit(RPC_CONCURRENCY);
       const starts = params.flatMap((_, at) => (at % batch === 0 ? [at] : []));
       const batches = starts.map((start) =>
         limit(async () => {
-          const results = await sendBatch(method, params.slice(start, start + batch));
-          return results.map((result, at) => take(read(method, schema, result), start + at));
+          const results = await sendBatchSplittingIfTooLarge(method, params.slice(start, start + batch));
+          return results.map((result, at) => mapResult(parseResultOrThrow(method, schema, result), start + at));
         }),
       );
       try {

@@ -3,7 +3,7 @@ import { KeysDocument } from './document.ts';
 import { ignoreRefusedCall, type WalletRpc } from './rpc.ts';
 import { listAllPages } from './wallet.ts';
 
-type Entities = Pick<KeysDocument, 'streams' | 'assets'>;
+type StreamsAndAssets = Pick<KeysDocument, 'streams' | 'assets'>;
 
 /** A stream or an asset. `id` is the transaction that created it; `name` falls back to the id. */
 export interface Subscription {
@@ -12,7 +12,7 @@ export interface Subscription {
 }
 
 /** All streams and assets that a node knows. */
-async function listEntities(rpc: WalletRpc): Promise<Entities> {
+async function listStreamsAndAssets(rpc: WalletRpc): Promise<StreamsAndAssets> {
   const { streams, assets } = KeysDocument.shape;
   return {
     streams: await listAllPages(rpc, 'liststreams', streams.element),
@@ -22,14 +22,15 @@ async function listEntities(rpc: WalletRpc): Promise<Entities> {
 
 const isSubscribed = (each: Readonly<Record<string, unknown>>): boolean => each['subscribed'] === true;
 
-const selectSubscribed = ({ streams, assets }: Entities): Entities => ({
+const selectSubscribed = ({ streams, assets }: StreamsAndAssets): StreamsAndAssets => ({
   streams: streams.filter(isSubscribed),
   assets: assets.filter(isSubscribed),
 });
 
-export const readSubscribed = async (rpc: WalletRpc): Promise<Entities> => selectSubscribed(await listEntities(rpc));
+export const listSubscribedStreamsAndAssets = async (rpc: WalletRpc): Promise<StreamsAndAssets> =>
+  selectSubscribed(await listStreamsAndAssets(rpc));
 
-const flatten = ({ streams, assets }: Entities): Subscription[] => [
+const toSubscriptionList = ({ streams, assets }: StreamsAndAssets): Subscription[] => [
   ...streams.map(({ createtxid: id, name }) => ({ id, name: name ?? id })),
   ...assets.flatMap(({ issuetxid: id, name }) => (typeof id === 'string' ? [{ id, name: name ?? id }] : [])),
 ];
@@ -41,16 +42,22 @@ export interface MissingSubscriptions {
   readonly unknown: readonly Subscription[];
 }
 
-export async function findMissingSubscriptions(rpc: WalletRpc, wanted: Entities): Promise<MissingSubscriptions> {
-  const entities = await listEntities(rpc);
-  const all = new Set(flatten(entities).map(({ id }) => id));
-  const subscribed = new Set(flatten(selectSubscribed(entities)).map(({ id }) => id));
-  const missing = flatten(wanted).filter(({ id }) => !subscribed.has(id));
+export async function findMissingSubscriptions(
+  rpc: WalletRpc,
+  wanted: StreamsAndAssets,
+): Promise<MissingSubscriptions> {
+  const entities = await listStreamsAndAssets(rpc);
+  const all = new Set(toSubscriptionList(entities).map(({ id }) => id));
+  const subscribed = new Set(toSubscriptionList(selectSubscribed(entities)).map(({ id }) => id));
+  const missing = toSubscriptionList(wanted).filter(({ id }) => !subscribed.has(id));
   return { known: missing.filter(({ id }) => all.has(id)), unknown: missing.filter(({ id }) => !all.has(id)) };
 }
 
 /** Subscribes to the wanted streams and assets that the node knows. Resolves to those that were missing before. */
-export async function addSubscriptions(rpc: WalletRpc, wanted: Entities): Promise<MissingSubscriptions> {
+export async function subscribeToKnownMissingEntities(
+  rpc: WalletRpc,
+  wanted: StreamsAndAssets,
+): Promise<MissingSubscriptions> {
   const missing = await findMissingSubscriptions(rpc, wanted);
   if (missing.known.length > 0) await rpc.callOnce('subscribe', [missing.known.map(({ id }) => id)]);
   return missing;
@@ -59,7 +66,7 @@ export async function addSubscriptions(rpc: WalletRpc, wanted: Entities): Promis
 /** Limits the names in a message, because with `autosubscribe` there can be thousands. */
 const MAX_NAMES = 10;
 
-export const joinNames = (all: readonly Pick<Subscription, 'name'>[]): string =>
+export const joinFirstTenNames = (all: readonly Pick<Subscription, 'name'>[]): string =>
   [...all.slice(0, MAX_NAMES).map(({ name }) => name), ...(all.length > MAX_NAMES ? ['…'] : [])].join(', ');
 
 const Item = z.looseObject({ offchain: z.boolean().default(false), available: z.boolean().default(true) });
@@ -74,7 +81,7 @@ export interface OffChainStream extends Subscription {
 
 /** The subscribed streams that have off-chain items among their newest ones. */
 export async function findOffChainStreams(rpc: WalletRpc): Promise<OffChainStream[]> {
-  const streams = flatten({ streams: (await readSubscribed(rpc)).streams, assets: [] });
+  const streams = toSubscriptionList({ streams: (await listSubscribedStreamsAndAssets(rpc)).streams, assets: [] });
   const found: OffChainStream[] = [];
   for (const stream of streams) {
     const items = await ignoreRefusedCall(

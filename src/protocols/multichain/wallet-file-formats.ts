@@ -1,7 +1,7 @@
 import type { Counter, Reading } from '../../core/sets/positions.ts';
 import type { ContentReader } from '../protocol.ts';
 import { STATE_READINGS } from './state/reading.ts';
-import { readWalletSize } from './state/wallet-dat.ts';
+import { readUsedByteCount } from './state/wallet-dat.ts';
 
 /** `Artifact.content` of the wallet files that a node exports. */
 export const WALLET_FILE_CONTENT = 'multichain-wallet-dat';
@@ -41,7 +41,7 @@ const BERKELEY_DB_MAGIC = 0x053162;
 
 function isCompleteWallet(bytes: Buffer): boolean {
   if (bytes.length < 512) return false;
-  const size = readWalletSize(bytes);
+  const size = readUsedByteCount(bytes);
   if (size !== undefined) return size === bytes.length;
   return bytes.readUInt32LE(12) === BERKELEY_DB_MAGIC && bytes.length % bytes.readUInt32LE(20) === 0;
 }

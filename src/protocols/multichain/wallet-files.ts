@@ -3,13 +3,13 @@ import { lstat, mkdtemp, open, readdir, readFile, rm, symlink } from 'node:fs/pr
 import { join } from 'node:path';
 import { toInstant } from '../../core/names.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
-import { describeFileError } from '../../io/file-errors.ts';
+import { getFileErrorCodeOrFallback } from '../../io/file-errors.ts';
 import type { Fetched, FetchPorts, NodePorts } from '../fetched.ts';
 import { WalletCallFailed, WalletDamaged, WalletNotWritten } from './errors.ts';
 import { createWalletRpc } from './rpc.ts';
 import type { MultiChainNode } from './schema.ts';
 import { WALLET_DUMP_CONTENT, WALLET_FILE_CONTENT, WALLET_FILE_READINGS } from './wallet-file-formats.ts';
-import { readWalletInfo, withUnlockedWallet } from './wallet-lock.ts';
+import { readWalletInfoUnlessDamaged, withUnlockedWallet } from './wallet-lock.ts';
 
 interface WalletFile {
   readonly component: string;
@@ -46,7 +46,7 @@ function createWalletFileComponent(file: WalletFile, node: MultiChainNode, folde
 const MEMORY_FILE_SYSTEMS = new Set([0x01021994, 0x858458f6]);
 
 /** False if the folder cannot be inspected, for example because it is missing: it is then not known to be in memory. */
-export function isInMemory(folder: string): boolean {
+export function isOnMemoryFileSystem(folder: string): boolean {
   try {
     return MEMORY_FILE_SYSTEMS.has(statfsSync(folder).type);
   } catch {
@@ -59,16 +59,20 @@ export function isInMemory(folder: string): boolean {
  * probe is `dumpwallet` through a link to /dev/null, which writes no key. `backupwallet` is unsafe here: if the node
  * cannot see the folder, as in a container, it succeeds and leaves the wallet in a file with the folder's name.
  */
-export async function assertFolderShared(node: MultiChainNode, folder: string, ports: NodePorts): Promise<void> {
+export async function assertNodeCanWriteToFolder(
+  node: MultiChainNode,
+  folder: string,
+  ports: NodePorts,
+): Promise<void> {
   const rpc = await createWalletRpc(node, ports);
   const probe = await mkdtemp(join(folder, 'ledgerhold-probe-')).catch((error: unknown) => {
-    throw new WalletNotWritten(node.name, folder, describeFileError(error));
+    throw new WalletNotWritten(node.name, folder, getFileErrorCodeOrFallback(error));
   });
   try {
     await symlink('/dev/null', join(probe, 'null'));
     await withUnlockedWallet(node, rpc, ports, async () => {
       // The damage of an encrypted wallet may show only after its first unlock.
-      if ((await readWalletInfo(rpc)) === undefined) throw new WalletDamaged(node.name);
+      if ((await readWalletInfoUnlessDamaged(rpc)) === undefined) throw new WalletDamaged(node.name);
       await rpc.callOnce('dumpwallet', [join(probe, 'null')]);
     });
   } catch (error) {
@@ -88,18 +92,20 @@ async function captureWalletFile(
   const startedAt = toInstant(ports.now());
   const rpc = await createWalletRpc(node, ports);
   const createWriteError = (why: string) => new WalletNotWritten(node.name, folder, why);
-  if (method === 'backupwallet') await assertFolderShared(node, folder, ports);
+  if (method === 'backupwallet') await assertNodeCanWriteToFolder(node, folder, ports);
   // The folder is private to this user, which the node also runs as.
-  const tempFolder = await createTempFolder(folder, `ledgerhold-${node.name}-${component}-`).catch((error: unknown) => {
-    throw createWriteError(describeFileError(error));
-  });
+  const tempFolder = await shredLeftoversAndCreateTempFolder(folder, `ledgerhold-${node.name}-${component}-`).catch(
+    (error: unknown) => {
+      throw createWriteError(getFileErrorCodeOrFallback(error));
+    },
+  );
   try {
     const path = join(tempFolder, 'wallet');
     await withUnlockedWallet(node, rpc, ports, () => rpc.callOnce(method, [path])).catch((error: unknown) => {
       throw error instanceof WalletCallFailed ? createWriteError(error.message) : error;
     });
     const bytes = await readFile(path).catch((error: unknown) => {
-      throw createWriteError(describeFileError(error));
+      throw createWriteError(getFileErrorCodeOrFallback(error));
     });
     try {
       const reading = WALLET_FILE_READINGS[content]?.(bytes) ?? { status: 'unknown', reason: 'its form is not known' };
@@ -115,7 +121,7 @@ async function captureWalletFile(
 }
 
 /** First erases folders with this prefix that a killed run left behind, because they contain private keys. */
-async function createTempFolder(parent: string, prefix: string): Promise<string> {
+async function shredLeftoversAndCreateTempFolder(parent: string, prefix: string): Promise<string> {
   const leftovers = (await readdir(parent)).filter((name) => name.startsWith(prefix));
   for (const name of leftovers) await shredPath(join(parent, name));
   return await mkdtemp(join(parent, prefix));

@@ -25,7 +25,7 @@ export async function ignoreDamagedWalletError<T>(call: Promise<T>): Promise<T |
 }
 
 /** Undefined for a damaged wallet. */
-export const readWalletInfo = (rpc: WalletRpc): Promise<WalletInfo | undefined> =>
+export const readWalletInfoUnlessDamaged = (rpc: WalletRpc): Promise<WalletInfo | undefined> =>
   ignoreDamagedWalletError(rpc.call('getwalletinfo', [], WalletInfo));
 
 export const isEncrypted = (info: WalletInfo | undefined): boolean => info?.unlocked_until !== undefined;
@@ -35,7 +35,7 @@ export const isLocked = (info: WalletInfo | undefined): boolean => info?.unlocke
 
 /** A damaged wallet returns no info, so it is probed with `dumpprivkey`, which checks the lock before the address. */
 async function needsUnlock(rpc: WalletRpc): Promise<boolean> {
-  const info = await readWalletInfo(rpc);
+  const info = await readWalletInfoUnlessDamaged(rpc);
   if (info !== undefined) return isLocked(info);
   try {
     await rpc.call('dumpprivkey', ['no-address'], z.string());

@@ -54,7 +54,7 @@ export async function listAllPages<Form extends z.ZodType>(
  * Lists every address that the wallet owns or watches; one created during the listing may be missing. Omits addresses
  * that `wallet.dat` has lost, which the node still lists but rejects queries about.
  */
-export async function listAddresses(rpc: WalletRpc): Promise<ReadonlyMap<string, ListedAddress>> {
+export async function listOwnedAndWatchedAddresses(rpc: WalletRpc): Promise<ReadonlyMap<string, ListedAddress>> {
   const listed = await listAllPages(rpc, 'listaddresses', ListedAddress);
   return new Map(listed.filter(({ ismine, iswatchonly }) => ismine || iswatchonly).map((each) => [each.address, each]));
 }
@@ -73,18 +73,18 @@ type Wallet = Pick<KeysDocument, 'keys' | 'watchOnly' | 'scripts'>;
  * `copied` lists the addresses owned by a copy of the wallet; their keys are marked. Rejects with `KeyOfOtherAddress`,
  * `NoPrivateKeys`, `WalletChanging` or `CopiedKeyMissing`.
  */
-export async function readWallet(
+export async function exportKeysAndAddresses(
   node: string,
   rpc: WalletRpc,
   form: AddressFormat,
-  copied: readonly string[] = [],
+  copiedAddresses: readonly string[] = [],
 ): Promise<Wallet> {
   const keys = new Map<string, string>();
-  const listMissingKeys = async () => {
-    const listed = [...(await listAddresses(rpc)).values()];
+  const listAddressesAndUnexportedKeys = async () => {
+    const listed = [...(await listOwnedAndWatchedAddresses(rpc)).values()];
     return { listed, missing: listed.filter((each) => isOwnKey(each) && !keys.has(each.address)) };
   };
-  let { listed, missing } = await listMissingKeys();
+  let { listed, missing } = await listAddressesAndUnexportedKeys();
   for (let round = 0; round < MAX_READ_ROUNDS; round += 1) {
     const params = missing.map(({ address }) => [address]);
     await rpc.callBatched('dumpprivkey', params, z.string(), (key, at) => {
@@ -93,9 +93,15 @@ export async function readWallet(
       keys.set(address, key);
     });
     if (keys.size === 0) throw await createNoPrivateKeysError(node, rpc);
-    ({ listed, missing } = await listMissingKeys());
+    ({ listed, missing } = await listAddressesAndUnexportedKeys());
     if (missing.length === 0)
-      return addCopiedKeys(node, rpc, form, classifyAddresses(node, listed, keys, form), copied);
+      return fetchAndMarkCopiedWalletKeys(
+        node,
+        rpc,
+        form,
+        sortIntoKeysWatchOnlyAndScripts(node, listed, keys, form),
+        copiedAddresses,
+      );
   }
   throw new WalletChanging(node);
 }
@@ -103,16 +109,16 @@ export async function readWallet(
 /**
  * Marks the keys of the `copied` addresses, and fetches those that the node does not list, such as change addresses.
  */
-async function addCopiedKeys(
+async function fetchAndMarkCopiedWalletKeys(
   node: string,
   rpc: WalletRpc,
   form: AddressFormat,
   wallet: Wallet,
-  copied: readonly string[],
+  copiedAddresses: readonly string[],
 ): Promise<Wallet> {
-  const copiedSet = new Set(copied);
+  const copiedSet = new Set(copiedAddresses);
   const listed = new Set(wallet.keys.map(({ address }) => address));
-  const unlisted = copied.filter((address) => !listed.has(address));
+  const unlisted = copiedAddresses.filter((address) => !listed.has(address));
   const params = unlisted.map((address) => [address]);
   const texts = await rpc
     .callBatched('dumpprivkey', params, z.string(), (key) => key)
@@ -149,7 +155,7 @@ export async function readUnlistedKeys(
 
 const isOwnKey = ({ ismine, isscript }: ListedAddress): boolean => ismine && !isscript;
 
-function classifyAddresses(
+function sortIntoKeysWatchOnlyAndScripts(
   node: string,
   listed: readonly ListedAddress[],
   keys: ReadonlyMap<string, string>,
@@ -172,7 +178,7 @@ function classifyAddresses(
 const ADDRESSES_PER_CALL = 500;
 
 /** Calls `method` for the addresses in groups, and returns one result per group. */
-export async function queryAddresses<Form extends z.ZodType>(
+export async function callRpcForAddressGroups<Form extends z.ZodType>(
   rpc: WalletRpc,
   method: 'getmultibalances' | 'listpermissions',
   addresses: readonly string[],
@@ -192,7 +198,12 @@ const BalanceResponse = z
 
 /** Returns the balances by address, omitting addresses that have none. */
 export async function readBalances(rpc: WalletRpc, addresses: readonly string[]): Promise<Record<string, Balance>> {
-  const responses = await queryAddresses(rpc, 'getmultibalances', addresses, z.record(z.string(), BalanceResponse));
+  const responses = await callRpcForAddressGroups(
+    rpc,
+    'getmultibalances',
+    addresses,
+    z.record(z.string(), BalanceResponse),
+  );
   const all = responses.flatMap((response) => Object.entries(response));
   return Object.fromEntries(all.filter(([address, balance]) => address !== 'total' && balance.length > 0));
 }

@@ -1,7 +1,7 @@
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { CaptureSource } from '../../core/snapshots/capture-sources.ts';
 import type { Fetched, FetchPorts } from '../fetched.ts';
-import { getIdentitiesSource, createIdentitiesComponent as ofValidator } from '../splice/captures.ts';
+import { getIdentitiesApiUnlessKeptElsewhere, createIdentitiesComponent as ofValidator } from '../splice/captures.ts';
 import { captureSvIdentities, getSvIdentitiesEndpoint } from './identities.ts';
 import { type SvNode, toValidatorNode } from './schema.ts';
 
@@ -15,20 +15,20 @@ export function createSvIdentitiesComponent(node: SvNode): Fetched {
     component: 'identities',
     source: { kind: 'identities', at },
     call: `GET ${at}`,
-    onAws: toSvCaptureSource(validatorComponent.onAws, at),
+    onAws: toSuperValidatorAwsCaptureSource(validatorComponent.onAws, at),
     capture: (ports) => captureNodeIdentities(node, ports),
   };
 }
 
 async function captureNodeIdentities(node: SvNode, ports: FetchPorts): Promise<Captured> {
-  const source = getIdentitiesSource(toValidatorNode(node), ports);
+  const source = getIdentitiesApiUnlessKeptElsewhere(toValidatorNode(node), ports);
   if (source === undefined) throw new Error(`no address is known for the identities of ${node.name}`);
   const registered = node.participant ?? (await ports.readIdentity('participant'));
   return captureSvIdentities({ ...source, registered, scan: node.scan }, ports);
 }
 
 /** Converts a validator's Lambda settings for a super validator, which differs only in the endpoint. */
-function toSvCaptureSource(source: CaptureSource, at: string): CaptureSource {
+function toSuperValidatorAwsCaptureSource(source: CaptureSource, at: string): CaptureSource {
   if (!('identities' in source)) return { elsewhere: { kind: 'identities', at } };
   const { url, auth, participant, scan, private: isPrivate } = source.identities;
   const { clientSecretArn: clientSecret, ...client } = auth;

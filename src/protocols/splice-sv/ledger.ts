@@ -1,6 +1,6 @@
-import { getWriterControls } from '../canton/quiesce.ts';
+import { createQuiesceStopStartControls } from '../canton/quiesce.ts';
 import type { NodeCheck, SetLedger } from '../ledger.ts';
-import { getIdentitiesSource } from '../splice/captures.ts';
+import { getIdentitiesApiUnlessKeptElsewhere } from '../splice/captures.ts';
 import { scanCheck } from '../splice/checks.ts';
 import { spliceLedger } from '../splice/ledger.ts';
 import { listUnavailableFacts } from '../splice/scan.ts';
@@ -16,7 +16,7 @@ const identitiesCheck: NodeCheck<SvNode> = {
   id: 'sv-identities',
   title: 'identities',
   run: async (node, ports) => {
-    const source = getIdentitiesSource(toValidatorNode(node), ports);
+    const source = getIdentitiesApiUnlessKeptElsewhere(toValidatorNode(node), ports);
     if (source === undefined)
       return [{ level: 'ok', text: `${node.name}: ${createSvIdentitiesComponent(node).source.at}` }];
     const { body, id, sequencer, mediator } = await fetchSvIdentities(source, ports);
@@ -33,7 +33,7 @@ export const spliceSvLedger: SetLedger<SvNode> = {
   example: 'splice-sv',
   getIdentity: ({ participant }) => participant,
   fetched: (node) => [createSvIdentitiesComponent(node), ...listCometbftComponents(node)],
-  writers: (node) => getWriterControls({ ...node, protocol: 'canton' }),
+  writers: (node) => createQuiesceStopStartControls({ ...node, protocol: 'canton' }),
   explainWhyUnsupportedOnAws: ({ cometbft, quiesce }) => {
     if (cometbft !== undefined) return 'only a machine with `kubectl` can take a snapshot of CometBFT’s volume';
     return quiesce && 'only a machine of your own can run the commands of `quiesce`';

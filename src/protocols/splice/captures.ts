@@ -1,7 +1,7 @@
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { CaptureSource } from '../../core/snapshots/capture-sources.ts';
 import type { Calls, Fetched, FetchPorts, NodePorts } from '../fetched.ts';
-import { type Login, toAuth } from '../login.ts';
+import { type Login, toAuthWithLazySecret } from '../login.ts';
 import { captureIdentities, getIdentitiesEndpoint, type IdentitiesSource } from './identities.ts';
 import { fetchScanFacts } from './scan.ts';
 import type { SpliceNode } from './schema.ts';
@@ -15,7 +15,7 @@ export function createIdentitiesComponent(node: SpliceNode): Fetched {
     component: 'identities',
     source: { kind: 'identities', at },
     call: isKeptElsewhere ? at : `GET ${at}`,
-    onAws: getIdentitiesCaptureSource(node) ?? {
+    onAws: getIdentitiesAwsCaptureSource(node) ?? {
       elsewhere: { kind: 'identities', at: isKeptElsewhere ? at : identities.url },
     },
     capture: (ports) => captureNodeIdentities(node, ports),
@@ -26,8 +26,8 @@ async function captureNodeIdentities(node: SpliceNode, ports: FetchPorts): Promi
   const participant = node.participant ?? (await ports.readIdentity('participant'));
   const { keptElsewhere } = node.identities;
   if (keptElsewhere !== undefined)
-    return addScanFacts(await ports.recordAbsence({ keptElsewhere }, participant), node, ports);
-  const source = getIdentitiesSource(node, ports);
+    return fetchAndAddScanNotes(await ports.recordAbsence({ keptElsewhere }, participant), node, ports);
+  const source = getIdentitiesApiUnlessKeptElsewhere(node, ports);
   if (source === undefined) throw new Error(`no address is known for the identities of ${node.name}`);
   const captured = await captureIdentities(
     { ...source, registered: participant },
@@ -35,23 +35,27 @@ async function captureNodeIdentities(node: SpliceNode, ports: FetchPorts): Promi
     (bytes, { content }) => ports.store(bytes, { name: '.json', content }),
     (why) => ports.recordAbsence(why, participant),
   );
-  return addScanFacts(captured, node, ports);
+  return fetchAndAddScanNotes(captured, node, ports);
 }
 
 /** Adds facts about the network at the time of the set, if the config has a Scan. */
-async function addScanFacts(captured: Captured, { scan }: SpliceNode, { http, signal }: Calls): Promise<Captured> {
+async function fetchAndAddScanNotes(
+  captured: Captured,
+  { scan }: SpliceNode,
+  { http, signal }: Calls,
+): Promise<Captured> {
   if (scan === undefined) return captured;
   return { ...captured, notes: { ...captured.notes, ...(await fetchScanFacts(scan, http([scan]), signal)) } };
 }
 
 /** Undefined if the identities are kept elsewhere. */
-export function getIdentitiesSource(
+export function getIdentitiesApiUnlessKeptElsewhere(
   { identities, participant }: SpliceNode,
   { secret }: Pick<NodePorts, 'secret'>,
 ): IdentitiesSource | undefined {
   if (identities.keptElsewhere !== undefined) return undefined;
   const { url, auth } = identities;
-  return { url, auth: toAuth(auth, secret), registered: participant };
+  return { url, auth: toAuthWithLazySecret(auth, secret), registered: participant };
 }
 
 /** Lists the URLs that a capture of identities may call: the validator and its token server. */
@@ -65,18 +69,18 @@ export function listAllowedOrigins({ identities }: SpliceNode): string[] {
  * Returns the settings for capturing the identities from a Lambda, or undefined if that is impossible. A Lambda needs
  * HTTPS and a secret in Secrets Manager. It may call private addresses only if the node has a `vpc`.
  */
-function getIdentitiesCaptureSource({ identities, scan, participant, vpc }: SpliceNode): CaptureSource | undefined {
+function getIdentitiesAwsCaptureSource({ identities, scan, participant, vpc }: SpliceNode): CaptureSource | undefined {
   const more = { ...(participant && { participant }), ...(scan && { scan }), ...(vpc && { private: true as const }) };
   const isHttps = (url: string) => url.startsWith('https:');
   if (scan !== undefined && !isHttps(scan)) return undefined;
   const { keptElsewhere } = identities;
   if (keptElsewhere !== undefined) return { keptIdentities: { keptElsewhere, ...more } };
-  const auth = toLambdaAuth(identities.auth);
+  const auth = toLambdaAuthIfSecretHasArn(identities.auth);
   if (auth === undefined || ![identities.url, auth.tokenUrl].every(isHttps)) return undefined;
   return { identities: { url: identities.url, auth, ...more } };
 }
 
-function toLambdaAuth(auth: Login) {
+function toLambdaAuthIfSecretHasArn(auth: Login) {
   if ('unsafe' in auth) return undefined;
   const { tokenUrl, clientId, audience, scope } = auth;
   const { secretsManager: arn } = 'privateKey' in auth ? auth.privateKey : auth.clientSecret;

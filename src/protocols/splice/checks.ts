@@ -1,7 +1,7 @@
 import { formatCount } from '../../core/format-count.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { NodeCheck, NodeFinding } from '../ledger.ts';
-import { createIdentitiesComponent, getIdentitiesSource, listAllowedOrigins } from './captures.ts';
+import { createIdentitiesComponent, getIdentitiesApiUnlessKeptElsewhere, listAllowedOrigins } from './captures.ts';
 import { fetchIdentities } from './identities.ts';
 import { describeSynchronizerChange, fetchScanFacts, listUnavailableFacts } from './scan.ts';
 import type { SpliceNode } from './schema.ts';
@@ -11,7 +11,7 @@ export const identitiesCheck: NodeCheck<SpliceNode> = {
   id: 'identities',
   title: 'identities',
   run: async (node, ports) => {
-    const source = getIdentitiesSource(node, ports);
+    const source = getIdentitiesApiUnlessKeptElsewhere(node, ports);
     if (source === undefined)
       return [{ level: 'ok', text: `${node.name}: ${createIdentitiesComponent(node).source.at}` }];
     const { now, signal } = ports;

@@ -1,7 +1,7 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import { tryParseJson } from '../../core/json.ts';
 import { toInstant } from '../../core/names.ts';
-import { AbsentIdentities, buildAbsenceReading } from '../../core/sets/absent-identities.ts';
+import { AbsentIdentities, buildAbsentIdentitiesReading } from '../../core/sets/absent-identities.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import type { Artifact, Captured } from '../../core/sets/receipts.ts';
 import { sha256 } from '../../io/digest.ts';
@@ -100,7 +100,7 @@ export async function captureIdentities(
   source: IdentitiesSource,
   calls: Calls,
   store: StoreSecret,
-  without: (why: LedgerholdError) => Promise<Captured> = (why) => Promise.reject(why),
+  captureAbsence: (why: LedgerholdError) => Promise<Captured> = (why) => Promise.reject(why),
 ): Promise<Captured> {
   const startedAt = toInstant(calls.now());
   const fetched = await fetchIdentities(source, calls).catch((error: unknown) => {
@@ -108,7 +108,7 @@ export async function captureIdentities(
     if (error instanceof LedgerholdError) return error;
     throw error;
   });
-  if (fetched instanceof LedgerholdError) return without(fetched);
+  if (fetched instanceof LedgerholdError) return captureAbsence(fetched);
   const { body, ...facts } = fetched;
   try {
     const artifact = await store(body, { content: 'splice-identities-json', compress: true });
@@ -142,7 +142,7 @@ export function parseIdentitiesReading(body: Uint8Array): Reading {
 
 /** Parses the placeholder document that a set stores when its identities were not captured. */
 export const parseAbsenceReading = (body: Uint8Array): Reading =>
-  buildAbsenceReading(AbsentIdentities.parse(JSON.parse(Buffer.from(body).toString())));
+  buildAbsentIdentitiesReading(AbsentIdentities.parse(JSON.parse(Buffer.from(body).toString())));
 
 class Unreadable extends Error {}
 

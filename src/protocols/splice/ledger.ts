@@ -1,4 +1,4 @@
-import { getAuthWarning } from '../../io/oauth.ts';
+import { getUnsafeAuthWarning } from '../../io/oauth.ts';
 import type { SetLedger } from '../ledger.ts';
 import { createIdentitiesComponent } from './captures.ts';
 import { identitiesCheck, scanCheck } from './checks.ts';
@@ -16,7 +16,7 @@ export const spliceLedger: SetLedger<SpliceNode> = {
   getIdentity: ({ participant }) => participant,
   fetched: (node) => [createIdentitiesComponent(node)],
   warnings: ({ identities }) => {
-    const warning = identities.keptElsewhere === undefined ? getAuthWarning(identities.auth) : undefined;
+    const warning = identities.keptElsewhere === undefined ? getUnsafeAuthWarning(identities.auth) : undefined;
     return warning === undefined ? [] : [warning];
   },
   checks: [identitiesCheck, scanCheck],

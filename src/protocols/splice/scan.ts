@@ -21,7 +21,7 @@ const Sequencer = z.object({ migrationId: z.int().min(-1), synchronizerSerial: z
 const DsoSequencers = z.object({
   domainSequencers: z.array(z.object({ domainId: z.string().min(1).max(400), sequencers: z.array(Sequencer) })),
 });
-type Listed = z.infer<typeof DsoSequencers>['domainSequencers'];
+type SynchronizerSequencers = z.infer<typeof DsoSequencers>['domainSequencers'];
 
 /**
  * Reads the facts. Rejects only with the reason of `signal`: without Scan, the set is still made, and says that the
@@ -30,8 +30,8 @@ type Listed = z.infer<typeof DsoSequencers>['domainSequencers'];
 export async function fetchScanFacts(scan: string, http: Http, signal?: AbortSignal): Promise<ScanFacts> {
   const base = `${scan.replace(/\/+$/, '')}/api/scan/v0`;
   const [active, listed] = await Promise.all([
-    fetchScanJson(`${base}/active-synchronizer-serial`, ActiveSerial, http, signal),
-    fetchScanJson(`${base}/dso-sequencers`, DsoSequencers, http, signal),
+    fetchScanJsonOrUnavailableText(`${base}/active-synchronizer-serial`, ActiveSerial, http, signal),
+    fetchScanJsonOrUnavailableText(`${base}/dso-sequencers`, DsoSequencers, http, signal),
   ]);
   const serial = typeof active === 'string' ? active : String(active.serial);
   if (typeof listed === 'string') return { serial, logicalSynchronizer: listed, migrationId: listed };
@@ -42,7 +42,7 @@ export async function fetchScanFacts(scan: string, http: Http, signal?: AbortSig
 }
 
 /** The synchronizer whose sequencers have the active serial. Without serials, the only synchronizer. */
-function selectActiveSynchronizer(listed: Listed, serial: number | undefined) {
+function selectActiveSynchronizer(listed: SynchronizerSequencers, serial: number | undefined) {
   const bySerial = listed
     .map(({ domainId, sequencers }) => ({
       domainId,
@@ -53,9 +53,11 @@ function selectActiveSynchronizer(listed: Listed, serial: number | undefined) {
   const migrations = candidates.flatMap(({ sequencers }) => sequencers.map(({ migrationId }) => migrationId));
   const migrationIds = migrations.filter((migrationId) => migrationId !== -1);
   return {
-    logicalSynchronizer: pickSingleValue(candidates.map(({ domainId }) => domainId)),
+    logicalSynchronizer: getOnlyValueOrUnavailableText(candidates.map(({ domainId }) => domainId)),
     migrationId:
-      migrations.length > 0 && migrationIds.length === 0 ? BY_SERIAL : pickSingleValue(migrationIds.map(String)),
+      migrations.length > 0 && migrationIds.length === 0
+        ? BY_SERIAL
+        : getOnlyValueOrUnavailableText(migrationIds.map(String)),
   };
 }
 
@@ -90,13 +92,13 @@ export function describeSynchronizerChange(
 const isFactAvailable = (value: string | undefined): value is string =>
   value !== undefined && !value.startsWith('unavailable: ');
 
-function pickSingleValue(values: readonly string[]): string {
+function getOnlyValueOrUnavailableText(values: readonly string[]): string {
   const [first, ...others] = new Set(values);
   if (first === undefined) return 'unavailable: Scan has none';
   return others.length === 0 ? first : `unavailable: Scan has ${others.length + 1}`;
 }
 
-async function fetchScanJson<T extends z.ZodType>(
+async function fetchScanJsonOrUnavailableText<T extends z.ZodType>(
   url: string,
   schema: T,
   http: Http,

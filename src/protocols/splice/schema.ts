@@ -11,8 +11,9 @@ type IdentitiesConfig =
 const whenObject = {
   when: ({ value }: { readonly value: unknown }) => typeof value === 'object' && value !== null,
 };
-const createRequiredFieldCheck = (name: 'url' | 'auth') => (given: { readonly keptElsewhere?: unknown }) =>
-  given.keptElsewhere !== undefined || name in given;
+const createRequiredUnlessKeptElsewhereCheck =
+  (name: 'url' | 'auth') => (identitiesConfig: { readonly keptElsewhere?: unknown }) =>
+    identitiesConfig.keptElsewhere !== undefined || name in identitiesConfig;
 
 const Identities = z
   .strictObject({
@@ -27,8 +28,8 @@ const Identities = z
       .optional()
       .describe('Where you keep them, such as the ids of their keys in KMS. Then they are not captured'),
   })
-  .refine(createRequiredFieldCheck('url'), { error: 'is missing', path: ['url'], ...whenObject })
-  .refine(createRequiredFieldCheck('auth'), { error: 'is missing', path: ['auth'], ...whenObject })
+  .refine(createRequiredUnlessKeptElsewhereCheck('url'), { error: 'is missing', path: ['url'], ...whenObject })
+  .refine(createRequiredUnlessKeptElsewhereCheck('auth'), { error: 'is missing', path: ['auth'], ...whenObject })
   .meta({
     anyOf: [{ required: ['url', 'auth'] }, { required: ['keptElsewhere'] }],
   }) as unknown as z.ZodType<IdentitiesConfig>;

@@ -1,7 +1,14 @@
 import type { Facts } from '../../core/sets/facts.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import type { Protocol } from '../protocol.ts';
-import { getTableRows, hasTable, PositionUnclear, requireInteger, tryReadPositions, WrongDatabase } from '../tables.ts';
+import {
+  convertPositionErrorsToResult,
+  hasTable,
+  PositionUnclear,
+  requireInteger,
+  requireTableRows,
+  WrongDatabase,
+} from '../tables.ts';
 import { tesseraOrdering } from './ordering.ts';
 
 /**
@@ -22,7 +29,7 @@ export const tessera: Protocol = {
       { table: PAYLOADS, columns: [], max: 'timestamp' },
       { table: RAW_PAYLOADS, columns: [], max: 'timestamp' },
     ],
-    read: (role, facts) => tryReadPositions(() => readPositions(role, facts)),
+    read: (role, facts) => convertPositionErrorsToResult(() => readNewestPayloadTimestamp(role, facts)),
   },
   sameIdentity: [],
   restore: {
@@ -43,14 +50,14 @@ export const tessera: Protocol = {
   everyHours: 6,
 };
 
-function readPositions(role: string, facts: Facts): Reading {
+function readNewestPayloadTimestamp(role: string, facts: Facts): Reading {
   if (role !== 'tessera') throw new PositionUnclear(`nothing is known about databases of the role ${role}`);
   if (![PAYLOADS, RAW_PAYLOADS].some((table) => hasTable(facts, table))) {
     throw new WrongDatabase('the database has no table of Tessera: it is empty, or belongs to something else');
   }
   // Called only to check the table's columns: throws `PositionUnclear` if they differ.
-  getTableRows(facts, RAW_PAYLOADS);
-  const [newest] = getTableRows(facts, PAYLOADS);
+  requireTableRows(facts, RAW_PAYLOADS);
+  const [newest] = requireTableRows(facts, PAYLOADS);
   if (newest === undefined) throw new PositionUnclear(`${PAYLOADS} has no row with a timestamp, so it has no payload`);
   // Milliseconds since 1970, by Tessera's clock. No invariant uses the value, but deep verification compares it with
   // the dump.

@@ -7,7 +7,7 @@ import { createDecompressor } from '../compression.ts';
 import { getChainFileKey } from '../layout.ts';
 
 /** The remedy points to copies of the file: a chain has only one history, so no other set can replace it. */
-export const createChainFileError = (key: string, why: string, options?: ErrorOptions) =>
+export const createDamagedChainFileError = (key: string, why: string, options?: ErrorOptions) =>
   new ArtifactDamaged(key, why, {
     ...options,
     remedy:
@@ -36,7 +36,7 @@ export function openChainFile(
   const key = getChainFileKey(node, name);
   const hash = createHash('sha256');
   let size = 0;
-  async function* readStoredBytes(): AsyncGenerator<Uint8Array> {
+  async function* readAndHashStoredBytes(): AsyncGenerator<Uint8Array> {
     for await (const bytes of vault.read(key)) {
       hash.update(bytes);
       size += bytes.length;
@@ -45,7 +45,7 @@ export function openChainFile(
     }
   }
   return {
-    blocks: decompressFile(readStoredBytes(), compression, key),
+    blocks: decompressFile(readAndHashStoredBytes(), compression, key),
     getStoredDigest: () => ({ size, sha256: hash.digest('hex') as Sha256 }),
   };
 }
@@ -53,6 +53,6 @@ export function openChainFile(
 function decompressFile(source: AsyncIterable<Uint8Array>, compression: FileCompression, key: string) {
   if (compression === 'none') return source;
   const createDamagedError = (cause: unknown) =>
-    createChainFileError(key, `it is not complete ${compression} data`, { cause });
+    createDamagedChainFileError(key, `it is not complete ${compression} data`, { cause });
   return createDecompressor(compression, createDamagedError)(source);
 }

@@ -4,7 +4,7 @@ import {
   type ChainAgreement,
   type ChainRecord,
   ConsensusStalled,
-  describeAnswer,
+  describeValidatorAnswer,
   FILES_PER_RUN,
   getEndBlock,
   NodeBehind,
@@ -26,7 +26,7 @@ export interface FoundEnd extends Pick<ChainAgreement, 'after' | 'base' | 'orpha
  * nothing. Rejects with `AnotherChain`, with `ConsensusStalled`, also if a node keeps every new block from being
  * exported, or with `NodeBehind` if the monitor is on the same chain but has fewer blocks than the history.
  */
-export async function findExportEnd(
+export async function findAgreedEndAndOrphanedRecords(
   vault: Vault,
   node: string,
   source: ChainSource,
@@ -42,7 +42,7 @@ export async function findExportEnd(
     async (error: unknown) => {
       if (!(error instanceof NodeBehind) || last === null) throw error;
       await assertSameBlockOne(vault, records, source, signal);
-      throw (await explainNodeBehind(vault, records, last, source, signal)) ?? error;
+      throw (await buildErrorIfMonitorStillBehind(vault, records, last, source, signal)) ?? error;
     },
   );
   if (backlog !== undefined && backlog.causes.length > 0 && evidence.end.hash === last?.hash) {
@@ -59,7 +59,7 @@ export const RECONNECT_REMEDY =
   'Check the peers and the log of that node, or name another one in the config: docs/runbooks/consensus-stalled.md.';
 
 /** Builds the `NodeBehind` error whose remedy suits the validators' state. Undefined if the monitor has caught up. */
-async function explainNodeBehind(
+async function buildErrorIfMonitorStillBehind(
   vault: Vault,
   records: readonly ChainRecord[],
   last: BlockRef,
@@ -77,7 +77,7 @@ async function explainNodeBehind(
   const isConfirmed = answers.some(({ outcome }) => outcome === 'agrees');
   const message = [
     `${monitor.name} is at block ${head}${forked ? ' of another branch' : ''}, but the history ends with block ${last.number}`,
-    ...(isConfirmed ? missing : answers).map(describeAnswer),
+    ...(isConfirmed ? missing : answers).map(describeValidatorAnswer),
   ].join('; ');
   if (!isConfirmed || missing.length > 0) return new NodeBehind(message, VALIDATORS_BEHIND_REMEDY);
   if (forked) return new NodeBehind(message, 'The validators have the history’s branch. Use one of them as monitor.');
@@ -142,14 +142,14 @@ async function findOrphanedRecords(
     const kept = ends.findLastIndex(({ hash }, n) => now[n] === hash);
     for (const { record } of page.slice(kept + 1).toReversed()) {
       const { key, sha256, value } = record;
-      orphaned.unshift({ key, sha256, now: await confirmBlockHash(value.end, source, signal) });
+      orphaned.unshift({ key, sha256, now: await fetchAgreedBlockHash(value.end, source, signal) });
     }
     if (kept >= 0) break;
   }
   return orphaned;
 }
 
-async function confirmBlockHash({ number }: BlockRef, source: ChainSource, signal: AbortSignal | undefined) {
+async function fetchAgreedBlockHash({ number }: BlockRef, source: ChainSource, signal: AbortSignal | undefined) {
   const { end } = await source.agree(number, number, signal);
   return end.hash;
 }

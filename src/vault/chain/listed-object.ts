@@ -7,7 +7,7 @@ import { isChainKey } from '../uncited.ts';
 import { HISTORY, readCitedRecord } from './history.ts';
 
 /** An object with the size and digest that it was sealed with. */
-export interface Listed {
+export interface ObjectSizeAndDigest {
   readonly key: string;
   readonly size: number;
   readonly sha256: string;
@@ -18,20 +18,20 @@ export interface Listed {
  * its signature. Undefined if the manifest does not list this key. Rejects with `ChainDamaged`, or with
  * `HistoryDamaged` if a listed object is missing or has changed.
  */
-export async function findListedObject(
+export async function findObjectListedInManifest(
   vault: Vault,
   node: string,
   seq: number,
   key: string,
-): Promise<Listed | undefined> {
+): Promise<ObjectSizeAndDigest | undefined> {
   // Even if a manifest cites other files, only files of a chain's history may leave the vault.
   if (!isChainKey(node, key)) return undefined;
   const manifest = await readSealedManifest(vault, HISTORY, node, seq);
   if (manifest === undefined) return undefined;
   const { agreement, records } = manifest.value;
   if (key === manifest.key) return { key, size: manifest.bytes.length, sha256: manifest.sha256 };
-  if (key === getSignatureKey(manifest.key, manifest.sha256)) return hashSmallObject(vault, key);
-  if (key === agreement.key) return hashSmallObject(vault, key, agreement.sha256);
+  if (key === getSignatureKey(manifest.key, manifest.sha256)) return readAndCheckObjectDigest(vault, key);
+  if (key === agreement.key) return readAndCheckObjectDigest(vault, key, agreement.sha256);
   const recordKey = getRecordKey(node, key.slice(getChainPrefix(node).length));
   const cited = records.find((each) => each.key === key || each.key === recordKey);
   if (cited === undefined) return undefined;
@@ -42,10 +42,14 @@ export async function findListedObject(
   return { key, size, sha256: digest };
 }
 
-async function hashSmallObject(vault: Vault, key: string, sealed?: string): Promise<Listed> {
+async function readAndCheckObjectDigest(
+  vault: Vault,
+  key: string,
+  expectedSha256?: string,
+): Promise<ObjectSizeAndDigest> {
   const bytes = await vault.get(key);
   const digest = bytes && sha256(bytes);
-  if (bytes === undefined || digest === undefined || (sealed !== undefined && digest !== sealed))
+  if (bytes === undefined || digest === undefined || (expectedSha256 !== undefined && digest !== expectedSha256))
     throw createDamagedError(key);
   return { key, size: bytes.length, sha256: digest };
 }

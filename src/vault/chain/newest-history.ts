@@ -1,10 +1,10 @@
-import { ChainManifest, hasReachedFileLimit } from '../../core/chain/chain.ts';
+import { ChainManifest, hasReachedFilesPerRunLimit } from '../../core/chain/chain.ts';
 import { getCatchUpSlot } from '../../core/chain/settings.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { getChainManifestKey, getChainManifestsPrefix } from '../layout.ts';
 import { findNewestNumber } from '../numbered.ts';
-import { findNewestTrustedManifest, hasSlot } from '../sets/newest.ts';
+import { findNewestTrustedManifest, hasManifestForSlot } from '../sets/newest.ts';
 import type { Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
@@ -22,11 +22,11 @@ export async function* readChainManifestsNewestFirst(
 }
 
 /** Whether the history has a manifest for a scheduled slot. */
-export const isInHistory = (vault: Vault, node: string, slot: string): Promise<boolean> =>
-  hasSlot(readChainManifestsNewestFirst(vault, node), slot);
+export const hasChainManifestForSlot = (vault: Vault, node: string, slot: string): Promise<boolean> =>
+  hasManifestForSlot(readChainManifestsNewestFirst(vault, node), slot);
 
 /** The newest manifest that was sealed after `since` and is signed by a trusted key. */
-export const findNewestSignedManifest = (
+export const findNewestTrustedChainManifest = (
   vault: Vault,
   node: string,
   trust: Trust,
@@ -35,8 +35,8 @@ export const findNewestSignedManifest = (
   findNewestTrustedManifest(vault, readChainManifestsNewestFirst(vault, node), trust, since);
 
 /** The slot that continues the newest run if that run exported as much as one run may. Otherwise undefined. */
-export async function findContinuationSlot(vault: Vault, node: string): Promise<Date | undefined> {
+export async function findCatchUpSlotIfFileLimitReached(vault: Vault, node: string): Promise<Date | undefined> {
   for await (const { value } of readChainManifestsNewestFirst(vault, node))
-    return hasReachedFileLimit(value) ? getCatchUpSlot(value) : undefined;
+    return hasReachedFilesPerRunLimit(value) ? getCatchUpSlot(value) : undefined;
   return undefined;
 }

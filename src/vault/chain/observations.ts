@@ -1,14 +1,14 @@
 import type { ChainManifest } from '../../core/chain/chain.ts';
 import {
   ChainObservations,
-  getRecoveryPoint,
+  getRecoveryPointTime,
   type Observed,
   REPLACED_ALARM_MS,
   type Replacement,
   toReplacement,
 } from '../../core/chain/observations.ts';
 import type { Vault } from '../../core/vault.ts';
-import { putDocument, readDocument } from '../documents.ts';
+import { putDocumentIfAbsent, readDocument } from '../documents.ts';
 import { getChainRunsPrefix } from '../layout.ts';
 import { readChainManifestsNewestFirst } from './newest-history.ts';
 
@@ -18,10 +18,10 @@ const getObservationsKey = ({ node, slot, fence }: Attempt): string =>
   `${getChainRunsPrefix(node, slot)}${fence}/observations.json`;
 
 /** Writes nothing if nothing was observed. */
-export async function putObservations(vault: Vault, attempt: Attempt, observed: Observed): Promise<void> {
+export async function putObservationsIfAny(vault: Vault, attempt: Attempt, observed: Observed): Promise<void> {
   if (observed.backlog === undefined && observed.replaced === undefined) return;
   const document: ChainObservations = { format: 'ledgerhold/chain-observations/1', ...attempt, ...observed };
-  await putDocument(vault, getObservationsKey(attempt), document);
+  await putDocumentIfAbsent(vault, getObservationsKey(attempt), document);
 }
 
 /** Reads the backlog and replaced blocks that the manifest's run observed. Rejects with `NotADocument`. */
@@ -31,21 +31,28 @@ export async function readObservations(vault: Vault, manifest: ChainManifest): P
 
 /** The time up to which the history with this manifest has every block. */
 export async function readRecoveryPoint(vault: Vault, manifest: ChainManifest): Promise<string> {
-  return getRecoveryPoint(manifest.sealedAt, (await readObservations(vault, manifest)).backlog);
+  return getRecoveryPointTime(manifest.sealedAt, (await readObservations(vault, manifest)).backlog);
 }
 
 /** Undefined if the manifest's run found no replaced final blocks. */
-export async function readReplacement(vault: Vault, manifest: ChainManifest): Promise<Replacement | undefined> {
+export async function readFinalBlockReplacement(
+  vault: Vault,
+  manifest: ChainManifest,
+): Promise<Replacement | undefined> {
   if (manifest.orphaned.length === 0) return undefined;
   const { replaced } = await readObservations(vault, manifest);
   return replaced && toReplacement(manifest, replaced);
 }
 
 /** The newest replacement that is recent enough for the alarm. */
-export async function findRecentReplacement(vault: Vault, node: string, now: Date): Promise<Replacement | undefined> {
+export async function findRecentFinalBlockReplacement(
+  vault: Vault,
+  node: string,
+  now: Date,
+): Promise<Replacement | undefined> {
   for await (const { value } of readChainManifestsNewestFirst(vault, node)) {
     if (now.getTime() - Date.parse(value.sealedAt) > REPLACED_ALARM_MS) break;
-    const replacement = await readReplacement(vault, value);
+    const replacement = await readFinalBlockReplacement(vault, value);
     if (replacement !== undefined) return replacement;
   }
   return undefined;

@@ -6,9 +6,9 @@ import { createSeqRange, mapConcurrent } from '../concurrency.ts';
 import type { Document } from '../documents.ts';
 import { ForeignVault } from '../format.ts';
 import { findHeadSeq } from '../manifest-log.ts';
-import { listVaultNodes } from '../manifests.ts';
+import { listVaultSubfolderNames } from '../manifests.ts';
 import type { Trust } from '../trust.ts';
-import { verifyManifest, verifyManifestLink } from '../verify-log.ts';
+import { verifyManifestLocationAndSignature, verifyPreviousDigestAndUniqueSlot } from '../verify-log.ts';
 import { HISTORY } from './history.ts';
 
 /**
@@ -16,13 +16,13 @@ import { HISTORY } from './history.ts';
  * signatures. `trails` has only what a trusted key has signed. All problems are `unknown`, never violations: whoever
  * keeps the copy can damage it. Rejects with `ForeignVault` if the copy is of another network.
  */
-export async function readOtherHistories(
+export async function verifyChainManifestsOfOtherCopy(
   vault: Vault,
   { network, trust, signal }: { network: string | undefined; trust: Trust; signal: AbortSignal },
 ): Promise<{ trails: ManifestLog[]; findings: Finding[] }> {
   const trails: ManifestLog[] = [];
   const findings: Finding[] = [];
-  for (const node of await listVaultNodes(vault, 'chain')) {
+  for (const node of await listVaultSubfolderNames(vault, 'chain')) {
     const context = { vault, node, network: undefined, trust, slots: new Map<string, number>() };
     const seals: Seal[] = [];
     const warnings: Finding[] = [];
@@ -30,30 +30,30 @@ export async function readOtherHistories(
     const last = await findHeadSeq(vault, HISTORY, node);
     const entries = await mapConcurrent(createSeqRange(last), (seq) => {
       signal.throwIfAborted();
-      return verifyManifest(context, HISTORY, seq);
+      return verifyManifestLocationAndSignature(context, HISTORY, seq);
     });
     for (const [index, { manifest, findings: own }] of entries.entries()) {
-      const found = [...own, ...verifyManifestLink(context, manifest, index + 1, before)];
+      const found = [...own, ...verifyPreviousDigestAndUniqueSlot(context, manifest, index + 1, before)];
       before = manifest;
       if (before !== undefined) assertSameNetwork(vault, network, before.value.network);
       warnings.push(...found);
       if (before !== undefined && found.length === 0) seals.push({ seq: before.value.seq, sha256: before.sha256 });
     }
     if (last > 0) trails.push({ kind: 'chain', node, seals });
-    findings.push(...summarizeAsUnknown(vault, node, warnings));
+    findings.push(...collapseIntoOneUnknownFinding(vault, node, warnings));
   }
   return { trails, findings };
 }
 
-function assertSameNetwork({ url }: Vault, network: string | undefined, theirs: string): void {
-  if (network === undefined || network === theirs) return;
+function assertSameNetwork({ url }: Vault, network: string | undefined, actualNetwork: string): void {
+  if (network === undefined || network === actualNetwork) return;
   throw new ForeignVault(
-    `${url} holds the history of network ${theirs}, not of ${network}`,
+    `${url} holds the history of network ${actualNetwork}, not of ${network}`,
     'Compare copies of the same network.',
   );
 }
 
-function summarizeAsUnknown({ url }: Vault, node: string, warnings: readonly Finding[]): Finding[] {
+function collapseIntoOneUnknownFinding({ url }: Vault, node: string, warnings: readonly Finding[]): Finding[] {
   const [first] = warnings;
   if (first === undefined) return [];
   const more = warnings.length > 1 ? ` (and ${warnings.length - 1} more)` : '';

@@ -19,13 +19,13 @@ interface ChainProgress {
 const LOOKBACK_MS = 2 * 86_400_000;
 
 /** The run that holds a lease now. Undefined if there is none. */
-export async function readChainProgress(vault: Vault, node: string, now: Date): Promise<ChainProgress | undefined> {
+export async function readActiveRunProgress(vault: Vault, node: string, now: Date): Promise<ChainProgress | undefined> {
   const held = await findHeldLease(vault, node, now);
   if (held === undefined) return undefined;
   const { lease, since } = held;
   const agreed = await readUnlessDamaged(() => readAgreement(vault, lease));
   const step = agreed === undefined ? 'agreeing on the end' : 'exporting files, or sealing them';
-  const file = (await findNewestFile(vault, node, lease.slot)) ?? null;
+  const file = (await findNewestChainFileNameOfSlot(vault, node, lease.slot)) ?? null;
   return { run: lease.slot, since: since.toISOString(), step, file };
 }
 
@@ -55,7 +55,7 @@ export async function findHeldLease(
 }
 
 /** File names do not sort by block number, so the time of the last change decides. */
-async function findNewestFile(vault: Vault, node: string, slot: string): Promise<string | undefined> {
+async function findNewestChainFileNameOfSlot(vault: Vault, node: string, slot: string): Promise<string | undefined> {
   let newest: { name: string; at: Date } | undefined;
   for await (const { key, modifiedAt } of vault.list(getRecordsPrefix(node, `${slot}-block-`))) {
     const name = key.slice(getRecordsPrefix(node).length).replace(/\.json$/, '');

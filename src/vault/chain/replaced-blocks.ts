@@ -4,11 +4,11 @@ import { LedgerholdError } from '../../core/errors.ts';
 import type { Vault } from '../../core/vault.ts';
 import { toHex } from '../../protocols/ethereum/blocks/keccak.ts';
 import {
-  createBlockLayout,
+  createEmptyBlockLayout,
   FIELD,
   getFieldEnd,
-  getFieldStart,
-  readLayout,
+  getFieldPayloadStart,
+  parseBlockOffsetsIntoLayout,
 } from '../../protocols/ethereum/blocks/layout.ts';
 import { splitBlocks } from '../../protocols/ethereum/blocks/split-blocks.ts';
 import { isRaftTimestamp } from '../../protocols/ethereum/blocks/timestamp.ts';
@@ -64,12 +64,12 @@ async function readBlockHashes(
   last = end.number,
 ): Promise<ReadonlyMap<number, string>> {
   const hashes = new Map<number, string>();
-  const layout = createBlockLayout();
+  const layout = createEmptyBlockLayout();
   try {
     for await (const block of splitBlocks(openChainFile(vault, node, file).blocks)) {
-      readLayout(block, 0, block.length, layout);
+      parseBlockOffsetsIntoLayout(block, 0, block.length, layout);
       const parent = block.subarray(
-        getFieldStart(block, layout, FIELD.parentHash),
+        getFieldPayloadStart(block, layout, FIELD.parentHash),
         getFieldEnd(layout, FIELD.parentHash),
       );
       hashes.set(layout.number - 1, toHex(parent));

@@ -6,7 +6,7 @@ import { getRecordsPrefix } from '../layout.ts';
 import type { Attempt } from '../leases.ts';
 import { readSealedManifest } from '../manifest-log.ts';
 import { HISTORY, readAgreement } from './history.ts';
-import { isInHistory } from './newest-history.ts';
+import { hasChainManifestForSlot } from './newest-history.ts';
 
 /** Reads the end block that this attempt agreed on. Rejects with `StaleFence` if there is none. */
 export async function requireAgreement(vault: Vault, attempt: Attempt): Promise<Document<ChainAgreement>> {
@@ -23,7 +23,10 @@ export async function requireAgreement(vault: Vault, attempt: Attempt): Promise<
  * this slot and from earlier slots that were interrupted. Work continues after the last one. If there are several
  * branches, this is the one that leads to the agreed end, or else the longest.
  */
-export async function listPendingRecords(vault: Vault, agreement: ChainAgreement): Promise<Document<ChainRecord>[]> {
+export async function listUnsealedRecordsContinuingBase(
+  vault: Vault,
+  agreement: ChainAgreement,
+): Promise<Document<ChainRecord>[]> {
   const { base, evidence } = agreement;
   const before = new Map<string, Document<ChainRecord> | undefined>([[formatBlockRef(base), undefined]]);
   let furthest: Document<ChainRecord> | undefined;
@@ -61,7 +64,7 @@ async function listUncitedRecords(vault: Vault, agreement: ChainAgreement): Prom
     if (record === undefined) continue;
     const { slot: from } = record.value;
     // Records of a sealed slot are cited already, even if a reorganisation removed them since.
-    if (!sealed.has(from)) sealed.set(from, await isInHistory(vault, node, from));
+    if (!sealed.has(from)) sealed.set(from, await hasChainManifestForSlot(vault, node, from));
     if (sealed.get(from) === false) found.push(record);
   }
   const rankOwnSlotFirst = ({ value }: Document<ChainRecord>) => (value.slot === slot ? 0 : 1);

@@ -13,7 +13,7 @@ import type { Vault } from '../../core/vault.ts';
 import { type Document, putSigned } from '../documents.ts';
 import { getChainFileKey, getChainManifestKey } from '../layout.ts';
 import { readSealedManifest } from '../manifest-log.ts';
-import { publishKey } from '../trust.ts';
+import { storeSignerPublicKey } from '../trust.ts';
 import { HISTORY } from './history.ts';
 
 export interface SealHistoryPorts {
@@ -29,15 +29,15 @@ type Records = readonly Document<ChainRecord>[];
  * agreed end, and their files must exist. Rejects with `HistoryDamaged`, or with `HistoryMoved` if another run took the
  * number first.
  */
-export async function sealHistory(
+export async function sealNextChainManifest(
   run: ChainRun,
   agreement: Document<ChainAgreement>,
   records: Records,
   ports: SealHistoryPorts,
 ): Promise<Document<ChainManifest>> {
   const { vault, clock, signer } = ports;
-  assertNoGap(agreement.value, records);
-  await assertFilesExist(records, vault);
+  assertRecordsReachAgreedEnd(agreement.value, records);
+  await assertFilesExistWithRecordedSize(records, vault);
   const { node, fence, after, base, orphaned } = agreement.value;
   const before = after === 0 ? undefined : await readSealedManifest(vault, HISTORY, node, after);
   const manifest = ChainManifest.parse({
@@ -51,7 +51,7 @@ export async function sealHistory(
     records: records.map(({ key, sha256 }) => ({ key, sha256 })),
     orphaned: orphaned.map(({ key, sha256 }) => ({ key, sha256 })),
     head: getEndBlock(records.at(-1)?.value) ?? base,
-    signer: await publishKey(vault, signer),
+    signer: await storeSignerPublicKey(vault, signer),
   });
   await putSigned(vault, signer, getChainManifestKey(node, manifest.seq), manifest);
   const stored = await readSealedManifest(vault, HISTORY, node, manifest.seq);
@@ -62,7 +62,7 @@ export async function sealHistory(
   );
 }
 
-function assertNoGap({ base, evidence }: ChainAgreement, records: Records): void {
+function assertRecordsReachAgreedEnd({ base, evidence }: ChainAgreement, records: Records): void {
   const last = records.at(-1)?.value.end ?? base;
   if (last?.number === evidence.end.number && last.hash === evidence.end.hash) return;
   throw new HistoryDamaged(
@@ -71,7 +71,7 @@ function assertNoGap({ base, evidence }: ChainAgreement, records: Records): void
   );
 }
 
-async function assertFilesExist(records: Records, vault: Vault): Promise<void> {
+async function assertFilesExistWithRecordedSize(records: Records, vault: Vault): Promise<void> {
   for (const { value } of records) {
     const key = getChainFileKey(value.node, value.file.name);
     const stored = await vault.stat(key);

@@ -2,12 +2,15 @@ import { type ChainSettings, type CurrentSettings, StoredSettings } from '../../
 import { type NetworkName, NodeName, toInstant } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
-import { type Document, NotADocument, putDocument, readDocument } from '../documents.ts';
+import { type Document, NotADocument, putDocumentIfAbsent, readDocument } from '../documents.ts';
 import { getSettingsKey, getSettingsPrefix } from '../layout.ts';
 import { findNewestNumber } from '../numbered.ts';
 
 /** The newest version of a chain's settings. Undefined if nobody has set any. Rejects with `NotADocument`. */
-export async function readSettings(vault: Vault, node: string): Promise<Document<StoredSettings> | undefined> {
+export async function readNewestStoredSettings(
+  vault: Vault,
+  node: string,
+): Promise<Document<StoredSettings> | undefined> {
   const n = await findNewestNumber(vault, { prefix: getSettingsPrefix(node), keyOf: (at) => getSettingsKey(node, at) });
   if (n === 0) return undefined;
   const key = getSettingsKey(node, n);
@@ -22,13 +25,13 @@ export async function readSettings(vault: Vault, node: string): Promise<Document
 }
 
 /** The current settings: the newest version, or what the config says if there is none. */
-export async function readCurrentSettings(
+export async function readStoredOrDefaultSettings(
   vault: Vault,
   node: string,
-  initial: ChainSettings,
+  defaults: ChainSettings,
 ): Promise<CurrentSettings> {
-  const stored = await readSettings(vault, node);
-  const { enabled, timesADay } = stored?.value ?? initial;
+  const stored = await readNewestStoredSettings(vault, node);
+  const { enabled, timesADay } = stored?.value ?? defaults;
   return { enabled, timesADay, since: stored?.value.at ?? null };
 }
 
@@ -47,12 +50,12 @@ interface SettingsPorts {
 export async function updateChainSettings(
   { vault, clock, network, by }: SettingsPorts,
   node: string,
-  initial: ChainSettings,
+  defaults: ChainSettings,
   change: { readonly [Field in keyof ChainSettings]?: ChainSettings[Field] | undefined },
 ): Promise<StoredSettings | undefined> {
   for (;;) {
-    const before = await readSettings(vault, node);
-    const { enabled, timesADay } = before?.value ?? initial;
+    const before = await readNewestStoredSettings(vault, node);
+    const { enabled, timesADay } = before?.value ?? defaults;
     const after = { enabled: change.enabled ?? enabled, timesADay: change.timesADay ?? timesADay };
     if (after.enabled === enabled && after.timesADay === timesADay) return before?.value;
     const n = (before?.value.n ?? 0) + 1;
@@ -66,7 +69,7 @@ export async function updateChainSettings(
       by,
       ...after,
     };
-    const { won } = await putDocument(vault, getSettingsKey(node, n), version);
+    const { won } = await putDocumentIfAbsent(vault, getSettingsKey(node, n), version);
     if (won) return version;
   }
 }

@@ -7,7 +7,7 @@ import type { Document } from '../documents.ts';
 import { FORMAT_KEY, getChainFileKey, getSignatureKey } from '../layout.ts';
 
 /** Lists the objects that a manifest adds, according to the manifest and its readable records. */
-export function toManifestUnit(
+export function buildManifestObjectList(
   { key, sha256, bytes, value }: Document<ChainManifest>,
   records: readonly ChainRecord[],
 ): ManifestUnit {
@@ -37,7 +37,10 @@ export const fillObjectSizes = (units: readonly ManifestUnit[], sizes: ReadonlyM
 /**
  * Everything that members get: the objects of the histories, the format, and the public keys with their endorsements.
  */
-export async function listSharedObjects(vault: Vault, units: readonly ManifestUnit[]): Promise<DeliverableIndex> {
+export async function buildDeliverableObjectIndex(
+  vault: Vault,
+  units: readonly ManifestUnit[],
+): Promise<DeliverableIndex> {
   const objects = new Map<string, DeliverableObject>();
   const byNumber = new Map<string, ManifestUnit>();
   for (const unit of units) {

@@ -91,7 +91,7 @@ export function noteOmittedValidators(
 }
 
 /** Notes a manifest that takes committed blocks out of the chain. `orphaned`: the records that it marks. */
-export function noteReplacedBlocks({ node, seq }: ChainManifest, orphaned: readonly ChainRecord[]): Finding[] {
+export function noteReplacedFinalBlocks({ node, seq }: ChainManifest, orphaned: readonly ChainRecord[]): Finding[] {
   const last = orphaned.findLast(hasBftBlocks);
   if (last === undefined) return [];
   const about = formatSetId(node, seq);

@@ -2,28 +2,33 @@ import { type BlockRef, type ChainAgreement, type ChainManifest, ChainRecord } f
 import type { KnownLog } from '../../core/checkpoint.ts';
 import type { ManifestUnit } from '../../core/members/verify-receipts.ts';
 import { Seq } from '../../core/names.ts';
-import { createViolation, type Finding, getFindingsStatus } from '../../core/proof.ts';
+import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import type { Seal } from '../../core/seen.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { getChainFileKey, getChainPrefix, getRecordKey } from '../layout.ts';
-import { listNumbersToVerify } from '../numbered.ts';
+import { listDocumentNumbersAndGapStarts } from '../numbered.ts';
 import type { Trust } from '../trust.ts';
-import { findUncitedObjects } from '../uncited.ts';
-import { type BytesOptions, verifyBytes } from '../verify-bytes.ts';
+import { noteUncitedAndForeignChainObjects } from '../uncited.ts';
+import { type BytesOptions, verifyStoredSha256 } from '../verify-bytes.ts';
 import {
-  indexSlots,
-  type Known,
+  type CheckpointBaseline,
+  mapSlotsToSeqs,
   readOrAddFinding,
+  reportManifestNumberZero,
   type VerifyContext,
-  verifyManifest,
-  verifyManifestLink,
-  verifyNumberingStart,
+  verifyManifestLocationAndSignature,
+  verifyPreviousDigestAndUniqueSlot,
 } from '../verify-log.ts';
 import { listObjectSizes, verifySize } from '../verify-size.ts';
 import { HISTORY } from './history.ts';
-import { fillObjectSizes, toManifestUnit } from './shared-objects.ts';
-import { noteOmittedValidators, noteReplacedBlocks, verifyAgreement, verifyRecordEvidence } from './verify-evidence.ts';
+import { buildManifestObjectList, fillObjectSizes } from './shared-objects.ts';
+import {
+  noteOmittedValidators,
+  noteReplacedFinalBlocks,
+  verifyAgreement,
+  verifyRecordEvidence,
+} from './verify-evidence.ts';
 
 interface HistoryOptions extends BytesOptions {
   readonly network: string | undefined;
@@ -37,7 +42,7 @@ interface HistoryOptions extends BytesOptions {
   /** Reads every block of these files and returns what is wrong. */
   readonly deepChain?: (records: readonly ChainRecord[]) => Promise<Finding[]>;
   /** The checkpoint of an earlier verification. Only what was added since then is read. */
-  readonly known?: Known<KnownLog> | undefined;
+  readonly known?: CheckpointBaseline<KnownLog> | undefined;
 }
 
 /** The result for one chain's history. */
@@ -69,7 +74,7 @@ interface VerifiedHistory {
   readonly signers: readonly string[];
 }
 
-interface RecordEntry {
+interface RecordWithManifestSeq {
   readonly record: Document<ChainRecord>;
   readonly seq: number;
 }
@@ -82,12 +87,12 @@ interface RecordEntry {
 export async function verifyHistory(node: string, options: HistoryOptions): Promise<VerifiedHistory> {
   const { vault, network, trust } = options;
   const known = options.known?.log ?? { manifests: [], files: 0, orphaned: 0, head: null };
-  const context: VerifyContext = { vault, node, network, trust, slots: indexSlots(known.manifests) };
+  const context: VerifyContext = { vault, node, network, trust, slots: mapSlotsToSeqs(known.manifests) };
   const findings: Finding[] = [];
-  const knownRecords = new Map<string, RecordEntry>();
+  const knownRecords = new Map<string, RecordWithManifestSeq>();
   /** Records that are part of the chain so far. */
-  const canonical: RecordEntry[] = [];
-  const countFiles = () => ({
+  const canonical: RecordWithManifestSeq[] = [];
+  const countCanonicalAndOrphanedFiles = () => ({
     files: known.files + canonical.length,
     orphaned: known.orphaned + knownRecords.size - canonical.length,
   });
@@ -96,17 +101,17 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
   const units: ManifestUnit[] = [];
   let before: Pick<Document<ChainManifest>, 'sha256'> | undefined = known.manifests.at(-1);
   let agreed: ChainAgreement | undefined;
-  const all = await listNumbersToVerify(vault, HISTORY.getPrefix(node));
-  findings.push(...verifyNumberingStart(all, HISTORY.getKey(node, 0)));
+  const all = await listDocumentNumbersAndGapStarts(vault, HISTORY.getPrefix(node));
+  findings.push(...reportManifestNumberZero(all, HISTORY.getKey(node, 0)));
   const seqs = all.filter((seq) => seq > known.manifests.length);
   const entries = await mapConcurrent(seqs, async (seq) => ({ seq, ...(await readManifestWithRecords(context, seq)) }));
   for (const { seq, manifest, findings: own, records, agreement } of entries) {
-    findings.push(...own, ...verifyManifestLink(context, manifest, seq, before));
+    findings.push(...own, ...verifyPreviousDigestAndUniqueSlot(context, manifest, seq, before));
     before = manifest;
     if (manifest === undefined) continue;
     const { value, sha256 } = manifest;
     signers.add(value.signer);
-    const applied = applyManifestRecords(context, value, records, { knownRecords, canonical });
+    const applied = checkAndApplyRecordsToCanonicalList(context, value, records, { knownRecords, canonical });
     findings.push(...applied.findings, ...agreement.findings);
     for (const { record } of records) {
       if (record) findings.push(...verifyRecordEvidence(record.key, record.value, agreement.agreement));
@@ -116,7 +121,7 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
       agreed = agreement.agreement;
     }
     units.push(
-      toManifestUnit(
+      buildManifestObjectList(
         manifest,
         value.records.flatMap((record) => knownRecords.get(record.sha256)?.record.value ?? []),
       ),
@@ -127,15 +132,28 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
         to: value.head,
       }),
     );
-    manifests.push({ seq: Seq.parse(seq), sha256, slot: value.slot, head: value.head, ...countFiles() });
+    manifests.push({
+      seq: Seq.parse(seq),
+      sha256,
+      slot: value.slot,
+      head: value.head,
+      ...countCanonicalAndOrphanedFiles(),
+    });
   }
   const sizes = await listObjectSizes(vault, getChainPrefix(node));
   const read = await verifyChainFiles(node, [...knownRecords.values()], sizes, options, findings);
   const isNew = options.known?.isNew ?? (() => true);
   const cited = new Set(units.flatMap(({ objects }) => objects.map(({ key }) => key)));
-  findings.push(...findUncitedObjects(node, [...sizes.keys()].filter(isNew), cited));
+  findings.push(...noteUncitedAndForeignChainObjects(node, [...sizes.keys()].filter(isNew), cited));
   const head = canonical.at(-1)?.record.value.end ?? known.head;
-  const report = { node, status: getFindingsStatus(findings), ...countFiles(), head, ...read, findings };
+  const report = {
+    node,
+    status: getWorstFindingStatus(findings),
+    ...countCanonicalAndOrphanedFiles(),
+    head,
+    ...read,
+    findings,
+  };
   return { report, manifests, units: fillObjectSizes(units, sizes), signers: [...signers] };
 }
 
@@ -146,7 +164,7 @@ interface ReadRecord {
 
 /** Reads a manifest, its records and its agreement. */
 async function readManifestWithRecords(context: VerifyContext, seq: number) {
-  const link = await verifyManifest(context, HISTORY, seq);
+  const link = await verifyManifestLocationAndSignature(context, HISTORY, seq);
   const value = link.manifest?.value;
   if (value === undefined) return { ...link, records: [], agreement: { agreement: undefined, findings: [] } };
   const readRecord = async ({ key }: ChainManifest['records'][number]): Promise<ReadRecord> => {
@@ -161,16 +179,19 @@ async function readManifestWithRecords(context: VerifyContext, seq: number) {
 }
 
 /** Adds the manifest's new `records` to the canonical list, and removes the records that it orphans. */
-function applyManifestRecords(
+function checkAndApplyRecordsToCanonicalList(
   { node, network }: VerifyContext,
   value: ChainManifest,
   records: readonly ReadRecord[],
-  { knownRecords, canonical }: { readonly knownRecords: Map<string, RecordEntry>; readonly canonical: RecordEntry[] },
+  {
+    knownRecords,
+    canonical,
+  }: { readonly knownRecords: Map<string, RecordWithManifestSeq>; readonly canonical: RecordWithManifestSeq[] },
 ): { readonly findings: readonly Finding[]; readonly changedFrom: number } {
   const findings: Finding[] = [];
   let changedFrom = canonical.length;
   const orphanedRecords = value.orphaned.flatMap(({ sha256 }) => knownRecords.get(sha256)?.record.value ?? []);
-  findings.push(...noteReplacedBlocks(value, orphanedRecords));
+  findings.push(...noteReplacedFinalBlocks(value, orphanedRecords));
   for (const { key, sha256 } of value.orphaned) {
     const entry = knownRecords.get(sha256);
     const at = entry === undefined ? -1 : canonical.lastIndexOf(entry);
@@ -207,7 +228,7 @@ function applyManifestRecords(
  */
 function verifyBlockContinuity(
   about: string,
-  canonical: readonly RecordEntry[],
+  canonical: readonly RecordWithManifestSeq[],
   changedFrom: number,
   { from, to: head }: { readonly from: BlockRef | null; readonly to: BlockRef | null },
 ): Finding[] {
@@ -236,27 +257,27 @@ const FILE_CONCURRENCY = 8;
 /** Verifies every file, including orphaned ones, because members have those too. Resolves to what was read. */
 async function verifyChainFiles(
   node: string,
-  knownRecords: readonly RecordEntry[],
+  knownRecords: readonly RecordWithManifestSeq[],
   sizes: ReadonlyMap<string, number>,
   options: HistoryOptions,
   findings: Finding[],
 ): Promise<Pick<HistoryReport, 'filesSkipped' | 'bytes'>> {
   if (options.chainFiles === false) return { filesSkipped: 0, bytes: 0 };
   const newest = knownRecords.reduce((highest, { seq }) => Math.max(highest, seq), 0);
-  const verifyFile = async ({ record: { value }, seq }: RecordEntry) => {
+  const verifyFile = async ({ record: { value }, seq }: RecordWithManifestSeq) => {
     const { name, size, sha256 } = value.file;
     const artifact = { key: getChainFileKey(node, name), size, sha256 };
     const missing = verifySize(artifact, sizes);
     if (missing.length > 0 || options.depth === 'structure') return { found: missing, read: [] };
     if (options.newest === true && seq !== newest) return { found: [], read: [], isSkipped: true };
     options.signal?.throwIfAborted();
-    return { found: await verifyBytes(artifact, options), read: [value] };
+    return { found: await verifyStoredSha256(artifact, options), read: [value] };
   };
   const results = await mapConcurrent(knownRecords, verifyFile, FILE_CONCURRENCY);
   for (const { found } of results) findings.push(...found);
   const readRecords = results.flatMap(({ read }) => read);
   const bytes = readRecords.reduce((sum, { file }) => sum + file.size, 0);
-  findings.push(...noteNoChainFiles(node, knownRecords, sizes));
+  findings.push(...noteIfAllChainFilesMissing(node, knownRecords, sizes));
   if (options.deepChain !== undefined) findings.push(...(await options.deepChain(readRecords)));
   const { files = 0, orphaned = 0 } = options.known?.log ?? {};
   const older = options.newest === true && options.depth === 'bytes' ? files + orphaned : 0;
@@ -267,9 +288,9 @@ async function verifyChainFiles(
  * Tells a member that takes no chain files how to leave them out. Each file is still reported as missing, because
  * somebody may have deleted them all.
  */
-function noteNoChainFiles(
+function noteIfAllChainFilesMissing(
   node: string,
-  knownRecords: readonly RecordEntry[],
+  knownRecords: readonly RecordWithManifestSeq[],
   sizes: ReadonlyMap<string, number>,
 ): Finding[] {
   if (

@@ -51,12 +51,16 @@ export interface CopyContext {
  * Copies one object, unless `to` has it. An object that does not match `sha256` is added to `damaged` and not copied.
  * Resolves to false if `from` no longer has it, as after retention. Throws `CopiesDiffer`.
  */
-export async function copyObject(context: CopyContext, object: StoredObject, sha256?: string): Promise<boolean> {
+export async function copyObjectOrMarkDamaged(
+  context: CopyContext,
+  object: StoredObject,
+  sha256?: string,
+): Promise<boolean> {
   const { key } = object;
   const { damaged, onObject } = context;
   const damage = new CopyRefused([key]);
   try {
-    onObject(key, await transferObject(context, object, sha256, damage));
+    onObject(key, await copyObjectCheckingDigest(context, object, sha256, damage));
   } catch (error) {
     if (error instanceof NoSuchKey) return false;
     if (error === damage) damaged.add(key);
@@ -67,7 +71,7 @@ export async function copyObject(context: CopyContext, object: StoredObject, sha
 }
 
 /** Resolves to the size of the copy. Throws `damage` if the object does not match `sha256`. */
-async function transferObject(
+async function copyObjectCheckingDigest(
   { from, to, signal, large }: CopyContext,
   { key, size }: StoredObject,
   sha256: string | undefined,
@@ -93,7 +97,10 @@ export async function assertCopiesMatch(
 }
 
 /** Copies a document's signature, then the document. A missing signature is damage. Throws `CopiesDiffer`. */
-export async function copyDocument(context: CopyContext, { key, bytes, sha256 }: Document<unknown>): Promise<void> {
+export async function copySignatureAndDocument(
+  context: CopyContext,
+  { key, bytes, sha256 }: Document<unknown>,
+): Promise<void> {
   const { from, to, damaged, onObject } = context;
   const signatureAt = getSignatureKey(key, sha256);
   const signature = await from.get(signatureAt);

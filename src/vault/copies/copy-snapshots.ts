@@ -3,13 +3,13 @@ import type { Clock, Journal } from '../../core/ports.ts';
 import {
   assertCopyLagWithinLimit,
   assertCopyMatchesOrder,
-  assertCopyNotStuck,
   assertCopyQuotaAvailable,
+  assertCopyWithinTimeLimit,
   assertSourceMatchesReference,
   type CopyOrder,
   type FoundSnapshot,
   getCopyRequestTime,
-  isSnapshotComplete,
+  isSnapshotCompleteOrThrow,
   type SnapshotCopier,
   SnapshotNotCopied,
   type UncopiedSnapshot,
@@ -17,8 +17,8 @@ import {
 import type { SnapshotQuotas } from '../../core/snapshots/quota.ts';
 import { getPollIntervalSeconds, STALL_WARNING_SECONDS } from '../../core/snapshots/rds.ts';
 import type { Vault } from '../../core/vault.ts';
-import { type PendingCopy, readPendingCopy, recordCopy } from './pending-copy.ts';
-import { recordProgress } from './seen-progress.ts';
+import { type PendingCopy, readCopyOrderIfStillNeeded, writeSnapshotCopyRecord } from './pending-copy.ts';
+import { recordPercentAndGetStallSeconds } from './seen-progress.ts';
 
 export interface CopySnapshotsPorts {
   readonly vault: Vault;
@@ -63,14 +63,16 @@ export async function copySnapshots(
   const errors: SnapshotNotCopied[] = [];
   const statuses: CopyStatus[] = [];
   for (const missing of snapshots) {
-    const status = await collectSnapshotError(errors, missing, ports, () => pollCopy(missing, ports));
+    const status = await runAndCollectSnapshotError(errors, missing, ports, () =>
+      pollCopyAndRecordIfComplete(missing, ports),
+    );
     if (status !== undefined) statuses.push(status);
   }
-  const begun = await startMissingCopies(statuses, errors, ports);
+  const begun = await startMissingCopiesWithinLimit(statuses, errors, ports);
   const all = [...statuses.filter(({ is }) => is !== 'absent'), ...begun];
   for (const each of all) {
     if (each.is !== 'copied')
-      await collectSnapshotError(errors, each.wanted.missing, ports, async () =>
+      await runAndCollectSnapshotError(errors, each.wanted.missing, ports, async () =>
         assertCopyNotOverdue(each.wanted, ports),
       );
   }
@@ -86,7 +88,7 @@ export async function copySnapshots(
 }
 
 /** Collects an error that concerns only this snapshot, and resolves to undefined. */
-async function collectSnapshotError<T>(
+async function runAndCollectSnapshotError<T>(
   errors: SnapshotNotCopied[],
   { node, seq, component }: UncopiedSnapshot,
   { journal }: CopySnapshotsPorts,
@@ -102,19 +104,19 @@ async function collectSnapshotError<T>(
   }
 }
 
-async function pollCopy(missing: UncopiedSnapshot, ports: CopySnapshotsPorts): Promise<CopyStatus> {
-  const wanted = await readPendingCopy(missing, ports);
+async function pollCopyAndRecordIfComplete(missing: UncopiedSnapshot, ports: CopySnapshotsPorts): Promise<CopyStatus> {
+  const wanted = await readCopyOrderIfStillNeeded(missing, ports);
   if (wanted === undefined) return { is: 'copied' };
   const copy = await ports.copier.copy(wanted.order);
   if (copy === undefined) return { is: 'absent', wanted };
   assertCopyMatchesOrder(wanted.order, copy);
   const isComplete = await withUnshareOnFailure(wanted.order, ports, async () =>
-    isSnapshotComplete(`copy ${wanted.order.id}`, copy.status),
+    isSnapshotCompleteOrThrow(`copy ${wanted.order.id}`, copy.status),
   );
-  if (!isComplete) return trackCopyProgress(wanted, copy, ports);
+  if (!isComplete) return recordProgressAndAssertNotStuck(wanted, copy, ports);
   // Unshare before writing the copy's document: once that exists, this snapshot is never polled again.
   if (!(await ports.copier.unshare(wanted.order))) return { is: 'going', wanted, lookAgainSeconds: SHORT_POLL_SECONDS };
-  await recordCopy(wanted, copy, ports.second);
+  await writeSnapshotCopyRecord(wanted, copy, ports.second);
   return { is: 'copied' };
 }
 
@@ -132,7 +134,7 @@ async function withUnshareOnFailure<T>(
   }
 }
 
-async function trackCopyProgress(
+async function recordProgressAndAssertNotStuck(
   wanted: PendingCopy,
   copy: FoundSnapshot,
   { vault, clock, journal }: CopySnapshotsPorts,
@@ -141,10 +143,10 @@ async function trackCopyProgress(
   const now = clock.now();
   const requested = getCopyRequestTime(copy)?.getTime() ?? now.getTime();
   const elapsed = (now.getTime() - requested) / 1000;
-  assertCopyNotStuck(wanted.order.id, elapsed);
+  assertCopyWithinTimeLimit(wanted.order.id, elapsed);
   const { slot, fence } = wanted.reference;
   const attempt = { node, slot, fence, component: `${component}.copy-${requested}` };
-  const stalledSeconds = await recordProgress(vault, attempt, copy.percent, now);
+  const stalledSeconds = await recordPercentAndGetStallSeconds(vault, attempt, copy.percent, now);
   if (stalledSeconds >= STALL_WARNING_SECONDS) {
     const about = { node, seq, component, percent: copy.percent, minutes: Math.floor(stalledSeconds / 60) };
     journal.note('a copy makes no progress', about);
@@ -153,7 +155,7 @@ async function trackCopyProgress(
 }
 
 /** Starts the missing copies in order, up to the limit of RDS. */
-async function startMissingCopies(
+async function startMissingCopiesWithinLimit(
   statuses: readonly CopyStatus[],
   errors: SnapshotNotCopied[],
   ports: CopySnapshotsPorts,
@@ -170,15 +172,15 @@ async function startMissingCopies(
     }
     quotas ??= await ports.copier.quotas();
     const knownQuotas = quotas;
-    const status = await collectSnapshotError(errors, wanted.missing, ports, () =>
-      startCopy(wanted, started, knownQuotas, ports),
+    const status = await runAndCollectSnapshotError(errors, wanted.missing, ports, () =>
+      shareSnapshotAndStartCopy(wanted, started, knownQuotas, ports),
     );
     if (status !== undefined) begun.push(status);
   }
   return begun;
 }
 
-async function startCopy(
+async function shareSnapshotAndStartCopy(
   wanted: PendingCopy,
   begun: readonly CopyStatus[],
   quotas: SnapshotQuotas,
@@ -186,8 +188,8 @@ async function startCopy(
 ): Promise<CopyStatus> {
   const { order, reference } = wanted;
   const { copier, clock, journal } = ports;
-  const source = await requireSourceSnapshot(wanted, copier);
-  if (!isSnapshotComplete(`snapshot ${order.source.id}`, source.status)) return { is: 'waiting', wanted };
+  const source = await requireEncryptedSourceSnapshot(wanted, copier);
+  if (!isSnapshotCompleteOrThrow(`snapshot ${order.source.id}`, source.status)) return { is: 'waiting', wanted };
   const sameKind = begun.filter((each) => 'wanted' in each && each.wanted.order.kind === order.kind);
   assertCopyQuotaAvailable(order.kind, sameKind.length, quotas);
   const requested = await withUnshareOnFailure(
@@ -201,7 +203,7 @@ async function startCopy(
   return { is: 'going', wanted, lookAgainSeconds: SHORT_POLL_SECONDS };
 }
 
-async function requireSourceSnapshot(
+async function requireEncryptedSourceSnapshot(
   { order, reference }: PendingCopy,
   copier: SnapshotCopier,
 ): Promise<FoundSnapshot> {

@@ -3,14 +3,20 @@ import type { Tombstone } from '../../core/sets/manifest.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
 import { type Document, NotADocument } from '../documents.ts';
 import { FORMAT_KEY, getChainManifestsPrefix, getManifestKey, getTombstoneKey, parseKeyNumber } from '../layout.ts';
-import { listManifestSeqs, listVaultNodes, readManifest, readTombstone, type StoredManifest } from '../manifests.ts';
+import {
+  listManifestSeqs,
+  listVaultSubfolderNames,
+  readManifest,
+  readTombstone,
+  type StoredManifest,
+} from '../manifests.ts';
 import {
   assertCopiesMatch,
   CopiesDiffer,
   type CopyContext,
   CopyRefused,
-  copyDocument,
-  copyObject,
+  copyObjectOrMarkDamaged,
+  copySignatureAndDocument,
   type LargeCopy,
 } from './copy-object.ts';
 
@@ -36,7 +42,7 @@ export interface Copied {
  * `CopyRefused` if objects in `from` are damaged, after copying all others, and with `CopiesDiffer` as soon as `to` has
  * other bytes under a key.
  */
-export async function copyVault(from: Vault, to: Vault, options: CopyOptions = {}): Promise<Copied> {
+export async function copyMissingVaultObjects(from: Vault, to: Vault, options: CopyOptions = {}): Promise<Copied> {
   const total = { objects: 0, bytes: 0 };
   const onObject = (key: string, size: number): void => {
     total.objects += 1;
@@ -46,12 +52,12 @@ export async function copyVault(from: Vault, to: Vault, options: CopyOptions = {
   const { signal = AbortSignal.any([]) } = options;
   const context: CopyContext = { from, to, signal, onObject, damaged: new Set(), large: options.large };
   // Read before the listings, so that the listings have everything that these sets cite.
-  const nodes = await readNodes(context);
-  await assertSameOrigin(context, nodes);
-  const histories = await listChainManifestKeys(from);
+  const nodes = await readSetsOfAllNodes(context);
+  await assertSameFormatAndManifests(context, nodes);
+  const chainManifestKeys = await listChainManifestKeys(from);
   const cited = new Map(nodes.flatMap(({ sets }) => sets.flatMap(listCitedObjects)));
-  const held = await copyObjects(context, cited, histories);
-  for (const { sets } of nodes) await copySets(context, sets, held);
+  const held = await copyObjectsExceptSetManifests(context, cited, chainManifestKeys);
+  for (const { sets } of nodes) await copySetTombstonesAndManifests(context, sets, held);
   if (context.damaged.size > 0) throw new CopyRefused([...context.damaged]);
   return total;
 }
@@ -70,15 +76,17 @@ interface NodeSets {
 /** A node with hourly backups has 17,520 manifests and tombstones after a year. */
 const READ_CONCURRENCY = 16;
 
-async function readNodes({ from, damaged }: CopyContext): Promise<NodeSets[]> {
+async function readSetsOfAllNodes({ from, damaged }: CopyContext): Promise<NodeSets[]> {
   const nodes: NodeSets[] = [];
-  for (const node of await listVaultNodes(from)) {
+  for (const node of await listVaultSubfolderNames(from)) {
     const limit = pLimit(READ_CONCURRENCY);
-    const read = async (seq: number) => ({
+    const readManifestAndTombstone = async (seq: number) => ({
       manifest: await readOrMarkDamaged(damaged, getManifestKey(node, seq), readManifest(from, node, seq)),
       tombstone: await readOrMarkDamaged(damaged, getTombstoneKey(node, seq), readTombstone(from, node, seq)),
     });
-    const sets = await Promise.all((await listManifestSeqs(from, node)).map((seq) => limit(read, seq)));
+    const sets = await Promise.all(
+      (await listManifestSeqs(from, node)).map((seq) => limit(readManifestAndTombstone, seq)),
+    );
     nodes.push({ node, sets: sets.filter((set): set is SealedSet => set.manifest !== undefined) });
   }
   return nodes;
@@ -100,7 +108,7 @@ async function readOrMarkDamaged<T>(
 }
 
 /** Throws `CopiesDiffer` if `to` belongs to another network, or has other manifests of a node. */
-async function assertSameOrigin(context: CopyContext, nodes: readonly NodeSets[]): Promise<void> {
+async function assertSameFormatAndManifests(context: CopyContext, nodes: readonly NodeSets[]): Promise<void> {
   const { from, to } = context;
   const [ours, theirs] = await Promise.all([from.get(FORMAT_KEY), to.get(FORMAT_KEY)]);
   if (theirs !== undefined && ours !== undefined) await assertCopiesMatch(context, FORMAT_KEY);
@@ -126,7 +134,7 @@ function listCitedObjects({ manifest, tombstone }: SealedSet): (readonly [key: s
 /** Manifests of chain histories that are sealed now. The listings that follow have everything that they cite. */
 async function listChainManifestKeys(from: Vault): Promise<ReadonlySet<string>> {
   const keys = new Set<string>();
-  for (const node of await listVaultNodes(from, 'chain')) {
+  for (const node of await listVaultSubfolderNames(from, 'chain')) {
     for await (const { key } of from.list(getChainManifestsPrefix(node)))
       if (parseKeyNumber(key) !== undefined) keys.add(key);
   }
@@ -145,10 +153,10 @@ interface CopyScanResult {
 }
 
 /** Copies everything except sets' manifests and tombstones. Histories' manifests come last, if in `histories`. */
-async function copyObjects(
+async function copyObjectsExceptSetManifests(
   context: CopyContext,
   cited: ReadonlyMap<string, string>,
-  histories: ReadonlySet<string>,
+  chainManifestKeys: ReadonlySet<string>,
 ): Promise<CopyScanResult> {
   const last: StoredObject[] = [];
   const held = new Set<string>();
@@ -160,16 +168,16 @@ async function copyObjects(
       if (SET_LOG.test(key)) held.add(key);
       if (ours !== undefined && ours.size !== theirs.size) await assertCopiesMatch(context, key, cited.get(key));
     } else if (ours !== undefined && HISTORY_MANIFEST.test(key)) {
-      if (histories.has(key)) last.push(ours);
+      if (chainManifestKeys.has(key)) last.push(ours);
     } else if (ours !== undefined && (cited.has(key) || !(SET_LOG.test(key) || SET_RUN.test(key)))) {
-      if (await copyObject(context, ours, cited.get(key))) missing.delete(key);
+      if (await copyObjectOrMarkDamaged(context, ours, cited.get(key))) missing.delete(key);
     }
   }
-  for (const manifest of last) await copyObject(context, manifest, undefined);
+  for (const manifest of last) await copyObjectOrMarkDamaged(context, manifest, undefined);
   return { held, missing };
 }
 
-async function copySets(
+async function copySetTombstonesAndManifests(
   context: CopyContext,
   sets: readonly SealedSet[],
   { held, missing }: CopyScanResult,
@@ -184,8 +192,8 @@ async function copySets(
     const tombstone = set.tombstone ?? late;
     const gone = new Set(tombstone?.value.removed.map((artifact) => artifact.key));
     for (const each of absent) if (!gone.has(each)) damaged.add(each);
-    if (tombstone !== undefined && !held.has(tombstone.key)) await copyDocument(context, tombstone);
-    if (!held.has(key)) await copyDocument(context, set.manifest);
+    if (tombstone !== undefined && !held.has(tombstone.key)) await copySignatureAndDocument(context, tombstone);
+    if (!held.has(key)) await copySignatureAndDocument(context, set.manifest);
   }
 }
 

@@ -1,22 +1,27 @@
 import { ComponentName, NodeName } from '../../core/names.ts';
 import type { UncopiedSnapshot } from '../../core/snapshots/copies.ts';
-import { isReference, parseReferenceComponent } from '../../core/snapshots/janitor.ts';
+import { isSnapshotReferenceKey, parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
 import { getSnapshotCopyKey } from '../layout.ts';
-import { listManifestSeqs, listVaultNodes, readManifest } from '../manifests.ts';
+import { listManifestSeqs, listVaultSubfolderNames, readManifest } from '../manifests.ts';
 
 /**
  * Lists up to `limit` snapshots of sets in `from` that have no copy in `to`, newest first for each node. Expired
  * snapshots have no reference, so they are not listed.
  */
-export async function listMissingCopies(from: Vault, to: Vault, limit: number): Promise<UncopiedSnapshot[]> {
+export async function listUncopiedSnapshots(from: Vault, to: Vault, limit: number): Promise<UncopiedSnapshot[]> {
   const missing: UncopiedSnapshot[] = [];
-  for (const node of await listVaultNodes(from))
-    missing.push(...(await listMissingNodeCopies(from, to, node, limit - missing.length)));
+  for (const node of await listVaultSubfolderNames(from))
+    missing.push(...(await listUncopiedSnapshotsOfNode(from, to, node, limit - missing.length)));
   return missing;
 }
 
-async function listMissingNodeCopies(from: Vault, to: Vault, node: string, limit: number): Promise<UncopiedSnapshot[]> {
+async function listUncopiedSnapshotsOfNode(
+  from: Vault,
+  to: Vault,
+  node: string,
+  limit: number,
+): Promise<UncopiedSnapshot[]> {
   const missing: UncopiedSnapshot[] = [];
   const uncopied = await listUncopiedReferences(from, to, node);
   // Uncopied snapshots are usually new, so few manifests are read. Only leftovers of failed runs make this read them
@@ -24,15 +29,15 @@ async function listMissingNodeCopies(from: Vault, to: Vault, node: string, limit
   for (const seq of (await listManifestSeqs(from, node)).toReversed()) {
     if (uncopied.size === 0) break;
     const { components = [] } = (await readManifest(from, node, seq))?.value ?? {};
-    for (const { key } of components.flatMap(({ artifacts }) => artifacts.filter(isReference))) {
+    for (const { key } of components.flatMap(({ artifacts }) => artifacts.filter(isSnapshotReferenceKey))) {
       if (missing.length >= limit) return missing;
-      if (uncopied.delete(key)) missing.push(toMissingSnapshot(node, seq, parseReferenceComponent(key)));
+      if (uncopied.delete(key)) missing.push(toUncopiedSnapshot(node, seq, parseComponentFromReferenceKey(key)));
     }
   }
   return missing;
 }
 
-const toMissingSnapshot = (node: string, seq: number, component: string): UncopiedSnapshot => ({
+const toUncopiedSnapshot = (node: string, seq: number, component: string): UncopiedSnapshot => ({
   node: NodeName.parse(node),
   seq: seq as UncopiedSnapshot['seq'],
   component: ComponentName.parse(component),
@@ -44,7 +49,7 @@ async function listUncopiedReferences(from: Vault, to: Vault, node: string): Pro
   const runs = `sets/${node}/runs/`;
   for await (const { key } of from.list(runs)) {
     const [, , , slot = '', fence = '', name = '', further] = key.split('/');
-    if (further !== undefined || !isReference({ key })) continue;
+    if (further !== undefined || !isSnapshotReferenceKey({ key })) continue;
     uncopied.set(getSnapshotCopyKey({ node, slot, fence: Number(fence) }, name.replace(/\.snapshot\.json$/, '')), key);
   }
   if (uncopied.size === 0) return new Set();

@@ -1,7 +1,7 @@
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import { formatSetId } from '../../core/names.ts';
 import {
-  buildCopyOrder,
+  buildSnapshotCopyOrder,
   type CopyOrder,
   type FoundSnapshot,
   getCopyRequestTime,
@@ -9,7 +9,7 @@ import {
   SnapshotNotCopied,
   type UncopiedSnapshot,
 } from '../../core/snapshots/copies.ts';
-import { isReference } from '../../core/snapshots/janitor.ts';
+import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
 import type { SnapshotReference } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import { getSnapshotCopyKey } from '../layout.ts';
@@ -29,14 +29,14 @@ export interface PendingCopy {
 }
 
 /** Loads what is needed to copy a snapshot. Undefined if the copy exists, or the set has expired. */
-export async function readPendingCopy(
+export async function readCopyOrderIfStillNeeded(
   missing: UncopiedSnapshot,
   { vault, second }: { readonly vault: Vault; readonly second: Vault },
 ): Promise<PendingCopy | undefined> {
   const { node, seq, component } = missing;
   const manifest = (await readSealedManifest(vault, SETS, node, seq))?.value;
   const cited = manifest?.components.find((each) => each.component === component);
-  const artifact = cited?.artifacts.find(isReference);
+  const artifact = cited?.artifacts.find(isSnapshotReferenceKey);
   if (manifest === undefined || cited === undefined || artifact === undefined) {
     throw new SnapshotNotCopied(
       `set ${formatSetId(node, seq)} has no snapshot of ${component}`,
@@ -48,12 +48,12 @@ export async function readPendingCopy(
   if ((await readTombstone(vault, node, seq)) !== undefined) return undefined;
   const reference = await readSnapshotReference(vault, artifact);
   const { sha256: digest } = artifact;
-  const order = buildCopyOrder(reference, digest, { set: formatSetId(node, seq), receipt: cited.end.sha256 });
+  const order = buildSnapshotCopyOrder(reference, digest, { set: formatSetId(node, seq), receipt: cited.end.sha256 });
   return { missing, sealedAt: manifest.sealedAt, key, reference, digest, order };
 }
 
 /** Writes where the copy is. The bytes are the same each time, so a repeated call finds its own document. */
-export async function recordCopy(
+export async function writeSnapshotCopyRecord(
   { key, reference, digest, order }: PendingCopy,
   copy: FoundSnapshot,
   second: Vault,

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { Instant, toInstant } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
-import { putDocument, readDocument } from '../documents.ts';
+import { putDocumentIfAbsent, readDocument } from '../documents.ts';
 import { getLeasesPrefix } from '../layout.ts';
 
 /** When a capture was first seen at a percentage. Stored with the leases, because it is not evidence for a set. */
@@ -18,17 +18,22 @@ const getProgressPrefix = ({ node, slot, fence, component }: CaptureRef): string
   `${getLeasesPrefix(node, slot)}seen/${fence}-${component}/`;
 
 /** Records the percentage now. Resolves to the seconds since this percentage was first seen. */
-export async function recordProgress(vault: Vault, capture: CaptureRef, percent: number, now: Date): Promise<number> {
+export async function recordPercentAndGetStallSeconds(
+  vault: Vault,
+  capture: CaptureRef,
+  percent: number,
+  now: Date,
+): Promise<number> {
   const key = `${getProgressPrefix(capture)}${String(percent).padStart(3, '0')}.json`;
   const at = toInstant(now);
-  const { won } = await putDocument(vault, key, { format: 'ledgerhold/seen/1', at });
+  const { won } = await putDocumentIfAbsent(vault, key, { format: 'ledgerhold/seen/1', at });
   if (won) return 0;
   const first = await readDocument(vault, key, SeenProgress);
   return first === undefined ? 0 : (now.getTime() - Date.parse(first.value.at)) / 1000;
 }
 
 /** The longest time without progress, in seconds. The last pause ends at `ended`. */
-export async function readLongestStall(vault: Vault, capture: CaptureRef, ended: Date): Promise<number> {
+export async function readLongestStallSeconds(vault: Vault, capture: CaptureRef, ended: Date): Promise<number> {
   const times = [ended.getTime()];
   for await (const { key } of vault.list(getProgressPrefix(capture))) {
     const seen = await readDocument(vault, key, SeenProgress);

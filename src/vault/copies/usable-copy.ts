@@ -1,7 +1,7 @@
 import { formatSetId } from '../../core/names.ts';
 import { isInAccountAndRegion, type RdsLocation } from '../../core/restore/other-region.ts';
-import { buildCopyOrder, SnapshotCopy } from '../../core/snapshots/copies.ts';
-import { isReference, parseReferenceComponent } from '../../core/snapshots/janitor.ts';
+import { buildSnapshotCopyOrder, SnapshotCopy } from '../../core/snapshots/copies.ts';
+import { isSnapshotReferenceKey, parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
 import type { SnapshotReference } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readDocument } from '../documents.ts';
@@ -18,13 +18,15 @@ export interface UsableSnapshot {
 }
 
 /** Reads the record of where a component's snapshot was copied to. Only a second vault has such records. */
-export async function readSnapshotCopy(
+export async function readSnapshotCopyRecord(
   vault: Vault,
   { value }: Pick<StoredManifest, 'value'>,
   component: string,
 ): Promise<SnapshotCopy | undefined> {
-  const reference = value.components.find((each) => each.component === component)?.artifacts.find(isReference);
-  const owner = reference === undefined ? component : parseReferenceComponent(reference.key);
+  const reference = value.components
+    .find((each) => each.component === component)
+    ?.artifacts.find(isSnapshotReferenceKey);
+  const owner = reference === undefined ? component : parseComponentFromReferenceKey(reference.key);
   return (await readDocument(vault, getSnapshotCopyKey(value, owner), SnapshotCopy))?.value;
 }
 
@@ -32,7 +34,7 @@ export async function readSnapshotCopy(
  * Finds the snapshots of a set that can be restored in `location`: the originals, or their copies if the originals
  * belong to another account or Region. `uncopied` lists the components without a known copy there.
  */
-export async function findUsableSnapshots(
+export async function findSnapshotsRestorableInLocation(
   vault: Vault,
   set: Pick<StoredManifest, 'value'>,
   location: RdsLocation,
@@ -41,14 +43,14 @@ export async function findUsableSnapshots(
   const snapshots: UsableSnapshot[] = [];
   const uncopied: string[] = [];
   for (const { component, end, artifacts } of manifest.components) {
-    const artifact = artifacts.find(isReference);
+    const artifact = artifacts.find(isSnapshotReferenceKey);
     if (artifact === undefined) continue;
     const original = await readSnapshotReference(vault, artifact);
     if (isInAccountAndRegion(location, original.arn)) {
       snapshots.push({ component, snapshot: original, isCopy: false });
       continue;
     }
-    const copy = await readSnapshotCopy(vault, set, component);
+    const copy = await readSnapshotCopyRecord(vault, set, component);
     if (copy === undefined || !isInAccountAndRegion(location, copy.arn)) {
       uncopied.push(component);
       continue;
@@ -56,7 +58,7 @@ export async function findUsableSnapshots(
     // Take the name and tags from the signed set, because the copy's own document is not signed.
     const owner = manifest.components.find((each) => each.component === original.component);
     const of = { set: formatSetId(manifest.node, manifest.seq), receipt: (owner?.end ?? end).sha256 };
-    const { id, tags } = buildCopyOrder(original, artifact.sha256, of);
+    const { id, tags } = buildSnapshotCopyOrder(original, artifact.sha256, of);
     const { arn, kmsKey } = copy;
     snapshots.push({ component, snapshot: { ...original, id, arn, kmsKey, tags: { ...tags } }, isCopy: true });
   }

@@ -1,8 +1,8 @@
 import pLimit from 'p-limit';
 import { type Destination, MemberRefused, MemberUnavailable, toMemberFault } from '../../core/members/delivery.ts';
 import {
-  isCheckDue,
   isDeliveryDue,
+  isDestinationCheckDue,
   isSuspendedForMissingDisk,
   type Member,
   MemberActRefused,
@@ -20,7 +20,7 @@ export interface CheckPorts extends RegistryPorts {
  * Tests a member's destination by using it, and records the result. Rejects with `MemberUnavailable`, with the reason
  * of `signal`, or with `MemberActRefused` if another destination was registered meanwhile.
  */
-export async function checkMember(ports: CheckPorts, member: Member): Promise<Member> {
+export async function checkDestinationAndRecordResult(ports: CheckPorts, member: Member): Promise<Member> {
   const destination = ports.openDestination(member);
   const faults = [...(await destination.check(ports.signal))];
   const reads = faults.length === 0 && (await probeReadAccess(destination, faults, ports.signal));
@@ -45,16 +45,16 @@ async function probeReadAccess(
 }
 
 /**
- * Like `checkMember`, for checks that are repeated: if the store does not answer, the member becomes degraded. This is
+ * Like `checkDestinationAndRecordResult`, for checks that are repeated: if the store does not answer, the member becomes degraded. This is
  * recorded once for each try, and not for a suspended member. Resolves to the member after the check. Rejects with
  * `MemberActRefused`.
  */
-export async function checkOrDegrade(
+export async function checkMemberOrMarkDegraded(
   ports: CheckPorts,
   member: Member,
 ): Promise<{ readonly member: Member; readonly unanswered?: MemberUnavailable }> {
   try {
-    return { member: await checkMember(ports, member) };
+    return { member: await checkDestinationAndRecordResult(ports, member) };
   } catch (error) {
     if (!(error instanceof MemberUnavailable)) throw error;
     const isAlreadyRecorded = member.state === 'degraded' && !isDeliveryDue(member, ports.clock.now());
@@ -65,10 +65,10 @@ export async function checkOrDegrade(
 }
 
 /** Checks again a member whose disk was missing, if the disk is back. Records nothing while it is missing. */
-export async function recheckMissingDisk(ports: CheckPorts, member: Member): Promise<void> {
+export async function recheckMemberIfDiskReturned(ports: CheckPorts, member: Member): Promise<void> {
   if (!isSuspendedForMissingDisk(member)) return;
   const faults = await ports.openDestination(member).check(ports.signal);
-  if (faults.length === 0) await checkMember(ports, member);
+  if (faults.length === 0) await checkDestinationAndRecordResult(ports, member);
 }
 
 const CHECK_CONCURRENCY = 16;
@@ -80,11 +80,11 @@ const CHECK_CONCURRENCY = 16;
 export async function checkDueMembers(ports: CheckPorts, members: readonly Member[]): Promise<void> {
   const limit = pLimit(CHECK_CONCURRENCY);
   const now = ports.clock.now();
-  const due = members.filter((member) => isCheckDue(member, now));
+  const due = members.filter((member) => isDestinationCheckDue(member, now));
   const others = members.filter((member) => !due.includes(member));
   const results = await Promise.allSettled([
-    ...due.map((member) => limit(() => checkOrDegrade(ports, member))),
-    ...others.map((member) => limit(() => recheckMissingDisk(ports, member))),
+    ...due.map((member) => limit(() => checkMemberOrMarkDegraded(ports, member))),
+    ...others.map((member) => limit(() => recheckMemberIfDiskReturned(ports, member))),
   ]);
   const failed = results.find((each) => each.status === 'rejected' && !(each.reason instanceof MemberActRefused));
   if (failed?.status === 'rejected') throw failed.reason;

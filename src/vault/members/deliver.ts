@@ -7,25 +7,25 @@ import {
 } from '../../core/members/delivery.ts';
 import {
   isDeliveryDue,
-  isServed,
+  isDeliveryEnabled,
   type Member,
   MemberActRefused,
   type MemberFault,
 } from '../../core/members/members.ts';
 import { getChainManifestKey } from '../layout.ts';
-import { listVaultNodes } from '../manifests.ts';
+import { listVaultSubfolderNames } from '../manifests.ts';
 import { readDeliveredState } from './deliveries.ts';
-import { MemberDeliverySession, type SharePorts } from './delivery-session.ts';
+import { type DeliverySessionPorts, MemberDeliverySession } from './delivery-session.ts';
 import { type DeliverBounds, deliverChains } from './delivery-walk.ts';
 import { type RegistryPorts, readMember, updateMember } from './members.ts';
 
 export type { DeliverBounds } from './delivery-walk.ts';
 
-export interface DeliverPorts extends SharePorts, RegistryPorts {
+export interface DeliverPorts extends DeliverySessionPorts, RegistryPorts {
   /** Returns the destination for a member's files. Makes no network call. */
   readonly openDestination: (member: Member) => Destination;
   /** Called when the delivery to one member has ended. */
-  readonly onArrived?: (member: string, end: DeliveryEnd | undefined) => void;
+  readonly onArrived?: (member: string, end: DeliveryResult | undefined) => void;
 }
 
 export interface DeliverOptions extends DeliverBounds {
@@ -34,7 +34,7 @@ export interface DeliverOptions extends DeliverBounds {
 }
 
 /** How a delivery ended for one member. */
-export interface DeliveryEnd {
+export interface DeliveryResult {
   readonly member: string;
   /** `more`: the member still lacks objects. `later`: the member is degraded, and its next try comes later. */
   readonly outcome: 'whole' | 'more' | 'failed' | 'suspended' | 'later' | 'off';
@@ -47,7 +47,7 @@ export interface DeliveryEnd {
 /** How a delivery ended for one member, and the errors on our side. */
 interface Delivery {
   /** Absent if the member's receipts, the registry or the vault failed. */
-  readonly end?: DeliveryEnd;
+  readonly end?: DeliveryResult;
   readonly failures: readonly unknown[];
 }
 
@@ -59,11 +59,11 @@ const MEMBER_CONCURRENCY = 50;
  * our side, such as a damaged chain, an error of the vault or the reason of `signal`. Everything else is still delivered
  * and recorded.
  */
-export async function deliverAll(
+export async function deliverToMembers(
   ports: DeliverPorts,
   members: readonly Member[],
   options: DeliverOptions = {},
-): Promise<{ readonly ends: DeliveryEnd[]; readonly failures: readonly unknown[] }> {
+): Promise<{ readonly ends: DeliveryResult[]; readonly failures: readonly unknown[] }> {
   const limit = pLimit(MEMBER_CONCURRENCY);
   const asOf = ports.clock.now();
   const deliveries = members.map((member) =>
@@ -87,7 +87,7 @@ async function deliverToMember(
   options: DeliverOptions,
 ): Promise<Delivery> {
   try {
-    if (!(options.now === true ? isServed(member) : isDeliveryDue(member, asOf)))
+    if (!(options.now === true ? isDeliveryEnabled(member) : isDeliveryDue(member, asOf)))
       return { end: await buildSkippedResult(ports, member), failures: [] };
     const { share, damages } = await sendMissingObjects(ports, member, asOf, options);
     const failures = [...new Set(share.internalError === undefined ? damages : [...damages, share.internalError])];
@@ -101,7 +101,7 @@ async function deliverToMember(
   }
 }
 
-async function buildSkippedResult({ vault }: DeliverPorts, member: Member): Promise<DeliveryEnd> {
+async function buildSkippedResult({ vault }: DeliverPorts, member: Member): Promise<DeliveryResult> {
   const { totals } = await readDeliveredState(vault, member);
   const waits = member.state === 'degraded' && member.environmentBackupTarget;
   const outcome = waits ? 'later' : member.state === 'suspended' ? 'suspended' : 'off';
@@ -126,15 +126,15 @@ async function sendMissingObjects(
       share.stop(error);
       return [error];
     });
-    await share.end();
+    await share.waitForUploadsAndWriteReceipts();
     if (!share.needsRestart || share.internalError !== undefined) return { share, damages };
-    now = await reloadMember(ports, now);
+    now = await reloadMemberIfSameRegistration(ports, now);
     count = share.count;
   }
 }
 
 /** Records the result in the registry. */
-async function recordDeliveryOutcome(ports: DeliverPorts, share: MemberDeliverySession): Promise<DeliveryEnd> {
+async function recordDeliveryOutcome(ports: DeliverPorts, share: MemberDeliverySession): Promise<DeliveryResult> {
   const { count, refusal, totals } = share;
   const { member, since, state } = share.member;
   const end = { member, objects: count, totals };
@@ -156,7 +156,7 @@ async function recordDeliveryOutcome(ports: DeliverPorts, share: MemberDeliveryS
 }
 
 /** Returns the member's newest version, or `member` unchanged if the member has registered again since. */
-async function reloadMember({ vault }: DeliverPorts, member: Member): Promise<Member> {
+async function reloadMemberIfSameRegistration({ vault }: DeliverPorts, member: Member): Promise<Member> {
   const now = (await readMember(vault, member.member))?.value;
   return now?.since === member.since ? now : member;
 }
@@ -164,9 +164,9 @@ async function reloadMember({ vault }: DeliverPorts, member: Member): Promise<Me
 /** Whether the member has received everything that it currently subscribes to. */
 async function isMemberUpToDate(ports: DeliverPorts, share: MemberDeliverySession): Promise<boolean> {
   const { vault } = ports;
-  const member = await reloadMember(ports, share.member);
-  for (const node of await listVaultNodes(vault, 'chain')) {
-    const next = getChainManifestKey(node, (share.getPosition(node)?.seq ?? 0) + 1);
+  const member = await reloadMemberIfSameRegistration(ports, share.member);
+  for (const node of await listVaultSubfolderNames(vault, 'chain')) {
+    const next = getChainManifestKey(node, (share.getDeliveredChainPosition(node)?.seq ?? 0) + 1);
     if (isSubscribedToChain(member, node) && (await vault.stat(next)) !== undefined) return false;
   }
   return true;

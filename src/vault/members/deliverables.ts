@@ -17,7 +17,7 @@ import {
   parseEndorsementKey,
   parseKeyNumber,
 } from '../layout.ts';
-import { readSealedManifest, readSealedWithSignature } from '../manifest-log.ts';
+import { readSealedManifest, readSealedManifestWithSignature } from '../manifest-log.ts';
 import { isChainKey } from '../uncited.ts';
 
 /**
@@ -59,7 +59,7 @@ export async function* readDeliveryUnits(
   const ahead: Promise<DeliveryUnit | undefined>[] = [];
   const prefetchUnits = (from: number, count: number): void => {
     while (ahead.length < count) {
-      const reading = readUnit(vault, node, from + ahead.length, read);
+      const reading = readDeliveryUnitOfManifest(vault, node, from + ahead.length, read);
       reading.catch(() => {});
       ahead.push(reading);
     }
@@ -70,7 +70,7 @@ export async function* readDeliveryUnits(
       prefetchUnits(seq, 1);
       const unit = await ahead.shift();
       if (unit === undefined) {
-        if (await isEndOfHistory(vault, node, seq)) return;
+        if (await hasNoManifestAtOrAfterSeq(vault, node, seq)) return;
         // This manifest was sealed after it was read, so the prefetched results for later ones may be stale too.
         ahead.length = 0;
         continue;
@@ -101,7 +101,7 @@ export async function assertManifestUnchanged(
 }
 
 /** Whether the history ends before this number. Rejects with `HistoryDamaged` if only this manifest is missing. */
-async function isEndOfHistory(vault: Vault, node: string, seq: number): Promise<boolean> {
+async function hasNoManifestAtOrAfterSeq(vault: Vault, node: string, seq: number): Promise<boolean> {
   const key = HISTORY.getKey(node, seq);
   // The listing includes manifest `seq`, which may have been sealed after we tried to read it.
   for await (const existing of vault.list(HISTORY.getPrefix(node), HISTORY.getKey(node, seq - 1))) {
@@ -119,9 +119,9 @@ export const isDamageError = (error: unknown): error is LedgerholdError =>
   (error instanceof LedgerholdError && (error.kind === 'violation' || error.kind === 'unknown'));
 
 /** Runs a read within the concurrency limit. Rejects if the consumer has stopped meanwhile. */
-type Read = <T>(task: () => Promise<T>) => Promise<T>;
+type ReadLimiter = <T>(task: () => Promise<T>) => Promise<T>;
 
-function createReadLimiter(done: AbortSignal): Read {
+function createReadLimiter(done: AbortSignal): ReadLimiter {
   const limit = pLimit(READ_CONCURRENCY);
   return (task) =>
     limit(() => {
@@ -131,8 +131,13 @@ function createReadLimiter(done: AbortSignal): Read {
 }
 
 /** Undefined if there is no such manifest. */
-async function readUnit(vault: Vault, node: string, seq: number, read: Read): Promise<DeliveryUnit | undefined> {
-  const signed = await read(() => readSealedWithSignature(vault, HISTORY, node, seq));
+async function readDeliveryUnitOfManifest(
+  vault: Vault,
+  node: string,
+  seq: number,
+  read: ReadLimiter,
+): Promise<DeliveryUnit | undefined> {
+  const signed = await read(() => readSealedManifestWithSignature(vault, HISTORY, node, seq));
   if (signed === undefined) return undefined;
   const { value, key, sha256: digest, bytes } = signed.link;
   if (value.node !== node || value.seq !== seq) throw createDamagedError(key);
@@ -143,13 +148,13 @@ async function readUnit(vault: Vault, node: string, seq: number, read: Read): Pr
   const files = records.map(({ value: { file } }): Deliverable => {
     return { key: getChainFileKey(node, file.name), size: file.size, sha256: file.sha256, kind: 'file' };
   });
-  const documents = records.map((record) => toDocumentItem(record.key, record.bytes));
+  const documents = records.map((record) => toDeliverableDocument(record.key, record.bytes));
   const items: Deliverable[] = [
     ...files,
     ...documents,
-    toDocumentItem(value.agreement.key, agreement),
-    { ...toDocumentItem(getSignatureKey(key, digest), signed.signature), kind: 'seal' },
-    { ...toDocumentItem(key, bytes), kind: 'seal' },
+    toDeliverableDocument(value.agreement.key, agreement),
+    { ...toDeliverableDocument(getSignatureKey(key, digest), signed.signature), kind: 'seal' },
+    { ...toDeliverableDocument(key, bytes), kind: 'seal' },
   ];
   // Even if a manifest cites other files, only files of a chain's history may leave the vault.
   const foreignItem = items.find((item) => !isChainKey(node, item.key));
@@ -160,9 +165,9 @@ async function readUnit(vault: Vault, node: string, seq: number, read: Read): Pr
 }
 
 /** The format and the public keys with their endorsements. They make a member's copy a vault that can be verified. */
-export async function* readTrustItems(vault: Vault): AsyncGenerator<Deliverable> {
+export async function* readFormatAndPublicKeyFiles(vault: Vault): AsyncGenerator<Deliverable> {
   const format = await vault.get(FORMAT_KEY);
-  if (format !== undefined) yield toDocumentItem(FORMAT_KEY, format);
+  if (format !== undefined) yield toDeliverableDocument(FORMAT_KEY, format);
   for await (const { key } of vault.list('keys/')) {
     const [, fingerprint] = /^keys\/([0-9a-f]{64})\.pem$/.exec(key) ?? [];
     const endorsement = parseEndorsementKey(key);
@@ -173,7 +178,7 @@ export async function* readTrustItems(vault: Vault): AsyncGenerator<Deliverable>
     const isPublic = fingerprint === undefined || matchesKeyFingerprint(fingerprint, bytes);
     if (!isPublic || (endorsement !== undefined && !(await isValidEndorsement(vault, endorsement, bytes))))
       throw createDamagedError(key);
-    yield toDocumentItem(key, bytes);
+    yield toDeliverableDocument(key, bytes);
   }
 }
 
@@ -188,7 +193,7 @@ async function isValidEndorsement(
   return verifySignature(Buffer.from(by).toString(), key, signature);
 }
 
-const toDocumentItem = (key: string, bytes: Uint8Array): Deliverable => ({
+const toDeliverableDocument = (key: string, bytes: Uint8Array): Deliverable => ({
   key,
   size: bytes.length,
   sha256: sha256(bytes),

@@ -5,7 +5,7 @@ import {
   type Delivered,
   DeliveryReceipt,
   type DeliveryTotals,
-  getFilesPosition,
+  getDeliveredFilesPosition,
   isCoveredByCursors,
   mergeChainCursors,
   NOTHING_DELIVERED,
@@ -16,8 +16,8 @@ import type { Clock, Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { type Document, putSigned } from '../documents.ts';
-import { FORMAT_KEY, getDeliveryKey } from '../layout.ts';
-import { publishKey } from '../trust.ts';
+import { FORMAT_KEY, getDeliveryReceiptKey } from '../layout.ts';
+import { storeSignerPublicKey } from '../trust.ts';
 import {
   assertCitesPrevious,
   createMissingDocumentError,
@@ -49,11 +49,11 @@ type DeliveredObjectRef = Pick<Delivered, 'kind' | 'manifest'> & { readonly rece
 type SignedReceipt = SignedDocument<DeliveryReceipt>;
 
 /** All receipts of a member, newest first. Checks that each cites the one before it. Rejects with `NotADocument`. */
-export async function* readDeliveryReceipts(vault: Vault, member: string): AsyncGenerator<SignedReceipt> {
+export async function* readDeliveryReceiptsNewestFirst(vault: Vault, member: string): AsyncGenerator<SignedReceipt> {
   yield* readReceiptsBackwards(vault, member, await findNewestDocumentSeq(vault, RECEIPTS, member), 1);
 }
 
-/** Like `readDeliveryReceipts`, but starts at number `newest` and reads `concurrency` receipts at a time. */
+/** Like `readDeliveryReceiptsNewestFirst`, but starts at number `newest` and reads `concurrency` receipts at a time. */
 async function* readReceiptsBackwards(
   vault: Vault,
   member: string,
@@ -68,7 +68,9 @@ async function* readReceiptsBackwards(
       seqs.map((each) => readSignedDocument(vault, RECEIPTS, member, each, signers)),
     )) {
       if (receipt === undefined)
-        throw createMissingDocumentError(getDeliveryKey(member, newer === undefined ? seq : newer.value.seq - 1));
+        throw createMissingDocumentError(
+          getDeliveryReceiptKey(member, newer === undefined ? seq : newer.value.seq - 1),
+        );
       if (newer !== undefined) assertCitesPrevious(receipt, newer);
       newer = receipt;
       if (receipt.value.seq === 1) assertCitesPrevious(undefined, receipt);
@@ -81,7 +83,7 @@ async function* readReceiptsBackwards(
 const READ_AHEAD = 16;
 
 /** Receipts of the current destination, newest first, beginning at number `newest`. Rejects with `NotADocument`. */
-export async function* readDestinationReceipts(
+export async function* readCurrentRegistrationReceipts(
   vault: Vault,
   { member, since }: Member,
   newest: number,
@@ -110,16 +112,16 @@ export async function hasReceiptForDestination(vault: Vault, member: string, url
 /** Reads the newest receipt, the one before it, and those that list objects beyond the cursors. */
 export async function readDeliveredState(vault: Vault, { member, since }: Member): Promise<DeliveredState> {
   const signers = createSignerKeyCache(vault);
-  const read = (seq: number) => requireSignedDocument(vault, RECEIPTS, member, seq, signers);
+  const requireReceipt = (seq: number) => requireSignedDocument(vault, RECEIPTS, member, seq, signers);
   const newest = await findNewestDocumentSeq(vault, RECEIPTS, member);
   if (newest === 0) return { head: undefined, held: new Map(), cursors: {}, totals: NOTHING_DELIVERED };
-  const head = await read(newest);
-  assertCitesPrevious(newest === 1 ? undefined : await read(newest - 1), head);
+  const head = await requireReceipt(newest);
+  assertCitesPrevious(newest === 1 ? undefined : await requireReceipt(newest - 1), head);
   if (head.value.since !== since) return { head, held: new Map(), cursors: {}, totals: NOTHING_DELIVERED };
   const { cursors, totals, trust, begun } = head.value;
   const held = new Map<string, DeliveredObjectRef>(trust.map((key) => [key, { kind: 'document', receipt: newest }]));
   const limit = pLimit(READ_AHEAD);
-  for (const { value } of [head, ...(await Promise.all(begun.map((seq) => limit(() => read(seq)))))]) {
+  for (const { value } of [head, ...(await Promise.all(begun.map((seq) => limit(() => requireReceipt(seq)))))]) {
     for (const [key, each] of listReceiptObjects(value))
       if (!isCoveredByCursors({ key, ...each }, cursors)) held.set(key, each);
   }
@@ -172,13 +174,16 @@ export async function appendReceipt(
       cursors,
       totals: addDeliveryTotals(before.totals, delivered),
       trust: [
-        ...new Set([...(currentReceipt?.trust ?? []), ...delivered.map(({ key }) => key).filter(isTrustObjectKey)]),
+        ...new Set([
+          ...(currentReceipt?.trust ?? []),
+          ...delivered.map(({ key }) => key).filter(isFormatOrPublicKeyFileKey),
+        ]),
       ],
       begun: [...new Set(begun.map(([, each]) => each.receipt))].toSorted((a, b) => a - b),
-      signer: await publishKey(vault, signer),
+      signer: await storeSignerPublicKey(vault, signer),
     });
     const { seq, totals } = receipt;
-    const { won, sha256 } = await putSigned(vault, signer, getDeliveryKey(member.member, seq), receipt);
+    const { won, sha256 } = await putSigned(vault, signer, getDeliveryReceiptKey(member.member, seq), receipt);
     if (won) {
       const ahead = listReceiptObjects(receipt).filter(([key, each]) => !isCoveredByCursors({ key, ...each }, cursors));
       return { head: { value: receipt, sha256 }, cursors, totals, held: new Map([...held, ...ahead]) };
@@ -190,13 +195,15 @@ export async function appendReceipt(
   }
 }
 
-const isTrustObjectKey = (key: string): boolean => key === FORMAT_KEY || key.startsWith('keys/');
+const isFormatOrPublicKeyFileKey = (key: string): boolean => key === FORMAT_KEY || key.startsWith('keys/');
 
 type Cursors = DeliveredState['cursors'];
 
 const hasSameCursors = (a: Cursors, b: Cursors): boolean =>
   Object.keys({ ...a, ...b }).every(
-    (node) => a[node]?.seq === b[node]?.seq && getFilesPosition(a[node])?.seq === getFilesPosition(b[node])?.seq,
+    (node) =>
+      a[node]?.seq === b[node]?.seq &&
+      getDeliveredFilesPosition(a[node])?.seq === getDeliveredFilesPosition(b[node])?.seq,
   );
 
 /** Two deliveries at once may each have moved the cursor of another chain. */

@@ -7,7 +7,7 @@ import {
   type DeliveryPosition,
   type DeliveryTotals,
   type Destination,
-  getMemberPosition,
+  getFullyDeliveredPosition,
   isSubscribedToChain,
   MAX_OBJECTS_PER_RECEIPT,
   MemberRefused,
@@ -35,7 +35,7 @@ class TakesOther extends Error {
   override readonly name = 'TakesOther';
 }
 
-export interface SharePorts extends ReceiptPorts {
+export interface DeliverySessionPorts extends ReceiptPorts {
   readonly signal: AbortSignal;
   readonly onObject?: (member: string, item: Deliverable) => void;
 }
@@ -49,7 +49,7 @@ export class MemberDeliverySession {
   closed: Promise<void> = Promise.resolve();
   /** Why this delivery has stopped. */
   error: unknown;
-  readonly #ports: SharePorts;
+  readonly #ports: DeliverySessionPorts;
   readonly #destination: Destination;
   readonly #stop = new AbortController();
   readonly #signal: AbortSignal;
@@ -65,7 +65,7 @@ export class MemberDeliverySession {
 
   /** `count`: objects that this delivery stored before it started again. */
   constructor(
-    ports: SharePorts,
+    ports: DeliverySessionPorts,
     of: {
       readonly member: Member;
       /** When the member was read from the registry. */
@@ -103,16 +103,16 @@ export class MemberDeliverySession {
   }
 
   /** Returns the manifest up to which the member has all the objects of a chain that it subscribes to. */
-  getPosition(node: string): DeliveryPosition | undefined {
-    return getMemberPosition(this.#cursors[node], this.member);
+  getDeliveredChainPosition(node: string): DeliveryPosition | undefined {
+    return getFullyDeliveredPosition(this.#cursors[node], this.member);
   }
 
-  isMissing({ key, kind }: Deliverable): boolean {
+  isWantedAndMissing({ key, kind }: Deliverable): boolean {
     return !this.#presentKeys.has(key) && (kind !== 'file' || wantsChainFiles(this.member));
   }
 
   /** Marks a unit's documents as present if the member already has its manifest: only chain files can be missing. */
-  beginUnit({ node, cursor, items }: DeliveryUnit): void {
+  markDocumentsPresentIfManifestDelivered({ node, cursor, items }: DeliveryUnit): void {
     if (cursor.seq > (this.#cursors[node]?.seq ?? 0)) return;
     for (const { key, kind } of items) if (kind !== 'file') this.#presentKeys.add(key);
   }
@@ -133,7 +133,7 @@ export class MemberDeliverySession {
   }
 
   /** Whether the member lets us read. Stops the delivery if the store refuses even the test. */
-  async mayRead(): Promise<boolean> {
+  async probeReadAccessOrStop(): Promise<boolean> {
     try {
       return (await this.#destination.mayRead?.(this.#signal)) === true;
     } catch (error) {
@@ -143,7 +143,7 @@ export class MemberDeliverySession {
   }
 
   /** Whether the member has another object at this key. False if there is none. Stops the delivery like `mayRead`. */
-  async hasDifferentObject({ key, sha256 }: Pick<Deliverable, 'key' | 'sha256'>): Promise<boolean> {
+  async hasDifferentBytesAtDestination({ key, sha256 }: Pick<Deliverable, 'key' | 'sha256'>): Promise<boolean> {
     try {
       const existing = await this.#destination.read?.(key, this.#signal);
       return existing !== undefined && (await hashStream(existing)) !== sha256;
@@ -154,10 +154,10 @@ export class MemberDeliverySession {
   }
 
   /** A document at the member; undefined if it is missing or may not be read. Stops the delivery like `mayRead`. */
-  async readDocument(key: string): Promise<Uint8Array | undefined> {
+  async readDocumentFromDestination(key: string): Promise<Uint8Array | undefined> {
     try {
       const existing = await this.#destination.read?.(key, this.#signal);
-      return existing && (await readBoundedDocument(existing));
+      return existing && (await readStreamUntilSizeLimit(existing));
     } catch (error) {
       this.stop(this.#signal.aborted ? this.#signal.reason : error);
       return undefined;
@@ -165,7 +165,7 @@ export class MemberDeliverySession {
   }
 
   /** Stops the delivery and discards its unrecorded objects, so that the next delivery checks again. */
-  stopWithFault(fault: MemberFault): void {
+  stopAndDiscardUnrecordedObjects(fault: MemberFault): void {
     this.count -= this.#delivered.length;
     this.#delivered = [];
     this.stop(new MemberRefused(fault));
@@ -175,8 +175,8 @@ export class MemberDeliverySession {
    * Stores an object, unless the member has it or the delivery has stopped: then it resolves to undefined. Rejects if the
    * vault's copy is damaged.
    */
-  async put(item: Deliverable): Promise<Stored | undefined> {
-    if (!this.isActive || !this.isMissing(item)) return undefined;
+  async uploadIfMissing(item: Deliverable): Promise<Stored | undefined> {
+    if (!this.isActive || !this.isWantedAndMissing(item)) return undefined;
     await this.#stopIfRegistrationChanged();
     const { key, size, sha256, kind, manifest } = item;
     const [folder, node = ''] = key.split('/');
@@ -223,19 +223,19 @@ export class MemberDeliverySession {
   }
 
   /** Queues the upload of a unit's manifest and signature, if all its other objects have arrived. See `closed`. */
-  closeUnit({ node, cursor, items }: DeliveryUnit): void {
-    const seal = async (): Promise<void> => {
+  queueManifestUpload({ node, cursor, items }: DeliveryUnit): void {
+    const uploadManifestAndAdvanceCursor = async (): Promise<void> => {
       const hasMissingItems = (isSeal: boolean) =>
-        items.some((item) => (item.kind === 'seal') === isSeal && this.isMissing(item));
-      if ((this.getPosition(node)?.seq ?? 0) !== cursor.seq - 1 || hasMissingItems(false)) return;
-      for (const item of items.filter(({ kind }) => kind === 'seal')) await this.put(item);
+        items.some((item) => (item.kind === 'seal') === isSeal && this.isWantedAndMissing(item));
+      if ((this.getDeliveredChainPosition(node)?.seq ?? 0) !== cursor.seq - 1 || hasMissingItems(false)) return;
+      for (const item of items.filter(({ kind }) => kind === 'seal')) await this.uploadIfMissing(item);
       if (!this.isActive || hasMissingItems(true)) return;
       const moved = wantsChainFiles(this.member) ? cursor : { ...cursor, files: null };
       this.#cursors[node] = mergeChainCursors(this.#cursors[node], moved);
       this.#hasUnrecordedCursors = true;
       if (this.#delivered.length >= MAX_OBJECTS_PER_RECEIPT / 2) await this.#flushReceipts();
     };
-    this.closed = this.closed.then(seal).catch((error: unknown) => this.stop(error));
+    this.closed = this.closed.then(uploadManifestAndAdvanceCursor).catch((error: unknown) => this.stop(error));
   }
 
   async #stopIfRegistrationChanged(): Promise<void> {
@@ -254,7 +254,7 @@ export class MemberDeliverySession {
   }
 
   /** Waits for the queued manifests and writes the receipts. Never rejects. */
-  async end(): Promise<void> {
+  async waitForUploadsAndWriteReceipts(): Promise<void> {
     await this.closed;
     await this.#flushReceipts();
   }
@@ -306,7 +306,7 @@ async function hashStream(bytes: AsyncIterable<Uint8Array>): Promise<string> {
 const MAX_DOCUMENT_BYTES = 4 << 20;
 
 /** Stops after the size of a document, because the member may have stored anything. */
-async function readBoundedDocument(bytes: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+async function readStreamUntilSizeLimit(bytes: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let size = 0;
   for await (const chunk of bytes) {

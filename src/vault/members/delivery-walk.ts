@@ -1,6 +1,6 @@
 import pLimit, { type LimitFunction } from 'p-limit';
 import type { ChainManifest } from '../../core/chain/chain.ts';
-import { createOtherHistoryFault, createUnreadableHistoryFault } from '../../core/members/delivery.ts';
+import { createForeignHistoryFault, createUnreadableHistoryFault } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -8,17 +8,17 @@ import { HISTORY } from '../chain/history.ts';
 import type { Document } from '../documents.ts';
 import { type DestinationMarker, getChainManifestKey, getDestinationMarkerKey } from '../layout.ts';
 import { readSealedManifest } from '../manifest-log.ts';
-import { listVaultNodes } from '../manifests.ts';
+import { listVaultSubfolderNames } from '../manifests.ts';
 import {
   assertManifestUnchanged,
   type DeliveryUnit,
   isDamageError,
   readDeliveryUnits,
-  readTrustItems,
+  readFormatAndPublicKeyFiles,
 } from './deliverables.ts';
 import { hashDestinationUrl, hasReceiptForDestination } from './deliveries.ts';
 import type { MemberDeliverySession } from './delivery-session.ts';
-import { findNewerCopy } from './newer-copy.ts';
+import { detectSignedManifestOnlyAtMember } from './newer-copy.ts';
 
 /** Limits for one delivery. */
 export interface DeliverBounds {
@@ -56,10 +56,10 @@ export async function deliverChains(
   share: MemberDeliverySession,
   bounds: DeliverBounds,
 ): Promise<unknown[]> {
-  const isFull = () =>
+  const hasReachedTimeOrObjectLimit = () =>
     (bounds.until !== undefined && ports.clock.now() >= bounds.until) || share.count >= (bounds.objects ?? Infinity);
   const damages: unknown[] = [];
-  const collectDamage = (work: Promise<void>) =>
+  const awaitAndCollectDamageError = (work: Promise<void>) =>
     work.catch((error: unknown) => {
       if (!isDamageError(error)) throw error;
       damages.push(error);
@@ -67,19 +67,19 @@ export async function deliverChains(
   const context: DeliveryContext = {
     ...ports,
     share,
-    isFull,
+    isFull: hasReachedTimeOrObjectLimit,
     trusted: new Set(),
     concurrency: bounds.concurrency ?? FILE_CONCURRENCY,
   };
-  await collectDamage(share.isNew ? stopIfForeignHistory(context) : stopIfNewerCopy(context));
-  await collectDamage(sendTrustItems(context));
+  await awaitAndCollectDamageError(share.isNew ? stopIfForeignHistory(context) : stopIfMemberHasNewerHistory(context));
+  await awaitAndCollectDamageError(sendFormatAndPublicKeys(context));
   // With damaged keys, members could verify nothing.
   if (damages.length > 0) return damages;
-  for (const node of await listVaultNodes(ports.vault, 'chain')) {
-    if (share.isActive && share.isSubscribed(node)) await collectDamage(deliverChain(context, node));
+  for (const node of await listVaultSubfolderNames(ports.vault, 'chain')) {
+    if (share.isActive && share.isSubscribed(node)) await awaitAndCollectDamageError(deliverChain(context, node));
     await share.closed;
     ports.signal.throwIfAborted();
-    if (isFull()) break;
+    if (hasReachedTimeOrObjectLimit()) break;
   }
   return damages;
 }
@@ -87,22 +87,22 @@ export async function deliverChains(
 /** Stops the first delivery to a destination that another vault has filled, such as before a redeployment. */
 async function stopIfForeignHistory({ vault, share }: DeliveryContext): Promise<void> {
   // This also finds out whether the store answers at all.
-  const reads = await share.mayRead();
+  const reads = await share.probeReadAccessOrStop();
   if (!share.isActive) return;
   const fault = reads
     ? await detectForeignHistoryByReading(vault, share)
     : await detectForeignHistoryByWriting(vault, share);
-  if (fault !== undefined && share.isActive) share.stopWithFault(fault);
+  if (fault !== undefined && share.isActive) share.stopAndDiscardUnrecordedObjects(fault);
 }
 
 /** Stops a delivery from a vault that was rolled back with its receipts. Checks only when a manifest is due. */
-async function stopIfNewerCopy({ vault, share }: DeliveryContext): Promise<void> {
+async function stopIfMemberHasNewerHistory({ vault, share }: DeliveryContext): Promise<void> {
   if (share.member.check?.reads !== true) return;
-  for (const node of await listVaultNodes(vault, 'chain')) {
+  for (const node of await listVaultSubfolderNames(vault, 'chain')) {
     const next = getChainManifestKey(node, (share.cursors[node]?.seq ?? 0) + 1);
     if (!share.isActive || !share.isSubscribed(node) || (await vault.stat(next)) === undefined) continue;
-    const fault = await findNewerCopy(vault, share, node);
-    if (fault !== undefined && share.isActive) share.stopWithFault(fault);
+    const fault = await detectSignedManifestOnlyAtMember(vault, share, node);
+    if (fault !== undefined && share.isActive) share.stopAndDiscardUnrecordedObjects(fault);
   }
 }
 
@@ -111,11 +111,11 @@ async function detectForeignHistoryByReading(
   vault: Vault,
   share: MemberDeliverySession,
 ): Promise<MemberFault | undefined> {
-  for (const node of await listVaultNodes(vault, 'chain')) {
-    const first = share.isSubscribed(node) ? await readFirstManifest(vault, node) : undefined;
+  for (const node of await listVaultSubfolderNames(vault, 'chain')) {
+    const first = share.isSubscribed(node) ? await readFirstManifestUnlessDamaged(vault, node) : undefined;
     if (first === undefined) continue;
-    if (await share.hasDifferentObject(first)) return createOtherHistoryFault(share.url, first.key);
-    const fault = await findNewerCopy(vault, share, node);
+    if (await share.hasDifferentBytesAtDestination(first)) return createForeignHistoryFault(share.url, first.key);
+    const fault = await detectSignedManifestOnlyAtMember(vault, share, node);
     if (fault !== undefined) return fault;
   }
   return undefined;
@@ -141,8 +141,8 @@ async function detectForeignHistoryByWriting(
     await writeMarker('again');
     return undefined;
   }
-  for await (const format of readTrustItems(vault)) {
-    const stored = await share.put({ ...format, asClaim: true });
+  for await (const format of readFormatAndPublicKeyFiles(vault)) {
+    const stored = await share.uploadIfMissing({ ...format, asClaim: true });
     if (stored === undefined || stored.outcome === 'written') return undefined;
     if (!wasOther && (await vault.stat(getMarkerKey('again'))) !== undefined) return undefined;
     await writeMarker('other');
@@ -152,7 +152,10 @@ async function detectForeignHistoryByWriting(
 }
 
 /** Also undefined if the manifest is damaged; the delivery of that chain reports the damage. */
-async function readFirstManifest(vault: Vault, node: string): Promise<Document<ChainManifest> | undefined> {
+async function readFirstManifestUnlessDamaged(
+  vault: Vault,
+  node: string,
+): Promise<Document<ChainManifest> | undefined> {
   try {
     return await readSealedManifest(vault, HISTORY, node, 1);
   } catch (error) {
@@ -166,30 +169,31 @@ async function readFirstManifest(vault: Vault, node: string): Promise<Document<C
  * one before it. Rejects with the damage it meets, after sealing everything before it.
  */
 async function deliverChain(context: DeliveryContext, node: string): Promise<void> {
-  const { vault, share, isFull, trusted, concurrency } = context;
+  const { vault, share, isFull: hasReachedTimeOrObjectLimit, trusted, concurrency } = context;
   const limit = pLimit(concurrency);
   const inFlight: { readonly unit: DeliveryUnit; readonly sent: Promise<boolean> }[] = [];
   const failures: unknown[] = [];
   const finishOldestUnit = async (): Promise<void> => {
     const first = inFlight.shift();
     // The session does not seal a unit after one that failed.
-    if (first !== undefined) await closeUnit(context, first.unit, first.sent).catch((error) => failures.push(error));
+    if (first !== undefined)
+      await awaitUnitThenQueueManifest(context, first.unit, first.sent).catch((error) => failures.push(error));
   };
   try {
     const cursor = share.cursors[node];
-    const position = share.getPosition(node);
+    const position = share.getDeliveredChainPosition(node);
     // The member has manifests already, and gets their chain files now: check that the manifests are the same.
     if (cursor !== undefined && cursor.seq !== position?.seq) await assertManifestUnchanged(vault, node, cursor);
     for await (const unit of readDeliveryUnits(vault, node, position)) {
       // A new signer's key must arrive before what it signs.
-      if (!trusted.has(unit.signer)) await sendTrustItems(context);
+      if (!trusted.has(unit.signer)) await sendFormatAndPublicKeys(context);
       trusted.add(unit.signer);
-      const sent = sendUnit(context, unit, limit);
+      const sent = sendUnitExceptManifest(context, unit, limit);
       // `finishOldestUnit` handles a rejection later.
       sent.catch(() => {});
       inFlight.push({ unit, sent });
       if (inFlight.length >= concurrency) await finishOldestUnit();
-      if (isFull() || failures.length > 0 || !share.isActive) break;
+      if (hasReachedTimeOrObjectLimit() || failures.length > 0 || !share.isActive) break;
     }
   } catch (error) {
     failures.push(error);
@@ -199,7 +203,7 @@ async function deliverChain(context: DeliveryContext, node: string): Promise<voi
 }
 
 /** Waits until a unit's other objects are sent, then queues its manifest and signature. */
-async function closeUnit(
+async function awaitUnitThenQueueManifest(
   { signal, share }: DeliveryContext,
   unit: DeliveryUnit,
   sent: Promise<boolean>,
@@ -208,30 +212,30 @@ async function closeUnit(
   signal.throwIfAborted();
   // The previous unit's manifest may still be uploading.
   await share.closed;
-  if (isComplete && share.isActive) share.closeUnit(unit);
+  if (isComplete && share.isActive) share.queueManifestUpload(unit);
 }
 
-async function sendTrustItems({ vault, share, trusted }: DeliveryContext): Promise<void> {
-  for await (const item of readTrustItems(vault)) {
-    await share.put(item);
+async function sendFormatAndPublicKeys({ vault, share, trusted }: DeliveryContext): Promise<void> {
+  for await (const item of readFormatAndPublicKeyFiles(vault)) {
+    await share.uploadIfMissing(item);
     const [, signer] = /^keys\/([0-9a-f]{64})\.pem$/.exec(item.key) ?? [];
     if (signer !== undefined) trusted.add(signer);
   }
 }
 
 /** Sends a unit except for its manifest and signature. Resolves to false if it was not sent completely. */
-async function sendUnit(
-  { share, isFull }: DeliveryContext,
+async function sendUnitExceptManifest(
+  { share, isFull: hasReachedTimeOrObjectLimit }: DeliveryContext,
   unit: DeliveryUnit,
   limit: LimitFunction,
 ): Promise<boolean> {
-  share.beginUnit(unit);
+  share.markDocumentsPresentIfManifestDelivered(unit);
   const items = unit.items.filter(({ kind }) => kind !== 'seal');
   const results = await Promise.allSettled(
     items.map((item) =>
       limit(async () => {
-        if (isFull()) return !share.isMissing(item);
-        await share.put(item);
+        if (hasReachedTimeOrObjectLimit()) return !share.isWantedAndMissing(item);
+        await share.uploadIfMissing(item);
         return true;
       }),
     ),

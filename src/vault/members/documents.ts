@@ -6,10 +6,10 @@ import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
 import { type Document, NotADocument, readDocument } from '../documents.ts';
 import {
   getDeliveriesPrefix,
-  getDeliveryKey,
-  getProofKey,
-  getProofsPrefix,
+  getDeliveryReceiptKey,
   getPublicKeyKey,
+  getReadBackKey,
+  getReadBacksPrefix,
   getSignatureKey,
 } from '../layout.ts';
 import { findNewestNumber } from '../numbered.ts';
@@ -32,9 +32,13 @@ export interface DocumentKind<T extends MemberDocument> {
 export const RECEIPTS: DocumentKind<DeliveryReceipt> = {
   schema: DeliveryReceipt,
   getPrefix: getDeliveriesPrefix,
-  getKey: getDeliveryKey,
+  getKey: getDeliveryReceiptKey,
 };
-export const PROOFS: DocumentKind<ReadBack> = { schema: ReadBack, getPrefix: getProofsPrefix, getKey: getProofKey };
+export const PROOFS: DocumentKind<ReadBack> = {
+  schema: ReadBack,
+  getPrefix: getReadBacksPrefix,
+  getKey: getReadBackKey,
+};
 
 /** Number of a member's newest document of a kind, for any destination; 0 if there is none. */
 export const findNewestDocumentSeq = <T extends MemberDocument>(
@@ -54,12 +58,12 @@ type SignerKeys = (signer: string) => Promise<string | undefined>;
 /** Reads each key once: a year's receipts have one or two signers. */
 export function createSignerKeyCache(vault: Vault): SignerKeys {
   const known = new Map<string, Promise<string | undefined>>();
-  const read = async (signer: string) => {
+  const readSignerPublicKey = async (signer: string) => {
     const bytes = await vault.get(getPublicKeyKey(signer));
     return bytes !== undefined && matchesKeyFingerprint(signer, bytes) ? Buffer.from(bytes).toString() : undefined;
   };
   return (signer) => {
-    const key = known.get(signer) ?? read(signer);
+    const key = known.get(signer) ?? readSignerPublicKey(signer);
     known.set(signer, key);
     return key;
   };

@@ -39,23 +39,23 @@ interface Call {
  */
 export function withIdleTimeout(destination: Destination, state: IdleTimeoutState): Destination {
   const { url } = destination;
-  const { call, trackUpload } = createIdleGuard(url, state);
+  const { call: callWithIdleTimeout, trackUpload: resetIdleTimerOnEachChunk } = createIdleGuard(url, state);
   return {
     url,
     put: (item, body, signal) =>
-      call((timeoutSignal, pending) => {
+      callWithIdleTimeout((timeoutSignal, pending) => {
         const either = AbortSignal.any([signal, timeoutSignal]);
-        return destination.put(item, () => trackUpload(body(), pending, either), either);
+        return destination.put(item, () => resetIdleTimerOnEachChunk(body(), pending, either), either);
       }),
-    check: (signal) => call(() => destination.check(signal)),
+    check: (signal) => callWithIdleTimeout(() => destination.check(signal)),
     ...(destination.read && {
       read: async (key, signal) => {
-        const bytes = await call(async () => destination.read?.(key, signal));
-        return bytes && guardEachChunk(bytes, call);
+        const bytes = await callWithIdleTimeout(async () => destination.read?.(key, signal));
+        return bytes && withIdleTimeoutPerChunk(bytes, callWithIdleTimeout);
       },
     }),
     ...(destination.mayRead && {
-      mayRead: (signal) => call(async () => (await destination.mayRead?.(signal)) === true),
+      mayRead: (signal) => callWithIdleTimeout(async () => (await destination.mayRead?.(signal)) === true),
     }),
   };
 }
@@ -71,7 +71,9 @@ function createIdleGuard(url: string, { timer, stuck }: IdleTimeoutState) {
       await timer.after(Math.min(remainingMs, IDLE_TIMEOUT_MS), end);
     }
   };
-  const call = async <T>(work: (timeoutSignal: AbortSignal, pending: Call) => Promise<T>): Promise<T> => {
+  const callWithIdleTimeout = async <T>(
+    work: (timeoutSignal: AbortSignal, pending: Call) => Promise<T>,
+  ): Promise<T> => {
     if (stuck.size > 0) throw createIdleTimeoutError(url);
     const end = new AbortController();
     const timeout = new AbortController();
@@ -90,7 +92,7 @@ function createIdleGuard(url: string, { timer, stuck }: IdleTimeoutState) {
     timeout.abort(error);
     throw error;
   };
-  async function* trackUpload(
+  async function* resetIdleTimerOnEachChunk(
     bytes: AsyncIterable<Uint8Array>,
     pending: Call,
     signal: AbortSignal,
@@ -107,18 +109,18 @@ function createIdleGuard(url: string, { timer, stuck }: IdleTimeoutState) {
       pending.waitingSince = timer.now();
     }
   }
-  return { call, trackUpload };
+  return { call: callWithIdleTimeout, trackUpload: resetIdleTimerOnEachChunk };
 }
 
 /** Passes the bytes through, with a separate idle timeout for each chunk. */
-async function* guardEachChunk(
+async function* withIdleTimeoutPerChunk(
   bytes: AsyncIterable<Uint8Array>,
-  call: (step: () => Promise<IteratorResult<Uint8Array>>) => Promise<IteratorResult<Uint8Array>>,
+  callWithIdleTimeout: (step: () => Promise<IteratorResult<Uint8Array>>) => Promise<IteratorResult<Uint8Array>>,
 ): AsyncGenerator<Uint8Array> {
   const iterator = bytes[Symbol.asyncIterator]();
   try {
     for (;;) {
-      const step = await call(() => iterator.next());
+      const step = await callWithIdleTimeout(() => iterator.next());
       if (step.done === true) return;
       yield step.value;
     }

@@ -7,7 +7,7 @@ import { type NetworkName, type Sha256, toInstant } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
-import { type Document, NotADocument, putDocument, readDocument, UnknownFormat } from '../documents.ts';
+import { type Document, NotADocument, putDocumentIfAbsent, readDocument, UnknownFormat } from '../documents.ts';
 import { getMemberKey, getMembersPrefix, parseKeyNumber } from '../layout.ts';
 
 /** A member whose newest version cannot be read. */
@@ -34,13 +34,13 @@ export async function readMembers(vault: Vault): Promise<Registry> {
   }
   const limit = pLimit(READ_CONCURRENCY);
   const unreadable: UnreadableMember[] = [];
-  const readOrReport = (id: string, key: string) =>
-    readVersion(vault, id, key).catch((error: unknown) => {
+  const readMemberOrListAsUnreadable = (id: string, key: string) =>
+    readAndVerifyMemberVersion(vault, id, key).catch((error: unknown) => {
       if (!(error instanceof NotADocument || error instanceof UnknownFormat)) throw error;
       unreadable.push({ id, fault: error });
       return undefined;
     });
-  const read = await Promise.all([...newest].map(([id, key]) => limit(() => readOrReport(id, key))));
+  const read = await Promise.all([...newest].map(([id, key]) => limit(() => readMemberOrListAsUnreadable(id, key))));
   const members = read.filter((member) => member !== undefined);
   return { members, unreadable: unreadable.toSorted((a, b) => (a.id < b.id ? -1 : 1)) };
 }
@@ -49,20 +49,20 @@ export async function readMembers(vault: Vault): Promise<Registry> {
 export async function readMember(vault: Vault, id: string): Promise<Document<Member> | undefined> {
   let newest: string | undefined;
   for await (const { key } of vault.list(getMembersPrefix(id))) if (parseKeyNumber(key) !== undefined) newest = key;
-  return newest === undefined ? undefined : readVersion(vault, id, newest);
+  return newest === undefined ? undefined : readAndVerifyMemberVersion(vault, id, newest);
 }
 
 /** All versions of a member, oldest first. They say who did what and when. */
 export async function readMemberVersions(vault: Vault, id: string): Promise<Document<Member>[]> {
   const versions: Document<Member>[] = [];
   for await (const { key } of vault.list(getMembersPrefix(id))) {
-    if (parseKeyNumber(key) !== undefined) versions.push(await readVersion(vault, id, key));
+    if (parseKeyNumber(key) !== undefined) versions.push(await readAndVerifyMemberVersion(vault, id, key));
   }
   return versions;
 }
 
 /** Checks a version against its key and the previous version, which detects moved and edited versions. */
-async function readVersion(vault: Vault, id: string, key: string): Promise<Document<Member>> {
+async function readAndVerifyMemberVersion(vault: Vault, id: string, key: string): Promise<Document<Member>> {
   const found = await readDocument(vault, key, Member);
   const remedy =
     'Put the original file back from another copy of the vault. Until then, nothing is delivered to this member.';
@@ -109,8 +109,11 @@ export async function updateMember(ports: RegistryPorts, id: string, action: Mem
       what: action.what,
       ...applyMemberAction(before?.value, action, n, now),
     };
-    if (before !== undefined && action.what !== 'register' && isUnchanged(before.value, version)) return before;
-    const { won } = await putDocument(vault, getMemberKey(id, n), { ...version, self: computeSelfDigest(version) });
+    if (before !== undefined && action.what !== 'register' && hasSameMemberState(before.value, version)) return before;
+    const { won } = await putDocumentIfAbsent(vault, getMemberKey(id, n), {
+      ...version,
+      self: computeSelfDigest(version),
+    });
     const written = won ? await readMember(vault, id) : undefined;
     if (written !== undefined) return written;
   }
@@ -135,7 +138,8 @@ export async function registerDestination(
 ): Promise<Member> {
   const dayAgo = ports.clock.now().getTime() - DAY_MS;
   const newest = MemberId.safeParse(id).success ? await readMember(ports.vault, id) : undefined;
-  const isCurrent = newest !== undefined && isActiveMember(newest.value) && hasDestination(newest.value, destination);
+  const isCurrent =
+    newest !== undefined && isActiveMember(newest.value) && hasSameDestination(newest.value, destination);
   if (isCurrent && !again) return newest.value;
   let registered = 0;
   for await (const { at, what } of readVersionsNewestFirst(ports.vault, id, newest)) {
@@ -164,20 +168,22 @@ async function* readVersionsNewestFirst(
   for (let version = newest; version !== undefined; ) {
     yield version.value;
     const { n } = version.value;
-    version = n === 1 ? undefined : await readVersion(vault, id, getMemberKey(id, n - 1));
+    version = n === 1 ? undefined : await readAndVerifyMemberVersion(vault, id, getMemberKey(id, n - 1));
   }
 }
 
 const isActiveMember = ({ state }: Member): boolean => state !== 'suspended' && state !== 'left';
 
-const hasDestination = ({ destination: there }: Member, requested: MemberDestination): boolean =>
+const hasSameDestination = ({ destination: there }: Member, requested: MemberDestination): boolean =>
   there !== null && Buffer.compare(toCanonicalBytes(there), toCanonicalBytes(requested)) === 0;
 
 /** Rejects with `TooManyActs` if a member was changed too often within a day. */
 export async function assertChangeRateLimit({ vault, clock }: RegistryPorts, id: string): Promise<void> {
   const n = (await readMember(vault, id))?.value.n ?? 0;
   const then =
-    n < MAX_VERSIONS_PER_DAY ? undefined : await readVersion(vault, id, getMemberKey(id, n - MAX_VERSIONS_PER_DAY + 1));
+    n < MAX_VERSIONS_PER_DAY
+      ? undefined
+      : await readAndVerifyMemberVersion(vault, id, getMemberKey(id, n - MAX_VERSIONS_PER_DAY + 1));
   if (then === undefined || Date.parse(then.value.at) <= clock.now().getTime() - DAY_MS) return;
   throw createRateLimitError(`${id} was changed ${MAX_VERSIONS_PER_DAY} times within a day`);
 }
@@ -186,7 +192,7 @@ const createRateLimitError = (what: string): TooManyActs =>
   new TooManyActs(what, 'Find out what repeats this. You can try again a day later.');
 
 /** Whether an action changed nothing. Such a version is not written. */
-function isUnchanged(before: Member, after: Omit<Member, 'self'>): boolean {
+function hasSameMemberState(before: Member, after: Omit<Member, 'self'>): boolean {
   const { format, network, member, n, previous, at, by, what, self: _, ...state } = before;
   const same = { ...state, format, network, member, n, previous, at, by, what };
   return computeSelfDigest(same) === computeSelfDigest({ ...after, n, previous, at, by, what });

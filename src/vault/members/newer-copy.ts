@@ -1,10 +1,10 @@
 import { ChainManifest } from '../../core/chain/chain.ts';
-import { createNewerCopyFault, createOtherHistoryFault } from '../../core/members/delivery.ts';
+import { createForeignHistoryFault, createMemberAheadOfVaultFault } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
-import { NotADocument, parseDocument } from '../documents.ts';
+import { NotADocument, parseCanonicalDocument } from '../documents.ts';
 import { getChainManifestKey, getPublicKeyKey, getSignatureKey } from '../layout.ts';
 import type { MemberDeliverySession } from './delivery-session.ts';
 
@@ -12,40 +12,42 @@ import type { MemberDeliverySession } from './delivery-session.ts';
  * Checks whether a member has signed manifests of a chain that the vault is missing. Manifests are linked, so checking
  * the member's newest is enough. Undefined if that manifest is not validly signed, because a third party wrote it.
  */
-export async function findNewerCopy(
+export async function detectSignedManifestOnlyAtMember(
   vault: Vault,
-  share: MemberDeliverySession,
+  session: MemberDeliverySession,
   node: string,
 ): Promise<MemberFault | undefined> {
-  const newest = await readNewestManifest(share, node);
+  const newest = await findNewestUnreceiptedManifestAtMember(session, node);
   if (newest === undefined) return undefined;
   const { key, bytes } = newest;
   // Read our manifest after the member's, because a concurrent delivery may have just stored the member's copy.
   const ours = await vault.get(key);
   if (ours !== undefined && Buffer.compare(ours, bytes) === 0) return undefined;
-  const signer = parseSigner(key, bytes);
+  const signer = tryParseManifestSigner(key, bytes);
   if (signer === undefined) return undefined;
   const ownKey = await vault.get(getPublicKeyKey(signer));
   // A key that was rotated in after the vault's state is only at the member.
-  const publicKey = ownKey ?? (await share.readDocument(getPublicKeyKey(signer)));
-  const signature = await share.readDocument(getSignatureKey(key, sha256(bytes)));
+  const publicKey = ownKey ?? (await session.readDocumentFromDestination(getPublicKeyKey(signer)));
+  const signature = await session.readDocumentFromDestination(getSignatureKey(key, sha256(bytes)));
   if (publicKey === undefined || signature === undefined || !matchesKeyFingerprint(signer, publicKey)) return undefined;
   if (!verifySignature(Buffer.from(publicKey).toString(), bytes, signature)) return undefined;
-  return ownKey === undefined ? createOtherHistoryFault(share.url, key) : createNewerCopyFault(share.url, key);
+  return ownKey === undefined
+    ? createForeignHistoryFault(session.url, key)
+    : createMemberAheadOfVaultFault(session.url, key);
 }
 
 /** Finds the member's newest manifest beyond the receipts, by exponential search. One read if there is none. */
-async function readNewestManifest(
-  share: MemberDeliverySession,
+async function findNewestUnreceiptedManifestAtMember(
+  session: MemberDeliverySession,
   node: string,
 ): Promise<{ readonly key: string; readonly bytes: Uint8Array } | undefined> {
   let newest: { key: string; bytes: Uint8Array } | undefined;
-  let present: number = share.cursors[node]?.seq ?? 0;
+  let present: number = session.cursors[node]?.seq ?? 0;
   let absent = Number.POSITIVE_INFINITY;
   for (let step = 1; absent - present > 1 && present < MAX_SEQ; step *= 2) {
     const seq = Math.min(present + step, Math.floor((present + absent) / 2), MAX_SEQ);
     const key = getChainManifestKey(node, seq);
-    const bytes = await share.readDocument(key);
+    const bytes = await session.readDocumentFromDestination(key);
     if (bytes === undefined) absent = seq;
     else {
       present = seq;
@@ -58,9 +60,9 @@ async function readNewestManifest(
 /** Keys have eight digits. */
 const MAX_SEQ = 99_999_999;
 
-function parseSigner(key: string, bytes: Uint8Array): string | undefined {
+function tryParseManifestSigner(key: string, bytes: Uint8Array): string | undefined {
   try {
-    return parseDocument(key, bytes, ChainManifest).signer;
+    return parseCanonicalDocument(key, bytes, ChainManifest).signer;
   } catch (error) {
     if (error instanceof NotADocument) return undefined;
     throw error;

@@ -1,11 +1,11 @@
 import { MemberRefused, MemberUnavailable, toMemberFault } from '../../core/members/delivery.ts';
 import { isDeliveryDue, type Member, MemberActRefused, type MemberFault } from '../../core/members/members.ts';
 import { allowsReadBack, findNextReadBackPosition, isReadBackDue } from '../../core/members/read-back.ts';
-import { type CheckPorts, checkMember } from './check.ts';
+import { type CheckPorts, checkDestinationAndRecordResult } from './check.ts';
 import type { ReceiptPorts } from './deliveries.ts';
 import { updateMember } from './members.ts';
-import { appendReadBack, loadReadBacks } from './read-backs.ts';
-import { type ReadBounds, ReadsTakenBack, readBackDay } from './read-day.ts';
+import { appendReadBack, loadNewestReadBack } from './read-backs.ts';
+import { type ReadBounds, ReadsTakenBack, readBackObjectsOfDay } from './read-day.ts';
 
 export type { ReadBounds } from './read-day.ts';
 
@@ -14,7 +14,7 @@ interface ReadBackPorts extends CheckPorts, ReceiptPorts {
 }
 
 /** The result of reading back one member's files. */
-interface ReadBackEnd {
+interface ReadBackSummary {
   /** `idle`: nothing was due, or the member does not let us read. `more`: the next run continues. */
   readonly outcome: 'idle' | 'whole' | 'more' | 'suspended' | 'failed';
   /** Objects that were read and match the receipts. */
@@ -23,43 +23,53 @@ interface ReadBackEnd {
   readonly fault?: MemberFault;
 }
 
-const IDLE: ReadBackEnd = { outcome: 'idle', objects: 0, bytes: 0 };
+const IDLE: ReadBackSummary = { outcome: 'idle', objects: 0, bytes: 0 };
 
 /**
  * Reads the files that are due at a member, if the member allows it, and compares their SHA-256 with the receipts. A
  * difference suspends the member. Writes nothing at the member. Rejects with errors on our side.
  */
-export async function readBackMember(ports: ReadBackPorts, member: Member, bounds: ReadBounds): Promise<ReadBackEnd> {
+export async function readBackAndVerifyMemberFiles(
+  ports: ReadBackPorts,
+  member: Member,
+  bounds: ReadBounds,
+): Promise<ReadBackSummary> {
   const destination = ports.openDestination(member);
   if (!allowsReadBack(member) || !isDeliveryDue(member, ports.clock.now()) || destination.read === undefined)
     return IDLE;
-  let backs = await loadReadBacks(ports.vault, member);
+  let backs = await loadNewestReadBack(ports.vault, member);
   if (!isReadBackDue(backs.newest, ports.clock.now())) return IDLE;
   const sum = { objects: 0, bytes: 0 };
   for (;;) {
     const position = findNextReadBackPosition(backs.newest, ports.clock.now());
     if (position === undefined) return { outcome: 'whole', ...sum };
     const remaining = { ...bounds, bytes: bounds.bytes - sum.bytes };
-    const reading = await readBackDay(ports, { member, destination, place: position, backs }, remaining, bounds.bytes);
+    const reading = await readBackObjectsOfDay(
+      ports,
+      { member, destination, place: position, backs },
+      remaining,
+      bounds.bytes,
+    );
     const written = reading.shouldRecord ? await appendReadBack(ports, member, backs, reading.read) : undefined;
     sum.objects += reading.read.objects;
     sum.bytes += reading.read.bytes;
-    if (reading.error !== undefined) return { ...(await recordReadBackError(ports, member, reading.error)), ...sum };
+    if (reading.error !== undefined)
+      return { ...(await updateMemberAfterReadBackError(ports, member, reading.error)), ...sum };
     if (written === undefined || !reading.read.whole) return { outcome: 'more', ...sum };
     backs = written;
   }
 }
 
 /** Records an error in the registry. Rejects with errors that the member did not cause. */
-async function recordReadBackError(
+async function updateMemberAfterReadBackError(
   ports: ReadBackPorts,
   member: Member,
   error: unknown,
-): Promise<Pick<ReadBackEnd, 'outcome' | 'fault'>> {
+): Promise<Pick<ReadBackSummary, 'outcome' | 'fault'>> {
   const { member: id, since } = member;
   try {
     if (error instanceof ReadsTakenBack) {
-      await checkMember(ports, member);
+      await checkDestinationAndRecordResult(ports, member);
       return { outcome: 'idle' };
     }
     if (!(error instanceof MemberRefused || error instanceof MemberUnavailable)) throw error;

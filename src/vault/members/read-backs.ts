@@ -4,12 +4,12 @@ import type { Sha256 } from '../../core/names.ts';
 import { Seq } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type Document, putSigned } from '../documents.ts';
-import { getProofKey } from '../layout.ts';
-import { publishKey } from '../trust.ts';
+import { getReadBackKey } from '../layout.ts';
+import { storeSignerPublicKey } from '../trust.ts';
 import type { ReceiptPorts } from './deliveries.ts';
 import { findNewestDocumentSeq, PROOFS, requireSignedDocument } from './documents.ts';
 
-export interface ReadBacks {
+export interface NewestReadBacks {
   /** The newest read-back record for any destination. The next record cites it. */
   readonly head: Pick<Document<ReadBack>, 'value' | 'sha256'> | undefined;
   /** The newest read-back record for the current destination. */
@@ -17,7 +17,7 @@ export interface ReadBacks {
 }
 
 /** Loads a member's newest read-back result. Rejects with `NotADocument`. */
-export async function loadReadBacks(vault: Vault, { member, since }: Member): Promise<ReadBacks> {
+export async function loadNewestReadBack(vault: Vault, { member, since }: Member): Promise<NewestReadBacks> {
   const seq = await findNewestDocumentSeq(vault, PROOFS, member);
   if (seq === 0) return { head: undefined, newest: undefined };
   const head = await requireSignedDocument(vault, PROOFS, member, seq);
@@ -37,9 +37,9 @@ export type ReadBackResult = Pick<
 export async function appendReadBack(
   { vault, signer }: ReceiptPorts,
   member: Member,
-  { head, newest }: ReadBacks,
+  { head, newest }: NewestReadBacks,
   { newlyProven, ...read }: ReadBackResult,
-): Promise<ReadBacks | undefined> {
+): Promise<NewestReadBacks | undefined> {
   const upTo = [...(newest?.upTo ?? Array.from({ length: READ_BACK_DAYS }, () => 0))];
   if (read.whole) upTo[read.day % READ_BACK_DAYS] = read.receipts;
   const value = ReadBack.parse({
@@ -52,9 +52,9 @@ export async function appendReadBack(
     ...read,
     upTo,
     proven: (newest?.proven ?? 0) + newlyProven,
-    signer: await publishKey(vault, signer),
+    signer: await storeSignerPublicKey(vault, signer),
   });
-  const key = getProofKey(member.member, value.seq);
+  const key = getReadBackKey(member.member, value.seq);
   const { won, sha256 }: { won: boolean; sha256: Sha256 } = await putSigned(vault, signer, key, value);
   return won ? { head: { value, sha256 }, newest: value } : undefined;
 }

@@ -12,9 +12,9 @@ import { toInstant } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
-import { readDestinationReceipts } from './deliveries.ts';
+import { readCurrentRegistrationReceipts } from './deliveries.ts';
 import { findNewestDocumentSeq, RECEIPTS } from './documents.ts';
-import type { ReadBackResult, ReadBacks } from './read-backs.ts';
+import type { NewestReadBacks, ReadBackResult } from './read-backs.ts';
 
 interface ReadDayPorts {
   readonly vault: Vault;
@@ -43,10 +43,10 @@ interface ReadBackJob {
   readonly member: Member;
   readonly destination: Destination;
   readonly place: ReadBackPosition;
-  readonly backs: ReadBacks;
+  readonly backs: NewestReadBacks;
 }
 
-export interface Reading {
+export interface ReadBackDayOutcome {
   readonly read: ReadBackResult;
   /** The error that ended the reading early. */
   readonly error?: unknown;
@@ -54,18 +54,18 @@ export interface Reading {
 }
 
 /** Reads a day's objects in key order, within the `remaining` limits. Skips objects over `maxObjectBytes` bytes. */
-export async function readBackDay(
+export async function readBackObjectsOfDay(
   ports: ReadDayPorts,
-  of: ReadBackJob,
+  job: ReadBackJob,
   remaining: ReadBounds,
   maxObjectBytes: number,
-): Promise<Reading> {
-  const { receipts, due } = await listDueObjects(ports, of);
-  const read = { objects: 0, bytes: 0, unread: 0, newlyProven: 0, after: of.place.after };
+): Promise<ReadBackDayOutcome> {
+  const { receipts, due } = await listDueObjects(ports, job);
+  const read = { objects: 0, bytes: 0, unread: 0, newlyProven: 0, after: job.place.after };
   const buildResult = (whole: boolean, fault: ReadBackResult['fault'] = null): ReadBackResult => ({
-    destination: of.destination.url,
+    destination: job.destination.url,
     at: toInstant(ports.clock.now()),
-    day: of.place.day,
+    day: job.place.day,
     receipts,
     whole,
     fault,
@@ -73,7 +73,7 @@ export async function readBackDay(
   });
   for (let at = 0; at < due.length; ) {
     ports.signal.throwIfAborted();
-    const batch = selectWithinBudget(
+    const batch = takeLeadingObjectsWithinBudget(
       due.slice(at, at + READ_CONCURRENCY),
       remaining.bytes - read.bytes,
       maxObjectBytes,
@@ -81,7 +81,7 @@ export async function readBackDay(
     const late = remaining.until !== undefined && ports.clock.now() >= remaining.until;
     if (late || batch.length === 0) return { read: buildResult(false), shouldRecord: true };
     const reads = batch.map(async (each) => {
-      if (each.size <= maxObjectBytes) await verifyMemberObject(of.destination, each, ports.signal);
+      if (each.size <= maxObjectBytes) await verifyMemberObject(job.destination, each, ports.signal);
     });
     for (const [n, end] of (await Promise.allSettled(reads)).entries()) {
       const each = batch[n] as DueObject;
@@ -90,7 +90,7 @@ export async function readBackDay(
         const fault = error instanceof MemberRefused ? { name: error.fault.name, key: each.key } : null;
         return { read: buildResult(false, fault), error, shouldRecord: fault !== null || read.objects > 0 };
       }
-      countObject(read, each, maxObjectBytes);
+      addObjectToReadBackCounts(read, each, maxObjectBytes);
     }
     at += batch.length;
   }
@@ -99,7 +99,7 @@ export async function readBackDay(
 
 type Counts = Pick<ReadBackResult, 'objects' | 'bytes' | 'unread' | 'newlyProven' | 'after'>;
 
-function countObject(
+function addObjectToReadBackCounts(
   read: { -readonly [Key in keyof Counts]: Counts[Key] },
   { key, size, unproven }: DueObject,
   maxObjectBytes: number,
@@ -115,7 +115,11 @@ function countObject(
 }
 
 /** Returns the leading objects that fit into `budget` bytes. Objects over `maxObjectBytes` count as 0 bytes. */
-function selectWithinBudget(due: readonly DueObject[], budget: number, maxObjectBytes: number): readonly DueObject[] {
+function takeLeadingObjectsWithinBudget(
+  due: readonly DueObject[],
+  budget: number,
+  maxObjectBytes: number,
+): readonly DueObject[] {
   let sum = 0;
   const full = due.findIndex(({ size }) => size <= maxObjectBytes && (sum += size) > budget);
   return full === -1 ? due : due.slice(0, full);
@@ -126,7 +130,7 @@ async function listDueObjects({ vault }: ReadDayPorts, { member, place, backs }:
   const byKey = new Map<string, DueObject>();
   const seen = backs.newest?.upTo[place.day % READ_BACK_DAYS] ?? 0;
   const receipts = place.receipts ?? (await findNewestDocumentSeq(vault, RECEIPTS, member.member));
-  for await (const { value } of readDestinationReceipts(vault, member, receipts)) {
+  for await (const { value } of readCurrentRegistrationReceipts(vault, member, receipts)) {
     for (const { key, size, sha256: digest, outcome } of value.delivered) {
       if (key <= place.after || getReadBackDayIndex(sha256(Buffer.from(key))) !== place.day % READ_BACK_DAYS) continue;
       const known = byKey.get(key) ?? { key, size, sha256: digest, unproven: 0 };

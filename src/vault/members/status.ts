@@ -3,7 +3,7 @@ import type { ChainManifest } from '../../core/chain/chain.ts';
 import {
   type DeliveryPosition,
   type DeliveryTotals,
-  getMemberPosition,
+  getFullyDeliveredPosition,
   isSubscribedToChain,
 } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
@@ -12,11 +12,11 @@ import type { Vault } from '../../core/vault.ts';
 import { HISTORY } from '../chain/history.ts';
 import type { Document } from '../documents.ts';
 import { readHeadManifest, readSealedManifest } from '../manifest-log.ts';
-import { listVaultNodes } from '../manifests.ts';
+import { listVaultSubfolderNames } from '../manifests.ts';
 import { isDamageError } from './deliverables.ts';
-import { readDeliveredState, readDeliveryReceipts } from './deliveries.ts';
+import { readDeliveredState, readDeliveryReceiptsNewestFirst } from './deliveries.ts';
 import type { UnreadableMember } from './members.ts';
-import { loadReadBacks } from './read-backs.ts';
+import { loadNewestReadBack } from './read-backs.ts';
 
 /** How far a member is behind one chain's history. */
 interface ChainLag {
@@ -57,7 +57,7 @@ export async function readChainHeads(
   onDamage?: (node: string, error: unknown) => void,
 ): Promise<ChainHeads> {
   const heads = new Map<string, Document<ChainManifest> | undefined>();
-  for (const node of await listVaultNodes(vault, 'chain')) {
+  for (const node of await listVaultSubfolderNames(vault, 'chain')) {
     try {
       heads.set(node, await readHeadManifest(vault, HISTORY, node));
     } catch (error) {
@@ -68,26 +68,30 @@ export async function readChainHeads(
   return heads;
 }
 
-export async function readMemberStatus(vault: Vault, member: Member, heads?: ChainHeads): Promise<MemberStatus> {
+export async function readMemberStatusWithEstimate(
+  vault: Vault,
+  member: Member,
+  heads?: ChainHeads,
+): Promise<MemberStatus> {
   const summary = await readMemberSummary(vault, member, heads);
-  const { deliveredBlocks, totalBlocks } = countBlocks(summary.chains);
-  const rate = deliveredBlocks < totalBlocks ? await measureBlocksPerSecond(vault, member) : undefined;
+  const { deliveredBlocks, totalBlocks } = sumDeliveredAndTotalBlocks(summary.chains);
+  const rate = deliveredBlocks < totalBlocks ? await estimateDeliveredBlocksPerSecond(vault, member) : undefined;
   return { ...summary, estimateSeconds: rate === undefined ? null : Math.ceil((totalBlocks - deliveredBlocks) / rate) };
 }
 
 export type MemberSummary = Omit<MemberStatus, 'estimateSeconds'>;
 
-/** Like `readMemberStatus`, without the estimate, which needs more than the newest receipt. */
+/** Like `readMemberStatusWithEstimate`, without the estimate, which needs more than the newest receipt. */
 export async function readMemberSummary(vault: Vault, member: Member, heads?: ChainHeads): Promise<MemberSummary> {
   const { cursors, totals: all, head } = await readDeliveredState(vault, member);
   const hasReadBacks = allowsReadBack(member) || all.unproven > 0;
-  const readBack = (hasReadBacks ? (await loadReadBacks(vault, member)).newest : undefined) ?? null;
+  const readBack = (hasReadBacks ? (await loadNewestReadBack(vault, member)).newest : undefined) ?? null;
   const totals = { ...all, unproven: all.unproven - (readBack?.proven ?? 0) };
   const wanted = [...(heads ?? (await readChainHeads(vault)))].filter(([node]) => isSubscribedToChain(member, node));
   const chains = await Promise.all(
-    wanted.map(([node, newest]) => readChainLag(vault, node, newest, getMemberPosition(cursors[node], member))),
+    wanted.map(([node, newest]) => readChainLag(vault, node, newest, getFullyDeliveredPosition(cursors[node], member))),
   );
-  const { deliveredBlocks, totalBlocks } = countBlocks(chains);
+  const { deliveredBlocks, totalBlocks } = sumDeliveredAndTotalBlocks(chains);
   return {
     member,
     totals,
@@ -99,7 +103,7 @@ export async function readMemberSummary(vault: Vault, member: Member, heads?: Ch
 }
 
 /** Sums over all chains the blocks that the member has, and the blocks that are backed up. */
-const countBlocks = (chains: readonly ChainLag[]) => ({
+const sumDeliveredAndTotalBlocks = (chains: readonly ChainLag[]) => ({
   deliveredBlocks: chains.reduce((sum, { block }) => sum + (block ?? -1) + 1, 0),
   totalBlocks: chains.reduce((sum, { head }) => sum + (head ?? -1) + 1, 0),
 });
@@ -120,16 +124,17 @@ export const readMemberStatuses = (
   vault: Vault,
   members: readonly Member[],
   onDamage?: OnDamage,
-): Promise<StatusList<MemberStatus>> => inspectMembers(readMemberStatus, vault, members, onDamage);
+): Promise<StatusList<MemberStatus>> =>
+  mapMembersCollectingDamaged(readMemberStatusWithEstimate, vault, members, onDamage);
 
 /** Like `readMemberStatuses`, without the estimates. */
 export const readMemberSummaries = (
   vault: Vault,
   members: readonly Member[],
   onDamage?: OnDamage,
-): Promise<StatusList<MemberSummary>> => inspectMembers(readMemberSummary, vault, members, onDamage);
+): Promise<StatusList<MemberSummary>> => mapMembersCollectingDamaged(readMemberSummary, vault, members, onDamage);
 
-async function inspectMembers<S>(
+async function mapMembersCollectingDamaged<S>(
   inspect: (vault: Vault, member: Member, heads: ChainHeads) => Promise<S>,
   vault: Vault,
   members: readonly Member[],
@@ -138,13 +143,13 @@ async function inspectMembers<S>(
   const heads = members.length === 0 ? new Map() : await readChainHeads(vault, onDamage);
   const limit = pLimit(STATUS_CONCURRENCY);
   const damaged: UnreadableMember[] = [];
-  const inspectOrReport = (member: Member): Promise<S | undefined> =>
+  const inspectOrListAsDamaged = (member: Member): Promise<S | undefined> =>
     inspect(vault, member, heads).catch((error: unknown) => {
       if (!isDamageError(error)) throw error;
       damaged.push({ id: member.member, fault: error });
       return undefined;
     });
-  const found = await Promise.all(members.map((member) => limit(() => inspectOrReport(member))));
+  const found = await Promise.all(members.map((member) => limit(() => inspectOrListAsDamaged(member))));
   return { statuses: found.filter((status) => status !== undefined), damaged };
 }
 
@@ -165,12 +170,12 @@ async function readChainLag(
 }
 
 /** Undefined if there are fewer than two receipts, or no block was added between them. */
-async function measureBlocksPerSecond(vault: Vault, member: Member): Promise<number | undefined> {
+async function estimateDeliveredBlocksPerSecond(vault: Vault, member: Member): Promise<number | undefined> {
   const points: { at: number; blocks: number }[] = [];
-  for await (const { value } of readDeliveryReceipts(vault, member.member)) {
+  for await (const { value } of readDeliveryReceiptsNewestFirst(vault, member.member)) {
     if (value.since !== member.since || points.length === RATE_SAMPLE_RECEIPTS) break;
     const blocks = Object.values(value.cursors).reduce(
-      (sum, cursor) => sum + (getMemberPosition(cursor, member)?.block ?? -1) + 1,
+      (sum, cursor) => sum + (getFullyDeliveredPosition(cursor, member)?.block ?? -1) + 1,
       0,
     );
     points.push({ at: Date.parse(value.at), blocks });

@@ -7,25 +7,29 @@ import {
   type ManifestUnit,
   type ReceiptContext,
   verifyDeliveryReceipt,
-  verifyReadBack,
+  verifyReadBackFollowsPrevious,
 } from '../../core/members/verify-receipts.ts';
 import {
-  createFindingCollector,
+  createCappedFindingCollector,
   createViolation,
   type Finding,
   type FindingCollector,
-  getFindingsStatus,
+  getWorstFindingStatus,
 } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
-import { listSharedObjects } from '../chain/shared-objects.ts';
+import { buildDeliverableObjectIndex } from '../chain/shared-objects.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import type { Document } from '../documents.ts';
-import { FORMAT_KEY, getDeliveryKey, getDestinationMarkerKey, getProofKey } from '../layout.ts';
-import { listVaultNodes } from '../manifests.ts';
+import { FORMAT_KEY, getDeliveryReceiptKey, getDestinationMarkerKey, getReadBackKey } from '../layout.ts';
+import { listVaultSubfolderNames } from '../manifests.ts';
 import { hashDestinationUrl } from './deliveries.ts';
 import { findNewestDocumentSeq, PROOFS, RECEIPTS } from './documents.ts';
 import { type VerifyContext, verifyMemberDocuments } from './verify-documents.ts';
-import { type VerifiedRegistry, verifyDestination, verifyRegistry } from './verify-registry.ts';
+import {
+  type VerifiedRegistry,
+  verifyDestinationMatchesRegistration,
+  verifyMemberVersions,
+} from './verify-registry.ts';
 
 /** The result for one member's receipts and proofs. */
 export interface MemberReport {
@@ -51,9 +55,12 @@ const MEMBER_CONCURRENCY = 16;
  * Finds every member with receipts or proofs. Call this before reading anything else: everything that these receipts
  * mention is then in the vault already.
  */
-export async function listMemberHeads(vault: Vault): Promise<MemberHeads[]> {
+export async function listNewestReceiptAndReadBackSeqs(vault: Vault): Promise<MemberHeads[]> {
   const limit = pLimit(MEMBER_CONCURRENCY);
-  const names = new Set([...(await listVaultNodes(vault, 'deliveries')), ...(await listVaultNodes(vault, 'proofs'))]);
+  const names = new Set([
+    ...(await listVaultSubfolderNames(vault, 'deliveries')),
+    ...(await listVaultSubfolderNames(vault, 'proofs')),
+  ]);
   const heads = [...names].toSorted().map((member) =>
     limit(async () => {
       const proofs = await findNewestDocumentSeq(vault, PROOFS, member);
@@ -67,7 +74,7 @@ export async function listMemberHeads(vault: Vault): Promise<MemberHeads[]> {
  * Verifies the receipts and proofs of members, one member at a time. They must be numbered without a gap, signed by
  * a trusted key, cite the one before them, and match what `units` add. Resolves to the reports and the signers.
  */
-export async function verifyMembers(
+export async function verifyReceiptsAndReadBacksOfMembers(
   context: VerifyContext,
   heads: readonly MemberHeads[],
   units: readonly ManifestUnit[],
@@ -75,19 +82,22 @@ export async function verifyMembers(
   const members: MemberReport[] = [];
   const signers = new Set<string>();
   if (heads.length === 0) return { members, signers };
-  const shared = await listSharedObjects(context.vault, units);
-  for (const each of heads) members.push(await verifyDeliveries({ ...context, shared, signers }, each));
+  const shared = await buildDeliverableObjectIndex(context.vault, units);
+  for (const each of heads)
+    members.push(await verifyMemberRegistryReceiptsAndReadBacks({ ...context, shared, signers }, each));
   return { members, signers };
 }
 
 /** Verifies the registry versions of members that have no deliveries yet. */
-export async function verifyUndeliveredMembers(
+export async function verifyRegistryOfUndeliveredMembers(
   context: VerifyContext,
   heads: readonly MemberHeads[],
 ): Promise<Finding[]> {
   const delivered = new Set(heads.map(({ member }) => member));
-  const others = (await listVaultNodes(context.vault, 'members')).filter((member) => !delivered.has(member));
-  return (await mapConcurrent(others, (member) => verifyRegistry(context, member))).flatMap(({ findings }) => findings);
+  const others = (await listVaultSubfolderNames(context.vault, 'members')).filter((member) => !delivered.has(member));
+  return (await mapConcurrent(others, (member) => verifyMemberVersions(context, member))).flatMap(
+    ({ findings }) => findings,
+  );
 }
 
 interface DeliveryContext extends VerifyContext {
@@ -99,16 +109,19 @@ interface MemberContext extends DeliveryContext {
   readonly registry: VerifiedRegistry;
 }
 
-async function verifyDeliveries(shared: DeliveryContext, heads: MemberHeads): Promise<MemberReport> {
-  const found = createFindingCollector();
-  const registry = await verifyRegistry(shared, heads.member);
+async function verifyMemberRegistryReceiptsAndReadBacks(
+  shared: DeliveryContext,
+  heads: MemberHeads,
+): Promise<MemberReport> {
+  const found = createCappedFindingCollector();
+  const registry = await verifyMemberVersions(shared, heads.member);
   found.add(registry.findings);
   const context: MemberContext = { ...shared, registry };
   const newest = await verifyDeliveryReceipts(context, heads, found);
   await verifyReadBacks(context, heads, newest, found);
   const findings = found.list();
   const head = newest === undefined ? null : { seq: newest.value.seq, sha256: newest.sha256 };
-  return { ...heads, status: getFindingsStatus(findings), totals: newest?.value.totals ?? null, head, findings };
+  return { ...heads, status: getWorstFindingStatus(findings), totals: newest?.value.totals ?? null, head, findings };
 }
 
 /** Resolves to the newest receipt, if it can be read. */
@@ -136,7 +149,7 @@ async function verifyDeliveryReceipts(
     }
     if (value.since !== since)
       state = { before: undefined, known: true, deliveredObjects: new Set(), isComplete: true };
-    found.add(verifyDestination(key, value, context.registry));
+    found.add(verifyDestinationMatchesRegistration(key, value, context.registry));
     if (proofs === 0 && !destinations.has(value.destination))
       found.add(await notePrefilledDestination(context.vault, document));
     destinations.add(value.destination);
@@ -178,30 +191,36 @@ async function verifyReadBacks(
       const { key, value } = document;
       context.signers.add(value.signer);
       highestReceipt = Math.max(highestReceipt, value.receipts);
-      found.add(verifyDestination(key, value, context.registry));
-      if (known) found.add(verifyReadBack(key, value, before?.value.since === value.since ? before.value : undefined));
+      found.add(verifyDestinationMatchesRegistration(key, value, context.registry));
+      if (known)
+        found.add(
+          verifyReadBackFollowsPrevious(key, value, before?.value.since === value.since ? before.value : undefined),
+        );
     }
     known = document !== undefined;
   }
   const unproven = newest?.value.since === last?.since ? newest?.value.totals.unproven : undefined;
   if (last !== undefined && unproven !== undefined && last.proven > unproven) {
-    const text = `${getProofKey(member, last.seq)} says that ${formatCount(last.proven, 'object was', 'objects were')} unproven, but the receipts say ${unproven}`;
-    found.add([createViolation('READ_BACK_WRONG', getProofKey(member, last.seq), text)]);
+    const text = `${getReadBackKey(member, last.seq)} says that ${formatCount(last.proven, 'object was', 'objects were')} unproven, but the receipts say ${unproven}`;
+    found.add([createViolation('READ_BACK_WRONG', getReadBackKey(member, last.seq), text)]);
   }
-  found.add(checkLastReadBack(last, newest));
+  found.add(reportDamageFromLastReadBack(last, newest));
   if (highestReceipt <= receipts) return;
-  const about = getDeliveryKey(member, highestReceipt);
+  const about = getDeliveryReceiptKey(member, highestReceipt);
   const text = `a proof mentions ${about}, but the newest receipt is ${receipts}: removed, or not copied yet`;
   found.add([{ level: 'unknown', code: 'RECEIPTS_MISSING', about, text }]);
 }
 
 /** Reports damage that the newest read-back found at the member. The copy's current state is not known here. */
-function checkLastReadBack(last: ReadBack | undefined, newest: Document<DeliveryReceipt> | undefined): Finding[] {
+function reportDamageFromLastReadBack(
+  last: ReadBack | undefined,
+  newest: Document<DeliveryReceipt> | undefined,
+): Finding[] {
   const fault = last?.fault ?? undefined;
   if (last === undefined || fault === undefined || !READ_BACK_FAULTS.includes(fault.name)) return [];
   // The member has registered again since then.
   if ((newest?.value.since ?? 0) > last.since) return [];
-  const about = getProofKey(last.member, last.seq);
+  const about = getReadBackKey(last.member, last.seq);
   const text = `${about} says ${fault.name} about ${fault.key} at ${last.destination}, and no later proof says that it is good again`;
   return [{ level: 'unknown', code: 'MEMBER_COPY_DAMAGED', about, text }];
 }

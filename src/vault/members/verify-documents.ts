@@ -31,7 +31,7 @@ export async function* verifyMemberDocuments<T extends MemberDocument & { readon
   last: number,
 ): AsyncGenerator<VerifiedDocument<T>> {
   const { schema, getKey } = kind;
-  const read = async (seq: number) => {
+  const readDocumentAndVerifySignature = async (seq: number) => {
     const key = getKey(member, seq);
     const findings: Finding[] = [];
     const document = await readOrAddFinding(findings, key, () => readDocument(context.vault, key, schema));
@@ -46,14 +46,14 @@ export async function* verifyMemberDocuments<T extends MemberDocument & { readon
     context.signal?.throwIfAborted();
     next = seq + READ_CONCURRENCY;
     const count = Math.min(READ_CONCURRENCY, last - seq + 1);
-    const page = await Promise.all(Array.from({ length: count }, (_, n) => read(seq + n)));
+    const page = await Promise.all(Array.from({ length: count }, (_, n) => readDocumentAndVerifySignature(seq + n)));
     for (const [n, { document, findings }] of page.entries()) {
       const cited = seq + n === 1 ? null : before?.sha256;
       if (document !== undefined && cited !== undefined && document.value.previous !== cited)
         findings.push(
           createViolation('LINK_BROKEN', document.key, `${document.key} does not cite the document before it`),
         );
-      const foreign = document === undefined ? undefined : checkDocumentOwner(context, member, seq + n, document);
+      const foreign = document === undefined ? undefined : checkMemberSeqAndNetwork(context, member, seq + n, document);
       if (foreign !== undefined) findings.push(foreign);
       const ownedDocument = foreign === undefined ? document : undefined;
       yield { document: ownedDocument, before, findings };
@@ -61,12 +61,12 @@ export async function* verifyMemberDocuments<T extends MemberDocument & { readon
     }
     // A single stray document with a high number would cost many reads, so skip the gap before it.
     if (page.every(({ document }) => document === undefined))
-      next = await findNextSeq(context.vault, kind, member, next);
+      next = await findNextExistingSeq(context.vault, kind, member, next);
   }
 }
 
 /** The next existing number from `seq` on; `seq` if there is none. */
-async function findNextSeq<T extends MemberDocument>(
+async function findNextExistingSeq<T extends MemberDocument>(
   vault: Vault,
   { getPrefix, getKey }: DocumentKind<T>,
   member: string,
@@ -80,7 +80,7 @@ async function findNextSeq<T extends MemberDocument>(
   return seq;
 }
 
-function checkDocumentOwner<T extends MemberDocument & { readonly network: string }>(
+function checkMemberSeqAndNetwork<T extends MemberDocument & { readonly network: string }>(
   { network }: VerifyContext,
   member: string,
   seq: number,

@@ -9,7 +9,7 @@ import { mapConcurrent } from '../concurrency.ts';
 import type { Document } from '../documents.ts';
 import { readDocument } from '../documents.ts';
 import { getMemberKey, getMembersPrefix } from '../layout.ts';
-import { listNumbersToVerify } from '../numbered.ts';
+import { listDocumentNumbersAndGapStarts } from '../numbered.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import { computeSelfDigest } from './members.ts';
 
@@ -23,13 +23,13 @@ export interface VerifiedRegistry {
  * Verifies that a member's versions are numbered without a gap, unedited, and follow from each other. They are not
  * signed: whoever may write to the vault can still append a version, or remove the newest ones.
  */
-export async function verifyRegistry(
+export async function verifyMemberVersions(
   { vault, network }: { readonly vault: Vault; readonly network: string | undefined },
   id: string,
 ): Promise<VerifiedRegistry> {
   const findings: Finding[] = [];
   const versions = new Map<number, Member>();
-  const read = await mapConcurrent(await listNumbersToVerify(vault, getMembersPrefix(id)), async (n) => {
+  const read = await mapConcurrent(await listDocumentNumbersAndGapStarts(vault, getMembersPrefix(id)), async (n) => {
     const own: Finding[] = [];
     const key = getMemberKey(id, n);
     return { n, key, own, document: await readOrAddFinding(own, key, () => readDocument(vault, key, Member)) };
@@ -45,7 +45,7 @@ export async function verifyRegistry(
       const isOwn = value.member === id && value.n === n && value.network === (network ?? value.network);
       if (isOwn) versions.set(n, value);
       else findings.push(createViolation('LINK_FOREIGN', key, `${key} holds version ${value.n} of ${value.member}`));
-      findings.push(...(isOwn ? verifyVersion(document, n === 1 ? null : before) : []));
+      findings.push(...(isOwn ? verifyVersionDigestLinkAndDestination(document, n === 1 ? null : before) : []));
     }
     before = document;
   }
@@ -53,7 +53,10 @@ export async function verifyRegistry(
 }
 
 /** Verifies a version's checksum, link and destination. `before`: null for the first, undefined if unreadable. */
-function verifyVersion({ key, value }: Document<Member>, before: Document<Member> | null | undefined): Finding[] {
+function verifyVersionDigestLinkAndDestination(
+  { key, value }: Document<Member>,
+  before: Document<Member> | null | undefined,
+): Finding[] {
   const findings: Finding[] = [];
   if (computeSelfDigest(value) !== value.self)
     findings.push(createViolation('DOCUMENT_DAMAGED', key, `${key} was edited`));
@@ -82,7 +85,7 @@ function getDestinationAddress(destination: MemberDestination, network: string, 
     : resolve(destination.path, memberPrefix);
 }
 
-interface Sent {
+interface RecordedDestination {
   readonly network: string;
   readonly member: string;
   readonly since: number;
@@ -90,7 +93,11 @@ interface Sent {
 }
 
 /** Compares the destination in a signed receipt or proof with the registration that it names. */
-export function verifyDestination(key: string, sent: Sent, { versions }: VerifiedRegistry): Finding[] {
+export function verifyDestinationMatchesRegistration(
+  key: string,
+  sent: RecordedDestination,
+  { versions }: VerifiedRegistry,
+): Finding[] {
   const { network, member, since } = sent;
   const about = getMemberKey(member, since);
   const registered = versions.get(since);

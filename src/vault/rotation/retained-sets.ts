@@ -4,7 +4,7 @@ import { listSetKmsKeys } from '../../core/rotation/node-keys.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import { getManifestKey, getTombstonesPrefix, parseKeyNumber } from '../layout.ts';
-import { listManifestSeqs, listVaultNodes, readManifest } from '../manifests.ts';
+import { listManifestSeqs, listVaultSubfolderNames, readManifest } from '../manifests.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 /** The sets that retention keeps, oldest first for each node, as `<node>/<seq>`. */
@@ -21,21 +21,24 @@ const CACHE_TTL_MS = 3_600_000;
  * Reads which KMS keys the kept sets need. Reads a manifest only once, and looks for new ones once an hour. Sets whose
  * manifest is damaged are in `all` only.
  */
-export function createRetainedSetsReader(vault: Vault, clock: Clock): () => Promise<RetainedSets> {
+export function createCachedRetainedSetsReader(vault: Vault, clock: Clock): () => Promise<RetainedSets> {
   const keysBySet = new Map<string, readonly string[]>();
   let last: { readonly at: number; readonly kept: RetainedSets } | undefined;
   return async () => {
     const now = clock.now().getTime();
     if (last === undefined || now - last.at >= CACHE_TTL_MS)
-      last = { at: now, kept: await readRetainedSets(vault, keysBySet) };
+      last = { at: now, kept: await readRetainedSetsByKmsKey(vault, keysBySet) };
     return last.kept;
   };
 }
 
-async function readRetainedSets(vault: Vault, keysBySet: Map<string, readonly string[]>): Promise<RetainedSets> {
+async function readRetainedSetsByKmsKey(
+  vault: Vault,
+  keysBySet: Map<string, readonly string[]>,
+): Promise<RetainedSets> {
   const all: string[] = [];
   const byKey = new Map<string, string[]>();
-  for (const node of await listVaultNodes(vault)) {
+  for (const node of await listVaultSubfolderNames(vault)) {
     const expired = new Set<number | undefined>();
     for await (const { key } of vault.list(getTombstonesPrefix(node))) expired.add(parseKeyNumber(key));
     const kept = (await listManifestSeqs(vault, node)).filter((seq) => !expired.has(seq));

@@ -3,25 +3,29 @@ import type { Signer } from '../../core/ports.ts';
 import { SeenKeys } from '../../core/rotation/seen-keys.ts';
 import type { Vault } from '../../core/vault.ts';
 import { putSigned, readDocument } from '../documents.ts';
-import { claimVaultFormat } from '../format.ts';
-import { getLedgerKey, getSignatureKey } from '../layout.ts';
-import { checkTrustedSignature, publishKey, type Trust } from '../trust.ts';
+import { initOrAssertVaultNetwork } from '../format.ts';
+import { getLedgerRecordKey, getSignatureKey } from '../layout.ts';
+import { checkTrustedSignature, storeSignerPublicKey, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 type SlotRef = Pick<SeenKeys, 'node' | 'slot'>;
 
-const getSeenKeysPrefix = (node: string): string => getLedgerKey('canton', `rotations/${node}/`);
+const getSeenKeysPrefix = (node: string): string => getLedgerRecordKey('canton', `rotations/${node}/`);
 const getSeenKeysKey = ({ node, slot }: SlotRef): string => `${getSeenKeysPrefix(node)}${slot}.json`;
 
 /** Signs and stores the observed keys. Keeps an existing record for the slot, whose run may have started since. */
 export async function recordSeenKeys(vault: Vault, signer: Signer, seen: Omit<SeenKeys, 'signer'>): Promise<void> {
-  await claimVaultFormat(vault, seen.network);
-  const record: SeenKeys = { ...seen, signer: await publishKey(vault, signer) };
+  await initOrAssertVaultNetwork(vault, seen.network);
+  const record: SeenKeys = { ...seen, signer: await storeSignerPublicKey(vault, signer) };
   await putSigned(vault, signer, getSeenKeysKey(seen), record);
 }
 
 /** Undefined if there is no record, or no trusted key has signed it. */
-export async function readSeenKeys(vault: Vault, trust: Trust, slotRef: SlotRef): Promise<SeenKeys | undefined> {
+export async function readSeenKeysIfTrusted(
+  vault: Vault,
+  trust: Trust,
+  slotRef: SlotRef,
+): Promise<SeenKeys | undefined> {
   const key = getSeenKeysKey(slotRef);
   const found = await readOrAddFinding([], key, () => readDocument(vault, key, SeenKeys));
   if (found === undefined || found.value.node !== slotRef.node || found.value.slot !== slotRef.slot) return undefined;
@@ -44,7 +48,7 @@ export async function findPreviousSeenKeys(
     if (found.success && found.data < slot) earlier.push(found.data);
   }
   for (const each of earlier.sort().reverse()) {
-    const seen = await readSeenKeys(vault, trust, { node, slot: each });
+    const seen = await readSeenKeysIfTrusted(vault, trust, { node, slot: each });
     if (seen !== undefined) return seen;
   }
   return undefined;

@@ -7,8 +7,8 @@ import {
   ABSENT_SUFFIX,
   type Absence,
   AbsentIdentities,
-  buildAbsenceNotes,
-  buildAbsenceReading,
+  buildAbsentIdentitiesNotes,
+  buildAbsentIdentitiesReading,
   getIdentitiesState,
 } from '../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
@@ -18,7 +18,7 @@ import { type Document, NotADocument, readDocument, UnknownFormat } from '../doc
 import { listManifestSeqs, readManifest } from '../manifests.ts';
 
 /** Why a capture has no node identities: an error, or the location where the operator keeps them instead. */
-type NoIdentities = LedgerholdError | { readonly keptElsewhere: string };
+type AbsenceReason = LedgerholdError | { readonly keptElsewhere: string };
 
 interface Ports {
   readonly vault: Vault;
@@ -31,15 +31,15 @@ type Order = Pick<CaptureOrder, 'network' | 'node' | 'slot' | 'fence' | 'compone
  * Records that the node's identities are absent, and why, so that the databases can be sealed. Idempotent: the
  * first result counts. `participant`: their owner, if known.
  */
-export async function captureAbsence(
+export async function storeAbsentIdentitiesMarker(
   order: Order,
-  reason: NoIdentities,
+  reason: AbsenceReason,
   participant: string | undefined,
   { vault, clock }: Ports,
 ): Promise<Captured> {
   const startedAt = toInstant(clock.now());
   const { network, node, slot, fence, component, prefix } = order;
-  const earlier = await findEarlierIdentities(vault, node);
+  const earlier = await findParticipantAndLastSetWithIdentities(vault, node);
   const wanted = AbsentIdentities.parse({
     format: 'ledgerhold/identities-absent/1',
     network,
@@ -50,25 +50,33 @@ export async function captureAbsence(
     identity: participant ?? earlier.participant ?? node,
     ...toAbsence(reason, earlier.lastIn),
   });
-  const { key, bytes, sha256, value } = await writeOnce(vault, `${prefix}${component}${ABSENT_SUFFIX}`, wanted);
+  const { key, bytes, sha256, value } = await putIfAbsentAndReadStored(
+    vault,
+    `${prefix}${component}${ABSENT_SUFFIX}`,
+    wanted,
+  );
   const size = bytes.length;
   return {
     startedAt,
     endedAt: toInstant(clock.now()),
     artifacts: [{ key, size, sha256, content: ABSENT_CONTENT, encodings: [], plain: { size } }],
-    reading: buildAbsenceReading(value),
+    reading: buildAbsentIdentitiesReading(value),
     versions: {},
-    notes: buildAbsenceNotes(value),
+    notes: buildAbsentIdentitiesNotes(value),
   };
 }
 
-function toAbsence(reason: NoIdentities, lastIn: string | undefined): Absence {
+function toAbsence(reason: AbsenceReason, lastIn: string | undefined): Absence {
   if (!(reason instanceof LedgerholdError)) return { absent: 'kept-elsewhere', why: reason.keptElsewhere };
   const { name, message, remedy } = reason;
   return { absent: 'missing', why: message, error: name, remedy, ...(lastIn !== undefined && { lastIn }) };
 }
 
-async function writeOnce(vault: Vault, key: string, wanted: AbsentIdentities): Promise<Document<AbsentIdentities>> {
+async function putIfAbsentAndReadStored(
+  vault: Vault,
+  key: string,
+  wanted: AbsentIdentities,
+): Promise<Document<AbsentIdentities>> {
   await vault.putOnce(key, toCanonicalBytes(wanted));
   const stored = await readDocument(vault, key, AbsentIdentities);
   if (stored === undefined) throw new Error(`${key} was written, but is missing`);
@@ -79,7 +87,7 @@ async function writeOnce(vault: Vault, key: string, wanted: AbsentIdentities): P
 const MAX_SETS_SEARCHED = 50;
 
 /** The node's participant and its last set with identities. Later sets without identities name this set. */
-async function findEarlierIdentities(
+async function findParticipantAndLastSetWithIdentities(
   vault: Vault,
   node: string,
 ): Promise<{ readonly participant?: string; readonly lastIn?: string }> {

@@ -1,4 +1,4 @@
-import { type BackupGuard, buildBackupGuard } from '../../core/restore/backup-guard.ts';
+import { type BackupGuard, deriveBackupRestrictions } from '../../core/restore/backup-guard.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readRestoresNewestFirst } from '../restores.ts';
@@ -9,8 +9,8 @@ export async function readRestoreLog(vault: Vault, node: string): Promise<Restor
   return (await Array.fromAsync(readRestoresNewestFirst(vault, node), ({ value }) => value)).toReversed();
 }
 
-export async function readBackupGuard(vault: Vault, node: string): Promise<BackupGuard> {
-  const guard = buildBackupGuard(await readRestoreLog(vault, node));
+export async function buildBackupGuardFromRestoreLog(vault: Vault, node: string): Promise<BackupGuard> {
+  const guard = deriveBackupRestrictions(await readRestoreLog(vault, node));
   if (guard.implied.length === 0) return guard;
   for await (const { value } of readManifestsNewestFirst(vault, node)) {
     const doubted = guard.implied.filter(({ since }) => Date.parse(since) < Date.parse(value.sealedAt));

@@ -4,12 +4,12 @@ import type { Vault } from '../../core/vault.ts';
 import { putSigned, readDocument } from '../documents.ts';
 import { getDrillKey, getDrillsPrefix, getSignatureKey } from '../layout.ts';
 import { findNewestNumber } from '../numbered.ts';
-import { checkTrustedSignature, publishKey, type Trust } from '../trust.ts';
+import { checkTrustedSignature, storeSignerPublicKey, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 /** Signs a drill's record and stores it after the newest one. Resolves to its key. */
 export async function recordDrill(vault: Vault, signer: Signer, drill: Omit<DrillRecord, 'signer'>): Promise<string> {
-  const record: DrillRecord = { ...drill, signer: await publishKey(vault, signer) };
+  const record: DrillRecord = { ...drill, signer: await storeSignerPublicKey(vault, signer) };
   // If another drill takes the number first, try the next one.
   for (let n = (await findNewestDrillNumber(vault, drill.node)) + 1; ; n += 1) {
     const key = getDrillKey(drill.node, n);
@@ -21,8 +21,12 @@ const findNewestDrillNumber = (vault: Vault, node: string): Promise<number> =>
   findNewestNumber(vault, { prefix: getDrillsPrefix(node), keyOf: (n) => getDrillKey(node, n) });
 
 /** The newest drill's record. Undefined if there is none, or no trusted key has signed it. */
-export const readNewestDrill = async (vault: Vault, node: string, trust: Trust): Promise<DrillRecord | undefined> =>
-  readDrill(vault, getDrillKey(node, await findNewestDrillNumber(vault, node)), trust);
+export const readNewestDrillIfTrusted = async (
+  vault: Vault,
+  node: string,
+  trust: Trust,
+): Promise<DrillRecord | undefined> =>
+  readDrillIfTrusted(vault, getDrillKey(node, await findNewestDrillNumber(vault, node)), trust);
 
 /** Limits the search for a passed drill. Nobody lets this many drills fail in a row. */
 const MAX_DRILLS_SEARCHED = 50;
@@ -35,13 +39,13 @@ export async function findNewestPassedDrill(
 ): Promise<DrillRecord | undefined> {
   const newest = await findNewestDrillNumber(vault, node);
   for (let n = newest; n > Math.max(0, newest - MAX_DRILLS_SEARCHED); n -= 1) {
-    const drill = await readDrill(vault, getDrillKey(node, n), trust);
+    const drill = await readDrillIfTrusted(vault, getDrillKey(node, n), trust);
     if (drill?.outcome === 'passed' && drill.rtoMilliseconds > 0) return drill;
   }
   return undefined;
 }
 
-async function readDrill(vault: Vault, key: string, trust: Trust): Promise<DrillRecord | undefined> {
+async function readDrillIfTrusted(vault: Vault, key: string, trust: Trust): Promise<DrillRecord | undefined> {
   const drill = await readOrAddFinding([], key, () => readDocument(vault, key, DrillRecord));
   if (drill === undefined) return undefined;
   const { value, bytes } = drill;

@@ -1,7 +1,7 @@
 import { toInstant } from '../../core/names.ts';
 import { DumpHeartbeat, type DumpRef, DumpResult, DumpTaskRivalled } from '../../core/sets/dump-task.ts';
 import type { Vault } from '../../core/vault.ts';
-import { NotADocument, putDocument, readDocument } from '../documents.ts';
+import { NotADocument, putDocumentIfAbsent, readDocument } from '../documents.ts';
 import { getHeartbeatKey, getTaskPrefix, getTaskResultKey, parseKeyNumber } from '../layout.ts';
 
 /** Writes heartbeat `n`. Rejects with `DumpTaskRivalled` if another task has written it. */
@@ -14,7 +14,7 @@ export async function writeHeartbeat(vault: Vault, dump: DumpRef, n: number, now
     at: toInstant(now),
     bytes,
   };
-  if ((await putDocument(vault, getHeartbeatKey(dump, dump.component, n), heartbeat)).won) return;
+  if ((await putDocumentIfAbsent(vault, getHeartbeatKey(dump, dump.component, n), heartbeat)).won) return;
   throw new DumpTaskRivalled(
     `another task is dumping ${dump.component} of ${dump.node}, attempt ${dump.fence} at slot ${dump.slot}, or has done so`,
     'Do nothing for this task. If its run has failed, run the whole backup again.',
@@ -41,7 +41,7 @@ export async function readNewestHeartbeat(vault: Vault, dump: DumpRef): Promise<
 
 export async function writeDumpResult(vault: Vault, dump: DumpRef, outcome: DumpResult['outcome']): Promise<void> {
   const result: DumpResult = { format: 'ledgerhold/dump-result/1', ...pickAttemptFields(dump), outcome };
-  await putDocument(vault, getTaskResultKey(dump, dump.component), result);
+  await putDocumentIfAbsent(vault, getTaskResultKey(dump, dump.component), result);
 }
 
 /** Undefined while there is no result. Rejects with `NotADocument` if it is damaged or belongs to another capture. */

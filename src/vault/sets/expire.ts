@@ -6,10 +6,10 @@ import type { ManagedVolumeSnapshot, VolumeJanitor } from '../../core/sets/volum
 import type { ManagedSnapshot, SnapshotJanitor, SnapshotRemoval } from '../../core/snapshots/janitor.ts';
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import { putSigned } from '../documents.ts';
-import { getRunPrefix, getTombstoneKey } from '../layout.ts';
+import { getAttemptPrefix, getTombstoneKey } from '../layout.ts';
 import { readLatestLease } from '../leases.ts';
-import { readSets, type StoredSet } from '../manifests.ts';
-import { publishKey } from '../trust.ts';
+import { readAllSetsOrThrow, type StoredSet } from '../manifests.ts';
+import { storeSignerPublicKey } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 export interface ExpirePorts {
@@ -27,7 +27,7 @@ export interface ExpirePorts {
 export type ExternalSnapshot = ManagedSnapshot | ManagedVolumeSnapshot;
 
 /** A set and its snapshots, by the keys of their references. */
-export interface Expiring {
+export interface SetWithSnapshots {
   readonly stored: StoredSet;
   readonly snapshots: ReadonlyMap<string, ExternalSnapshot>;
 }
@@ -47,11 +47,11 @@ export interface Expired {
  * interrupted, a repeated call continues.
  */
 export async function expireSet(
-  { stored, snapshots }: Expiring,
+  { stored, snapshots }: SetWithSnapshots,
   reasons: readonly string[],
   ports: ExpirePorts,
 ): Promise<Expired> {
-  const removed = await writeTombstone(stored, reasons, ports);
+  const removed = await ensureTombstoneAndListRemovedArtifacts(stored, reasons, ports);
   let bytes = 0;
   const gone: string[] = [];
   const busy: string[] = [];
@@ -76,7 +76,11 @@ async function removeSnapshot(
 }
 
 /** Writes the signed tombstone, unless there is one. Resolves to the artifacts that it lists. */
-async function writeTombstone({ manifest, tombstone }: StoredSet, reasons: readonly string[], ports: ExpirePorts) {
+async function ensureTombstoneAndListRemovedArtifacts(
+  { manifest, tombstone }: StoredSet,
+  reasons: readonly string[],
+  ports: ExpirePorts,
+) {
   if (tombstone !== undefined) return tombstone.value.removed;
   const { network, node, seq, components } = manifest.value;
   const removed = components.flatMap(({ artifacts }) => artifacts);
@@ -89,27 +93,27 @@ async function writeTombstone({ manifest, tombstone }: StoredSet, reasons: reado
     reasons,
     manifest: manifest.sha256,
     expiredAt: toInstant(ports.clock.now()),
-    signer: await publishKey(ports.vault, ports.signer),
+    signer: await storeSignerPublicKey(ports.vault, ports.signer),
   });
   await putSigned(ports.vault, ports.signer, getTombstoneKey(node, seq), document);
   return removed;
 }
 
-export interface FoundRun extends RunFolder {
+export interface AttemptContents extends RunFolder {
   readonly keys: readonly string[];
   readonly snapshots: readonly ExternalSnapshot[];
 }
 
 /** Finds files and snapshots of attempts that never became a set, and decides whether they may be deleted. */
-export async function findLeftovers(
+export async function findLeftoversOfUnsealedAttempts(
   vault: Vault,
   node: string,
   now: Date,
   snapshots: readonly ExternalSnapshot[] = [],
-): Promise<Leftover<FoundRun>[]> {
+): Promise<Leftover<AttemptContents>[]> {
   const cited = new Set<string>();
-  for await (const { manifest } of readSets(vault, node)) {
-    cited.add(getRunPrefix(node, manifest.value.slot, manifest.value.fence));
+  for await (const { manifest } of readAllSetsOrThrow(vault, node)) {
+    cited.add(getAttemptPrefix(node, manifest.value.slot, manifest.value.fence));
   }
   const byRun = new Map<string, string[]>();
   for await (const { key } of vault.list(`sets/${node}/runs/`)) {
@@ -119,9 +123,9 @@ export async function findLeftovers(
   }
   // Usually an attempt has a receipt before its first snapshot. If the receipt is lost, the snapshot is still found
   // here.
-  const snapshotsByRun = Map.groupBy(snapshots, ({ slot, fence }) => getRunPrefix(node, slot, fence));
+  const snapshotsByRun = Map.groupBy(snapshots, ({ slot, fence }) => getAttemptPrefix(node, slot, fence));
   for (const prefix of snapshotsByRun.keys()) byRun.set(prefix, byRun.get(prefix) ?? []);
-  const runs: FoundRun[] = [];
+  const runs: AttemptContents[] = [];
   for (const [prefix, keys] of byRun) {
     const [, , , slot = '', fence = ''] = prefix.split('/');
     // An unreadable lease counts as none, so the files stay. `verify` reports it.
@@ -141,7 +145,7 @@ interface Swept {
 
 /** Deletes the artifacts and snapshots of the unsealed attempts marked `sweep`. All receipts stay. */
 export async function sweepLeftovers(
-  found: readonly Leftover<FoundRun>[],
+  found: readonly Leftover<AttemptContents>[],
   ports: Pick<ExpirePorts, 'janitor' | 'snapshots' | 'volumes'>,
 ): Promise<Swept> {
   let objects = 0;

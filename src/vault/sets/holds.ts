@@ -2,7 +2,7 @@ import { NodeName, Seq, toInstant } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
 import { Hold } from '../../core/sets/hold.ts';
 import type { Vault } from '../../core/vault.ts';
-import { NotADocument, putDocument, readDocument } from '../documents.ts';
+import { NotADocument, putDocumentIfAbsent, readDocument } from '../documents.ts';
 import { getHoldKey, getHoldsPrefix } from '../layout.ts';
 import { findNewestNumber } from '../numbered.ts';
 
@@ -14,7 +14,7 @@ interface HoldRequest {
 }
 
 /** Protects a set from retention until a date. Resolves to the hold's key. */
-export async function holdSet(
+export async function placeRetentionHold(
   { node, seq, by, until }: HoldRequest,
   { vault, clock }: { readonly vault: Vault; readonly clock: Clock },
 ): Promise<string> {
@@ -23,7 +23,7 @@ export async function holdSet(
   const ofNode = { prefix: getHoldsPrefix(node), keyOf: (n: number) => getHoldKey(node, n) };
   for (let n = (await findNewestNumber(vault, ofNode)) + 1; ; n += 1) {
     const hold = Hold.parse({ format: 'ledgerhold/hold/1', n, ...what });
-    if ((await putDocument(vault, getHoldKey(node, n), hold)).won) return getHoldKey(node, n);
+    if ((await putDocumentIfAbsent(vault, getHoldKey(node, n), hold)).won) return getHoldKey(node, n);
   }
 }
 

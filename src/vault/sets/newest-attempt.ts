@@ -18,12 +18,16 @@ export interface NewestAttempt {
 const SCHEDULED = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/;
 
 /** Finds the newest attempt at slot `due` or later, with one listing and one read. */
-export async function findNewestAttempt(vault: Vault, node: string, due: string): Promise<NewestAttempt> {
+export async function findNewestAttemptSinceSlot(
+  vault: Vault,
+  node: string,
+  earliestSlot: string,
+): Promise<NewestAttempt> {
   const findings: Finding[] = [];
   let newest: string | undefined;
-  for await (const { key } of vault.list(getLeasesPrefix(node), `${getLeasesPrefix(node)}${due}`)) {
+  for await (const { key } of vault.list(getLeasesPrefix(node), `${getLeasesPrefix(node)}${earliestSlot}`)) {
     const [slot = ''] = key.slice(getLeasesPrefix(node).length).split('/');
-    if (slot >= due && SCHEDULED.test(slot) && parseKeyNumber(key) !== undefined) newest = key;
+    if (slot >= earliestSlot && SCHEDULED.test(slot) && parseKeyNumber(key) !== undefined) newest = key;
   }
   if (newest === undefined) return { claimed: false, lease: undefined, findings };
   const key = newest;

@@ -16,17 +16,20 @@ export async function* readManifestsNewestFirst(vault: Vault, node: string): Asy
 
 /** Whether a scheduled slot has a set. */
 export const hasSetForSlot = (vault: Vault, node: string, slot: string): Promise<boolean> =>
-  hasSlot(readManifestsNewestFirst(vault, node), slot);
+  hasManifestForSlot(readManifestsNewestFirst(vault, node), slot);
 
 /** Fields of manifests of sets and of histories. */
-interface Sealed {
+interface SealedManifestFields {
   readonly slot: string;
   readonly sealedAt: string;
   readonly signer: string;
 }
 
 /** Whether one of the manifests, newest first, belongs to a scheduled slot. Stops at older ones. */
-export async function hasSlot(manifests: AsyncIterable<Document<Sealed>>, slot: string): Promise<boolean> {
+export async function hasManifestForSlot(
+  manifests: AsyncIterable<Document<SealedManifestFields>>,
+  slot: string,
+): Promise<boolean> {
   for await (const { value } of manifests) {
     if (value.slot === slot) return true;
     if (Date.parse(value.sealedAt) < Date.parse(slot)) return false;
@@ -35,7 +38,7 @@ export async function hasSlot(manifests: AsyncIterable<Document<Sealed>>, slot: 
 }
 
 /** The first manifest, newest first, that was sealed after `since`, is signed by a trusted key and passes `accepts`. */
-export async function findNewestTrustedManifest<M extends Sealed>(
+export async function findNewestTrustedManifest<M extends SealedManifestFields>(
   vault: Vault,
   manifests: AsyncIterable<Document<M>>,
   trust: Trust,
@@ -55,7 +58,7 @@ export async function findNewestTrustedManifest<M extends Sealed>(
 }
 
 /** The newest set after `since` that is signed by a trusted key and has a verified capture order. */
-export const findNewestVerifiedSet = (
+export const findNewestTrustedSetWithProvenVerdict = (
   vault: Vault,
   node: string,
   trust: Trust,
@@ -70,7 +73,7 @@ export const findNewestVerifiedSet = (
   );
 
 /** What the newest set has added to the vault, in bytes: about as much as the next set needs. Undefined if there is no set. */
-export async function readNewestSetSize(vault: Vault, node: string): Promise<number | undefined> {
+export async function readBytesAddedByNewestSet(vault: Vault, node: string): Promise<number | undefined> {
   for await (const { value } of readManifestsNewestFirst(vault, node)) return getSetBytes(value, 'bytesAdded');
   return undefined;
 }

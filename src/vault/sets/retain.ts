@@ -12,28 +12,28 @@ import {
   type VolumeListing,
   wasLocationListed,
 } from '../../core/sets/volumes.ts';
-import { isReference, isRestorable, type ManagedSnapshot } from '../../core/snapshots/janitor.ts';
+import { isSnapshotAvailable, isSnapshotReferenceKey, type ManagedSnapshot } from '../../core/snapshots/janitor.ts';
 import { createCalendar } from '../../core/time/calendar.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { readVaultFormat } from '../format.ts';
 import { getChunksPrefix } from '../layout.ts';
 import type { StoredSet } from '../manifests.ts';
-import { loadTrustedKeys } from '../trust.ts';
+import { loadPinnedAndEndorsedKeys } from '../trust.ts';
 import { readChunksOrAddFinding } from '../verify-chunks.ts';
 import { SIGNER_UNTRUSTED, verifyManifestLog } from '../verify-log.ts';
 
 import {
+  type AttemptContents,
   type ExpirePorts,
-  type Expiring,
   type ExternalSnapshot,
   expireSet,
-  type FoundRun,
-  findLeftovers,
+  findLeftoversOfUnsealedAttempts,
+  type SetWithSnapshots,
   sweepLeftovers,
 } from './expire.ts';
 import { readActiveHolds } from './holds.ts';
-import { sweepChunks } from './sweep-chunks.ts';
+import { deleteUnreferencedChunks } from './sweep-chunks.ts';
 
 /** How many sets to keep of each node, from the config. Without any count, all are kept. */
 export type KeepCounts = Pick<RetentionPolicy, 'keepLast' | 'daily' | 'weekly'>;
@@ -55,7 +55,7 @@ interface RetentionRequest {
 }
 
 /** A set that has not expired. */
-export interface LiveSet extends RetainableSet, Expiring {
+export interface LiveSet extends RetainableSet, SetWithSnapshots {
   /** Size of the set's artifacts when the set was sealed. */
   readonly bytes: number;
 }
@@ -71,8 +71,8 @@ export interface RetentionPlan {
    */
   readonly damaged: readonly { readonly set: LiveSet; readonly key: string }[];
   /** Sets that expired in an interrupted run, and still have artifacts. */
-  readonly unfinished: readonly Expiring[];
-  readonly leftovers: readonly Leftover<FoundRun>[];
+  readonly unfinished: readonly SetWithSnapshots[];
+  readonly leftovers: readonly Leftover<AttemptContents>[];
 }
 
 /** The node's manifests are damaged, so they cannot decide what to delete. */
@@ -85,7 +85,7 @@ export const RetentionRefused = defineError('RetentionRefused', 'violation');
 export async function planRetention(request: RetentionRequest): Promise<RetentionPlan> {
   const { vault, node, keep, timeZone, now, snapshots = [] } = request;
   const volumes = request.volumes?.snapshots ?? [];
-  const { proven, foreign } = await partitionSetsBySigner(request);
+  const { proven, foreign } = await verifyLogAndPartitionSetsByTrust(request);
   const sizes = new Map<string, number>();
   for (const prefix of [`sets/${node}/runs/`, getChunksPrefix(node)]) {
     for await (const { key, size } of vault.list(prefix)) sizes.set(key, size);
@@ -93,25 +93,31 @@ export async function planRetention(request: RetentionRequest): Promise<Retentio
 
   const all = proven.map((set) => attachSnapshots(set, snapshots, volumes));
   const live = all.filter(({ stored }) => stored.tombstone === undefined).map(toLiveSet);
-  const isDamaged = (set: LiveSet, { key, size }: Stored): boolean =>
-    sizes.get(key) !== size || (isSnapshotExpected(set.stored, key, request) && !hasCompleteSnapshot(set, key));
+  const isDamaged = (set: LiveSet, { key, size }: KeyAndSize): boolean =>
+    sizes.get(key) !== size || (shouldSnapshotBeInListing(set.stored, key, request) && !hasCompleteSnapshot(set, key));
   const damaged: { readonly set: LiveSet; readonly key: string }[] = [];
   for (const set of live) {
     const wrong = getSetArtifacts(set.stored).find((artifact) => isDamaged(set, artifact));
     // If the reference file has the right size, the damage is in the volume snapshot that it refers to.
     const volume =
       wrong && sizes.get(wrong.key) === wrong.size ? getVolumeSnapshotIds(set.stored).get(wrong.key) : undefined;
-    const key = volume ?? wrong?.key ?? (await findDamagedChunk(vault, set.stored, (chunk) => isDamaged(set, chunk)));
+    const key =
+      volume ?? wrong?.key ?? (await findDamagedChunkKey(vault, set.stored, (chunk) => isDamaged(set, chunk)));
     if (key !== undefined) damaged.push({ set, key });
   }
   const intact = live.filter((set) => !damaged.some((one) => one.set === set));
-  const guards = { inUse: await findSetsInUse(request, intact), maxGapHours: getMaxGapHours(request, intact) };
+  const guards = {
+    inUse: await findReasonsBlockingSetDeletion(request, intact),
+    maxGapHours: getMaxGapHoursOfNewestProtocol(request, intact),
+  };
   const decided = decideRetention(intact, { ...keep, ...createCalendar(timeZone) }, now, guards);
   const kept = [
     ...damaged.map(({ set, key }) => ({
       set,
       keep: true,
-      reasons: [`damaged: ${key}${isReference({ key }) ? ', or its snapshot,' : ''} is missing or incomplete`],
+      reasons: [
+        `damaged: ${key}${isSnapshotReferenceKey({ key }) ? ', or its snapshot,' : ''} is missing or incomplete`,
+      ],
     })),
     // Leave out sets that have expired already.
     ...foreign
@@ -131,7 +137,7 @@ export async function planRetention(request: RetentionRequest): Promise<Retentio
         set.stored.tombstone !== undefined &&
         (set.snapshots.size > 0 || set.stored.tombstone.value.removed.some(({ key }) => sizes.has(key))),
     ),
-    leftovers: await findLeftovers(vault, node, now, [...snapshots, ...volumes]),
+    leftovers: await findLeftoversOfUnsealedAttempts(vault, node, now, [...snapshots, ...volumes]),
   };
 }
 
@@ -173,14 +179,14 @@ export async function applyRetention(
   const expired: string[] = [];
   for (const { set, reasons } of work) {
     signal?.throwIfAborted();
-    if (await isHeldNow(set, ports)) continue;
+    if (await hasActiveRetentionHold(set, ports)) continue;
     const gone = await expireSet(set, reasons, ports);
     if (dropped.some((each) => each.set === set)) expired.push(set.stored.id);
     bytes += gone.bytes;
     snapshots.push(...gone.snapshots);
     busy.push(...gone.busy);
   }
-  bytes += await sweepChunks(ports.vault, ports.janitor, plan.node, ports.clock.now());
+  bytes += await deleteUnreferencedChunks(ports.vault, ports.janitor, plan.node, ports.clock.now());
   return {
     expired,
     bytes,
@@ -193,23 +199,23 @@ export async function applyRetention(
 /**
  * Checks for a hold that a drill or restore placed since the plan was made. Holds on expired sets are ignored.
  */
-async function isHeldNow({ stored }: Expiring, { vault, clock }: ExpirePorts): Promise<boolean> {
+async function hasActiveRetentionHold({ stored }: SetWithSnapshots, { vault, clock }: ExpirePorts): Promise<boolean> {
   const { node, seq } = stored.manifest.value;
   return stored.tombstone === undefined && (await readActiveHolds(vault, node, clock.now())).has(seq);
 }
 
 /** `foreign` has the sets signed by an unknown key. Rejects with `RetentionRefused` for any other problem. */
-async function partitionSetsBySigner({ vault, node, publicKeys }: RetentionRequest) {
+async function verifyLogAndPartitionSetsByTrust({ vault, node, publicKeys }: RetentionRequest) {
   const format = await readVaultFormat(vault);
   const { entries, findings } = await verifyManifestLog(
     vault,
     node,
     format?.network,
-    await loadTrustedKeys(vault, publicKeys),
+    await loadPinnedAndEndorsedKeys(vault, publicKeys),
   );
-  const isForeign = ({ code }: Finding): boolean => code === SIGNER_UNTRUSTED;
+  const isUntrustedSignerFinding = ({ code }: Finding): boolean => code === SIGNER_UNTRUSTED;
   const [problem] = [...findings, ...entries.flatMap((entry) => entry.findings)].filter(
-    (finding) => !isForeign(finding),
+    (finding) => !isUntrustedSignerFinding(finding),
   );
   if (problem !== undefined) {
     const remedy = 'Run `ledgerhold verify --all --quick` and repair what it names. Until then nothing expires.';
@@ -222,20 +228,24 @@ async function partitionSetsBySigner({ vault, node, publicKeys }: RetentionReque
   const foreign: StoredSet[] = [];
   for (const { seq, manifest, tombstone, findings: ofEntry } of entries) {
     if (manifest === undefined) continue;
-    (ofEntry.some(isForeign) ? foreign : proven).push({ id: formatSetId(node, seq), manifest, tombstone });
+    (ofEntry.some(isUntrustedSignerFinding) ? foreign : proven).push({
+      id: formatSetId(node, seq),
+      manifest,
+      tombstone,
+    });
   }
   return { proven, foreign };
 }
 
-type Stored = Pick<Artifact, 'key' | 'size'>;
+type KeyAndSize = Pick<Artifact, 'key' | 'size'>;
 
 const getSetArtifacts = ({ manifest }: StoredSet) => manifest.value.components.flatMap(({ artifacts }) => artifacts);
 
 /** Returns the key of the first damaged chunk, or of a chunk list that cannot be read. */
-async function findDamagedChunk(
+async function findDamagedChunkKey(
   vault: Vault,
   stored: StoredSet,
-  isDamaged: (chunk: Stored) => boolean,
+  isDamaged: (chunk: KeyAndSize) => boolean,
 ): Promise<string | undefined> {
   for (const artifact of getSetArtifacts(stored)) {
     const found: Finding[] = [];
@@ -245,9 +255,9 @@ async function findDamagedChunk(
   return undefined;
 }
 
-const hasCompleteSnapshot = ({ snapshots }: Expiring, key: string): boolean => {
+const hasCompleteSnapshot = ({ snapshots }: SetWithSnapshots, key: string): boolean => {
   const snapshot = snapshots.get(key);
-  return snapshot !== undefined && (snapshot.kind === 'volume' ? snapshot.isReady : isRestorable(snapshot));
+  return snapshot !== undefined && (snapshot.kind === 'volume' ? snapshot.isReady : isSnapshotAvailable(snapshot));
 };
 
 /** By key: the snapshots of volumes that a set refers to. */
@@ -260,10 +270,14 @@ const getVolumeSnapshotIds = ({ manifest: { value } }: StoredSet): ReadonlyMap<s
   );
 
 /** Whether `key` refers to a snapshot that should appear in the request's RDS or volume listing. */
-const isSnapshotExpected = (stored: StoredSet, key: string, { snapshots, volumes }: RetentionRequest): boolean => {
+const shouldSnapshotBeInListing = (
+  stored: StoredSet,
+  key: string,
+  { snapshots, volumes }: RetentionRequest,
+): boolean => {
   const volume = getVolumeSnapshotIds(stored).get(key);
   if (volume !== undefined) return volumes !== undefined && wasLocationListed(volumes, volume);
-  return snapshots !== undefined && isReference({ key });
+  return snapshots !== undefined && isSnapshotReferenceKey({ key });
 };
 
 /** Matches a set with its snapshots. Their names follow from the manifest, so no artifact is read. */
@@ -271,7 +285,7 @@ function attachSnapshots(
   stored: StoredSet,
   found: readonly ManagedSnapshot[],
   volumes: readonly ManagedVolumeSnapshot[],
-): Expiring {
+): SetWithSnapshots {
   const { network, node, slot, fence, components } = stored.manifest.value;
   const snapshots = new Map<string, ExternalSnapshot>();
   for (const [key, id] of getVolumeSnapshotIds(stored)) {
@@ -279,7 +293,7 @@ function attachSnapshots(
     if (volume !== undefined) snapshots.set(key, volume);
   }
   for (const { component, artifacts } of components) {
-    const reference = artifacts.find(isReference);
+    const reference = artifacts.find(isSnapshotReferenceKey);
     if (reference === undefined) continue;
     const id = buildSnapshotId({ network, node, slot, fence, component }, sha256);
     const snapshot = found.find((each) => each.id === id && each.slot === slot && each.fence === fence);
@@ -289,10 +303,13 @@ function attachSnapshots(
 }
 
 /** Why sets must stay: somebody holds them, or their snapshots cannot be deleted from here. */
-async function findSetsInUse({ vault, node, now, snapshots, volumes }: RetentionRequest, sets: readonly LiveSet[]) {
+async function findReasonsBlockingSetDeletion(
+  { vault, node, now, snapshots, volumes }: RetentionRequest,
+  sets: readonly LiveSet[],
+) {
   const users = new Map(await readActiveHolds(vault, node, now));
   for (const { seq, stored } of sets) {
-    if (snapshots === undefined && getSetArtifacts(stored).some(isReference))
+    if (snapshots === undefined && getSetArtifacts(stored).some(isSnapshotReferenceKey))
       users.set(seq, 'it has snapshots in RDS, which only retention on AWS can delete');
     const elsewhere = [...getVolumeSnapshotIds(stored).values()].find(
       (id) => volumes === undefined || !wasLocationListed(volumes, id),
@@ -303,12 +320,15 @@ async function findSetsInUse({ vault, node, now, snapshots, volumes }: Retention
   return users;
 }
 
-function getMaxGapHours({ maxGapHours }: RetentionRequest, sets: readonly LiveSet[]): number | undefined {
+function getMaxGapHoursOfNewestProtocol(
+  { maxGapHours }: RetentionRequest,
+  sets: readonly LiveSet[],
+): number | undefined {
   const newest = sets.at(-1)?.stored.manifest.value.protocol;
   return newest === undefined ? undefined : maxGapHours?.(newest);
 }
 
-function toLiveSet({ stored, snapshots }: Expiring): LiveSet {
+function toLiveSet({ stored, snapshots }: SetWithSnapshots): LiveSet {
   const { seq, sealedAt, reason, verdict } = stored.manifest.value;
   const bytes = getSetArtifacts(stored).reduce((sum, { size }) => sum + size, 0);
   const identities = getIdentitiesState(stored.manifest.value)?.state;

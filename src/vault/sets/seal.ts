@@ -3,12 +3,12 @@ import { defineError } from '../../core/errors.ts';
 import { type Fence, formatSetId, toInstant } from '../../core/names.ts';
 import type { Clock, Signer } from '../../core/ports.ts';
 import { verifyCaptureOrder } from '../../core/proof.ts';
-import { isAbsence } from '../../core/sets/absent-identities.ts';
+import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import {
   evaluateInvariants,
   OrderViolated,
-  scopeInvariantsToComponents,
+  restrictInvariantsToDeclaredSources,
   type Verdict,
 } from '../../core/sets/positions.ts';
 import type { Run } from '../../core/sets/run.ts';
@@ -20,7 +20,7 @@ import { getManifestKey, getReceiptKey } from '../layout.ts';
 import { findSlotManifest, readHeadManifest, SETS } from '../manifest-log.ts';
 import { readReceipts, type StoredManifest, type StoredReceipts, toRecordedPosition } from '../manifests.ts';
 import { readNewestTakeover } from '../takeovers.ts';
-import { publishKey } from '../trust.ts';
+import { storeSignerPublicKey } from '../trust.ts';
 import { readManifestsNewestFirst } from './newest.ts';
 
 /** The captures started further apart than the config allows. */
@@ -46,7 +46,7 @@ interface SealPorts {
 }
 
 type Receipts = ReadonlyMap<string, StoredReceipts>;
-type Unnumbered = Omit<Manifest, 'seq' | 'previous'>;
+type UnnumberedManifest = Omit<Manifest, 'seq' | 'previous'>;
 
 /**
  * Seals one attempt as a set: verifies the capture order and the positions, signs the manifest and writes it as the
@@ -62,14 +62,14 @@ export async function sealManifest(
   ports: SealPorts,
 ): Promise<StoredManifest> {
   const planned = sortIntoWaves(run.components, protocol);
-  const receipts = await readFinishedReceipts(run, fence, planned.predecessors, ports.vault);
+  const receipts = await readReceiptsAndAssertCaptureOrder(run, fence, planned.predecessors, ports.vault);
   const readings = run.components.map((each) => toRecordedPosition(each, receipts.get(each.component)?.end.value));
-  const laws = scopeInvariantsToComponents(run.components, protocol.laws);
+  const laws = restrictInvariantsToDeclaredSources(run.components, protocol.laws);
   const verdict = evaluateInvariants({ laws, sameIdentity: protocol.sameIdentity, readings, order: planned.order });
   assertNotViolated(verdict);
-  const spreadSeconds = computeSpreadSeconds(run, receipts);
+  const spreadSeconds = computeCaptureStartSpreadSeconds(run, receipts);
   if (spreadSeconds > run.maxSpreadSeconds) throw createSpreadError(run, spreadSeconds);
-  const unnumbered: Unnumbered = {
+  const unnumbered: UnnumberedManifest = {
     format: 'ledgerhold/manifest/1',
     network: run.network,
     node: run.node,
@@ -84,15 +84,15 @@ export async function sealManifest(
     components: run.components.map((each) => toManifestComponent(each, receipts)),
     verdict,
     facts: collectFacts(receipts),
-    signer: await publishKey(ports.vault, ports.signer),
+    signer: await storeSignerPublicKey(ports.vault, ports.signer),
   };
   const from = [...receipts.values()].map(({ start }) => start.value.source.at);
-  return appendManifest(unnumbered, since, { from, losses: protocol.losses ?? {} }, ports);
+  return appendManifestUnlessSlotSealed(unnumbered, since, { from, losses: protocol.losses ?? {} }, ports);
 }
 
 /** Writes the manifest under the next free number. If that is taken, tries again after the new head. */
-async function appendManifest(
-  unnumbered: Unnumbered,
+async function appendManifestUnlessSlotSealed(
+  unnumbered: UnnumberedManifest,
   since: number,
   captured: CapturedFrom,
   { vault, signer }: SealPorts,
@@ -101,7 +101,7 @@ async function appendManifest(
     const existing = await findSlotManifest(vault, SETS, unnumbered, since);
     if (existing !== undefined) return existing;
     const head = await readHeadManifest(vault, SETS, unnumbered.node);
-    await assertSameNode(unnumbered, captured, vault);
+    await assertNoIdentityChangeOrDataLoss(unnumbered, captured, vault);
     const manifest = Manifest.parse({ ...unnumbered, seq: (head?.value.seq ?? 0) + 1, previous: head?.sha256 ?? null });
     const key = getManifestKey(manifest.node, manifest.seq);
     const { won, sha256 } = await putSigned(vault, signer, key, manifest);
@@ -109,7 +109,7 @@ async function appendManifest(
   }
 }
 
-async function readFinishedReceipts(
+async function readReceiptsAndAssertCaptureOrder(
   run: Run,
   fence: Fence,
   predecessors: Readonly<Record<string, readonly string[]>>,
@@ -144,7 +144,8 @@ function collectFacts(receipts: Receipts): Record<string, string> {
   return Object.fromEntries(
     [...receipts].flatMap(([component, { end }]) => {
       const { versions, notes, reading, artifacts } = end.value;
-      const reported = reading?.status === 'known' && !artifacts.some(isAbsence) ? reading.identity : null;
+      const reported =
+        reading?.status === 'known' && !artifacts.some(isAbsentIdentitiesArtifact) ? reading.identity : null;
       const identity = reported === null ? {} : { identity: reported };
       return Object.entries({ ...versions, ...notes, ...identity }).map(([name, value]) => [
         `${component}.${name}`,
@@ -155,7 +156,7 @@ function collectFacts(receipts: Receipts): Record<string, string> {
 }
 
 /** Seconds between the first and last capture start. Ignores identities: they suit any time, as in imports. */
-function computeSpreadSeconds({ components }: Run, receipts: Receipts): number {
+function computeCaptureStartSpreadSeconds({ components }: Run, receipts: Receipts): number {
   const starts = components.flatMap(({ component, role }) => {
     const end = receipts.get(component)?.end.value;
     return end === undefined || role === 'identities' ? [] : [Date.parse(end.startedAt)];
@@ -189,8 +190,8 @@ interface CapturedFrom {
 }
 
 /** Throws if an identity has changed, or a counter shows data loss, compared with the newest set that has it. */
-async function assertSameNode(
-  { facts, reason, node }: Unnumbered,
+async function assertNoIdentityChangeOrDataLoss(
+  { facts, reason, node }: UnnumberedManifest,
   { from, losses }: CapturedFrom,
   vault: Vault,
 ): Promise<void> {

@@ -1,20 +1,20 @@
 import { buildSnapshotId } from '../../core/deployed-names.ts';
-import { createViolation, type Finding, getFindingsStatus } from '../../core/proof.ts';
+import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import { isChunked } from '../../core/sets/chunks.ts';
 import type { EndReceipt } from '../../core/sets/receipts.ts';
-import { parseReferenceComponent } from '../../core/snapshots/janitor.ts';
+import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
 import { SNAPSHOT_CONTENT } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
-import { getChunksPrefix, getManifestKey, getManifestsPrefix, getRunPrefix } from '../layout.ts';
+import { getAttemptPrefix, getChunksPrefix, getManifestKey, getManifestsPrefix } from '../layout.ts';
 import { readManifest, type StoredManifest } from '../manifests.ts';
 import { findNewestNumber } from '../numbered.ts';
 import type { Trust } from '../trust.ts';
-import { expandChunks } from '../verify-chunks.ts';
+import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
 import { readOrAddFinding, type VerifyContext, verifyLogEntry } from '../verify-log.ts';
 import { listObjectSizes, verifySize } from '../verify-size.ts';
-import { type SetVerification, verifySet } from './verify-set.ts';
+import { type SetVerification, verifySetReceiptsOrderAndPositions } from './verify-set.ts';
 
 /** The status of one set, from its documents, its link in the manifest log, and whether its artifacts exist. */
 export interface SetStatus {
@@ -42,7 +42,7 @@ interface SetStatusOptions {
 const MAX_SETS_SEARCHED = 5;
 
 /** A node's newest set, and the newest verified one. The number of calls does not depend on the number of sets. */
-export async function readNewestSetStatuses(
+export async function readNewestAndNewestVerifiedSet(
   vault: Vault,
   node: string,
   options: SetStatusOptions,
@@ -51,15 +51,15 @@ export async function readNewestSetStatuses(
   const head = await findNewestNumber(vault, chain, options.near);
   let newest: SetStatus | undefined;
   for (let seq = head; seq > Math.max(0, head - MAX_SETS_SEARCHED); seq -= 1) {
-    const set = await readSetStatus(vault, node, seq, options);
+    const set = await verifySetWithoutReadingArtifacts(vault, node, seq, options);
     newest ??= set;
-    if (!set.expired && getFindingsStatus(set.findings) === 'proven') return { newest, proven: set };
+    if (!set.expired && getWorstFindingStatus(set.findings) === 'proven') return { newest, proven: set };
   }
   return { newest, proven: undefined };
 }
 
 /** Reads and checks one set, without reading its artifacts. */
-export async function readSetStatus(
+export async function verifySetWithoutReadingArtifacts(
   vault: Vault,
   node: string,
   seq: number,
@@ -78,30 +78,33 @@ export async function readSetStatus(
   findings.push(...ofEntry);
   const expired = tombstone !== undefined;
   if (manifest === undefined) return { seq, sealedAt: undefined, findings, expired, receipts: new Map() };
-  const proof = await verifySet(vault, manifest, lookupProtocol);
-  findings.push(...proof.findings, ...(expired ? [] : await findMissingArtifacts(vault, manifest, proof, options)));
+  const proof = await verifySetReceiptsOrderAndPositions(vault, manifest, lookupProtocol);
+  findings.push(
+    ...proof.findings,
+    ...(expired ? [] : await findMissingArtifactsAndSnapshots(vault, manifest, proof, options)),
+  );
   const ended = [...proof.receipts].flatMap(([component, { end }]) => (end ? [[component, end.value] as const] : []));
   return { seq, sealedAt: new Date(manifest.value.sealedAt), findings, expired, receipts: new Map(ended) };
 }
 
 /** Finds missing or incomplete artifacts, and snapshots that are not available in RDS. */
-async function findMissingArtifacts(
+async function findMissingArtifactsAndSnapshots(
   vault: Vault,
   { value }: StoredManifest,
   { artifacts }: SetVerification,
   { isSnapshotAvailable }: SetStatusOptions,
 ): Promise<Finding[]> {
-  const sizes = new Map(await listObjectSizes(vault, getRunPrefix(value.node, value.slot, value.fence)));
+  const sizes = new Map(await listObjectSizes(vault, getAttemptPrefix(value.node, value.slot, value.fence)));
   if (artifacts.some(({ artifact }) => isChunked(artifact))) {
     for (const [key, size] of await listObjectSizes(vault, getChunksPrefix(value.node))) sizes.set(key, size);
   }
   const found: Finding[] = [];
-  const parts = await expandChunks(vault, artifacts, found);
+  const parts = await listArtifactsWithTheirChunks(vault, artifacts, found);
   found.push(...parts.flatMap(({ artifact }) => verifySize(artifact, sizes)));
   for (const { artifact, component } of artifacts) {
     if (artifact.content !== SNAPSHOT_CONTENT) continue;
     const { network, node, slot, fence } = value;
-    const made = value.components.find((each) => each.component === parseReferenceComponent(artifact.key));
+    const made = value.components.find((each) => each.component === parseComponentFromReferenceKey(artifact.key));
     const id = made && buildSnapshotId({ network, node, slot, fence, component: made.component }, sha256);
     if (id !== undefined && (await isSnapshotAvailable(id))) continue;
     const text = `the snapshot ${id ?? artifact.key} of ${component} is missing or not available`;

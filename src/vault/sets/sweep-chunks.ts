@@ -2,15 +2,15 @@ import { LedgerholdError } from '../../core/errors.ts';
 import { classifyLeftoverRuns } from '../../core/sets/leftovers.ts';
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import { readChunkList } from '../artifact.ts';
-import { getChunksPrefix, getRunPrefix } from '../layout.ts';
+import { getAttemptPrefix, getChunksPrefix } from '../layout.ts';
 import { readLatestLease } from '../leases.ts';
-import { readSets } from '../manifests.ts';
+import { readAllSetsOrThrow } from '../manifests.ts';
 
 /**
  * Removes chunks that no set needs. Call it after sets have expired. Keeps all chunks if any chunk list cannot be read,
  * and keeps those of runs that may still be sealed. Resolves to the number of bytes removed.
  */
-export async function sweepChunks(
+export async function deleteUnreferencedChunks(
   vault: Vault,
   janitor: Pick<VaultJanitor, 'remove'>,
   node: string,
@@ -33,9 +33,9 @@ async function listCitedChunksAndRuns(vault: Vault, node: string) {
   const pieces = new Set<string>();
   const runs = new Set<string>();
   try {
-    for await (const { manifest, tombstone } of readSets(vault, node)) {
+    for await (const { manifest, tombstone } of readAllSetsOrThrow(vault, node)) {
       const { slot, fence, components } = manifest.value;
-      runs.add(getRunPrefix(node, slot, fence));
+      runs.add(getAttemptPrefix(node, slot, fence));
       if (tombstone !== undefined) continue;
       for (const artifact of components.flatMap(({ artifacts }) => artifacts)) {
         for (const { key } of await readChunkList(vault, artifact)) pieces.add(key);
@@ -51,7 +51,7 @@ async function listCitedChunksAndRuns(vault: Vault, node: string) {
 /** The prefix of the run that has stored a chunk. */
 function getChunkRunPrefix(node: string, key: string): string {
   const [slot = '', fence = ''] = key.slice(getChunksPrefix(node).length).split('/');
-  return getRunPrefix(node, slot, Number(fence));
+  return getAttemptPrefix(node, slot, Number(fence));
 }
 
 async function isAttemptAbandoned(vault: Vault, node: string, attempt: string, now: Date): Promise<boolean> {

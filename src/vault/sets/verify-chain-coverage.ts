@@ -1,7 +1,7 @@
 import { ChainManifest } from '../../core/chain/chain.ts';
 import { formatSetId } from '../../core/names.ts';
 import { createViolation, type Finding, type ReceiptPair } from '../../core/proof.ts';
-import { type Followed, parseFollowedNotes } from '../../core/sets/following.ts';
+import { type ChainCoverage, parseChainCoverageNotes } from '../../core/sets/following.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readDocument } from '../documents.ts';
 import { getChainManifestKey } from '../layout.ts';
@@ -11,15 +11,16 @@ import { readOrAddFinding } from '../verify-log.ts';
  * For captures that were taken after a chain was exported: checks in the chain's history which blocks they cover. Does
  * not verify the history itself.
  */
-export async function verifyChainCoverage(
+export async function verifyChainManifestsCitedByReceipts(
   vault: Vault,
   receipts: ReadonlyMap<string, Pick<ReceiptPair, 'end'>>,
 ): Promise<Finding[]> {
   const findings: Finding[] = [];
   for (const [component, { end }] of receipts) {
-    const followed = parseFollowedNotes(end?.value.notes ?? {});
+    const followed = parseChainCoverageNotes(end?.value.notes ?? {});
     if (followed === undefined) continue;
-    if (followed !== 'unreadable') findings.push(...(await verifyComponentCoverage(vault, component, followed)));
+    if (followed !== 'unreadable')
+      findings.push(...(await verifyChainManifestCitedByComponent(vault, component, followed)));
     else
       findings.push(
         createViolation('CHAIN_NOT_FOLLOWED', component, `${component} does not say which blocks it was taken after`),
@@ -28,7 +29,11 @@ export async function verifyChainCoverage(
   return findings;
 }
 
-async function verifyComponentCoverage(vault: Vault, component: string, followed: Followed): Promise<Finding[]> {
+async function verifyChainManifestCitedByComponent(
+  vault: Vault,
+  component: string,
+  followed: ChainCoverage,
+): Promise<Finding[]> {
   const { chain, seq, manifest, block, hash } = followed;
   const key = getChainManifestKey(chain, seq);
   const findings: Finding[] = [];

@@ -2,7 +2,7 @@ import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
 import { SnapshotCopy } from '../../core/snapshots/copies.ts';
-import { parseReferenceComponent } from '../../core/snapshots/janitor.ts';
+import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
 import { SnapshotReference } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readDocument } from '../documents.ts';
@@ -21,16 +21,16 @@ export async function verifySnapshotReference(
 ): Promise<Finding[]> {
   const findings: Finding[] = [];
   const read = await readOrAddFinding(findings, key, () => readDocument(vault, key, SnapshotReference));
-  const made = { ...capture, component: parseReferenceComponent(key) };
+  const made = { ...capture, component: parseComponentFromReferenceKey(key) };
   const other = read === undefined ? [] : FIELDS.filter((field) => read.value[field] !== made[field]);
   if (other.length > 0) {
     findings.push(createViolation('REFERENCE_FOREIGN', key, `${key} is about another capture: ${other.join(', ')}`));
   }
-  return [...findings, ...(await verifySnapshotCopy(vault, { sha256 }, capture))];
+  return [...findings, ...(await verifySnapshotCopyRecord(vault, { sha256 }, capture))];
 }
 
 /** In a second vault, checks the document about the snapshot's copy. Only RDS can tell whether the copy exists. */
-async function verifySnapshotCopy(
+async function verifySnapshotCopyRecord(
   vault: Vault,
   { sha256 }: Pick<Artifact, 'sha256'>,
   capture: Capture,

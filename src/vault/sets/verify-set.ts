@@ -1,25 +1,25 @@
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { createViolation, type Finding, type ReceiptPair, verifyCaptureOrder } from '../../core/proof.ts';
-import { describeAbsence, findIdentitiesAbsence } from '../../core/sets/absent-identities.ts';
+import { describeAbsentIdentities, findIdentitiesAbsence } from '../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import {
   type Comparison,
   type ComponentReading,
   evaluateInvariants,
-  scopeInvariantsToComponents,
+  restrictInvariantsToDeclaredSources,
   type Verdict,
 } from '../../core/sets/positions.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
 import { findSharedSnapshot, sortIntoWaves, type WavePlan } from '../../core/sets/waves.ts';
-import { parseReferenceComponent } from '../../core/snapshots/janitor.ts';
-import { isSnapshot } from '../../core/snapshots/snapshots.ts';
+import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
+import { isRdsSnapshotArtifact } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
-import { getReceiptKey, getRunPrefix } from '../layout.ts';
+import { getAttemptPrefix, getReceiptKey } from '../layout.ts';
 import { readReceipts, type StoredManifest, toRecordedPosition } from '../manifests.ts';
 import { readOrAddFinding } from '../verify-log.ts';
-import { verifyChainCoverage } from './verify-chain-coverage.ts';
+import { verifyChainManifestsCitedByReceipts } from './verify-chain-coverage.ts';
 
 type Receipts = ReadonlyMap<string, ReceiptPair>;
 
@@ -37,17 +37,17 @@ export interface SetVerification {
  * Verifies one set from its documents: the receipts are those that the manifest cites, the captures follow the order
  * that the *protocol* requires (whatever the manifest says), and the positions agree. Reads no artifact.
  */
-export async function verifySet(
+export async function verifySetReceiptsOrderAndPositions(
   vault: Vault,
   { value: manifest, key }: StoredManifest,
   getProtocol: (name: string) => Protocol,
 ): Promise<SetVerification> {
   const findings: Finding[] = [];
-  const receipts = await readCitedReceipts(vault, manifest, findings);
+  const receipts = await readAndVerifyCitedReceipts(vault, manifest, findings);
   const artifacts = checkCitedArtifacts(manifest, receipts, findings);
-  const known = resolveProtocol(manifest, key, getProtocol, findings);
+  const known = getProtocolOrAddFinding(manifest, key, getProtocol, findings);
   if (known === undefined) return { protocol: known, findings, comparisons: [], artifacts, receipts };
-  const protocol = { ...known, laws: scopeInvariantsToComponents(manifest.components, known.laws) };
+  const protocol = { ...known, laws: restrictInvariantsToDeclaredSources(manifest.components, known.laws) };
   const planned = checkDeclaredOrder(manifest, key, protocol, findings);
   if (planned !== undefined) findings.push(...verifyCaptureOrder(manifest, planned.predecessors, receipts));
   if (planned !== undefined) findings.push(...verifySharedSnapshots(planned, receipts));
@@ -55,8 +55,8 @@ export async function verifySet(
     toRecordedPosition(part, receipts.get(part.component)?.end?.value),
   );
   findings.push(...readings.filter(({ inSnapshot }) => inSnapshot).map(notePositionsInSnapshot));
-  findings.push(...checkAbsentComponents(manifest, key, readings, protocol));
-  findings.push(...(await verifyChainCoverage(vault, receipts)));
+  findings.push(...reportAbsentComponents(manifest, key, readings, protocol));
+  findings.push(...(await verifyChainManifestsCitedByReceipts(vault, receipts)));
   const { laws, sameIdentity } = protocol;
   const verdict = evaluateInvariants({ laws, sameIdentity, readings, order: planned?.order ?? [] });
   if (verdict.status === 'violated') {
@@ -66,7 +66,12 @@ export async function verifySet(
       ...verdict.reasons.map((text): Finding => ({ level: 'unknown', code: 'POSITIONS_UNKNOWN', about: key, text })),
     );
   }
-  if (Buffer.compare(serializeVerdict(verdict), serializeVerdict(manifest.verdict)) !== 0) {
+  if (
+    Buffer.compare(
+      serializeVerdictStatusAndComparisons(verdict),
+      serializeVerdictStatusAndComparisons(manifest.verdict),
+    ) !== 0
+  ) {
     findings.push(createViolation('VERDICT_WRONG', key, `${key} has a verdict that does not match its receipts`));
   }
   return { protocol, findings, comparisons: verdict.comparisons, artifacts, receipts };
@@ -79,10 +84,10 @@ export async function verifySet(
 function verifySharedSnapshots(plan: WavePlan, receipts: Receipts): Finding[] {
   const sources = new Map([...receipts].flatMap(([name, { start }]) => (start ? [[name, start.value.source.at]] : [])));
   return [...receipts].flatMap(([component, { end }]) => {
-    const snapshot = end?.value.reading === undefined ? end?.value.artifacts.find(isSnapshot) : undefined;
-    if (snapshot === undefined || parseReferenceComponent(snapshot.key) === component) return [];
+    const snapshot = end?.value.reading === undefined ? end?.value.artifacts.find(isRdsSnapshotArtifact) : undefined;
+    if (snapshot === undefined || parseComponentFromReferenceKey(snapshot.key) === component) return [];
     const { owner, missed } = findSharedSnapshot(component, plan, sources);
-    if (owner === parseReferenceComponent(snapshot.key) && missed.length === 0) return [];
+    if (owner === parseComponentFromReferenceKey(snapshot.key) && missed.length === 0) return [];
     const why = missed.length === 0 ? 'is not that of its source' : `did not wait for ${missed.join(', ')}`;
     return [createViolation('ORDER_VIOLATED', component, `${component} cites ${snapshot.key}, which ${why}`)];
   });
@@ -96,7 +101,7 @@ const notePositionsInSnapshot = ({ component }: ComponentReading): Finding => ({
 });
 
 /** Reports absent components. Absent node identities are a note; an absent database is a violation. */
-function checkAbsentComponents(
+function reportAbsentComponents(
   manifest: Manifest,
   key: string,
   readings: readonly ComponentReading[],
@@ -108,15 +113,16 @@ function checkAbsentComponents(
     if (protocol.roles[role]?.kind !== 'identities') {
       return [createViolation('COMPONENT_MISSING', key, `${key} has no ${component}; only identities may be absent`)];
     }
-    const why = absence === undefined ? 'none' : describeAbsence(absence);
+    const why = absence === undefined ? 'none' : describeAbsentIdentities(absence);
     return [{ level: 'note', code: 'IDENTITIES_ABSENT', about: component, text: `${component}: ${why}` }];
   });
 }
 
 /** The parts of a verdict that must not differ between versions of this software. Texts may. */
-const serializeVerdict = ({ status, comparisons }: Verdict): Uint8Array => toCanonicalBytes({ status, comparisons });
+const serializeVerdictStatusAndComparisons = ({ status, comparisons }: Verdict): Uint8Array =>
+  toCanonicalBytes({ status, comparisons });
 
-async function readCitedReceipts(vault: Vault, manifest: Manifest, findings: Finding[]): Promise<Receipts> {
+async function readAndVerifyCitedReceipts(vault: Vault, manifest: Manifest, findings: Finding[]): Promise<Receipts> {
   const pairs = new Map<string, ReceiptPair>();
   for (const { component, start, end } of manifest.components) {
     for (const [half, cited] of [
@@ -150,7 +156,7 @@ function checkCitedArtifacts(
   receipts: Receipts,
   findings: Finding[],
 ): SetVerification['artifacts'] {
-  const prefix = getRunPrefix(manifest.node, manifest.slot, manifest.fence);
+  const prefix = getAttemptPrefix(manifest.node, manifest.slot, manifest.fence);
   return manifest.components.flatMap(({ component, role, artifacts }) => {
     const stored = receipts.get(component)?.end?.value.artifacts ?? [];
     const brief = stored.map(({ key, size, sha256 }) => ({ key, size, sha256 }));
@@ -167,7 +173,7 @@ function checkCitedArtifacts(
   });
 }
 
-function resolveProtocol(
+function getProtocolOrAddFinding(
   { protocol }: Manifest,
   key: string,
   getProtocol: (name: string) => Protocol,

@@ -1,8 +1,8 @@
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import { ALWAYS_VERIFIED_MANIFESTS, CHECKPOINT_DAYS, Checkpoint } from '../../core/checkpoint.ts';
 import type { Clock } from '../../core/ports.ts';
-import { loadTrustedKeys } from '../trust.ts';
-import { computeListingDigest, type Listing, listDocuments } from './listing.ts';
+import { loadPinnedAndEndorsedKeys } from '../trust.ts';
+import { computeListingDigest, createCachedDocumentListing, type Listing } from './listing.ts';
 import { buildMemberCheckpoints } from './members-since.ts';
 import { type VerifyOptions, type VerifyReport, verifyVault } from './verify.ts';
 
@@ -16,34 +16,35 @@ export interface Checkpoints {
   write(checkpoint: Checkpoint): Promise<void>;
 }
 
-interface Bounds {
+interface CheckpointThresholds {
   /** Minimum number of documents for writing a checkpoint. Smaller vaults verify quickly without one. */
   readonly fewest: number;
   /** How many of each log's newest manifests a checkpoint omits, so that they are always verified again. */
   readonly alwaysProved: number;
 }
 
-const DEFAULT_BOUNDS: Bounds = { fewest: 1000, alwaysProved: ALWAYS_VERIFIED_MANIFESTS };
+const DEFAULT_BOUNDS: CheckpointThresholds = { fewest: 1000, alwaysProved: ALWAYS_VERIFIED_MANIFESTS };
 
 /**
  * Verifies a vault like `verifyVault`. With a usable checkpoint, reads only the documents written since then and only
  * lists the others. If that does not succeed, verifies from the beginning, so a checkpoint can only save time. Writes a
  * new checkpoint after each successful full verification.
  */
-export async function verifySinceCheckpoint(
+export async function verifyVaultUsingCheckpoints(
   options: VerifyOptions,
   checkpoints: Checkpoints,
-  { fewest, alwaysProved }: Bounds = DEFAULT_BOUNDS,
+  { fewest, alwaysProved }: CheckpointThresholds = DEFAULT_BOUNDS,
 ): Promise<VerifyReport> {
   const at = checkpoints.clock.now();
   const previous = await checkpoints.read();
-  const listing = await listDocuments(options.vault);
+  const listing = await createCachedDocumentListing(options.vault);
   if (previous !== undefined && (await isCheckpointUsable(previous, listing, options, checkpoints))) {
     const upTo = Date.parse(previous.listed.upTo);
     const isNew = new Set(listing.objects.filter((each) => each.modifiedAt.getTime() > upTo).map(({ key }) => key));
     const known = { log: previous, isNew: (key: string) => isNew.has(key) };
     const report = await verifyVault({ ...options, vault: listing.vault, known });
-    if (report.status === 'proven' && report.network === previous.network) return withCheckpoint(report, previous);
+    if (report.status === 'proven' && report.network === previous.network)
+      return addCheckpointNoteToReport(report, previous);
   }
   const report = await verifyVault({ ...options, vault: listing.vault, alwaysProved });
   const listed = computeListingDigest(listing);
@@ -55,7 +56,7 @@ export async function verifySinceCheckpoint(
       network: report.network,
       at: at.toISOString(),
       version: checkpoints.version,
-      filesRead: hasReadFiles(options, report),
+      filesRead: wereAllFileBytesRead(options, report),
       listed,
       logs: report.reached.logs,
       members: await buildMemberCheckpoints(listing.vault, report.members, report.reached.units),
@@ -65,10 +66,10 @@ export async function verifySinceCheckpoint(
   return report;
 }
 
-const hasReadFiles = ({ depth }: VerifyOptions, { chains }: VerifyReport): boolean =>
+const wereAllFileBytesRead = ({ depth }: VerifyOptions, { chains }: VerifyReport): boolean =>
   depth === 'bytes' && chains.every(({ filesSkipped }) => filesSkipped === 0);
 
-function withCheckpoint(report: VerifyReport, { at, listed: { objects } }: Checkpoint): VerifyReport {
+function addCheckpointNoteToReport(report: VerifyReport, { at, listed: { objects } }: Checkpoint): VerifyReport {
   const text = `the contents of ${objects} objects that were verified at ${at}: their names, sizes and times are the same. \`--no-checkpoint\` reads them`;
   const skipped = [...report.skipped, { code: 'SINCE_CHECKPOINT', text }];
   return { ...report, skipped, checkpoint: { at, objects } };
@@ -89,7 +90,7 @@ async function isCheckpointUsable(
   const hasSets = listing.objects.some(({ key }) => key.startsWith('sets/'));
   // A checkpoint has no results for older sets. In a vault without sets, verification reads all chain files.
   if (hasSets ? newest !== true : depth === 'bytes' && !previous.filesRead) return false;
-  const trust = await loadTrustedKeys(vault, publicKeys);
+  const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
   if (!previous.signers.every((signer) => trust.has(signer))) return false;
   return (
     Buffer.compare(

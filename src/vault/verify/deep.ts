@@ -1,25 +1,25 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import type { ByteFilter } from '../../core/ports.ts';
 import { createViolation, type Finding } from '../../core/proof.ts';
-import { isAbsence } from '../../core/sets/absent-identities.ts';
+import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
 import {
-  areReadingsConsistent,
   type ComponentReading,
   evaluateInvariants,
+  matchesRecordedReading,
   type Reading,
 } from '../../core/sets/positions.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
-import { isSnapshot } from '../../core/snapshots/snapshots.ts';
+import { isRdsSnapshotArtifact } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
-import { readDump } from '../../io/postgres/dumps/reader.ts';
+import { readDumpSummaryAndFacts } from '../../io/postgres/dumps/reader.ts';
 import { DumpDamaged, UnsupportedDump } from '../../io/postgres/errors.ts';
 import type { ContentReader, Protocol } from '../../protocols/protocol.ts';
-import { openArtifact } from '../artifact.ts';
+import { openDecodedArtifactStream } from '../artifact.ts';
 import { type StoredManifest, toRecordedPosition } from '../manifests.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import type { SetVerification } from '../sets/verify-set.ts';
-import { verifyBytes } from '../verify-bytes.ts';
-import { expandChunks } from '../verify-chunks.ts';
+import { verifyStoredSha256 } from '../verify-bytes.ts';
+import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
 
 interface ContentOptions {
   readonly vault: Vault;
@@ -38,46 +38,48 @@ interface DeepOptions extends ContentOptions {
  * restore would bring back, whatever the receipts say. Streams; nothing is restored.
  */
 export async function verifySetContents(
-  proof: SetVerification,
+  verification: SetVerification,
   { key, value: manifest }: StoredManifest,
   options: DeepOptions,
 ): Promise<{ findings: Finding[]; bytes: number }> {
   const findings: Finding[] = [];
   const reread: ComponentReading[] = [];
   let bytes = 0;
-  const isKnown = proof.protocol !== undefined;
-  const parts = isKnown ? proof.artifacts : await expandChunks(options.vault, proof.artifacts, findings);
+  const isKnown = verification.protocol !== undefined;
+  const parts = isKnown
+    ? verification.artifacts
+    : await listArtifactsWithTheirChunks(options.vault, verification.artifacts, findings);
   for (const { component, role, artifact } of parts) {
     options.signal?.throwIfAborted();
     bytes += artifact.size;
-    if (proof.protocol === undefined) {
-      findings.push(...(await verifyBytes(artifact, options)));
+    if (verification.protocol === undefined) {
+      findings.push(...(await verifyStoredSha256(artifact, options)));
       continue;
     }
-    if (isSnapshot(artifact)) {
+    if (isRdsSnapshotArtifact(artifact)) {
       findings.push(
-        ...(await verifyBytes(artifact, options)),
+        ...(await verifyStoredSha256(artifact, options)),
         ...(await verifySnapshotReference(options.vault, artifact, { ...manifest, component })),
       );
       // Only a restore can read it again.
-      reread.push(toRecordedPosition({ component, role }, proof.receipts.get(component)?.end?.value));
+      reread.push(toRecordedPosition({ component, role }, verification.receipts.get(component)?.end?.value));
       continue;
     }
-    if (isAbsence(artifact)) {
-      findings.push(...(await verifyBytes(artifact, options)));
+    if (isAbsentIdentitiesArtifact(artifact)) {
+      findings.push(...(await verifyStoredSha256(artifact, options)));
       reread.push({ component, role, reading: undefined, absent: true });
       continue;
     }
-    const reading = await verifyArtifactContent(
+    const reading = await readPositionsAndCompareWithReceipt(
       { component, role, artifact },
-      { ...proof, protocol: proof.protocol },
+      { ...verification, protocol: verification.protocol },
       options,
       findings,
     );
     reread.push({ component, role, reading });
   }
-  if (proof.protocol === undefined) return { findings, bytes };
-  const { laws, sameIdentity } = proof.protocol;
+  if (verification.protocol === undefined) return { findings, bytes };
+  const { laws, sameIdentity } = verification.protocol;
   const verdict = evaluateInvariants({ laws, sameIdentity, readings: reread, order: manifest.order });
   if (verdict.status === 'violated') {
     findings.push(...verdict.violations.map((text) => createViolation('POSITIONS_VIOLATED', key, text)));
@@ -91,7 +93,7 @@ export async function verifySetContents(
  * Reads one artifact to its end, and compares its positions with the receipt. Undefined if it has none, or cannot be read;
  * `findings` then says why.
  */
-export async function verifyArtifactContent(
+export async function readPositionsAndCompareWithReceipt(
   { component, role, artifact }: SetVerification['artifacts'][number],
   { protocol, receipts }: { readonly protocol: Protocol } & Pick<SetVerification, 'receipts'>,
   options: ContentOptions,
@@ -101,7 +103,7 @@ export async function verifyArtifactContent(
   if (reading === undefined) return undefined;
   const recorded = receipts.get(component)?.end?.value.reading;
   // The receipt has no positions. A later version may read them, or give another reason.
-  if (recorded?.status === 'unknown' || (recorded !== undefined && areReadingsConsistent(recorded, reading)))
+  if (recorded?.status === 'unknown' || (recorded !== undefined && matchesRecordedReading(recorded, reading)))
     return reading;
   const text = `${component} has ${describeReading(reading)}, but its receipt says ${describeReading(recorded)}`;
   findings.push(createViolation('READING_DIFFERS', artifact.key, text));
@@ -118,13 +120,13 @@ async function readArtifactPositions(
 ): Promise<Reading | undefined> {
   const { key, content } = artifact;
   try {
-    const opened = countStreamBytes(openArtifact(options.vault, artifact, options.decrypt), (n) =>
+    const opened = countStreamBytes(openDecodedArtifactStream(options.vault, artifact, options.decrypt), (n) =>
       options.onBytes?.(n, key),
     );
     const reader: ContentReader | undefined = protocol.contents?.[content];
     if (reader?.stream !== undefined) return await reader.stream(opened);
-    if (reader !== undefined) return await readBuffered(opened, reader);
-    const { facts } = await readDump(content, opened, protocol.positions.queries);
+    if (reader !== undefined) return await parseBufferedThenWipe(opened, reader);
+    const { facts } = await readDumpSummaryAndFacts(content, opened, protocol.positions.queries);
     const reading = protocol.positions.read(role, facts);
     if (reading.status !== 'refused') return reading;
     findings.push(createViolation('DATABASE_REFUSED', key, reading.reason));
@@ -136,7 +138,7 @@ async function readArtifactPositions(
     } else if (error instanceof UnsupportedDump) {
       findings.push(
         createUnknownFinding('CONTENT_UNKNOWN', key, error.message),
-        ...(await verifyBytes(artifact, options)),
+        ...(await verifyStoredSha256(artifact, options)),
       );
     } else throw error;
   }
@@ -144,7 +146,10 @@ async function readArtifactPositions(
 }
 
 /** Reads a small artifact at once. It may have private keys, so our copies are overwritten afterwards. */
-async function readBuffered(opened: AsyncIterable<Uint8Array>, read: (bytes: Uint8Array) => Reading): Promise<Reading> {
+async function parseBufferedThenWipe(
+  opened: AsyncIterable<Uint8Array>,
+  read: (bytes: Uint8Array) => Reading,
+): Promise<Reading> {
   // Copied, because we must not overwrite the stream's own buffers.
   const chunks: Buffer[] = [];
   let buffer = Buffer.alloc(0);

@@ -2,7 +2,7 @@ import { formatCount } from '../../core/format-count.ts';
 import { type ManifestLog } from '../../core/seen.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { getVolumeSnapshotId } from '../../core/sets/volumes.ts';
-import { isReference } from '../../core/snapshots/janitor.ts';
+import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
 import { type HistoryReport } from '../chain/verify-history.ts';
 
 /** Something that a verification did not or cannot check. `code` never changes its meaning. */
@@ -34,8 +34,9 @@ interface VerifyResults {
   readonly members: readonly unknown[];
 }
 
-const selectLimits = (...limits: readonly (readonly [applies: boolean, code: string, text: string])[]): Limit[] =>
-  limits.filter(([applies]) => applies).map(([, code, text]) => ({ code, text }));
+const selectApplicableLimits = (
+  ...limits: readonly (readonly [applies: boolean, code: string, text: string])[]
+): Limit[] => limits.filter(([applies]) => applies).map(([, code, text]) => ({ code, text }));
 
 /** Lists claims in documents that cannot be checked: a signature shows only who made them. `stored`: live sets. */
 export function listUnverifiableClaims(
@@ -43,11 +44,13 @@ export function listUnverifiableClaims(
   stored: readonly Manifest[],
   { depth }: VerifyScope,
 ): Limit[] {
-  const isInSnapshot = stored.some(({ components }) => components.some(({ artifacts }) => artifacts.some(isReference)));
+  const isInSnapshot = stored.some(({ components }) =>
+    components.some(({ artifacts }) => artifacts.some(isSnapshotReferenceKey)),
+  );
   const isInVolume = stored.some((set) =>
     set.components.some(({ component }) => getVolumeSnapshotId(set, component) !== undefined),
   );
-  return selectLimits(
+  return selectApplicableLimits(
     [sets.length + chains.length > 0, 'DATES', 'all dates: they come from the clocks of the operator’s machines'],
     [
       stored.length > 0 && depth !== 'opened',
@@ -79,7 +82,7 @@ export function listSkippedChecks({ trails, sets, chains }: VerifyResults, scope
   const unsealed = chains
     .filter(({ status, findings }) => status === 'proven' && !findings.some(({ code }) => code === 'BLOCKS_COMMITTED'))
     .map(({ node }) => node);
-  return selectLimits(
+  return selectApplicableLimits(
     [older > 0, 'SETS', `${formatCount(older, 'other set')}, except the manifests: \`--all\` verifies them`],
     [!isWhole, 'HISTORIES', 'histories of chains, and members: `verify` without the name of a set verifies them'],
     [!isRead, 'BYTES', 'the bytes of artifacts and chain files: `verify` without `--quick` reads them'],

@@ -8,10 +8,10 @@ import {
   getChainPrefix,
   getDeliveriesPrefix,
   getManifestsPrefix,
-  getProofsPrefix,
+  getReadBacksPrefix,
   getTombstonesPrefix,
 } from '../layout.ts';
-import { listVaultNodes } from '../manifests.ts';
+import { listVaultSubfolderNames } from '../manifests.ts';
 
 /** A one-time listing of all documents that a full verification reads. */
 export interface Listing {
@@ -25,27 +25,32 @@ export interface Listing {
  * Lists the documents of a vault. The vault may grow meanwhile, so citing documents are listed before cited ones. This
  * ensures that everything a listed document cites is in the listing too.
  */
-export async function listDocuments(vault: Vault): Promise<Listing> {
+export async function createCachedDocumentListing(vault: Vault): Promise<Listing> {
   const objects: StoredObject[] = [];
-  const read = async (prefix: string, after?: string, end?: string): Promise<void> => {
+  const collectObjectsUnderPrefix = async (prefix: string, after?: string, end?: string): Promise<void> => {
     for await (const each of vault.list(prefix, after)) {
       if (end !== undefined && each.key > end) return;
       objects.push(each);
     }
   };
-  const readAll = (prefixes: readonly string[]) => mapConcurrent(prefixes, (prefix) => read(prefix));
-  await readAll(['leases/', 'drills/', ...(await listVaultNodes(vault, 'proofs')).map(getProofsPrefix)]);
-  await readAll((await listVaultNodes(vault, 'deliveries')).map(getDeliveriesPrefix));
-  const nodes = await listVaultNodes(vault);
-  const chains = await listVaultNodes(vault, 'chain');
-  await readAll(['members/', ...nodes.map(getTombstonesPrefix)]);
-  await readAll([...nodes.map(getManifestsPrefix), ...chains.map(getChainManifestsPrefix)]);
+  const collectObjectsUnderPrefixes = (prefixes: readonly string[]) =>
+    mapConcurrent(prefixes, (prefix) => collectObjectsUnderPrefix(prefix));
+  await collectObjectsUnderPrefixes([
+    'leases/',
+    'drills/',
+    ...(await listVaultSubfolderNames(vault, 'proofs')).map(getReadBacksPrefix),
+  ]);
+  await collectObjectsUnderPrefixes((await listVaultSubfolderNames(vault, 'deliveries')).map(getDeliveriesPrefix));
+  const nodes = await listVaultSubfolderNames(vault);
+  const chains = await listVaultSubfolderNames(vault, 'chain');
+  await collectObjectsUnderPrefixes(['members/', ...nodes.map(getTombstonesPrefix)]);
+  await collectObjectsUnderPrefixes([...nodes.map(getManifestsPrefix), ...chains.map(getChainManifestsPrefix)]);
   await mapConcurrent(chains, async (node) => {
     const all = getChainPrefix(node);
     const manifests = getChainManifestsPrefix(node);
-    await read(all, undefined, manifests);
+    await collectObjectsUnderPrefix(all, undefined, manifests);
     // '0' is the byte after '/', so this skips the manifests.
-    await read(all, `${manifests.slice(0, -1)}0`);
+    await collectObjectsUnderPrefix(all, `${manifests.slice(0, -1)}0`);
   });
   objects.sort((a, b) => (a.key < b.key ? -1 : 1));
   return { vault: withCachedListing(vault, objects), objects };

@@ -2,20 +2,20 @@ import type { KnownMember } from '../../core/checkpoint.ts';
 import { type DeliveryReceipt, READ_BACK_FAULTS } from '../../core/members/delivery.ts';
 import type { ReadBack } from '../../core/members/read-back.ts';
 import {
-  buildReceiptContext,
+  buildContextAfterReceipt,
   type DeliverableIndex,
   type ManifestUnit,
   type ReceiptContext,
   verifyDeliveryReceipt,
-  verifyReadBack,
+  verifyReadBackFollowsPrevious,
 } from '../../core/members/verify-receipts.ts';
 import { Seq, Sha256 } from '../../core/names.ts';
-import { createViolation, type Finding, getFindingsStatus } from '../../core/proof.ts';
+import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
-import { listSharedObjects } from '../chain/shared-objects.ts';
+import { buildDeliverableObjectIndex } from '../chain/shared-objects.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import type { Document } from '../documents.ts';
-import { getProofKey } from '../layout.ts';
+import { getReadBackKey } from '../layout.ts';
 import {
   assertCitesPrevious,
   type DocumentKind,
@@ -28,7 +28,7 @@ import {
 } from '../members/documents.ts';
 import type { MemberHeads, MemberReport } from '../members/verify-deliveries.ts';
 import type { VerifyContext } from '../members/verify-documents.ts';
-import { verifyDestination, verifyRegistry } from '../members/verify-registry.ts';
+import { verifyDestinationMatchesRegistration, verifyMemberVersions } from '../members/verify-registry.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 /** Builds the checkpoint entries from which a later verification of these members can resume. */
@@ -37,12 +37,12 @@ export async function buildMemberCheckpoints(
   members: readonly MemberReport[],
   units: readonly ManifestUnit[],
 ): Promise<KnownMember[]> {
-  const shared = await listSharedObjects(vault, units);
+  const shared = await buildDeliverableObjectIndex(vault, units);
   const reached = await mapConcurrent(members, async ({ member, status, head, proofs }): Promise<KnownMember[]> => {
     if (status !== 'proven' || head === null) return [];
     const { value } = await requireSignedDocument(vault, RECEIPTS, member, head.seq);
     // No object is listed twice, so comparing the counts shows whether the member has objects beyond its cursors.
-    const isAhead = buildReceiptContext(value, shared, units).deliveredObjects.size !== value.totals.objects;
+    const isAhead = buildContextAfterReceipt(value, shared, units).deliveredObjects.size !== value.totals.objects;
     const last = proofs === 0 ? null : await requireSignedDocument(vault, PROOFS, member, proofs);
     const newest = last && { seq: last.value.seq, sha256: last.sha256 };
     const receipts = { seq: Seq.parse(head.seq), sha256: Sha256.parse(head.sha256) };
@@ -61,7 +61,7 @@ export async function verifyMembersSinceCheckpoint(
   units: readonly ManifestUnit[],
   known: readonly KnownMember[],
 ): Promise<{ readonly members: readonly MemberReport[]; readonly signers: ReadonlySet<string> }> {
-  const inputs = { units, shared: await listSharedObjects(context.vault, units), signers: new Set<string>() };
+  const inputs = { units, shared: await buildDeliverableObjectIndex(context.vault, units), signers: new Set<string>() };
   const members = await mapConcurrent(heads, async (each): Promise<MemberReport> => {
     const before = known.find(({ member }) => member === each.member);
     const findings: Finding[] = [];
@@ -73,7 +73,7 @@ export async function verifyMembersSinceCheckpoint(
     if (newest === undefined)
       findings.push(createViolation('LINK_MISSING', each.member, `${each.member} is not in the checkpoint`));
     const head = newest === undefined ? null : { seq: newest.value.seq, sha256: newest.sha256 };
-    return { ...each, status: getFindingsStatus(findings), totals: newest?.value.totals ?? null, head, findings };
+    return { ...each, status: getWorstFindingStatus(findings), totals: newest?.value.totals ?? null, head, findings };
   });
   return { members, signers: inputs.signers };
 }
@@ -92,7 +92,7 @@ async function verifyMemberSinceCheckpoint(
   known: KnownMember,
   findings: Finding[],
 ): Promise<Document<DeliveryReceipt>> {
-  const registry = await verifyRegistry(context, member);
+  const registry = await verifyMemberVersions(context, member);
   findings.push(...registry.findings);
   let newest: SignedDocument<DeliveryReceipt> | undefined;
   let state: ReceiptContext = { before: undefined, known: true, deliveredObjects: new Set(), isComplete: true };
@@ -107,7 +107,7 @@ async function verifyMemberSinceCheckpoint(
   )) {
     const { key, value } = receipt;
     signers.add(value.signer);
-    if (newest === undefined) state = buildReceiptContext(value, shared, units);
+    if (newest === undefined) state = buildContextAfterReceipt(value, shared, units);
     else {
       const { since: registered } = newest.value;
       if (value.since < registered)
@@ -117,7 +117,10 @@ async function verifyMemberSinceCheckpoint(
       isAhead &&= value.since === registered;
       if (value.since !== registered)
         state = { before: undefined, known: true, deliveredObjects: new Set(), isComplete: true };
-      findings.push(...verifyDestination(key, value, registry), ...verifyDeliveryReceipt(key, value, state, shared));
+      findings.push(
+        ...verifyDestinationMatchesRegistration(key, value, registry),
+        ...verifyDeliveryReceipt(key, value, state, shared),
+      );
       state = { ...state, before: value };
     }
     newest = receipt;
@@ -133,8 +136,8 @@ async function verifyMemberSinceCheckpoint(
   )) {
     signers.add(value.signer);
     if (value.seq !== known.proofs?.seq) {
-      findings.push(...verifyDestination(key, value, registry));
-      findings.push(...verifyReadBack(key, value, last?.since === value.since ? last : undefined));
+      findings.push(...verifyDestinationMatchesRegistration(key, value, registry));
+      findings.push(...verifyReadBackFollowsPrevious(key, value, last?.since === value.since ? last : undefined));
     }
     last = value;
   }
@@ -144,7 +147,11 @@ async function verifyMemberSinceCheckpoint(
   const isDamaged = READ_BACK_FAULTS.includes(last?.fault?.name ?? '') && newest.value.since <= (last?.since ?? 0);
   if (last !== undefined && (isDamaged || last.receipts > receipts || tooMany)) {
     findings.push(
-      createViolation('READ_BACK_WRONG', getProofKey(member, last.seq), `${getProofKey(member, last.seq)} is in doubt`),
+      createViolation(
+        'READ_BACK_WRONG',
+        getReadBackKey(member, last.seq),
+        `${getReadBackKey(member, last.seq)} is in doubt`,
+      ),
     );
   }
   return newest;

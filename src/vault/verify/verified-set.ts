@@ -3,10 +3,10 @@ import type { Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { NoSuchSet, readManifest, type StoredManifest } from '../manifests.ts';
-import { type SetVerification, verifySet } from '../sets/verify-set.ts';
-import { expandChunks } from '../verify-chunks.ts';
+import { type SetVerification, verifySetReceiptsOrderAndPositions } from '../sets/verify-set.ts';
+import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
 import { type SetReport, verifySets } from './verify.ts';
-import { verifyArtifact } from './verify-artifacts.ts';
+import { verifyArtifactWithoutDecrypting } from './verify-artifacts.ts';
 
 /** A set whose documents have been verified. The bytes of its artifacts are checked when they are read. */
 export interface VerifiedSet {
@@ -24,7 +24,11 @@ export interface VerifySetOptions {
 }
 
 /** Verifies one set's documents and its link in the manifest log. Rejects with `NoSuchSet`. */
-export async function verifySingleSet(node: string, seq: number, options: VerifySetOptions): Promise<VerifiedSet> {
+export async function verifySetStructureAndLoad(
+  node: string,
+  seq: number,
+  options: VerifySetOptions,
+): Promise<VerifiedSet> {
   const id = formatSetId(node, seq);
   const [report] = await verifySets({ ...options, sets: [id], depth: 'structure' });
   if (report === undefined) throw new NoSuchSet(id, []);
@@ -39,7 +43,7 @@ export async function loadVerifiedSet(
   const [node = '', seq = ''] = report.set.split('/');
   const manifest = await readManifest(vault, node, Number(seq));
   if (manifest === undefined) throw new NoSuchSet(report.set, []);
-  return { manifest, report, proof: await verifySet(vault, manifest, lookupProtocol) };
+  return { manifest, report, proof: await verifySetReceiptsOrderAndPositions(vault, manifest, lookupProtocol) };
 }
 
 /** Reads every byte that a set has of one component. */
@@ -50,8 +54,8 @@ export async function verifyComponentBytes(
 ): Promise<readonly Finding[]> {
   const findings: Finding[] = [];
   const own = proof.artifacts.filter((each) => each.component === component);
-  for (const { artifact } of await expandChunks(options.vault, own, findings)) {
-    findings.push(...(await verifyArtifact(artifact, options)));
+  for (const { artifact } of await listArtifactsWithTheirChunks(options.vault, own, findings)) {
+    findings.push(...(await verifyArtifactWithoutDecrypting(artifact, options)));
   }
   return findings;
 }

@@ -1,15 +1,15 @@
 import { createViolation, type Finding } from '../../core/proof.ts';
 import { isChunked } from '../../core/sets/chunks.ts';
 import type { Artifact, Encoding } from '../../core/sets/receipts.ts';
-import { parseReferenceComponent } from '../../core/snapshots/janitor.ts';
-import { isSnapshot } from '../../core/snapshots/snapshots.ts';
+import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
+import { isRdsSnapshotArtifact } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
-import { ArtifactDamaged, openArtifact } from '../artifact.ts';
+import { ArtifactDamaged, openDecodedArtifactStream } from '../artifact.ts';
 import type { SetVerification } from '../sets/verify-set.ts';
-import { type BytesOptions, verifyBytes } from '../verify-bytes.ts';
+import { type BytesOptions, verifyStoredSha256 } from '../verify-bytes.ts';
 
 /** Checks each component's role, artifact ownership and plain size in its receipt. Reads no artifact. */
-export function verifyComponentReceipts({ artifacts, receipts }: SetVerification): Finding[] {
+export function verifyReceiptRolesOwnersAndSizes({ artifacts, receipts }: SetVerification): Finding[] {
   const findings: Finding[] = [];
   for (const [component, role] of new Map(artifacts.map((each) => [each.component, each.role]))) {
     const reading = receipts.get(component)?.end?.value.reading;
@@ -37,16 +37,20 @@ export function verifyComponentReceipts({ artifacts, receipts }: SetVerification
 
 /** Components captured at the same moment may share one component's snapshot. That owner must cite it too. */
 const isSharedSnapshot = (artifact: Artifact, other: SetVerification['artifacts'][number]): boolean =>
-  isSnapshot(artifact) &&
+  isRdsSnapshotArtifact(artifact) &&
   other.artifact.key === artifact.key &&
-  other.component === parseReferenceComponent(artifact.key);
+  other.component === parseComponentFromReferenceKey(artifact.key);
 
 /** Whether an encoding can be undone without an identity. */
 const isCompression = (encoding: Encoding): boolean => encoding === 'gzip' || encoding === 'zstd';
 
 /** Decodes the outer encodings and discards the encrypted rest, whose size is not known. */
-const openOuterEncodings = (vault: Vault, artifact: Artifact, outer: readonly Encoding[]): AsyncIterable<Uint8Array> =>
-  openArtifact(vault, { ...artifact, encodings: ['age', ...outer], plain: { size: 0 } }, drainStream);
+const decodeOuterEncodingsAndDiscard = (
+  vault: Vault,
+  artifact: Artifact,
+  outer: readonly Encoding[],
+): AsyncIterable<Uint8Array> =>
+  openDecodedArtifactStream(vault, { ...artifact, encodings: ['age', ...outer], plain: { size: 0 } }, drainStream);
 
 // oxlint-disable-next-line require-yield -- the encrypted bytes are discarded
 async function* drainStream(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
@@ -57,13 +61,15 @@ async function* drainStream(source: AsyncIterable<Uint8Array>): AsyncGenerator<U
  * Reads a stored artifact to its end, and decodes every encoding that needs no decryption key. If it is not encrypted,
  * this verifies the captured bytes too.
  */
-export async function verifyArtifact(artifact: Artifact, options: BytesOptions): Promise<Finding[]> {
+export async function verifyArtifactWithoutDecrypting(artifact: Artifact, options: BytesOptions): Promise<Finding[]> {
   const { key, encodings } = artifact;
   const outer = encodings.slice(encodings.findLastIndex((encoding) => !isCompression(encoding)) + 1);
-  if (outer.length === 0) return verifyBytes(artifact, options);
+  if (outer.length === 0) return verifyStoredSha256(artifact, options);
   const isOpen = outer.length === encodings.length;
   try {
-    const opened = isOpen ? openArtifact(options.vault, artifact) : openOuterEncodings(options.vault, artifact, outer);
+    const opened = isOpen
+      ? openDecodedArtifactStream(options.vault, artifact)
+      : decodeOuterEncodingsAndDiscard(options.vault, artifact, outer);
     for await (const bytes of opened) {
       options.signal?.throwIfAborted();
       options.onBytes?.(bytes.length, key);

@@ -56,7 +56,7 @@ export async function verifyPublicKeys(vault: Vault, trust: Trust, signers: Read
 }
 
 /** Notes about keys: a successor that signs now, and missing keys. `newest`: signers of the newest manifests. */
-export function noteSigners(
+export function noteSuccessorAndUntrustedSigners(
   signers: ReadonlySet<string>,
   newest: ReadonlySet<string>,
   trust: Trust,
@@ -103,7 +103,7 @@ export async function verifyLeases(
     if (parseKeyNumber(key) === undefined) return leaseFindings;
     const lease = await readOrAddFinding(leaseFindings, key, () => readLease(vault, key));
     if (lease?.value.state === 'sealed')
-      leaseFindings.push(...(await verifySealedLease(vault, key, lease.value.head, sealed)));
+      leaseFindings.push(...(await verifySealedLeaseHasManifest(vault, key, lease.value.head, sealed)));
     return leaseFindings;
   });
   for (const [index, key] of keys.entries()) {
@@ -119,7 +119,7 @@ export async function verifyLeases(
 }
 
 /** Reports a lease marked `sealed` without a manifest. Manifests are written first, so it was removed or not copied. */
-async function verifySealedLease(
+async function verifySealedLeaseHasManifest(
   vault: Vault,
   key: string,
   head: number,
@@ -156,7 +156,7 @@ export async function verifyDrills(
       if (drill === undefined) return found;
       return [
         ...(await verifyTrustedSignature(vault, trust, drill)),
-        ...(await verifyDrilledSet(vault, network, drill)),
+        ...(await verifySetNamedByDrillRecord(vault, network, drill)),
       ];
     },
   );
@@ -167,14 +167,17 @@ export async function verifyDrills(
  * Verifies the signatures in the restore log, and the sets that it names. `verifyUnsignedRecords` checks its numbering.
  * Checkpoints do not cover this log.
  */
-export async function verifyRestores(vault: Vault, trust: Trust): Promise<Finding[]> {
+export async function verifyRestoreSignaturesAndSets(vault: Vault, trust: Trust): Promise<Finding[]> {
   const keys = (await Array.fromAsync(vault.list('restores/'))).map(({ key }) => key);
   const results = await mapConcurrent(
     keys.filter((key) => parseKeyNumber(key) !== undefined),
     async (key) => {
       const entry = await readOrAddFinding([], key, () => readDocument(vault, key, RestoreEntry));
       if (entry === undefined) return [];
-      return [...(await verifyTrustedSignature(vault, trust, entry)), ...(await verifyRestoredSet(vault, entry))];
+      return [
+        ...(await verifyTrustedSignature(vault, trust, entry)),
+        ...(await verifySetNamedByRestoreEntry(vault, entry)),
+      ];
     },
   );
   return results.flat();
@@ -192,21 +195,22 @@ async function verifyTrustedSignature(
   return [createViolation('SIGNATURE_WRONG', key, `${key} has no valid signature by a trusted key (${checked})`)];
 }
 
-async function verifyDrilledSet(
+async function verifySetNamedByDrillRecord(
   vault: Vault,
   network: string | undefined,
   { key, value }: Document<DrillRecord>,
 ): Promise<Finding[]> {
   if (network !== undefined && value.network !== network)
     return [createViolation('DRILL_WRONG', key, `${key} is about the network ${value.network}, not ${network}`)];
-  if (key.startsWith(getDrillsPrefix(value.node))) return verifyNamedSet(vault, key, value, 'DRILL_WRONG');
+  if (key.startsWith(getDrillsPrefix(value.node)))
+    return verifyNamedManifestExistsAndMatches(vault, key, value, 'DRILL_WRONG');
   return [createViolation('DRILL_WRONG', key, describeMovedRecord(key, value))];
 }
 
-async function verifyRestoredSet(vault: Vault, { key, value }: Document<RestoreEntry>): Promise<Finding[]> {
+async function verifySetNamedByRestoreEntry(vault: Vault, { key, value }: Document<RestoreEntry>): Promise<Finding[]> {
   const { node, set, manifest } = value;
   if (set === undefined && manifest === undefined) return [];
-  return verifyNamedSet(vault, key, { node, set: set ?? 'no set', manifest }, 'RESTORE_WRONG');
+  return verifyNamedManifestExistsAndMatches(vault, key, { node, set: set ?? 'no set', manifest }, 'RESTORE_WRONG');
 }
 
 interface NamedSet {
@@ -219,7 +223,12 @@ const describeMovedRecord = (key: string, { set, node }: NamedSet): string =>
   `${key} is about ${set} of ${node}: moved, or not written by this software`;
 
 /** Checks that the set named by a drill or restore exists. This detects that a node's manifests were removed. */
-async function verifyNamedSet(vault: Vault, key: string, named: NamedSet, code: string): Promise<Finding[]> {
+async function verifyNamedManifestExistsAndMatches(
+  vault: Vault,
+  key: string,
+  named: NamedSet,
+  code: string,
+): Promise<Finding[]> {
   const { node, set, manifest } = named;
   const seq = Number(set.slice(node.length + 1));
   if (set !== formatSetId(node, seq)) return [createViolation(code, key, describeMovedRecord(key, named))];

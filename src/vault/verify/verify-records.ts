@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { createViolation, type Finding, getFindingsStatus } from '../../core/proof.ts';
+import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import { SeenKeys } from '../../core/rotation/seen-keys.ts';
 import { Artifact } from '../../core/sets/receipts.ts';
 import { type Document, readDocument } from '../documents.ts';
@@ -8,7 +8,7 @@ import type { Trust } from '../trust.ts';
 import type { BytesOptions } from '../verify-bytes.ts';
 import { readOrAddFinding, verifyDocumentSignature } from '../verify-log.ts';
 import { listObjectSizes, verifySize } from '../verify-size.ts';
-import { verifyArtifact } from './verify-artifacts.ts';
+import { verifyArtifactWithoutDecrypting } from './verify-artifacts.ts';
 
 /** The verified fields of a record from `LedgerRecords`. A record with an artifact is signed. */
 interface LedgerRecord {
@@ -72,8 +72,8 @@ export async function verifyLedgerRecords(options: Options): Promise<{ findings:
     if (dump !== undefined) {
       named.add(dump.key);
       recordFindings.push(...verifySize(dump, sizes));
-      if (getFindingsStatus(recordFindings) !== 'violated' && options.isRead)
-        recordFindings.push(...(await verifyArtifact(dump, options)));
+      if (getWorstFindingStatus(recordFindings) !== 'violated' && options.isRead)
+        recordFindings.push(...(await verifyArtifactWithoutDecrypting(dump, options)));
     }
     findings.push(...recordFindings);
   }

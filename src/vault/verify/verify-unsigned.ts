@@ -8,27 +8,27 @@ import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { getHoldKey, getRestoreKey, getSettingsKey, getTakeoverKey } from '../layout.ts';
-import { listNumbersToVerify } from '../numbered.ts';
+import { listDocumentNumbersAndGapStarts } from '../numbered.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 /** The common fields of a node's numbered records: holds, settings, restores and takeovers. */
-interface Version {
+interface NumberedRecord {
   readonly node: string;
   readonly n: number;
   readonly network?: string;
   readonly previous?: string | null;
 }
 
-interface Kind {
+interface RecordKind {
   readonly folder: string;
-  readonly schema: z.ZodType<Version>;
+  readonly schema: z.ZodType<NumberedRecord>;
   readonly getKey: (node: string, n: number) => string;
 }
 
-const KINDS: readonly Kind[] = [
+const KINDS: readonly RecordKind[] = [
   { folder: 'holds/', schema: Hold, getKey: getHoldKey },
   { folder: 'settings/', schema: StoredSettings, getKey: getSettingsKey },
-  // Restore entries are also signed; `verifyRestores` checks that.
+  // Restore entries are also signed; `verifyRestoreSignaturesAndSets` checks that.
   { folder: 'restores/', schema: RestoreEntry, getKey: getRestoreKey },
   { folder: 'takeovers/', schema: Takeover, getKey: getTakeoverKey },
 ];
@@ -42,42 +42,42 @@ export async function verifyUnsignedRecords(vault: Vault, network: string | unde
   return found.flat();
 }
 
-async function verifyRecordKind(vault: Vault, network: string | undefined, kind: Kind): Promise<Finding[]> {
+async function verifyRecordKind(vault: Vault, network: string | undefined, kind: RecordKind): Promise<Finding[]> {
   const nodes = new Set<string>();
   for await (const { key } of vault.list(kind.folder)) nodes.add(key.split('/')[1] ?? '');
-  const found = await mapConcurrent(nodes, (node) => verifyVersions(vault, network, kind, node));
+  const found = await mapConcurrent(nodes, (node) => verifyNumberedRecordsOfNode(vault, network, kind, node));
   return found.flat();
 }
 
-async function verifyVersions(
+async function verifyNumberedRecordsOfNode(
   vault: Vault,
   network: string | undefined,
-  { folder, schema, getKey }: Kind,
+  { folder, schema, getKey }: RecordKind,
   node: string,
 ): Promise<Finding[]> {
   const findings: Finding[] = [];
-  const numbers = await listNumbersToVerify(vault, `${folder}${node}/`);
+  const numbers = await listDocumentNumbersAndGapStarts(vault, `${folder}${node}/`);
   const read = await mapConcurrent(numbers, async (n) => {
     const own: Finding[] = [];
     const key: string = getKey(node, n);
     return { n, key, own, document: await readOrAddFinding(own, key, () => readDocument(vault, key, schema)) };
   });
-  let before: Document<Version> | undefined;
+  let before: Document<NumberedRecord> | undefined;
   for (const { n, key, own, document } of read) {
     findings.push(...own);
     if (document === undefined && own.length === 0) {
       findings.push(createViolation('LINK_MISSING', key, `${key} is missing, but newer versions exist`));
     }
-    if (document !== undefined) findings.push(...verifyVersionLink(document, { node, n, network }, before));
+    if (document !== undefined) findings.push(...verifyRecordLocationAndLink(document, { node, n, network }, before));
     before = document;
   }
   return findings;
 }
 
-function verifyVersionLink(
-  { key, value }: Document<Version>,
+function verifyRecordLocationAndLink(
+  { key, value }: Document<NumberedRecord>,
   expected: { readonly node: string; readonly n: number; readonly network: string | undefined },
-  before: Document<Version> | undefined,
+  before: Document<NumberedRecord> | undefined,
 ): Finding[] {
   const isOfNetwork = value.network === undefined || (expected.network ?? value.network) === value.network;
   if (value.node !== expected.node || value.n !== expected.n || !isOfNetwork) {

@@ -2,35 +2,41 @@ import type { ChainRecord } from '../../core/chain/chain.ts';
 import { ALWAYS_VERIFIED_MANIFESTS, type Checkpoint, type KnownLog } from '../../core/checkpoint.ts';
 import type { ManifestUnit } from '../../core/members/verify-receipts.ts';
 import { formatSetId, type NetworkName, NodeName, Seq } from '../../core/names.ts';
-import { createViolation, type Finding, getFindingsStatus } from '../../core/proof.ts';
+import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import type { ManifestLog } from '../../core/seen.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Comparison } from '../../core/sets/positions.ts';
-import { isSnapshot } from '../../core/snapshots/snapshots.ts';
+import { isRdsSnapshotArtifact } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { type HistoryReport, type VerifiedManifest, verifyHistory } from '../chain/verify-history.ts';
 import { mapConcurrent } from '../concurrency.ts';
-import { findNewerFormats, readVaultFormat } from '../format.ts';
-import { FORMAT_KEY, getChunksPrefix, getRunPrefix } from '../layout.ts';
-import { listVaultNodes, type StoredManifest } from '../manifests.ts';
+import { findNewerFormatMarkers, readVaultFormat } from '../format.ts';
+import { FORMAT_KEY, getAttemptPrefix, getChunksPrefix } from '../layout.ts';
+import { listVaultSubfolderNames, type StoredManifest } from '../manifests.ts';
 import {
-  listMemberHeads,
+  listNewestReceiptAndReadBackSeqs,
   type MemberReport,
-  verifyMembers,
-  verifyUndeliveredMembers,
+  verifyReceiptsAndReadBacksOfMembers,
+  verifyRegistryOfUndeliveredMembers,
 } from '../members/verify-deliveries.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
-import { type SetVerification, verifySet } from '../sets/verify-set.ts';
-import { loadTrustedKeys, type Trust } from '../trust.ts';
-import { findForeignObjects, findNestedVault } from '../uncited.ts';
-import { expandChunks } from '../verify-chunks.ts';
-import { type Known, type LogEntry, readOrAddFinding, verifyManifestLog } from '../verify-log.ts';
+import { type SetVerification, verifySetReceiptsOrderAndPositions } from '../sets/verify-set.ts';
+import { loadPinnedAndEndorsedKeys, type Trust } from '../trust.ts';
+import { findNestedVaultPrefix, noteObjectsOutsideVaultLayout } from '../uncited.ts';
+import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
+import { type CheckpointBaseline, type LogEntry, readOrAddFinding, verifyManifestLog } from '../verify-log.ts';
 import { listObjectSizes, verifySize } from '../verify-size.ts';
 import { type Limit, listSkippedChecks, listUnverifiableClaims, type Unread } from './limits.ts';
 import { verifyMembersSinceCheckpoint } from './members-since.ts';
-import { verifyArtifact, verifyComponentReceipts } from './verify-artifacts.ts';
-import { noteSigners, verifyDrills, verifyLeases, verifyPublicKeys, verifyRestores } from './verify-auxiliary.ts';
+import { verifyArtifactWithoutDecrypting, verifyReceiptRolesOwnersAndSizes } from './verify-artifacts.ts';
+import {
+  noteSuccessorAndUntrustedSigners,
+  verifyDrills,
+  verifyLeases,
+  verifyPublicKeys,
+  verifyRestoreSignaturesAndSets,
+} from './verify-auxiliary.ts';
 import { verifyLedgerRecords } from './verify-records.ts';
 import { verifyUnsignedRecords } from './verify-unsigned.ts';
 
@@ -58,7 +64,7 @@ export interface VerifyOptions {
   /** Digest of a manifest that the vault must have. Finds out whether newer manifests were removed. */
   readonly expectHead?: string;
   /** Reads only what came after this checkpoint. If the result is not `proven`, verify again without it. */
-  readonly known?: Known<Checkpoint>;
+  readonly known?: CheckpointBaseline<Checkpoint>;
   /** How many of each log's newest manifests are left out of `reached`, so that they are always verified again. */
   readonly alwaysProved?: number;
   readonly onBytes?: (count: number, about: string) => void;
@@ -138,10 +144,10 @@ export async function verifySets(
   const findings: Finding[] = [];
   const network = (await readOrAddFinding(findings, FORMAT_KEY, () => readVaultFormat(options.vault)))?.network;
   if (findings.some(({ level }) => level === 'unknown')) return [];
-  const trust = await loadTrustedKeys(options.vault, options.publicKeys);
+  const trust = await loadPinnedAndEndorsedKeys(options.vault, options.publicKeys);
   const reports = await mapConcurrent(
     nodes,
-    (node) => verifyNode(node, options, createVerifyState(network, trust)),
+    (node) => verifyNodeLogAndSets(node, options, createVerifyState(network, trust)),
     NODE_CONCURRENCY,
   );
   return reports.flat();
@@ -168,28 +174,28 @@ const createVerifyState = (
 export async function verifyVault(options: VerifyOptions): Promise<VerifyReport> {
   const { vault } = options;
   const isWhole = options.sets === undefined && options.setsAlone !== true;
-  const memberHeads = isWhole ? await listMemberHeads(vault) : [];
+  const memberHeads = isWhole ? await listNewestReceiptAndReadBackSeqs(vault) : [];
   const findings: Finding[] = [];
   const network = (await readOrAddFinding(findings, FORMAT_KEY, () => readVaultFormat(vault)))?.network;
   // The vault has a newer format, so this version cannot interpret anything in it.
   if (findings.some(({ level }) => level === 'unknown')) return createEmptyReport(findings);
-  findings.push(...(await findNewerFormats(vault)));
-  const trust = await loadTrustedKeys(vault, options.publicKeys);
+  findings.push(...(await findNewerFormatMarkers(vault)));
+  const trust = await loadPinnedAndEndorsedKeys(vault, options.publicKeys);
   const found = createVerifyState(network, trust, findings, options.known?.log.signers);
-  const sets = await verifyNodes(options, found);
+  const sets = await verifySetsOfAllNodes(options, found);
   const newest = options.newest === true && sets.length > 0;
   const { chains, units } = isWhole ? await verifyHistories({ ...options, newest }, found) : { chains: [], units: [] };
   const context = { ...options, network, trust };
   const { members, signers: memberSigners } = await (options.known === undefined
-    ? verifyMembers(context, memberHeads, units)
+    ? verifyReceiptsAndReadBacksOfMembers(context, memberHeads, units)
     : verifyMembersSinceCheckpoint(context, memberHeads, units, options.known.log.members));
   for (const signer of memberSigners) found.signers.add(signer);
-  if (isWhole) findings.push(...(await verifyUndeliveredMembers({ vault, network, trust }, memberHeads)));
+  if (isWhole) findings.push(...(await verifyRegistryOfUndeliveredMembers({ vault, network, trust }, memberHeads)));
   const unread = await verifyAuxiliaryObjects(options, found);
-  if (sets.length + chains.length === 0) findings.push(await reportEmptyVault(vault));
-  findings.push(...checkExpectedHead(options, found));
+  if (sets.length + chains.length === 0) findings.push(await buildNothingToVerifyFinding(vault));
+  findings.push(...verifyExpectedManifestPresent(options, found));
   const { trails } = found;
-  const status = getFindingsStatus(collectAllFindings({ findings, sets, chains, members }));
+  const status = getWorstFindingStatus(collectAllFindings({ findings, sets, chains, members }));
   const results = { trails, sets, chains, members };
   const depth = options.deep === undefined ? options.depth : 'opened';
   const scope = { depth, chainFiles: options.chainFiles !== false, isWhole, ...unread } as const;
@@ -202,7 +208,7 @@ export async function verifyVault(options: VerifyOptions): Promise<VerifyReport>
 }
 
 const createEmptyReport = (findings: readonly Finding[]): VerifyReport => ({
-  status: getFindingsStatus(findings),
+  status: getWorstFindingStatus(findings),
   network: undefined,
   trails: [],
   heads: [],
@@ -219,13 +225,13 @@ const findCheckpointLog = (
   known: VerifyOptions['known'],
   kind: KnownLog['kind'],
   node: string,
-): Known<KnownLog> | undefined => {
+): CheckpointBaseline<KnownLog> | undefined => {
   const log = known?.log.logs.find((each) => each.kind === kind && each.node === node);
   return known === undefined || log === undefined ? undefined : { log, isNew: known.isNew };
 };
 
 /** Adds a log's manifests, both from the checkpoint and newly verified, to the verification state. */
-function recordVerifiedLog(
+function addVerifiedLogToState(
   { known, alwaysProved = ALWAYS_VERIFIED_MANIFESTS }: VerifyOptions,
   found: VerifyState,
   { kind, node }: Pick<ManifestLog, 'kind' | 'node'>,
@@ -246,15 +252,15 @@ function recordVerifiedLog(
 }
 
 /** Verifies the log of every node, and those of its sets that were asked for. */
-async function verifyNodes(options: VerifyOptions, found: VerifyState): Promise<SetReport[]> {
+async function verifySetsOfAllNodes(options: VerifyOptions, found: VerifyState): Promise<SetReport[]> {
   const sets: SetReport[] = [];
-  for (const node of await listVaultNodes(options.vault)) {
-    for (const each of await verifyNode(node, options, found)) sets.push(each);
+  for (const node of await listVaultSubfolderNames(options.vault)) {
+    for (const each of await verifyNodeLogAndSets(node, options, found)) sets.push(each);
   }
   return sets;
 }
 
-async function verifyNode(node: string, options: VerifyOptions, found: VerifyState): Promise<SetReport[]> {
+async function verifyNodeLogAndSets(node: string, options: VerifyOptions, found: VerifyState): Promise<SetReport[]> {
   const { vault } = options;
   const known = findCheckpointLog(options.known, 'sets', node);
   const log = await verifyManifestLog(vault, node, found.network, found.trust, known);
@@ -274,11 +280,12 @@ async function verifyNode(node: string, options: VerifyOptions, found: VerifySta
   const wanted = log.entries.filter(isWanted);
   for (const { manifest, tombstone } of wanted) if (manifest && !tombstone) found.stored.push(manifest.value);
   const sizes = await listSetObjectSizes(vault, node, wanted);
-  const report = (entry: LogEntry) => buildSetReport(formatSetId(node, entry.seq), entry, { sizes, read }, options);
+  const report = (entry: LogEntry) =>
+    verifySetAndBuildReport(formatSetId(node, entry.seq), entry, { sizes, read }, options);
   const reports = await mapConcurrent(wanted, report, getSetConcurrency(options));
   const newest = log.entries.at(-1)?.manifest;
   if (newest) found.newestSigners.add(newest.value.signer);
-  recordVerifiedLog(options, found, { kind: 'sets', node }, manifests);
+  addVerifiedLogToState(options, found, { kind: 'sets', node }, manifests);
   return reports;
 }
 
@@ -290,7 +297,8 @@ async function listSetObjectSizes(
 ): Promise<ReadonlyMap<string, number>> {
   const [only, ...others] = sets;
   const run = only?.manifest?.value;
-  const runs = run === undefined || others.length > 0 ? `sets/${node}/runs/` : getRunPrefix(node, run.slot, run.fence);
+  const runs =
+    run === undefined || others.length > 0 ? `sets/${node}/runs/` : getAttemptPrefix(node, run.slot, run.fence);
   if (only === undefined) return new Map();
   return new Map([...(await listObjectSizes(vault, runs)), ...(await listObjectSizes(vault, getChunksPrefix(node)))]);
 }
@@ -300,7 +308,7 @@ async function verifyHistories(options: VerifyOptions, found: VerifyState) {
   const chains: HistoryReport[] = [];
   const units: ManifestUnit[] = [];
   const { network, trust } = found;
-  for (const node of await listVaultNodes(options.vault, 'chain')) {
+  for (const node of await listVaultSubfolderNames(options.vault, 'chain')) {
     const known = findCheckpointLog(options.known, 'chain', node);
     const history = await verifyHistory(node, { ...options, network, trust, known });
     const { report, manifests } = history;
@@ -309,7 +317,7 @@ async function verifyHistories(options: VerifyOptions, found: VerifyState) {
     for (const signer of history.signers) found.signers.add(signer);
     for (const signer of history.signers.slice(-1)) found.newestSigners.add(signer);
     for (const unit of history.units) units.push(unit);
-    recordVerifiedLog(options, found, { kind: 'chain', node }, manifests);
+    addVerifiedLogToState(options, found, { kind: 'chain', node }, manifests);
   }
   return { chains, units };
 }
@@ -325,13 +333,13 @@ async function verifyAuxiliaryObjects(options: VerifyOptions, found: VerifyState
     verifyPublicKeys(vault, trust, signers),
     verifyLeases(vault, sealed, isNew),
     verifyDrills({ vault, network: found.network, trust }, isNew),
-    verifyRestores(vault, trust),
+    verifyRestoreSignaturesAndSets(vault, trust),
     verifyUnsignedRecords(vault, found.network),
     records.then((each) => each.findings),
-    findForeignObjects(vault),
+    noteObjectsOutsideVaultLayout(vault),
   ];
   for (const each of await Promise.all(rest)) findings.push(...each);
-  findings.push(...noteSigners(signers, newestSigners, trust, publicKeys));
+  findings.push(...noteSuccessorAndUntrustedSigners(signers, newestSigners, trust, publicKeys));
   const isKnown = found.network !== undefined || findings.some(({ about }) => about === FORMAT_KEY);
   if (found.trails.length > 0 && !isKnown) {
     findings.push(createViolation('FORMAT_MISSING', FORMAT_KEY, `${FORMAT_KEY} is missing`));
@@ -344,14 +352,14 @@ async function hasObjects(vault: Vault, prefix: string): Promise<boolean> {
   return false;
 }
 
-async function reportEmptyVault(vault: Vault): Promise<Finding> {
-  const below = await findNestedVault(vault);
+async function buildNothingToVerifyFinding(vault: Vault): Promise<Finding> {
+  const below = await findNestedVaultPrefix(vault);
   const elsewhere = below === undefined ? '' : `; there is a vault in a folder below: add ${below} to the address`;
   const text = `there is no set here to verify${elsewhere}`;
   return { level: 'unknown', code: 'NOTHING_TO_PROVE', about: vault.url, text };
 }
 
-function checkExpectedHead({ expectHead }: VerifyOptions, { trails }: VerifyState): Finding[] {
+function verifyExpectedManifestPresent({ expectHead }: VerifyOptions, { trails }: VerifyState): Finding[] {
   const isPresent = trails.some(({ seals }) => seals.some(({ sha256 }) => sha256 === expectHead));
   if (expectHead === undefined || isPresent) return [];
   const text = `no manifest in this vault has the digest ${expectHead}: the newest manifests were removed or replaced`;
@@ -363,9 +371,9 @@ const getSetConcurrency = ({ depth, deep }: VerifyOptions): number =>
   depth === 'structure' ? 32 : deep === undefined ? 4 : 1;
 
 /** Adds findings about the vault as a whole to a report. */
-export function withFindings(report: VerifyReport, more: readonly Finding[]): VerifyReport {
+export function addFindingsAndRecomputeStatus(report: VerifyReport, more: readonly Finding[]): VerifyReport {
   const all = { ...report, findings: [...report.findings, ...more] };
-  return { ...all, status: getFindingsStatus(collectAllFindings(all)) };
+  return { ...all, status: getWorstFindingStatus(collectAllFindings(all)) };
 }
 
 const collectAllFindings = ({
@@ -388,7 +396,7 @@ interface StoredBytes {
   readonly read: Map<string, Promise<Finding[]>>;
 }
 
-async function buildSetReport(
+async function verifySetAndBuildReport(
   set: string,
   entry: LogEntry,
   stored: StoredBytes,
@@ -399,11 +407,11 @@ async function buildSetReport(
   const brief = { set, slot: manifest?.value.slot, sealedAt: manifest?.value.sealedAt };
   if (manifest === undefined) {
     const { findings } = entry;
-    return { ...brief, status: getFindingsStatus(findings), expired: false, comparisons: [], findings, bytes: 0 };
+    return { ...brief, status: getWorstFindingStatus(findings), expired: false, comparisons: [], findings, bytes: 0 };
   }
-  const proof = await verifySet(options.vault, manifest, options.lookupProtocol);
+  const proof = await verifySetReceiptsOrderAndPositions(options.vault, manifest, options.lookupProtocol);
   const expired = entry.tombstone !== undefined;
-  const findings = [...entry.findings, ...proof.findings, ...verifyComponentReceipts(proof)];
+  const findings = [...entry.findings, ...proof.findings, ...verifyReceiptRolesOwnersAndSizes(proof)];
   let bytes = 0;
   if (expired) {
     findings.push({
@@ -414,18 +422,26 @@ async function buildSetReport(
     });
   } else {
     const missing: Finding[] = [];
-    const parts = await expandChunks(options.vault, proof.artifacts, missing);
+    const parts = await listArtifactsWithTheirChunks(options.vault, proof.artifacts, missing);
     missing.push(...parts.flatMap(({ artifact }) => verifySize(artifact, stored.sizes)));
     // A tombstone of a newer format may say why.
     if (!entry.findings.some(({ code }) => code === 'FORMAT_UNKNOWN')) findings.push(...missing);
-    const read = missing.length > 0 ? undefined : await readArtifacts(proof, parts, manifest, stored, options);
+    const read =
+      missing.length > 0 ? undefined : await verifyArtifactsAtRequestedDepth(proof, parts, manifest, stored, options);
     findings.push(...(read?.findings ?? []));
     bytes = read?.bytes ?? 0;
   }
-  return { ...brief, status: getFindingsStatus(findings), expired, comparisons: proof.comparisons, findings, bytes };
+  return {
+    ...brief,
+    status: getWorstFindingStatus(findings),
+    expired,
+    comparisons: proof.comparisons,
+    findings,
+    bytes,
+  };
 }
 
-async function readArtifacts(
+async function verifyArtifactsAtRequestedDepth(
   proof: SetVerification,
   parts: SetVerification['artifacts'],
   manifest: StoredManifest,
@@ -438,10 +454,10 @@ async function readArtifacts(
   let bytes = 0;
   for (const { component, artifact } of parts) {
     bytes += artifact.size;
-    const verifying = read.get(artifact.key) ?? verifyArtifact(artifact, options);
+    const verifying = read.get(artifact.key) ?? verifyArtifactWithoutDecrypting(artifact, options);
     read.set(artifact.key, verifying);
     findings.push(...(await verifying));
-    if (isSnapshot(artifact)) {
+    if (isRdsSnapshotArtifact(artifact)) {
       findings.push(...(await verifySnapshotReference(options.vault, artifact, { ...manifest.value, component })));
     }
   }

@@ -1,8 +1,8 @@
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda';
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
-import { createCopyReader } from '../../../src/aws/drills/reader.ts';
-import { buildDrillTarget, DRILL_PREFIX } from '../../../src/core/drills/copies.ts';
+import { createRestoredDatabaseReader } from '../../../src/aws/drills/reader.ts';
+import { buildIsolatedRestoreTarget, DRILL_PREFIX } from '../../../src/core/drills/copies.ts';
 import { ComponentName } from '../../../src/core/names.ts';
 import type { RdsTarget } from '../../../src/core/restore/rds.ts';
 import { sha256 } from '../../../src/io/digest.ts';
@@ -26,16 +26,18 @@ beforeEach(async () => {
   rds.world.course = () => () => ({ status: 'available', percent: 100 });
   const place = { client: rds.client(), vault: new MemoryVault(), now: () => new Date(), pass: () => {} };
   const { snapshot } = await captureRestoreTarget({ kind: 'instance', id: 'ledger' }, 'any', place);
-  target = buildDrillTarget(snapshot, DRILL_SUBNET, sha256);
+  target = buildIsolatedRestoreTarget(snapshot, DRILL_SUBNET, sha256);
   rds.addInstance(target.beside, { MasterUsername: 'master' });
 });
 
 const answer = (value: object) => ({ Payload: Buffer.from(JSON.stringify(value)) as never });
 const read = () =>
-  createCopyReader({ rds: rds.client(), lambda: new LambdaClient({}), reader: 'reader', pause: async () => {} }).read(
-    target,
-    QUERIES,
-  );
+  createRestoredDatabaseReader({
+    rds: rds.client(),
+    lambda: new LambdaClient({}),
+    reader: 'reader',
+    pause: async () => {},
+  }).read(target, QUERIES);
 const questions = () =>
   lambda
     .commandCalls(InvokeCommand)
@@ -105,7 +107,7 @@ describe('a restored copy', () => {
   });
 
   test.each(['c'.repeat(24), `${'c'.repeat(21)}-db`])('of %s has a name that a Multi-AZ cluster may have', (name) => {
-    const { beside } = buildDrillTarget(
+    const { beside } = buildIsolatedRestoreTarget(
       { ...target.snapshot, component: ComponentName.parse(name) },
       DRILL_SUBNET,
       sha256,

@@ -16,9 +16,9 @@ import type { Member } from '../../../src/core/members/members.ts';
 import { getMemberPrefix, NetworkName } from '../../../src/core/names.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
-import { checkMember } from '../../../src/vault/members/check.ts';
+import { checkDestinationAndRecordResult } from '../../../src/vault/members/check.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
-import { readBackMember } from '../../../src/vault/members/read-back-member.ts';
+import { readBackAndVerifyMemberFiles } from '../../../src/vault/members/read-back-member.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { behavesLikeADestination } from '../../conformance/behaves-like-a-destination.ts';
 import { createHistoryRunner } from '../../support/chain/toy-history.ts';
@@ -228,7 +228,7 @@ if (binary === undefined) {
       const ports = { ...registry, signer: history.keys.signer, openDestination: () => destination, signal: never };
       const place = { kind: 'bucket', bucket, region: 'us-east-1', account } as const;
       const readable = (await updateMember(registry, 'readable', { what: 'register', destination: place })).value;
-      expect((await checkMember(ports, readable)).check).toMatchObject({ faults: [], reads: true });
+      expect((await checkDestinationAndRecordResult(ports, readable)).check).toMatchObject({ faults: [], reads: true });
       const closed = world.destination('bank-b', { copies: false });
       expect(await closed.mayRead?.(never)).toBe(false);
       const target = (await updateMember(registry, 'readable', { what: 'set', environmentBackupTarget: true })).value;
@@ -237,7 +237,7 @@ if (binary === undefined) {
         const ends = [];
         for (let day = 0; day < 7; day++, now += 86_400_000) {
           const member = (await readMember(vault, 'readable'))?.value ?? target;
-          ends.push(await readBackMember(ports, member, { bytes: 1e9 }));
+          ends.push(await readBackAndVerifyMemberFiles(ports, member, { bytes: 1e9 }));
         }
         return ends;
       };
@@ -252,7 +252,7 @@ if (binary === undefined) {
       await client.send(new PutObjectCommand({ ...at, Body: Buffer.from(bytes ?? []).fill(0, 0, 1) }));
       expect((await week()).flatMap(({ fault }) => fault?.name ?? [])).toEqual(['TAMPERED']);
       await client.send(new DeleteObjectCommand(at));
-      await checkMember(ports, (await readMember(vault, 'readable'))?.value ?? target);
+      await checkDestinationAndRecordResult(ports, (await readMember(vault, 'readable'))?.value ?? target);
       await updateMember(registry, 'readable', { what: 'resume' });
       expect((await week()).flatMap(({ fault }) => fault?.name ?? [])).toEqual(['MISSING_AT_MEMBER']);
     });

@@ -1,7 +1,7 @@
 import type { S3Client } from '@aws-sdk/client-s3';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { createS3Client } from '../../../src/aws/s3/client.ts';
-import { testS3Compatibility } from '../../../src/aws/s3/compatibility.ts';
+import { testCompatibilityIfNotAws } from '../../../src/aws/s3/compatibility.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import type { S3Request, S3Response } from '../../fakes/aws/s3-memory.ts';
 
@@ -19,7 +19,7 @@ afterEach(async () => {
   await fake.stop();
 });
 
-const tried = (again?: boolean) => testS3Compatibility({ client, bucket: 'vault', prefix: 'acme' }, again);
+const tried = (again?: boolean) => testCompatibilityIfNotAws({ client, bucket: 'vault', prefix: 'acme' }, again);
 
 /** The server does otherwise than S3: `change` sees each request, and what S3 would do. */
 function otherwise(change: (request: S3Request, s3: (request: S3Request) => S3Response) => S3Response): void {

@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
 import { createS3Client } from '../../../src/aws/s3/client.ts';
-import { createS3Downloads } from '../../../src/aws/s3/downloads.ts';
+import { createPresignedUrlProvider } from '../../../src/aws/s3/downloads.ts';
 import { InvalidKey } from '../../../src/vault/keys.ts';
 
 describe('a URL to download an object of the vault by', () => {
   const credentials = { accessKeyId: 'ASIAEXAMPLE', secretAccessKey: 'secret', sessionToken: 'session' };
-  const downloads = createS3Downloads({
+  const downloads = createPresignedUrlProvider({
     client: createS3Client({ region: 'eu-central-1', credentials }),
     bucket: 'acme-vault',
     prefix: 'acme',

@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import { CreateBucketCommand, type S3Client } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { createS3Client } from '../../../src/aws/s3/client.ts';
-import { createS3Downloads } from '../../../src/aws/s3/downloads.ts';
+import { createPresignedUrlProvider } from '../../../src/aws/s3/downloads.ts';
 import { createS3Vault } from '../../../src/aws/s3/vault.ts';
 import type { Downloads } from '../../../src/core/ports.ts';
 import { findVersitygw, startVersitygw, type Versitygw } from '../../support/emulators/versitygw.ts';
@@ -30,7 +30,7 @@ if (binary === undefined) {
       const vault = createS3Vault(options);
       await vault.putOnce(KEY, Buffer.from('blocks'));
       await vault.putOnce(OTHER, Buffer.from('other blocks'));
-      downloads = createS3Downloads(options);
+      downloads = createPresignedUrlProvider(options);
     });
 
     afterAll(async () => {

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import type { S3Client } from '@aws-sdk/client-s3';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { createS3Client } from '../../../src/aws/s3/client.ts';
-import { createS3LargeCopy } from '../../../src/aws/s3/large-copy.ts';
+import { createS3MultipartCopier } from '../../../src/aws/s3/large-copy.ts';
 import { createS3Vault, type S3VaultOptions } from '../../../src/aws/s3/vault.ts';
 import { KeyTaken, NoSuchKey, VaultUnavailable } from '../../../src/core/vault.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
@@ -38,7 +38,7 @@ async function* chunks(): AsyncGenerator<Uint8Array> {
 }
 
 const never = new AbortController().signal;
-const large = () => createS3LargeCopy(from, to, PART);
+const large = () => createS3MultipartCopier(from, to, PART);
 const stored = (): Buffer | undefined => fake.memory.objects.get('second/a/b+c')?.body;
 const seen = (operation: Operation) => fake.log.filter((request) => request.operation === operation);
 
@@ -72,7 +72,7 @@ describe('a large copy', () => {
   });
 
   test('in one part names no range', async () => {
-    await createS3LargeCopy(from, to, body.length).copy('a/b+c', digest, never);
+    await createS3MultipartCopier(from, to, body.length).copy('a/b+c', digest, never);
     expect(seen('UploadPartCopy').map(({ headers }) => headers['x-amz-copy-source-range'])).toEqual([undefined]);
     expect(stored()).toEqual(body);
   });

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { CreateBucketCommand } from '@aws-sdk/client-s3';
 import { expect, test } from '@jest/globals';
 import { createS3Client } from '../../../src/aws/s3/client.ts';
-import { createS3LargeCopy } from '../../../src/aws/s3/large-copy.ts';
+import { createS3MultipartCopier } from '../../../src/aws/s3/large-copy.ts';
 import { createS3Vault } from '../../../src/aws/s3/vault.ts';
 import { KeyTaken } from '../../../src/core/vault.ts';
 import { findVersitygw, startVersitygw } from '../../support/emulators/versitygw.ts';
@@ -33,7 +33,7 @@ run('versitygw copies from bucket to bucket in parts, once, and nothing that is 
     const to = { ...common, bucket: 'second' };
     // In one request: of a source with a CRC-32 of its own this server takes that for the checksum of each range of it.
     const { sha256, size } = await createS3Vault(from).writeOnce('a/large', large());
-    const copier = createS3LargeCopy(from, to, 5 * 1024 * 1024);
+    const copier = createS3MultipartCopier(from, to, 5 * 1024 * 1024);
     expect(await copier.copy('a/large', '0'.repeat(64), never)).toBeUndefined();
     expect(await createS3Vault(to).stat('a/large')).toBeUndefined();
     expect(await copier.copy('a/large', sha256, never)).toBe(size);

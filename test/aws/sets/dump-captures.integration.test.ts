@@ -1,12 +1,12 @@
 import { ECSClient } from '@aws-sdk/client-ecs';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { combineCaptureTrackers, createDeployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
+import { combineCaptureTrackers, createCaptureDispatcher } from '../../../src/aws/sets/deployed-captures.ts';
 import { createDumpTaskSource } from '../../../src/aws/sets/dump-captures.ts';
 import { createDumpTracker } from '../../../src/aws/sets/dump-tracker.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import { DumpOrder } from '../../../src/core/sets/dump-task.ts';
 import { Captured } from '../../../src/core/sets/receipts.ts';
-import { getRunPrefix, getTaskResultKey } from '../../../src/vault/layout.ts';
+import { getAttemptPrefix, getTaskResultKey } from '../../../src/vault/layout.ts';
 import { writeDumpResult, writeHeartbeat } from '../../../src/vault/sets/dump-records.ts';
 import { createFakeEcs } from '../../fakes/aws/ecs.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -28,7 +28,7 @@ const order = {
   role: 'participant',
   protocol: 'splice',
   predecessors: [],
-  prefix: getRunPrefix('validator-1', '2026-01-01T00:00:00Z', 1),
+  prefix: getAttemptPrefix('validator-1', '2026-01-01T00:00:00Z', 1),
 } as unknown as CaptureOrder;
 const of = DumpOrder.pick({ network: true, node: true, slot: true, fence: true, component: true }).parse({
   network: order.network,
@@ -74,7 +74,7 @@ const captures = (taskDefinition = place.taskDefinition) => {
   const database = { urlSecretArn: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:db' };
   const at = { ...place, taskDefinition };
   const pause = async (seconds: number) => pauses.push(seconds);
-  return createDeployedCaptures({
+  return createCaptureDispatcher({
     ends: { dump: createDumpTracker({ vault, ecs: client, clock }) },
     findSource: () => createDumpTaskSource({ at: 'somewhere', database, placement: at }, { ecs: client, clock, pause }),
   });

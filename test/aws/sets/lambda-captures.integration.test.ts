@@ -3,10 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ECSClient } from '@aws-sdk/client-ecs';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { createDeployedSource } from '../../../lambdas/start-capture/sources.ts';
-import { combineCaptureTrackers, createDeployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
+import { createCaptureSourceByKind } from '../../../lambdas/start-capture/sources.ts';
+import { combineCaptureTrackers, createCaptureDispatcher } from '../../../src/aws/sets/deployed-captures.ts';
 import { type DeployedSource } from '../../../src/aws/sets/deployed-source.ts';
-import { createFinishedCaptureTracker, createLambdaSource, type Store } from '../../../src/aws/sets/lambda-captures.ts';
+import {
+  createFinishedCaptureTracker,
+  createLambdaSource,
+  type StoreBytes,
+} from '../../../src/aws/sets/lambda-captures.ts';
 import { createRdsClient } from '../../../src/aws/snapshots/client.ts';
 import { KmsUnavailable } from '../../../src/core/kms.ts';
 import { ComponentName, Fence, Instant, NetworkName, NodeName, Slot } from '../../../src/core/names.ts';
@@ -50,7 +54,7 @@ const encryption: Encryption = {
   },
 };
 
-const take = async (store: Store) => {
+const take = async (store: StoreBytes) => {
   const artifact = await store(Buffer.from(SENTINEL), { content: 'splice-identities-json' });
   return { startedAt: at, endedAt: at, artifacts: [artifact], versions: {}, notes: { class: 'plaintext' } };
 };
@@ -63,7 +67,7 @@ const captures = () => {
     ),
     participant: { kind: 'postgres', at: 'postgres://db/participant' },
   };
-  return createDeployedCaptures({ ends, findSource: (_, component) => sources[component] });
+  return createCaptureDispatcher({ ends, findSource: (_, component) => sources[component] });
 };
 
 describe('captures in a Lambda', () => {
@@ -147,7 +151,7 @@ describe('a deployed source', () => {
 
   test('of identities is their endpoint, and can be taken', () => {
     const source = { identities: { url: 'https://validator.example.com/api/validator/', auth } };
-    expect(createDeployedSource(source, reach())).toEqual({
+    expect(createCaptureSourceByKind(source, reach())).toEqual({
       kind: 'identities',
       at: 'https://validator.example.com/api/validator/v0/admin/participant/identities',
       start: expect.any(Function),
@@ -156,8 +160,8 @@ describe('a deployed source', () => {
 
   test('elsewhere is told as it is, and cannot be taken', () => {
     const elsewhere = { kind: 'postgres', at: 'postgres://db/participant' };
-    expect(createDeployedSource({ elsewhere }, reach())).toEqual(elsewhere);
-    expect(createDeployedSource(undefined, reach())).toBeUndefined();
+    expect(createCaptureSourceByKind({ elsewhere }, reach())).toEqual(elsewhere);
+    expect(createCaptureSourceByKind(undefined, reach())).toBeUndefined();
   });
 
   test.each([

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { gunzipSync } from 'node:zlib';
 import { PutSecretValueCommand } from '@aws-sdk/client-secrets-manager';
 import { describe, expect, test } from '@jest/globals';
-import { CANDIDATE, promoteSecretVersion, storeCandidate } from '../../../src/aws/sets/secrets-store.ts';
+import { CANDIDATE, promoteSecretVersion, storeCandidateSecretVersion } from '../../../src/aws/sets/secrets-store.ts';
 import { getIdentitiesSecretName } from '../../../src/core/deployed-names.ts';
 import { PLACEHOLDER } from '../../../src/core/sets/identities-secret.ts';
 import { sha256 } from '../../../src/io/digest.ts';
@@ -21,11 +21,11 @@ function fakeWith() {
   return fake;
 }
 
-describe('storeCandidate', () => {
+describe('storeCandidateSecretVersion', () => {
   test('leaves the placeholder current, and makes the identities only a candidate', async () => {
     const fake = createFakeSecretsManager();
     fake.add(secretId, PLACEHOLDER);
-    const stored = await storeCandidate(fake.client, secretId, run, body, artifact);
+    const stored = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);
     expect(stored.versionId).not.toBe(stored.replaces);
     expect(fake.stagesOf(secretId, stored.replaces)).toEqual(['AWSCURRENT']);
     expect(fake.valueOf(secretId, stored.replaces)).toMatchObject({ placeholder: true });
@@ -37,18 +37,18 @@ describe('storeCandidate', () => {
   test('puts the placeholder first into a secret without a version', async () => {
     const fake = createFakeSecretsManager();
     fake.addEmpty(secretId);
-    const stored = await storeCandidate(fake.client, secretId, run, body, artifact);
+    const stored = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);
     expect(fake.stagesOf(secretId, stored.replaces)).toEqual(['AWSCURRENT']);
     expect(fake.stagesOf(secretId, stored.versionId)).toEqual([CANDIDATE]);
   });
 
   test('a repeated call for the same file adds no version; one that has fetched again cites its own', async () => {
     const fake = fakeWith();
-    const first = await storeCandidate(fake.client, secretId, run, body, artifact);
-    expect(await storeCandidate(fake.client, secretId, run, body, artifact)).toEqual(first);
+    const first = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);
+    expect(await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact)).toEqual(first);
     expect(fake.countOf(secretId)).toBe(2);
     const second = { ...artifact, key: `${artifact.key}.2` };
-    const again = await storeCandidate(fake.client, secretId, run, Buffer.from('other'), second);
+    const again = await storeCandidateSecretVersion(fake.client, secretId, run, Buffer.from('other'), second);
     expect(again.versionId).not.toBe(first.versionId);
     expect(fake.stagesOf(secretId, again.versionId)).toEqual([CANDIDATE]);
     expect(fake.stagesOf(secretId, first.versionId)).toEqual([]);
@@ -58,7 +58,13 @@ describe('storeCandidate', () => {
     const fake = fakeWith();
     const ids = new Set<string>();
     for (const [fence, bytes] of [body, Buffer.from('B'), body].entries()) {
-      const stored = await storeCandidate(fake.client, secretId, { ...run, fence: fence + 1 }, bytes, artifact);
+      const stored = await storeCandidateSecretVersion(
+        fake.client,
+        secretId,
+        { ...run, fence: fence + 1 },
+        bytes,
+        artifact,
+      );
       await promoteSecretVersion(fake.client, stored);
       expect(fake.stagesOf(secretId, stored.versionId)).toContain('AWSCURRENT');
       ids.add(stored.versionId);
@@ -70,7 +76,7 @@ describe('storeCandidate', () => {
   test('identities over 64 KiB even when packed leave a pointer to the vault', async () => {
     const fake = fakeWith();
     const incompressible = randomBytes(60_000);
-    const stored = await storeCandidate(fake.client, secretId, run, incompressible, artifact);
+    const stored = await storeCandidateSecretVersion(fake.client, secretId, run, incompressible, artifact);
     expect(stored.form).toBe('pointer');
     expect(fake.valueOf(secretId, stored.versionId)).toEqual({
       format: 'ledgerhold/identities-secret/1',
@@ -81,7 +87,7 @@ describe('storeCandidate', () => {
   test('identities as large as real ones are stored whole', async () => {
     const fake = fakeWith();
     const large = Buffer.from(randomBytes(20_000).toString('base64').repeat(4));
-    expect((await storeCandidate(fake.client, secretId, run, large, artifact)).form).toBe('gzip');
+    expect((await storeCandidateSecretVersion(fake.client, secretId, run, large, artifact)).form).toBe('gzip');
   });
 
   test.each([
@@ -99,21 +105,21 @@ describe('storeCandidate', () => {
     fake.mock.on(PutSecretValueCommand).callsFake(({ SecretString }) => {
       throw Object.assign(new Error(`Value '${SecretString}' and ${body.toString()}`), { name: awsName });
     });
-    const error = await captureRejection(storeCandidate(fake.client, secretId, run, body, artifact));
+    const error = await captureRejection(storeCandidateSecretVersion(fake.client, secretId, run, body, artifact));
     expect(error).toMatchObject({ name, kind });
     expect(dumpError(error)).not.toContain('sentinel-key');
     expect(fake.countOf(secretId)).toBe(1);
   });
 
   test('a secret that nobody has deployed, and one scheduled for deletion, are told apart and left alone', async () => {
-    const missing = storeCandidate(createFakeSecretsManager().client, secretId, run, body, artifact);
+    const missing = storeCandidateSecretVersion(createFakeSecretsManager().client, secretId, run, body, artifact);
     await expect(missing).rejects.toMatchObject({
       name: 'SecretUnusable',
       remedy: expect.stringContaining('deploy the stack'),
     });
     const fake = fakeWith();
     fake.scheduleDeletion(secretId);
-    await expect(storeCandidate(fake.client, secretId, run, body, artifact)).rejects.toMatchObject({
+    await expect(storeCandidateSecretVersion(fake.client, secretId, run, body, artifact)).rejects.toMatchObject({
       name: 'SecretBeingDeleted',
       remedy: expect.stringContaining(`restore-secret --secret-id ${secretId}`),
     });
@@ -123,7 +129,7 @@ describe('storeCandidate', () => {
   test('a hundred runs leave three labels, whatever was promoted', async () => {
     const fake = fakeWith();
     for (let fence = 1; fence <= 100; fence++) {
-      const stored = await storeCandidate(fake.client, secretId, { ...run, fence }, body, artifact);
+      const stored = await storeCandidateSecretVersion(fake.client, secretId, { ...run, fence }, body, artifact);
       if (fence % 3 !== 0) await promoteSecretVersion(fake.client, stored);
     }
     expect(fake.labelsOf(secretId)).toEqual(['AWSCURRENT', 'AWSPREVIOUS', CANDIDATE]);
@@ -133,7 +139,7 @@ describe('storeCandidate', () => {
 describe('promote', () => {
   test('moves AWSCURRENT to the candidate, keeps the one before, and may be repeated', async () => {
     const fake = fakeWith();
-    const stored = await storeCandidate(fake.client, secretId, run, body, artifact);
+    const stored = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);
     await promoteSecretVersion(fake.client, stored);
     expect(fake.stagesOf(secretId, stored.versionId)).toContain('AWSCURRENT');
     expect(fake.stagesOf(secretId, stored.replaces)).toEqual(['AWSPREVIOUS']);
@@ -144,8 +150,8 @@ describe('promote', () => {
 
   test('is refused if another version has become current meanwhile', async () => {
     const fake = fakeWith();
-    const one = await storeCandidate(fake.client, secretId, run, body, artifact);
-    const two = await storeCandidate(fake.client, secretId, { ...run, fence: 2 }, body, artifact);
+    const one = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);
+    const two = await storeCandidateSecretVersion(fake.client, secretId, { ...run, fence: 2 }, body, artifact);
     await promoteSecretVersion(fake.client, two);
     await expect(promoteSecretVersion(fake.client, one)).rejects.toMatchObject({
       name: 'PromotionOvertaken',

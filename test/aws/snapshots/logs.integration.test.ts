@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { createLogWindowReader } from '../../../src/aws/snapshots/logs.ts';
+import { createRestoreWindowReader } from '../../../src/aws/snapshots/logs.ts';
 import { formatIsoSeconds, Instant } from '../../../src/core/names.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
@@ -41,9 +41,12 @@ describe.each(SOURCES)('the log of an %s', (kind, id) => {
   test('reaches from its creation to some minutes ago, and no further than it is kept', async () => {
     const born = time;
     time += 3 * DAY;
-    expect(await createLogWindowReader(place.client)({ kind, id })).toMatchObject({ from: born, to: time - 300_000 });
+    expect(await createRestoreWindowReader(place.client)({ kind, id })).toMatchObject({
+      from: born,
+      to: time - 300_000,
+    });
     time += 30 * DAY;
-    expect(await createLogWindowReader(place.client)({ kind, id })).toMatchObject({ from: time - 7 * DAY });
+    expect(await createRestoreWindowReader(place.client)({ kind, id })).toMatchObject({ from: time - 7 * DAY });
   });
 
   test('brings a deleted one back, of several with its name the newest', async () => {
@@ -54,7 +57,7 @@ describe.each(SOURCES)('the log of an %s', (kind, id) => {
     else rds.addCluster(id);
     time += DAY;
     remove(kind, id, 'db-new');
-    const reach = await createLogWindowReader(place.client)({ kind, id });
+    const reach = await createRestoreWindowReader(place.client)({ kind, id });
     expect(reach).toMatchObject({ deleted: 'db-new', to: time });
     const log = { source: id, to: Instant.parse(formatIsoSeconds(time - 1000)), deleted: 'db-new' };
     expect((await runRestoreSteps({ ...target, log }, place)).steps.at(-1)).toBe('done');
@@ -62,9 +65,9 @@ describe.each(SOURCES)('the log of an %s', (kind, id) => {
 
   test('is missed by name where there is none', async () => {
     const gone = { name: 'SourceUnusable', message: expect.stringContaining('no retained log') };
-    await expect(createLogWindowReader(place.client)({ kind, id: 'another' })).rejects.toMatchObject(gone);
+    await expect(createRestoreWindowReader(place.client)({ kind, id: 'another' })).rejects.toMatchObject(gone);
     if (kind === 'instance') rds.addInstance(id, { BackupRetentionPeriod: 0 });
     else rds.addCluster(id, { BackupRetentionPeriod: 0 });
-    expect(await createLogWindowReader(place.client)({ kind, id })).toBeUndefined();
+    expect(await createRestoreWindowReader(place.client)({ kind, id })).toBeUndefined();
   });
 });

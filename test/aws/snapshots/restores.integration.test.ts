@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { createSnapshotCopies } from '../../../src/aws/snapshots/restores.ts';
+import { createSnapshotRestorer } from '../../../src/aws/snapshots/restores.ts';
 import type { RdsSource } from '../../../src/aws/snapshots/source.ts';
 import { Instant } from '../../../src/core/names.ts';
-import { buildRestoreTags, hasSnapshotTags, type RdsTarget } from '../../../src/core/restore/rds.ts';
-import { listDroppedSettings } from '../../../src/core/restore/rds-settings.ts';
+import { buildRestoreTags, matchesSnapshotReferenceTags, type RdsTarget } from '../../../src/core/restore/rds.ts';
+import { describeSettingsNotRestored } from '../../../src/core/restore/rds-settings.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
 import { holdStatus } from '../../fakes/snapshots/world.ts';
@@ -139,7 +139,7 @@ describe('a restore', () => {
     await expect(runRestoreSteps(own, place)).rejects.toMatchObject({ name: 'RdsUnavailable' });
     expect((await runRestoreSteps(own, place)).steps.at(-1)).toBe('done');
     // The call that is repeated before anybody has looked finds its own name, too.
-    await createSnapshotCopies(place.client).restore(own, buildRestoreTags(MANIFEST, own));
+    await createSnapshotRestorer(place.client).restore(own, buildRestoreTags(MANIFEST, own));
     expect(rds.world.instances.size + rds.world.clusters.size).toBe(kind === 'cluster' ? 6 : 5);
   });
 
@@ -170,9 +170,9 @@ describe('a snapshot that is to be restored', () => {
     ['cluster', 'aurora'],
   ] as const)('of %s %s is known by its tags, and missed when it is gone', async (kind, id) => {
     const own = await target({ kind, id });
-    const copies = createSnapshotCopies(place.client);
+    const copies = createSnapshotRestorer(place.client);
     const found = await copies.snapshot(own);
-    expect([found?.status, hasSnapshotTags(own, found?.tags ?? {})]).toEqual(['available', true]);
+    expect([found?.status, matchesSnapshotReferenceTags(own, found?.tags ?? {})]).toEqual(['available', true]);
     rds.world.snapshots.clear();
     rds.world.clusterSnapshots.clear();
     expect(await copies.snapshot(own)).toBeUndefined();
@@ -184,7 +184,7 @@ describe('a snapshot that is to be restored', () => {
 
   test('that is not available, or whose key is disabled, is refused by RDS’s own code', async () => {
     const own = await target({ kind: 'instance', id: 'ledger' });
-    const copies = createSnapshotCopies(place.client);
+    const copies = createSnapshotRestorer(place.client);
     rds.world.disabledKeys.add(own.snapshot.kmsKey ?? '');
     await expect(copies.restore(own, {})).rejects.toMatchObject({ code: 'KMSKeyNotAccessible' });
     const snapshot = rds.world.snapshots.get(own.snapshot.id);
@@ -244,7 +244,7 @@ describe('storage, tags and log exports', () => {
       await runRestoreSteps(toPoint, place);
       expect(restoreCalls()).toMatchObject([keptBy(fromSet), keptBy(toPoint)]);
       expect(restoreCalls().map(pickStorage)).toEqual([storage, storage]);
-      expect(listDroppedSettings(fromSet.snapshot)).toEqual([]);
+      expect(describeSettingsNotRestored(fromSet.snapshot)).toEqual([]);
     },
   );
 
@@ -255,7 +255,7 @@ describe('storage, tags and log exports', () => {
     const cluster = await target({ kind: 'cluster', id: 'aurora' });
     await runRestoreSteps(cluster, place);
     expect(asked('CreateDBInstance')).toMatchObject([{ DBParameterGroupName: 'ledger', Tags: keptBy(cluster).Tags }]);
-    expect(listDroppedSettings(cluster.snapshot)).toEqual([
+    expect(describeSettingsNotRestored(cluster.snapshot)).toEqual([
       expect.stringMatching(/by hand: its readers and replicas \(reader\); Enhanced Monitoring every 30 s$/),
     ]);
   });
@@ -267,7 +267,7 @@ describe('storage, tags and log exports', () => {
     const cluster = await target({ kind: 'cluster', id: 'full' });
     await runRestoreSteps(cluster, place);
     expect(restoreCalls()[0]?.['Tags']).toHaveLength(48);
-    expect(listDroppedSettings(cluster.snapshot)).toEqual([
+    expect(describeSettingsNotRestored(cluster.snapshot)).toEqual([
       expect.stringContaining('a storage throughput of 750 MiB/s; the tags tag-55, tag-56, tag-57'),
     ]);
   });
@@ -275,7 +275,7 @@ describe('storage, tags and log exports', () => {
   test('a set of the first releases has none of them, and the restore says so', async () => {
     const { snapshot } = await target({ kind: 'instance', id: 'ledger' });
     const { tags: _, ...settings } = snapshot.settings;
-    expect(listDroppedSettings({ ...snapshot, settings })).toEqual([
+    expect(describeSettingsNotRestored({ ...snapshot, settings })).toEqual([
       expect.stringContaining('does not record storage type, IOPS, throughput, autoscaling, tags and log exports'),
     ]);
   });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { createEc2Deps } from '../../../src/aws/volumes/deps.ts';
 import { createEbsJanitor } from '../../../src/aws/volumes/janitor.ts';
-import { openEbs } from '../../../src/aws/volumes/open.ts';
+import { createEbsSnapshotOperations } from '../../../src/aws/volumes/open.ts';
 import { startEbsSnapshots } from '../../../src/aws/volumes/snapshots.ts';
 import { listSetKmsKeys } from '../../../src/core/rotation/node-keys.ts';
 import type { PendingSnapshot } from '../../../src/core/sets/volumes.ts';
@@ -181,7 +181,11 @@ describe('the janitor of EBS snapshots', () => {
 
 describe('a volume on EC2 is looked at before the writers stop', () => {
   const look = (ec2: ReturnType<typeof createFakeEc2>, ebs: string) =>
-    openEbs((region) => createEc2Deps(region, ec2.config)).look({ ebs, region: 'eu-central-1', readyWithin: 60 });
+    createEbsSnapshotOperations((region) => createEc2Deps(region, ec2.config)).look({
+      ebs,
+      region: 'eu-central-1',
+      readyWithin: 60,
+    });
 
   test('and is fine', async () => {
     const { ec2 } = world();

@@ -5,7 +5,7 @@ import { isChainNode } from '../../../src/config/order.ts';
 import { Config } from '../../../src/config/schema.ts';
 import { getChainMachineName } from '../../../src/core/deployed-names.ts';
 import { buildStateMachineArn } from '../../../src/core/executions.ts';
-import { findChainDeployment } from '../../../src/features/backup/chain/on-aws.ts';
+import { getDeploymentIfChainRunsOnAws } from '../../../src/features/backup/chain/on-aws.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { type FakeStepFunctions, startFakeStepFunctions } from '../../fakes/aws/step-functions.ts';
 import { type ChainCli, startChainCli } from '../../support/chain/cli.ts';
@@ -99,5 +99,5 @@ test.each([
     ],
   });
   const [node] = config.nodes.filter(isChainNode);
-  expect(findChainDeployment(config, node as EthereumNode)).toEqual(expected);
+  expect(getDeploymentIfChainRunsOnAws(config, node as EthereumNode)).toEqual(expected);
 });

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { findAnvil } from '../../../src/cli/demo/network/anvil.ts';
+import { findAnvilBinary } from '../../../src/cli/demo/network/anvil.ts';
 import { requireToolFolder } from '../../../src/io/postgres/tool-folder.ts';
 import { findGeth } from '../../support/chain/geth.ts';
 import { type ProgramResult, waitForResult } from '../../support/cli/world.ts';
@@ -103,7 +103,7 @@ const hasPostgres = () =>
     });
   }
 
-  const withNodes = findAnvil(import.meta.url) === undefined ? test.skip : test;
+  const withNodes = findAnvilBinary(import.meta.url) === undefined ? test.skip : test;
 
   withNodes(
     'shows a backup, its proof, two kinds of damage found, a drill, a chain of real nodes, and a restore',

@@ -2,12 +2,12 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { findAnvil, startAnvil } from '../../../src/cli/demo/network/anvil.ts';
+import { findAnvilBinary, startAnvil } from '../../../src/cli/demo/network/anvil.ts';
 
 test('the program of a chain’s node is not looked for beyond what npm has installed', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-anvil-'));
   try {
-    expect(findAnvil(join(folder, 'program.js'))).toBeUndefined();
+    expect(findAnvilBinary(join(folder, 'program.js'))).toBeUndefined();
   } finally {
     await rm(folder, { recursive: true });
   }

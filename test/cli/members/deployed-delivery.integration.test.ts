@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { getDeliveryMachineName } from '../../../src/core/deployed-names.ts';
+import { getDeliveryDispatchMachineName } from '../../../src/core/deployed-names.ts';
 import { buildStateMachineArn } from '../../../src/core/executions.ts';
 import { isDeliveryDue } from '../../../src/core/members/members.ts';
 import { Instant } from '../../../src/core/names.ts';
@@ -33,7 +33,7 @@ let fake: Awaited<ReturnType<typeof startFakeStepFunctions>>;
 let cwd: string;
 const before = { ...process.env };
 beforeEach(async () => {
-  fake = await startFakeStepFunctions(machineOf(getDeliveryMachineName('acme')));
+  fake = await startFakeStepFunctions(machineOf(getDeliveryDispatchMachineName('acme')));
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-deployed-delivery-'));
   await mkdir(join(cwd, 'bank-b'));
   await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);

@@ -13,7 +13,7 @@ import { sha256 } from '../../../src/io/digest.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { createKeyFileSigner } from '../../../src/local/key-file-signer.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
-import { appendReadBack, loadReadBacks } from '../../../src/vault/members/read-backs.ts';
+import { appendReadBack, loadNewestReadBack } from '../../../src/vault/members/read-backs.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { type ChainCli, startChainCli } from '../../support/chain/cli.ts';
 import { runCli } from '../../support/cli/cli.ts';
@@ -255,19 +255,24 @@ describe('members of a network on one machine', () => {
     if (member === undefined) throw new Error('it is registered');
     const signer = await createKeyFileSigner(join(world.cwd, 'signing-key.pem'));
     const fault = { name: 'TAMPERED', key: 'format.json' };
-    await appendReadBack({ vault, clock: { now: () => now }, signer }, member, await loadReadBacks(vault, member), {
-      destination: 'a',
-      at: Instant.parse(now.toISOString()),
-      day: 20_758,
-      receipts: 1,
-      whole: false,
-      after: '',
-      objects: 0,
-      bytes: 0,
-      unread: 0,
-      newlyProven: 0,
-      fault,
-    });
+    await appendReadBack(
+      { vault, clock: { now: () => now }, signer },
+      member,
+      await loadNewestReadBack(vault, member),
+      {
+        destination: 'a',
+        at: Instant.parse(now.toISOString()),
+        day: 20_758,
+        receipts: 1,
+        whole: false,
+        after: '',
+        objects: 0,
+        bytes: 0,
+        unread: 0,
+        newlyProven: 0,
+        fault,
+      },
+    );
     const told = (await cli('members', 'receipts', 'bank-a', '--out', 'given')).json();
     expect(told).toMatchObject({ proofs: [{ key: 'proofs/bank-a/00000001.json', document: { fault } }] });
     const digest = (told['proofs'] as { sha256: string }[])[0]?.sha256 ?? '';

@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
 import { formatFailure, toFailureJson } from '../../../src/cli/render/failure.ts';
-import { createPlainProgress, formatProgress } from '../../../src/cli/render/progress.ts';
+import { createLineBasedProgressView, formatProgress } from '../../../src/cli/render/progress.ts';
 import { renderLeftoverRows } from '../../../src/cli/render/restore/leftover-databases.ts';
 import { createCaptureProgress } from '../../../src/cli/render/sets/capture-progress.ts';
 import { formatBytes } from '../../../src/core/format-bytes.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { formatAge, formatSeconds, formatTable } from '../../../src/features/shared/format.ts';
+import { formatSeconds, formatTable, formatTimeAgo } from '../../../src/features/shared/format.ts';
 import { Interrupted } from '../../../src/features/shared/interrupted.ts';
 
 test('what a restore has left is one line each, with the command that removes it', () => {
@@ -55,8 +55,8 @@ describe('units', () => {
 
   test('an age is told by the clock given, also when that is behind', () => {
     const now = new Date('2026-11-21T10:00:00Z');
-    expect(formatAge('2026-11-21T06:55:00.000Z', now)).toBe('3 h 5 min ago');
-    expect(formatAge('2026-11-21T10:01:00.000Z', now)).toBe('1 min ahead of this clock');
+    expect(formatTimeAgo('2026-11-21T06:55:00.000Z', now)).toBe('3 h 5 min ago');
+    expect(formatTimeAgo('2026-11-21T10:01:00.000Z', now)).toBe('1 min ahead of this clock');
   });
 
   test('a table aligns its columns and leaves no blanks at the end of a line', () => {
@@ -79,7 +79,7 @@ describe('progress', () => {
   test('writes a line at the start, at the end, and now and then between', () => {
     const lines: string[] = [];
     let now = 0;
-    const view = createPlainProgress(
+    const view = createLineBasedProgressView(
       (line) => lines.push(line),
       ['app', 'participant'],
       () => now,

@@ -7,8 +7,8 @@ import { NetworkPlan } from '../../../src/core/restore/network-plan.ts';
 import { Run } from '../../../src/core/sets/run.ts';
 import { type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
 import { chooseVerifiedStates } from '../../../src/features/restore/plan/network/verified-states.ts';
-import { listConfiguredParts, listInvariants } from '../../../src/features/restore/plan/parts.ts';
-import { surveyParts } from '../../../src/features/restore/plan/survey-parts.ts';
+import { listConfiguredDatabasesWithInvariants, listInvariants } from '../../../src/features/restore/plan/parts.ts';
+import { readSetsAndPositionsOfAffectedParts } from '../../../src/features/restore/plan/survey-parts.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
@@ -71,12 +71,16 @@ nodes:\n  - { name: bank, protocol: canton, components: { ${ROLES.map(own).join(
   test('and takes older sets instead of those that cannot be read, unless the whole vault cannot', async () => {
     const ctx = await loadTestContext({ cwd: folder, env: {}, clock: { now: () => new Date('2026-11-02T00:00:00Z') } });
     const vault = createFolderVault(join(folder, 'vault'));
-    const configured = listConfiguredParts(ctx);
+    const configured = listConfiguredDatabasesWithInvariants(ctx);
     const laws = listInvariants(configured);
     const publicKeys = [await readFile(join(folder, 'own.pem'), 'utf8')];
     const prove = { vault, publicKeys, lookupProtocol: getProtocol };
     const lost = new Set(configured.map(({ id }) => id));
-    const found = await surveyParts(ctx, configured, lost, { ...prove, accept: [], now: ctx.clock.now() });
+    const found = await readSetsAndPositionsOfAffectedParts(ctx, configured, lost, {
+      ...prove,
+      accept: [],
+      now: ctx.clock.now(),
+    });
     const chosen = async (isUnreadable: (key: string) => boolean) => {
       const read: Vault['read'] = async function* (key, range) {
         if (isUnreadable(key)) throw new VaultUnavailable(`${key} is archived`, 'Bring it back.');

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { type OpenRegistry, openRegistry } from '../../../src/features/members/registry.ts';
-import { createDeliveryRound } from '../../../src/features/serve/delivery.ts';
+import { type OpenRegistry, openOrInitializeMemberRegistry } from '../../../src/features/members/registry.ts';
+import { createMemberDeliveryAndCheckJob } from '../../../src/features/serve/delivery.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
 import type { MemberStatus } from '../../../src/vault/members/status.ts';
 import { type ChainCli, startChainCli } from '../../support/chain/cli.ts';
@@ -32,8 +32,8 @@ async function turnsHere(among: (registry: OpenRegistry) => OpenRegistry = (regi
   const loaded = await loadTestContext({ cwd: world.cwd, env: {}, clock: { now: () => now } });
   const ctx: Context = { ...loaded, report: ({ message }) => void notes.push(message) };
   const alarms = { raise: async (...[name, about]: unknown[]) => raised.push([name, about]), clear: async () => {} };
-  const open = async () => among(await openRegistry(ctx));
-  return { turns: createDeliveryRound({ open, ctx, alarms: alarms as never }), notes, raised };
+  const open = async () => among(await openOrInitializeMemberRegistry(ctx));
+  return { turns: createMemberDeliveryAndCheckJob({ open, ctx, alarms: alarms as never }), notes, raised };
 }
 
 test('serve delivers what it has sealed, tells who is suspended, and serves the others all the same', async () => {

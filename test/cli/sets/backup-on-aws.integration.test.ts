@@ -3,8 +3,11 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { Config } from '../../../src/config/schema.ts';
 import { Run } from '../../../src/core/sets/run.ts';
-import { lookUpError } from '../../../src/features/backup/aws/error-docs.ts';
-import { openAllExecutions, openNodeExecutions } from '../../../src/features/backup/open-executions.ts';
+import { readErrorKindAndRemedy } from '../../../src/features/backup/aws/error-docs.ts';
+import {
+  openExecutionsClientForNode,
+  openExecutionsClientsForNodes,
+} from '../../../src/features/backup/open-executions.ts';
 import type { TerminationSignal } from '../../../src/features/shared/interrupted.ts';
 import type { FakeExecution } from '../../fakes/aws/step-functions.ts';
 import { runCli } from '../../support/cli/cli.ts';
@@ -166,7 +169,7 @@ test('a node of a further group has a state machine of its own, and any of them 
     nodes: [node('here', '0a1b2c3d'), node('there', '1a1b2c3d')],
   });
   const started = async (name: string) => {
-    const executions = await openNodeExecutions(config, name);
+    const executions = await openExecutionsClientForNode(config, name);
     return executions.start(`x-${name}`, {}).then(
       (id) => id,
       (error: Error) => error.message,
@@ -175,8 +178,8 @@ test('a node of a further group has a state machine of its own, and any of them 
   expect(await started('here')).toContain(':execution:ledgerhold-toy-net_Backup:x-here');
   // The fake knows the first machine alone, and says so of the other.
   expect(await started('there')).toContain('ledgerhold-toy-net_Group2_Backup');
-  expect(await openAllExecutions(config, ['here', 'there'])).toHaveLength(2);
-  expect(await openAllExecutions(config, ['there'])).toHaveLength(1);
+  expect(await openExecutionsClientsForNodes(config, ['here', 'there'])).toHaveLength(2);
+  expect(await openExecutionsClientsForNodes(config, ['there'])).toHaveLength(1);
 });
 
 describe('status of a node that is deployed', () => {
@@ -248,6 +251,9 @@ describe('status of a node that is deployed', () => {
 });
 
 test('the page of errors gives kind and remedy by name', async () => {
-  expect(await lookUpError('StaleSet')).toEqual({ kind: 'violation', remedy: expect.stringMatching(/^[A-Z].*\.$/) });
-  expect(await lookUpError('SomethingElse')).toEqual({ kind: 'external' });
+  expect(await readErrorKindAndRemedy('StaleSet')).toEqual({
+    kind: 'violation',
+    remedy: expect.stringMatching(/^[A-Z].*\.$/),
+  });
+  expect(await readErrorKindAndRemedy('SomethingElse')).toEqual({ kind: 'external' });
 });

@@ -16,7 +16,7 @@ import { CreateKeyCommand, KMSClient } from '@aws-sdk/client-kms';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { RestorePlan } from '../../../src/core/restore/plan.ts';
 import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { describeWithEmulator, findEmulatorBin } from '../../support/emulators/emulator.ts';
 import { type Moto, startMoto } from '../../support/emulators/moto.ts';
@@ -96,7 +96,7 @@ nodes:
       await ec2.send(new AttachVolumeCommand({ VolumeId, InstanceId: instance?.InstanceId, Device }));
       Object.assign(volumes, { [component]: VolumeId });
     }
-    await createKeyFile(join(folder, 'signing-key.pem'));
+    await generateSigningKeyFile(join(folder, 'signing-key.pem'));
     await configure();
   });
   afterAll(async () => {

@@ -3,8 +3,8 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { createHolderId } from '../../../src/local/holder.ts';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { createLeaseHolderId } from '../../../src/local/holder.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';
 
@@ -22,7 +22,7 @@ describe('a node that a backup has stopped', () => {
       asked += 1;
       response.writeHead(404).end();
     });
-    await createKeyFile(join(cwd, 'signing-key.pem'));
+    await generateSigningKeyFile(join(cwd, 'signing-key.pem'));
     await writeFile(
       join(cwd, 'ledgerhold.yaml'),
       `network: acme
@@ -52,7 +52,7 @@ nodes:
   }
 
   test('is not asked by a second backup or by `doctor`, which say who has stopped it', async () => {
-    await note(createHolderId());
+    await note(createLeaseHolderId());
     expect((await cli('backup', '--json')).json()).toMatchObject({ code: 'HALTED_ELSEWHERE' });
     const { stdout } = await cli('doctor');
     expect(stdout).toContain('another run has stopped replica at 2026-11-21T07:00:00.000Z');
@@ -62,7 +62,7 @@ nodes:
 
   test('and whose backup was killed is not waited for in `status`', async () => {
     // As after a restart of the machine.
-    await note(createHolderId().replace(/\/[^/]*/, '/earlier-boot'));
+    await note(createLeaseHolderId().replace(/\/[^/]*/, '/earlier-boot'));
     const { stdout } = await cli('status');
     expect(stdout).toContain('was killed before it had started it again. Run `ledgerhold doctor`');
     expect(stdout).not.toContain('Wait for it');

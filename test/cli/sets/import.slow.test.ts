@@ -4,7 +4,7 @@ import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, utimesSync, writ
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { serve } from '../../support/loopback.ts';
 import { buildIdentitiesDump } from '../../support/sets/identities.ts';
@@ -19,7 +19,7 @@ described(`import of recorded dumps${fixtures === undefined ? ' (LEDGERHOLD_FIXT
   let cwd = '';
   beforeEach(async () => {
     cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-import-'));
-    await createKeyFile(join(cwd, 'signing-key.pem'));
+    await generateSigningKeyFile(join(cwd, 'signing-key.pem'));
     cpSync(join(fixtures ?? '', 'canton'), cwd, { recursive: true });
     const component = (role: string) => `      ${role}: { postgres: { url: { env: DATABASE_${role} } } }`;
     writeFileSync(

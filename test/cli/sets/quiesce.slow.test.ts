@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { databaseCalls } from '../../fakes/snapshots/databases.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
 import { holdStatus } from '../../fakes/snapshots/world.ts';
@@ -87,7 +87,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
   beforeAll(async () => {
     server = await startThrowawayPostgres();
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-quiesce-'));
-    await createKeyFile(join(cwd, 'signing-key.pem'));
+    await generateSigningKeyFile(join(cwd, 'signing-key.pem'));
     const admin = await connectPostgres(server.url('postgres'));
     for (const component of COMPONENTS) {
       await admin.query(`CREATE DATABASE ${component}`);

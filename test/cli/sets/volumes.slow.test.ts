@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { RestorePlan } from '../../../src/core/restore/plan.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
@@ -44,7 +44,7 @@ describeWithPostgres('a database on a persistent volume', () => {
     await mkdir(inCluster('claims'), { recursive: true });
     await mkdir(inCluster('snapshots'));
     await symlink(server.socketDir, inCluster('claims/pg-data'));
-    await createKeyFile(join(folder, 'signing-key.pem'));
+    await generateSigningKeyFile(join(folder, 'signing-key.pem'));
     const kubectl = resolve('test/io/volumes/kubectl.mjs');
     await writeFile(join(folder, 'kubectl'), `#!/bin/sh\nexec '${process.execPath}' '${kubectl}' "$@"\n`, {
       mode: 0o755,

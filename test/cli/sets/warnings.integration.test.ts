@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { listNodeWarnings } from '../../../src/features/backup/warnings.ts';
+import { listNodeConfigRisks } from '../../../src/features/backup/warnings.ts';
 import type { CheckContext } from '../../../src/features/doctor/check.ts';
 import { ledgerChecks } from '../../../src/features/doctor/ledgers.ts';
 import type { LoadedConfig } from '../../../src/features/shared/config.ts';
@@ -21,7 +21,7 @@ describe('a vault on the node’s own host', () => {
   const folder = loaded({ vault: { folder: '/tmp' } });
   const own = ['192.0.2.7', '2001:db8::7'];
   const warned = async (host: string, config = folder) =>
-    (await listNodeWarnings(config, nodeAt(host), own)).length === 1;
+    (await listNodeConfigRisks(config, nodeAt(host), own)).length === 1;
 
   test('is warned of where the database is at an address of this machine, whichever', async () => {
     for (const host of ['localhost', '127.0.0.1', '192.0.2.7', '[2001:db8::7]']) expect(await warned(host)).toBe(true);
@@ -77,7 +77,7 @@ describe('a database on a volume is warned of', () => {
   const warned = (...others: object[]) => {
     const node = nodeOn('node-1', 'data-1');
     const prepared = { ...nodeAt('192.0.2.8'), node } as unknown as PreparedNode;
-    return listNodeWarnings(loaded({ vault: { folder: '/tmp' }, nodes: [node, ...others] }), prepared, []);
+    return listNodeConfigRisks(loaded({ vault: { folder: '/tmp' }, nodes: [node, ...others] }), prepared, []);
   };
   const noCopy = expect.stringMatching(/^the vault has no data of participant/);
 

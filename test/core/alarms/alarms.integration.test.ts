@@ -14,7 +14,7 @@ import {
   type AlarmName,
   awsAlarms,
   countNodeAlarms,
-  getAwsRule,
+  getCloudWatchAlarmRule,
   getRunbookPath,
 } from '../../../src/core/alarms/alarms.ts';
 
@@ -69,14 +69,14 @@ test('the page of alarms is made of their table; if not: node scripts/document-a
 
 describe('an alarm on AWS', () => {
   test.each(awsAlarms)('%s is evaluated within the limits of CloudWatch', (name) => {
-    const { periodSeconds, periods } = getAwsRule(name);
+    const { periodSeconds, periods } = getCloudWatchAlarmRule(name);
     expect([10, 20, 30].includes(periodSeconds) || periodSeconds % 60 === 0).toBe(true);
     // A day in all, or seven if a period has an hour or more.
     expect(periods * periodSeconds).toBeLessThanOrEqual(periodSeconds >= 3600 ? 604_800 : 86_400);
   });
 
   test.each(awsAlarms)('%s is raised when what it watches is not there, or another one is', (name) => {
-    const { metric, missing, absenceReportedBy, periods, periodSeconds, breaches, each } = getAwsRule(name);
+    const { metric, missing, absenceReportedBy, periods, periodSeconds, breaches, each } = getCloudWatchAlarmRule(name);
     if (metric.namespace !== 'Ledgerhold' && breaches === 'below') {
       // Successes are counted: none is what must be told, and one late run is none in its hour.
       expect([missing, periods > 1]).toEqual(['breaching', true]);
@@ -89,7 +89,7 @@ describe('an alarm on AWS', () => {
       expect(periods * periodSeconds).toBeGreaterThan(2 * (each === 'members' ? 3600 : 300));
     } else {
       expect(missing).toBe('ignore');
-      expect(getAwsRule(absenceReportedBy).missing).toBe('breaching');
+      expect(getCloudWatchAlarmRule(absenceReportedBy).missing).toBe('breaching');
     }
   });
 

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { parseAllowedMachine } from '../../../src/core/allowed-asl.ts';
 import { countPolls, estimateMonthlyCost, type Load, type NodeLoad } from '../../../src/core/cost/cost.ts';
 import { getRegionPrices, PRICES, Prices } from '../../../src/core/cost/prices.ts';
-import { type BackupShape, countVaultRequests, listBackupStates } from '../../../src/core/cost/run-calls.ts';
+import { type BackupShape, countVaultRequests, listStatesEnteredByBackup } from '../../../src/core/cost/run-calls.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import type { LocalCaptures } from '../../../src/features/backup/capture/captures.ts';
 import { createBackupRuntime } from '../../../src/features/backup/runtime/backup.ts';
@@ -79,7 +79,7 @@ async function counted(extra: number, polls: number) {
 const KEYS = generateKeys();
 
 function callsByStep(shape: BackupShape): Record<string, number> {
-  const called = listBackupStates(definition, shape).flatMap((state) =>
+  const called = listStatesEnteredByBackup(definition, shape).flatMap((state) =>
     state.Type === 'Task' ? [state.Resource] : [],
   );
   const byResource = Object.groupBy(called, (resource) => resource.replace(/^\$\{(\w+)\}$/, '$1'));
@@ -127,7 +127,8 @@ describe('a month', () => {
     const { orchestration, lines } = estimateMonthlyCost({ backup: definition }, load(three), prices);
     expect(orchestration).toBeLessThan(1);
     expect(orchestration).toBeGreaterThan(0.1);
-    const transitions = 180 * listBackupStates(definition, { waves: [1, 1, 1], polls: countPolls(600) }).length;
+    const transitions =
+      180 * listStatesEnteredByBackup(definition, { waves: [1, 1, 1], polls: countPolls(600) }).length;
     expect(lines[0]).toMatchObject({ what: 'Step Functions', dollars: (transitions / 1000) * 0.025 });
   });
 

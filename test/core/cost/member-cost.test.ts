@@ -3,8 +3,8 @@ import { run as deliverMember } from '../../../lambdas/deliver-member/run.ts';
 import { run as listMembers } from '../../../lambdas/list-members/run.ts';
 import {
   countDeliveryReceipts,
-  countDeliveryRequests,
   countDeliveryTransitions,
+  countDeliveryVaultRequests,
   type DeliveryVolume,
   POLL_REQUESTS,
 } from '../../../src/core/cost/member-calls.ts';
@@ -84,7 +84,7 @@ describe('what is counted of a delivery', () => {
       const { turn, look } = await counted(manifests, files, before);
       const objects = manifests * (2 * files + 3);
       const records = manifests * files;
-      const expected = countDeliveryRequests({ manifests, records, files: records, objects, bytes: 0 });
+      const expected = countDeliveryVaultRequests({ manifests, records, files: records, objects, bytes: 0 });
       // A copy within S3 asks for each file's size first, which is no call of the vault's here.
       const reads = turn.reads + manifests * files;
       expect(Math.abs(reads - expected.reads)).toBeLessThanOrEqual(2);
@@ -96,7 +96,7 @@ describe('what is counted of a delivery', () => {
 
   test('are those of a turn for a member that takes no chain files, of which no size is asked', async () => {
     const { turn } = await counted(3, 5, 1, false);
-    const expected = countDeliveryRequests({ manifests: 3, records: 15, files: 0, objects: 24, bytes: 0 });
+    const expected = countDeliveryVaultRequests({ manifests: 3, records: 15, files: 0, objects: 24, bytes: 0 });
     expect(Math.abs(turn.reads - expected.reads)).toBeLessThanOrEqual(2);
     expect(Math.abs(turn.writes - expected.writes)).toBeLessThanOrEqual(2);
   });

@@ -1,16 +1,21 @@
 import { describe, expect, test } from '@jest/globals';
 import type { AllowedMachine } from '../../../src/core/allowed-asl.ts';
 import { countPolls } from '../../../src/core/cost/cost.ts';
-import { listBackupStates, type RunScenario, walkStates } from '../../../src/core/cost/run-calls.ts';
+import {
+  listStatesEnteredByBackup,
+  type RunScenario,
+  simulateEnteredStates,
+} from '../../../src/core/cost/run-calls.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 const backup = loadBuiltWorkflow('backup');
-const transitions = (waves: readonly number[], polls: number) => listBackupStates(backup, { waves, polls }).length;
+const transitions = (waves: readonly number[], polls: number) =>
+  listStatesEnteredByBackup(backup, { waves, polls }).length;
 
 /** Events in an execution's history: 2 for itself and for each item, 5 for a Lambda's call, 4 for a Map, 2 for another state. */
 function eventsOf(definition: AllowedMachine, items: number, course: RunScenario): number {
   const each = { Task: 5, Map: 4, Choice: 2, Wait: 2, Succeed: 2, Fail: 2 };
-  return [...walkStates(definition, course)].reduce((sum, { Type }) => sum + each[Type], 2 + 2 * items);
+  return [...simulateEnteredStates(definition, course)].reduce((sum, { Type }) => sum + each[Type], 2 + 2 * items);
 }
 
 describe('the transitions of a backup', () => {
@@ -53,6 +58,6 @@ describe('the transitions of a backup', () => {
       countItems: () => 1,
       matchesRule: ({ Variable }) => Variable !== '$.pollCapture.ended',
     };
-    expect(() => [...walkStates(backup, endless)]).toThrow(RangeError);
+    expect(() => [...simulateEnteredStates(backup, endless)]).toThrow(RangeError);
   });
 });

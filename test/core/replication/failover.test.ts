@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import {
   assessFailover,
+  type PostFailoverComponent,
   type StandbyState,
-  type Successor,
   sortSourcesFirst,
 } from '../../../src/core/replication/failover.ts';
 import type { Counter } from '../../../src/core/sets/positions.ts';
@@ -17,7 +17,12 @@ const STANDBY: StandbyState = {
   waitsFor: '',
 };
 
-function successor(role: string, name: string, value: number, standby: Partial<StandbyState> = {}): Successor {
+function successor(
+  role: string,
+  name: string,
+  value: number,
+  standby: Partial<StandbyState> = {},
+): PostFailoverComponent {
   const counter: Counter = { name, scope: 'sync::1', value: String(value), unit: 'microseconds', source: 'test' };
   const reading = { status: 'known' as const, role, identity: null, counters: [counter] };
   return { id: `n/${role}`, node: 'n', role, at: 0, reading, standby: { ...STANDBY, ...standby } };

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import {
-  detectReplication,
+  detectReplicationMode,
   listReplicationConcerns,
   type Mode,
   type Primary,
@@ -20,7 +20,14 @@ const primary = (given: Partial<Primary>): Primary => ({
 
 function part(role: string, given: Partial<Primary>, declared?: Mode): Replicated {
   const said = primary({ server: role, ...given });
-  return { id: `n/${role}`, role, server: said.server, declared, laws: canton.laws, found: detectReplication(said) };
+  return {
+    id: `n/${role}`,
+    role,
+    server: said.server,
+    declared,
+    laws: canton.laws,
+    found: detectReplicationMode(said),
+  };
 }
 
 const told = (one: Replicated, others: readonly Replicated[] = []) =>

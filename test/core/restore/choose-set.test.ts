@@ -1,6 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { type Candidate, type ChooseSetOptions, chooseSet, NoSafeSet } from '../../../src/core/restore/choose-set.ts';
+import {
+  type Candidate,
+  type ChooseSetOptions,
+  chooseSetToRestore,
+  NoSafeSet,
+} from '../../../src/core/restore/choose-set.ts';
 
 const NOW = new Date('2026-11-30T00:00:00.000Z');
 const policy = { maxAgeDays: 30, maxAgeReason: 'sequencers are pruned' };
@@ -15,7 +20,7 @@ const set = (seq: number, days: number, more: Partial<Candidate> = {}): Candidat
   ...more,
 });
 const choose = (candidates: Candidate[], wish: Partial<ChooseSetOptions> = {}) =>
-  chooseSet(candidates, { now: NOW, policy, ...wish });
+  chooseSetToRestore(candidates, { now: NOW, policy, ...wish });
 
 describe('without a name', () => {
   test('the newest good set is chosen, and each newer one has its reason', () => {

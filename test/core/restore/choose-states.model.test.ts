@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { chooseStates } from '../../../src/core/restore/choose-states.ts';
+import { chooseConsistentRestoreStates } from '../../../src/core/restore/choose-states.ts';
 import type { Part } from '../../../src/core/restore/fit.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { generateLostNetwork, type LostNetwork } from '../../support/restore/lost-networks.ts';
@@ -9,7 +9,7 @@ test('20,000 lost networks: no plan forks, and every network that can be restore
   const seen = { fits: 0, repair: 0, setBack: 0, undone: 0 };
   for (const seed of listSeeds(20_000)) {
     const network = generateLostNetwork(seed);
-    const { fits, decisions } = chooseStates(network.parts, canton.laws, ['app']);
+    const { fits, decisions } = chooseConsistentRestoreStates(network.parts, canton.laws, ['app']);
     const chosen = decisions.map(({ part, choice }) => part.states.findIndex((state) => state.choice === choice));
     const whole = new Set([...network.parts.keys()].filter((index) => chosen[index] !== -1));
     // A part that gets a repair has no state to compare.

@@ -1,5 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
-import { chooseStates, type Decided, listRequiredUnreadParts } from '../../../src/core/restore/choose-states.ts';
+import {
+  chooseConsistentRestoreStates,
+  type Decided,
+  listUnreadPartsNeededForDecision,
+} from '../../../src/core/restore/choose-states.ts';
 import type { Part, State } from '../../../src/core/restore/fit.ts';
 import type { EarlierRestore } from '../../../src/core/restore/timeline.ts';
 import type { Counter } from '../../../src/core/sets/positions.ts';
@@ -24,7 +28,8 @@ function part(id: string, sets: readonly Record<string, number>[], now?: Record<
   const present = now === undefined ? [] : [state(role, NOW, { kind: 'stay' }, now)];
   return { id, node, role, states: [...present, ...stored.toReversed()] };
 }
-const choose = (parts: readonly Part[]) => chooseStates(parts, canton.laws, ['app', 'mediator', 'participant']);
+const choose = (parts: readonly Part[]) =>
+  chooseConsistentRestoreStates(parts, canton.laws, ['app', 'mediator', 'participant']);
 const choices = ({ decisions }: Decided) =>
   Object.fromEntries(
     decisions.map(({ part: { id }, choice }) => [id, choice.kind === 'set' ? choice.set : choice.kind]),
@@ -334,7 +339,7 @@ test('a part that cannot be read is missed, unless what it reads from comes back
   ];
   const missed = (parts: readonly Part[]) => {
     const { decisions } = choose(parts);
-    return listRequiredUnreadParts(
+    return listUnreadPartsNeededForDecision(
       decisions,
       canton.laws,
       new Set(parts.flatMap(({ id, states }) => (states[0]?.against ? id : []))),

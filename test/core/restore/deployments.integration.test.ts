@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { buildDeploymentSteps } from '../../../src/core/restore/deployments.ts';
+import { buildStopAndStartCommands } from '../../../src/core/restore/deployments.ts';
 
 let bin = '';
 beforeEach(() => {
@@ -27,7 +27,7 @@ const ofNode = (commands: readonly { run: string }[]) => commands.filter(({ run 
 describe('compose', () => {
   const environment = { PARTICIPANT_DB_NAME: 'participant-4', MIGRATION_ID: '' };
   const stepsIn = (dir: string) =>
-    buildDeploymentSteps(
+    buildStopAndStartCommands(
       { compose: { dir, postgresService: 'postgres-splice', start: './start.sh -s X -m 4', stop: './stop.sh' } },
       { environment },
     );
@@ -64,14 +64,14 @@ describe('who runs the backups is stopped first and started last', () => {
     ['aws', '# disable the schedule', '# enable the schedule'],
     [undefined, '# end `ledgerhold serve`', '# start `ledgerhold serve`'],
   ] as const)('%j', (backups, first, last) => {
-    const { stop, start } = buildDeploymentSteps(undefined, { backups });
+    const { stop, start } = buildStopAndStartCommands(undefined, { backups });
     expect(stop[0]?.run).toContain(first);
     expect(start.at(-1)?.run).toContain(last);
   });
 });
 
 describe('kubernetes', () => {
-  const { stop, start } = buildDeploymentSteps({
+  const { stop, start } = buildStopAndStartCommands({
     kubernetes: { namespace: 'validator', deployments: ['participant', 'validator-app'] },
   });
   const pods = (...names: string[]) => `echo '${names.map((name) => `pod/${name}`).join('\n')}'`;
@@ -99,7 +99,7 @@ describe('kubernetes', () => {
 });
 
 test('an unknown deployment is described in words that a shell leaves alone', () => {
-  const { kind, stop, start } = buildDeploymentSteps(undefined);
+  const { kind, stop, start } = buildStopAndStartCommands(undefined);
   expect(kind).toBe('other');
   for (const { run } of [...stop, ...start]) expect(run).toMatch(/^# /);
 });

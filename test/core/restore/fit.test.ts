@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { buildLinks, type Part, type State } from '../../../src/core/restore/fit.ts';
+import { buildReaderSourceLinks, type Part, type State } from '../../../src/core/restore/fit.ts';
 import type { Reading } from '../../../src/core/sets/positions.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 
@@ -7,7 +7,7 @@ const snapshot = (set: string, at: number): State => ({ choice: { kind: 'set', s
 
 /** The kind of trouble that each state of the reader has with the source's first state. */
 function listTroubles(reader: Part, source: Part): Record<string, string> {
-  const [link] = buildLinks([reader, source], canton.laws);
+  const [link] = buildReaderSourceLinks([reader, source], canton.laws);
   return Object.fromEntries(
     reader.states.map(({ choice }, index) => [
       'set' in choice && choice.set,
@@ -111,7 +111,7 @@ describe('a sequencer that serves from 200', () => {
   });
 
   test('leaves them to a second sequencer that survives with their events', () => {
-    const [link] = buildLinks(
+    const [link] = buildReaderSourceLinks(
       [participant(dumps), pruned, sequencer([now], { id: 'other/sequencer', node: 'other' })],
       canton.laws,
     );

@@ -1,6 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
-import { computeServerDelays, expandToSharedServers } from '../../../src/core/restore/logged-servers.ts';
-import { buildServerSteps } from '../../../src/core/restore/server-steps.ts';
+import {
+  computeRestorePointOffsetsByServer,
+  expandToReadersAndSharedServers,
+} from '../../../src/core/restore/logged-servers.ts';
+import { buildPgBackRestRestoreSteps } from '../../../src/core/restore/server-steps.ts';
 import { createSeededRandom } from '../../support/numbers.ts';
 
 const PAIRS = [
@@ -13,14 +16,14 @@ const IDS = ['app', 'participant', 'mediator', 'sequencer'];
 describe('servers that come back by their logs', () => {
   test('go to one time each, a source’s server later than that of a reader', () => {
     const alone = new Map(IDS.map((id) => [id, id]));
-    expect([...computeServerDelays(alone, PAIRS, 60)]).toEqual([
+    expect([...computeRestorePointOffsetsByServer(alone, PAIRS, 60)]).toEqual([
       ['app', 0],
       ['participant', 60_000],
       ['mediator', 60_000],
       ['sequencer', 120_000],
     ]);
     const together = new Map(IDS.map((id) => [id, id === 'sequencer' ? 'b' : 'a']));
-    expect([...computeServerDelays(together, PAIRS, 60)]).toEqual([
+    expect([...computeRestorePointOffsetsByServer(together, PAIRS, 60)]).toEqual([
       ['a', 0],
       ['b', 60_000],
     ]);
@@ -38,12 +41,12 @@ describe('servers that come back by their logs', () => {
       const isCircle = across.some(([a]) => reached(a).includes(a));
       if (isCircle) {
         refused += 1;
-        expect(() => computeServerDelays(serverOf, PAIRS, 1)).toThrow(
+        expect(() => computeRestorePointOffsetsByServer(serverOf, PAIRS, 1)).toThrow(
           expect.objectContaining({ name: 'ServersCrossed' }),
         );
         continue;
       }
-      const delays = computeServerDelays(serverOf, PAIRS, 1);
+      const delays = computeRestorePointOffsetsByServer(serverOf, PAIRS, 1);
       for (const [reader = '', source = ''] of across) {
         expect(delays.get(source)).toBeGreaterThanOrEqual((delays.get(reader) ?? Number.NaN) + 1000);
       }
@@ -55,7 +58,7 @@ describe('servers that come back by their logs', () => {
     const readers = (lost: ReadonlySet<string>) =>
       new Set([...lost, ...PAIRS.filter(([, source]) => lost.has(source)).map(([reader]) => reader)]);
     const serverOf = new Map(IDS.map((id) => [id, ['mediator', 'participant'].includes(id) ? 'shared' : id]));
-    expect([...expandToSharedServers(new Set(['mediator']), serverOf, readers)].toSorted()).toEqual([
+    expect([...expandToReadersAndSharedServers(new Set(['mediator']), serverOf, readers)].toSorted()).toEqual([
       'app',
       'mediator',
       'participant',
@@ -70,7 +73,7 @@ describe('servers that come back by their logs', () => {
       parts: ['sync/sequencer'],
       at: 1_798_070_963_000,
     };
-    const run = buildServerSteps(server).restore[1]?.run;
+    const run = buildPgBackRestRestoreSteps(server).restore[1]?.run;
     const folder = '/var/lib/postgresql/15/main-20261224t000923z';
     expect(run).toContain(`mkdir -p -m 700 ${folder} && pgbackrest --stanza=main --pg1-path=${folder} --type=time`);
     expect(run).toContain(`--target='2026-12-24 00:09:23+00' --target-action=promote --target-timeline=current`);

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { listAffectedParts } from '../../../src/core/restore/network-plan.ts';
-import { computeWaitProgress } from '../../../src/core/restore/waits.ts';
+import { listAffectedPartsReadersFirst } from '../../../src/core/restore/network-plan.ts';
+import { computeCatchUpProgress } from '../../../src/core/restore/waits.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 
 const parts = ['sync/mediator', 'sync/sequencer', 'bank/app', 'bank/participant', 'shop/participant'].map((id) => {
@@ -14,7 +14,7 @@ test.each([
   ['sync/mediator', ['sync/mediator', 'sync/sequencer']],
   ['sync/sequencer', ['sync/mediator', 'bank/app', 'shop/participant', 'bank/participant', 'sync/sequencer']],
 ])('after the loss of %s, these count, readers first', (lost, expected) => {
-  const found = listAffectedParts(parts, canton.laws, new Set([lost]));
+  const found = listAffectedPartsReadersFirst(parts, canton.laws, new Set([lost]));
   expect(found.toSorted()).toEqual(expected.toSorted());
   for (const [reader, source] of [
     ['bank/app', 'bank/participant'],
@@ -29,7 +29,7 @@ test.each([
 
 test('a wait is over when the component has passed the stop by more than the tolerance', () => {
   const reached = ['1060000000', '1060000001'].map((value) => ({ source: 'sync', value }));
-  expect(computeWaitProgress(reached, { stoppedBy: 1_000_000, seconds: 60 }).map(({ isOver }) => isOver)).toEqual([
+  expect(computeCatchUpProgress(reached, { stoppedBy: 1_000_000, seconds: 60 }).map(({ isOver }) => isOver)).toEqual([
     false,
     true,
   ]);

@@ -2,10 +2,10 @@ import { createHash } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { Instant, Sha256 } from '../../../src/core/names.ts';
-import { buildDeploymentSteps } from '../../../src/core/restore/deployments.ts';
+import { buildStopAndStartCommands } from '../../../src/core/restore/deployments.ts';
 import {
   buildRestoredInstanceName,
-  buildStagingNames,
+  buildStagingAndOldDatabaseNames,
   NoTarget,
   PartialRestore,
   type PlanInput,
@@ -68,7 +68,7 @@ const input: PlanInput = {
     'validator-app': { server: 'db:5432', database: 'validator' },
     participant: { server: 'db:5432', database: 'participant-4' },
   },
-  deployment: buildDeploymentSteps(undefined),
+  deployment: buildStopAndStartCommands(undefined),
   protocol: splice,
 };
 
@@ -126,7 +126,7 @@ describe('names beside a database', () => {
   });
 
   test('that fit are plain', () => {
-    const names = buildStagingNames('validator', { node: 'validator-1', seq: 42 }, digest);
+    const names = buildStagingAndOldDatabaseNames('validator', { node: 'validator-1', seq: 42 }, digest);
     expect(names).toEqual({ beside: 'validator_validator-1-42', keptAs: 'validator_before_validator-1-42' });
   });
 
@@ -134,11 +134,11 @@ describe('names beside a database', () => {
     const database = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 63 });
     fc.assert(
       fc.property(database, database, (one, other) => {
-        const names = buildStagingNames(one, set, digest);
-        expect(names).toEqual(buildStagingNames(one, set, digest));
+        const names = buildStagingAndOldDatabaseNames(one, set, digest);
+        expect(names).toEqual(buildStagingAndOldDatabaseNames(one, set, digest));
         expect(Math.max(size(names.beside), size(names.keptAs))).toBeLessThanOrEqual(63);
         expect(names.beside).not.toContain('\uFFFD');
-        const others = buildStagingNames(other, set, digest);
+        const others = buildStagingAndOldDatabaseNames(other, set, digest);
         const all = [names.beside, names.keptAs, others.beside, others.keptAs];
         expect(new Set(all).size).toBe(one === other ? 2 : 4);
       }),

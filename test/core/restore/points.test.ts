@@ -1,18 +1,18 @@
 import { describe, expect, test } from '@jest/globals';
-import { chooseStates } from '../../../src/core/restore/choose-states.ts';
+import { chooseConsistentRestoreStates } from '../../../src/core/restore/choose-states.ts';
 import type { Part, State } from '../../../src/core/restore/fit.ts';
 import {
-  addPointStates,
+  addPointInTimeStates,
   assertClockMatchesRds,
   assertClockSkewWithinMargin,
+  type ComponentLogWindow,
   chooseRestorePoints,
-  createRoleDelayLookup,
-  type Logged,
+  createRestorePointOffsetLookup,
 } from '../../../src/core/restore/points.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { createSeededRandom } from '../../support/numbers.ts';
 
-const logged = (id: string, role: string, from: number, to: number): Logged => ({
+const logged = (id: string, role: string, from: number, to: number): ComponentLogWindow => ({
   id,
   role,
   source: `db-${role}`,
@@ -21,7 +21,7 @@ const logged = (id: string, role: string, from: number, to: number): Logged => (
 
 describe('points in time', () => {
   test('are later for a source than for its readers', () => {
-    const delayOf = createRoleDelayLookup(canton.laws, 60);
+    const delayOf = createRestorePointOffsetLookup(canton.laws, 60);
     const roles = ['app', 'participant', 'mediator', 'cantonbft', 'sequencer', 'another'];
     expect(roles.map(delayOf)).toEqual([0, 60_000, 60_000, 60_000, 120_000, 0]);
   });
@@ -29,9 +29,9 @@ describe('points in time', () => {
   test('are the latest that all logs allow, or the named ones within all logs', () => {
     const all = [logged('a', 'app', 0, 1000), logged('s', 'sequencer', 500, 1000)];
     const at = (time: number | 'latest') =>
-      [...chooseRestorePoints(time, all, ({ role }) => createRoleDelayLookup(canton.laws, 60)(role)).values()].map(
-        (point) => point.at,
-      );
+      [
+        ...chooseRestorePoints(time, all, ({ role }) => createRestorePointOffsetLookup(canton.laws, 60)(role)).values(),
+      ].map((point) => point.at);
     expect(at('latest')).toEqual([879_000, 999_000]);
     expect(at(380_000)).toEqual([380_000, 500_000]);
     for (const outside of [379_000, 880_000]) {
@@ -49,16 +49,16 @@ describe('points in time', () => {
   });
 
   test('lie in no gap of any log', () => {
-    const withSpans = (id: string, role: string, ...spans: (readonly [number, number])[]): Logged => {
+    const withSpans = (id: string, role: string, ...spans: (readonly [number, number])[]): ComponentLogWindow => {
       const log = logged(id, role, spans[0]?.[0] ?? 0, spans.at(-1)?.[1] ?? 0);
       const seconds = spans.map(([from, to]) => ({ from: from * 1000, to: to * 1000 }));
       return { ...log, window: { ...log.window, spans: seconds } };
     };
     const all = [withSpans('a', 'app', [0, 100], [200, 700]), withSpans('s', 'sequencer', [0, 600], [900, 1000])];
     const at = (time: number | 'latest') =>
-      [...chooseRestorePoints(time, all, ({ role }) => createRoleDelayLookup(canton.laws, 60)(role)).values()].map(
-        (point) => point.at,
-      );
+      [
+        ...chooseRestorePoints(time, all, ({ role }) => createRestorePointOffsetLookup(canton.laws, 60)(role)).values(),
+      ].map((point) => point.at);
     expect(at('latest')).toEqual([479_000, 599_000]);
     expect(at(50_000)).toEqual([50_000, 170_000]);
     expect(() => at(150_000)).toThrow(
@@ -102,7 +102,7 @@ describe('points in time', () => {
     const random = createSeededRandom(17);
     const roles = ['app', 'participant', 'mediator', 'sequencer'];
     let byLog = 0;
-    const delayOf = createRoleDelayLookup(canton.laws, 10);
+    const delayOf = createRestorePointOffsetLookup(canton.laws, 10);
     for (let round = 0; round < 2000; round += 1) {
       const now = 1_000_000;
       const point = 400_000 + random.below(500_000);
@@ -118,7 +118,7 @@ describe('points in time', () => {
       const inRds = logs.length === 0 ? [] : chooseRestorePoints(point, logs, ({ role }) => delayOf(role));
       const server = { stanza: 'main', data: '/data', recovery: { repo: 1, backup: 'first', stop: 'time' as const } };
       const points = new Map([...inRds].map(([id, each]) => [id, random.chance(0.5) ? each : { ...each, server }]));
-      const { decisions } = chooseStates(addPointStates(parts, points, point), canton.laws);
+      const { decisions } = chooseConsistentRestoreStates(addPointInTimeStates(parts, points, point), canton.laws);
       const chosen = new Map(
         decisions.flatMap(({ part, choice }) => {
           const state = part.states.find((each) => each.choice === choice);

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { classifySetAge, describeAge, getAgeWarning } from '../../../src/core/restore/set-age.ts';
+import { classifySetAge, describeAgeAndLimit, getAgeWarning } from '../../../src/core/restore/set-age.ts';
 
 const now = new Date('2026-12-01T00:00:00Z');
 const at = (days: number) => new Date(now.getTime() - days * 86_400_000).toISOString();
@@ -27,5 +27,5 @@ test.each([
   [1.5, 1.5, 'it is 36.0 hours old; the limit is 36'],
   [1 / 24, 2 / 1440, 'it is 60.0 minutes old; the limit is 2'],
 ])('an age of %d days against %d is told in the limit’s own unit', (days, limit, text) => {
-  expect(describeAge(days, limit)).toBe(text);
+  expect(describeAgeAndLimit(days, limit)).toBe(text);
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import {
-  getTargetState,
+  decideNextDatabaseRestoreStep,
   type PlannedRestore,
   parseRestoreMark,
   type RestoreMark,
@@ -25,7 +25,7 @@ const another = { plan: 'another' };
 
 /** The oid of each database is `oid of` its name. */
 const stateOf = (comments: Record<string, string | null>, planned: PlannedRestore = mine) =>
-  getTargetState(
+  decideNextDatabaseRestoreStep(
     names,
     planned,
     Object.entries(comments).map(([name, comment]) => ({ name, oid: `oid of ${name}`, comment })),
@@ -101,7 +101,7 @@ describe('marks of a version that named no plan', () => {
 test('a number fits into the longest name that PostgreSQL has', () => {
   const long = { database: 'db', beside: 'é'.repeat(31), keptAs: `${'x'.repeat(61)}_1` };
   const there = [long.beside, long.keptAs].map((name) => ({ name, oid: name, comment: 'taken' }));
-  const state = getTargetState(long, mine, there);
+  const state = decideNextDatabaseRestoreStep(long, mine, there);
   expect(state.names).toMatchObject({ beside: `${'é'.repeat(30)}.2`, keptAs: `${'x'.repeat(61)}.2` });
 });
 

@@ -1,9 +1,14 @@
 import { expect, test } from '@jest/globals';
-import { buildVolumeSteps } from '../../../src/core/restore/volumes.ts';
+import { buildKubernetesVolumeRestoreCommands } from '../../../src/core/restore/volumes.ts';
 
 test('a volume’s old claim is deleted only after its successor and the snapshot were seen', () => {
   const volume = { namespace: 'canton', claim: 'pg-data', snapshot: 'snapshot-1', components: ['participant'] };
-  const steps = buildVolumeSteps({ ...volume, isServer: true, fetch: 'fetch the claim', file: 'claim.json' });
+  const steps = buildKubernetesVolumeRestoreCommands({
+    ...volume,
+    isServer: true,
+    fetch: 'fetch the claim',
+    file: 'claim.json',
+  });
   const commands = steps.map(({ run }) => run).filter((run) => !run.startsWith('#'));
   expect(commands).toEqual([
     'fetch the claim',

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { compareKeys, findKeyHolders } from '../../../src/core/rotation/compare.ts';
+import { findKeyHolders, findKeysMissingFromSet } from '../../../src/core/rotation/compare.ts';
 import { buildKeyNotes, listSetKmsKeys } from '../../../src/core/rotation/node-keys.ts';
 
 const keys = (...names: string[]) => ({ keys: names, kmsKeys: [] });
@@ -10,7 +10,7 @@ test('a set lacks the keys that its node got later, and says nothing of componen
     ['mediator', keys('1220cc')],
   ]);
   const { keyIds = '' } = buildKeyNotes(keys('1220zz', '1220aa'));
-  expect(compareKeys(now, { 'participant.keyIds': keyIds })).toEqual({
+  expect(findKeysMissingFromSet(now, { 'participant.keyIds': keyIds })).toEqual({
     lacking: [{ component: 'participant', key: '1220bb' }],
     unread: ['mediator'],
   });

@@ -8,7 +8,7 @@ import {
   formatMicrosAsSeconds,
   type Invariant,
   type Reading,
-  scopeInvariantsToComponents,
+  restrictInvariantsToDeclaredSources,
   Verdict,
 } from '../../../src/core/sets/positions.ts';
 
@@ -212,7 +212,11 @@ describe('components that name their source', () => {
   const two = [reader(5n, {}, 'reader-1'), source(9n, {}, 'source-1'), source(1n, {}, 'source-2')];
   const among = (reads: string | undefined, readings: readonly ComponentReading[] = two) => {
     const components = readings.map((each) => (each.component === 'reader-1' ? { ...each, reads } : each));
-    return evaluateInvariants({ laws: scopeInvariantsToComponents(components, laws), sameIdentity: [], readings });
+    return evaluateInvariants({
+      laws: restrictInvariantsToDeclaredSources(components, laws),
+      sameIdentity: [],
+      readings,
+    });
   };
 
   test('are compared with that one alone, and a source without a reader is no doubt', () => {

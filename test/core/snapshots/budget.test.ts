@@ -6,7 +6,7 @@ import {
   countMaxSnapshots,
   countSetsAfterDays,
   describeBudgetOverrun,
-  type Keep,
+  type RetentionCounts,
 } from '../../../src/core/snapshots/budget.ts';
 
 const HOUR = 3600;
@@ -20,7 +20,7 @@ const calendar = {
 };
 
 /** By day, the most sets that the real retention has kept until then, with a run at each time that is due. */
-function keptInFact(days: number, everySeconds: number, keep: Keep): number[] {
+function keptInFact(days: number, everySeconds: number, keep: RetentionCounts): number[] {
   const start = Date.UTC(2026, 9, 1);
   const most: number[] = [];
   let sets: RetainableSet[] = [];
@@ -36,7 +36,7 @@ function keptInFact(days: number, everySeconds: number, keep: Keep): number[] {
 }
 
 describe('the number of sets that are kept', () => {
-  const policies: Keep[] = [
+  const policies: RetentionCounts[] = [
     { keepLast: 12, daily: 14, weekly: 2 },
     { keepLast: 12, daily: 7, weekly: 4 },
     { keepLast: 20, daily: 3 },

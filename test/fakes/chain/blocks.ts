@@ -1,7 +1,7 @@
 import { computeBlockHash } from '../../../src/protocols/ethereum/blocks/hash.ts';
 import { getCandidateHashRules } from '../../../src/protocols/ethereum/blocks/hash-rules.ts';
 import { createKeccak256, toHex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
-import { createBlockLayout, readLayout } from '../../../src/protocols/ethereum/blocks/layout.ts';
+import { createEmptyBlockLayout, parseBlockOffsetsIntoLayout } from '../../../src/protocols/ethereum/blocks/layout.ts';
 
 export interface ChainBlock {
   readonly bytes: Uint8Array;
@@ -12,14 +12,14 @@ export interface ChainBlock {
 /** Indexes blocks by the number in their header. */
 export async function indexBlocks(blocks: readonly Uint8Array[]): Promise<ReadonlyMap<number, ChainBlock>> {
   const keccak = await createKeccak256();
-  const layout = createBlockLayout();
+  const layout = createEmptyBlockLayout();
   return new Map(
     blocks.map((bytes) => {
-      readLayout(bytes, 0, bytes.length, layout);
+      parseBlockOffsetsIntoLayout(bytes, 0, bytes.length, layout);
       let kept: string | undefined;
       const hash = () => {
         if (kept !== undefined) return kept;
-        readLayout(bytes, 0, bytes.length, layout);
+        parseBlockOffsetsIntoLayout(bytes, 0, bytes.length, layout);
         const [rule = 'keccak'] = getCandidateHashRules(bytes, layout, 'auto');
         kept = toHex(computeBlockHash(bytes, layout, rule, keccak));
         return kept;

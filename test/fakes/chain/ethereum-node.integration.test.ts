@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { createGuardedHttp } from '../../../src/io/http.ts';
-import { allowOrigins } from '../../../src/io/http-guard.ts';
+import { createOriginAllowlist } from '../../../src/io/http-guard.ts';
 import { buildToyChain, buildToyTransactions, type ToyChain } from '../../support/chain/writer.ts';
 import { captureRejection } from '../../support/said.ts';
 import type { Dialect } from './ethereum-dialects.ts';
@@ -12,7 +12,7 @@ beforeAll(async () => {
 });
 
 async function post(node: EthereumNode, body: unknown, totalMs = 20_000): Promise<{ status: number; body: unknown }> {
-  const http = createGuardedHttp(allowOrigins([node.url]), { totalMs });
+  const http = createGuardedHttp(createOriginAllowlist([node.url]), { totalMs });
   const { status, body: bytes } = await http(node.url, { method: 'POST', body: JSON.stringify(body) });
   return { status, body: status === 200 ? (JSON.parse(bytes.toString()) as unknown) : bytes.toString() };
 }

@@ -18,20 +18,20 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { connectReplica, type Replica } from '../../../src/features/lightning/connect.ts';
 import { WriteRefused } from '../../../src/features/lightning/errors.ts';
-import { computePin, generatePrivateKey } from '../../../src/features/lightning/identity.ts';
-import { encodeBatch, readBatches } from '../../../src/features/lightning/log/batch.ts';
-import { getLogPath, listLogFiles } from '../../../src/features/lightning/log/files.ts';
+import { computePublicKeyPin, generatePrivateKey } from '../../../src/features/lightning/identity.ts';
+import { decodeConsecutiveBatches, encodeBatch } from '../../../src/features/lightning/log/batch.ts';
+import { getLogPath, listNewestSnapshotAndLogs } from '../../../src/features/lightning/log/files.ts';
 import { encodeRecord, RECORD, RECORD_HEADER_BYTES } from '../../../src/features/lightning/log/record.ts';
 import { serializeMessage } from '../../../src/features/lightning/plugin/messages.ts';
-import { performHandshake } from '../../../src/features/lightning/plugin/open-replica.ts';
+import { sendReportAndDrainSpool } from '../../../src/features/lightning/plugin/open-replica.ts';
 import type { Connection } from '../../../src/features/lightning/plugin/persistent-connection.ts';
-import { getSpoolFolder, inspectSpool } from '../../../src/features/lightning/plugin/spool.ts';
+import { getSpoolFolder, readSpoolSummary } from '../../../src/features/lightning/plugin/spool.ts';
 import { Spooling, type SpoolReplica } from '../../../src/features/lightning/plugin/spooling.ts';
 import type { Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
 import type { NodeReport, Write } from '../../../src/features/lightning/ports.ts';
 import type { ReplicaServer } from '../../../src/features/lightning/replica/server.ts';
 import type { RestoreSourceName } from '../../../src/features/lightning/restore/decide.ts';
-import { restoreNewest } from '../../../src/features/lightning/restore/restore.ts';
+import { takeOverAndRestoreNewestDatabase } from '../../../src/features/lightning/restore/restore.ts';
 import { packStatements } from '../../../src/features/lightning/statements.ts';
 import { createSeededRandom, type SeededRandom } from '../../support/numbers.ts';
 import { FlakyProxy } from './bad-line.ts';
@@ -291,7 +291,7 @@ export class FaultSimulation {
   }
 
   #spooled({ home }: Running): number {
-    return inspectSpool(getSpoolFolder(home, 'alice'))?.changes ?? 0;
+    return readSpoolSummary(getSpoolFolder(home, 'alice'))?.changes ?? 0;
   }
 
   /** The replica goes away, and comes back after the fault. Meanwhile the plugin, its worker and the node can end, too. */
@@ -327,7 +327,7 @@ export class FaultSimulation {
     const statements = packStatements(["INSERT INTO invoices (text) VALUES ('never answered')"]);
     const { bytes } = encodeRecord(RECORD.write, this.#alice.node.version + 1, statements);
     appendFileSync(
-      getLogPath(folder, listLogFiles(folder).logs.at(-1) ?? 1),
+      getLogPath(folder, listNewestSnapshotAndLogs(folder).logs.at(-1) ?? 1),
       bytes.subarray(0, this.#random.below(bytes.length)),
     );
   }
@@ -339,7 +339,7 @@ export class FaultSimulation {
     const home = this.#newHome();
     const to = join(home, 'lightningd.sqlite3');
     const restore = (...lost: RestoreSourceName[]) =>
-      restoreNewest({
+      takeOverAndRestoreNewestDatabase({
         connect: (lease = 0) => this.#connect(lease),
         others: [],
         lost,
@@ -411,7 +411,7 @@ export class FaultSimulation {
   #nodeOf(file: string, home: string): Running {
     const lease = this.#lease;
     const policy = this.#maySpool ? { afterMs: 0, maxBytes: 1e9 } : undefined;
-    const place = { folder: getSpoolFolder(home, 'alice'), replica: computePin(this.#replicaKey), policy };
+    const place = { folder: getSpoolFolder(home, 'alice'), replica: computePublicKeyPin(this.#replicaKey), policy };
     const startWorker = (isCompared: boolean): Worker => {
       const spooling = new Spooling(async () => place, isCompared);
       const open = (life: WorkerLifecycle, report: NodeReport) => this.#open(lease, life, spooling, report);
@@ -452,11 +452,11 @@ export class FaultSimulation {
       append: (write) => unlessKilled(append(write)),
       close: () => replica.close(),
     };
-    return performHandshake(greets, spooling, report);
+    return sendReportAndDrainSpool(greets, spooling, report);
   }
 
   #connect(lease: number): Promise<Replica> {
-    const address = { host: '127.0.0.1', port: this.#line.port, pin: computePin(this.#replicaKey) };
+    const address = { host: '127.0.0.1', port: this.#line.port, pin: computePublicKeyPin(this.#replicaKey) };
     return connectReplica({ ...address, key: this.#nodeKey, node: 'alice', lease });
   }
 
@@ -498,7 +498,7 @@ export class FaultSimulation {
   #tearWrite(): void {
     const journals = [0, 1].map((n) => {
       const file = join(this.#replicaFolder, `journal-${n}`);
-      return { file, batches: readBatches(readFileSync(file)).batches };
+      return { file, batches: decodeConsecutiveBatches(readFileSync(file)).batches };
     });
     const [newest] = journals.sort((a, b) => (b.batches[0]?.epoch ?? 0) - (a.batches[0]?.epoch ?? 0));
     const epoch = newest?.batches[0]?.epoch;
@@ -515,7 +515,7 @@ export class FaultSimulation {
 
   #newestLog(): string {
     const folder = join(this.#replicaFolder, 'alice');
-    return getLogPath(folder, listLogFiles(folder).logs.at(-1) ?? 1);
+    return getLogPath(folder, listNewestSnapshotAndLogs(folder).logs.at(-1) ?? 1);
   }
 
   /** Creates a home folder for a new simulated machine. */

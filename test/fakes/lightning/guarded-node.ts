@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connectReplica } from '../../../src/features/lightning/connect.ts';
-import { computePin, generatePrivateKey } from '../../../src/features/lightning/identity.ts';
+import { computePublicKeyPin, generatePrivateKey } from '../../../src/features/lightning/identity.ts';
 import { type PluginSettings, readSettings, writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
 import { ModelNode } from './node.ts';
 import { type PluginProcess, startPlugin } from './plugin-process.ts';
@@ -49,7 +49,7 @@ export class GuardedNode implements AsyncDisposable {
   async startReplica(): Promise<void> {
     const folder = join(this.folder, 'replica');
     this.#replica = await spawnReplica({ folder, key: this.#replicaKey, nodeKey: this.#key, journalSize: 2 ** 20 });
-    const replica = { host: '127.0.0.1', port: this.#replica.port, pin: computePin(this.#replicaKey) };
+    const replica = { host: '127.0.0.1', port: this.#replica.port, pin: computePublicKeyPin(this.#replicaKey) };
     await writeSettings(join(this.folder, 'regtest'), {
       node: 'alice',
       key: this.#key,

@@ -5,7 +5,7 @@ import {
   superviseWorker,
   type Worker,
 } from '../../../src/features/lightning/plugin/supervisor.ts';
-import { runWorker, type WorkerOptions } from '../../../src/features/lightning/plugin/worker.ts';
+import { serveDbWriteRequests, type WorkerOptions } from '../../../src/features/lightning/plugin/worker.ts';
 import type { NodeReport } from '../../../src/features/lightning/ports.ts';
 
 /** Never settles. Stands for work that a killed process would not finish. */
@@ -54,7 +54,7 @@ export function startInProcessWorker({ open, pause, spooling }: InProcessWorkerO
     return target;
   };
   const pauseAlive = async (ms: number) => (isDead ? hangForever() : pause(ms));
-  void runWorker({
+  void serveDbWriteRequests({
     open: openAlive,
     pause: pauseAlive,
     input: heard,

@@ -1,4 +1,4 @@
-import { computePin } from '../../../src/features/lightning/identity.ts';
+import { computePublicKeyPin } from '../../../src/features/lightning/identity.ts';
 import { type ReplicaServer, serveReplica } from '../../../src/features/lightning/replica/server.ts';
 
 export interface SingleNodeReplicaOptions {
@@ -19,7 +19,7 @@ export const startReplica = ({
 }: SingleNodeReplicaOptions): Promise<ReplicaServer> =>
   serveReplica({
     ...options,
-    nodes: new Map([['alice', [computePin(nodeKey)]]]),
+    nodes: new Map([['alice', [computePublicKeyPin(nodeKey)]]]),
     host: '127.0.0.1',
     port: 0,
     compactAt,

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
-import { withSetHold } from '../../../src/features/backup/hold-set.ts';
+import { withSetProtectedFromRetention } from '../../../src/features/backup/hold-set.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
 import { readActiveHolds } from '../../../src/vault/sets/holds.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -12,7 +12,7 @@ const set = { node: 'validator-1', seq: 7 };
 function world(vault: Vault = new MemoryVault()) {
   const warnings: ProgressEvent[] = [];
   const ctx = createTestContext({ cwd: '.', clock: { now: () => now }, events: warnings });
-  const use = <T>(work: () => Promise<T>) => withSetHold(ctx, vault, set, 'drill', work);
+  const use = <T>(work: () => Promise<T>) => withSetProtectedFromRetention(ctx, vault, set, 'drill', work);
   return { vault, warnings, use, held: async () => [...(await readActiveHolds(vault, set.node, now)).keys()] };
 }
 

@@ -6,7 +6,7 @@ import { OrderViolated } from '../../../src/core/sets/positions.ts';
 import { importDumps, NewerSetThere } from '../../../src/features/backup/import/import-dumps.ts';
 import { SetBackupJson, toSetBackupJson } from '../../../src/features/backup/sets/json.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { renderPlainDump } from '../../support/sets/canton-dumps.ts';
@@ -29,7 +29,7 @@ let cwd: string;
 let ctx: Context;
 beforeEach(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-import-'));
-  await createKeyFile(join(cwd, 'signing-key.pem'));
+  await generateSigningKeyFile(join(cwd, 'signing-key.pem'));
   await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);
   ctx = await loadTestContext({ cwd, clock: { now: () => new Date('2026-11-22T08:00:00Z') } });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { evaluateArchive, findVersionProblem } from '../../../src/features/doctor/archives.ts';
+import { evaluateArchive, explainIfPgBackRestTooOld } from '../../../src/features/doctor/archives.ts';
 
 const NOW = 1_798_070_963_000;
 const FILE = '0000000200000000000000';
@@ -48,9 +48,10 @@ describe('doctor, about an archived log', () => {
     [17, '2.53', '2.53.1'],
     [18, '2.54.2', '2.55.0'],
   ])('says that PostgreSQL %d needs a newer pgBackRest than %s', (major, old, needed) => {
-    expect(findVersionProblem(old, major)).toBe(
+    expect(explainIfPgBackRestTooOld(old, major)).toBe(
       `pgBackRest ${old} is too old for PostgreSQL ${major}, which needs ${needed}`,
     );
-    for (const enough of [needed, '2.59.1', '2.100.0']) expect(findVersionProblem(enough, major)).toBeUndefined();
+    for (const enough of [needed, '2.59.1', '2.100.0'])
+      expect(explainIfPgBackRestTooOld(enough, major)).toBeUndefined();
   });
 });

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { readBucketState } from '../../../src/aws/bucket-state.ts';
+import { fetchBucketProtectionSettings } from '../../../src/aws/bucket-state.ts';
 import { createS3Client } from '../../../src/aws/s3/client.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
 import { createBucketCheck } from '../../../src/features/doctor/bucket.ts';
-import { type CheckContext, collectFindings } from '../../../src/features/doctor/check.ts';
+import { type CheckContext, catchErrorAsFinding } from '../../../src/features/doctor/check.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 
 const OURS = '111111111111';
@@ -23,9 +23,9 @@ async function found(text: string) {
   const credentials = { accessKeyId: 'key', secretAccessKey: 'secret' };
   const client = createS3Client({ endpoint: s3.endpoint, region: 'eu-central-1', credentials });
   const check = createBucketCheck(async () => ({ bucket, account }) => {
-    return readBucketState({ client, bucket, ...(account !== undefined && { account }) });
+    return fetchBucketProtectionSettings({ client, bucket, ...(account !== undefined && { account }) });
   });
-  return collectFindings(() => check.run(context));
+  return catchErrorAsFinding(() => check.run(context));
 }
 const told = async (text: string) => (await found(text)).map(({ level, text }) => `${level} ${text}`);
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { comparePositions } from '../../../src/features/doctor/databases.ts';
+import { checkPositionInvariants } from '../../../src/features/doctor/databases.ts';
 import { splice } from '../../../src/protocols/splice/splice.ts';
 
 const PARTICIPANT = `PAR::p::1220${'0'.repeat(64)}`;
@@ -14,7 +14,7 @@ const known = (role: string, name: string, value: string, identity: string | nul
   },
 });
 const check = (ingested: string, end: string) =>
-  comparePositions({ name: 'validator-1', protocol: splice }, [
+  checkPositionInvariants({ name: 'validator-1', protocol: splice }, [
     known('validator-app', 'ingested-offset', ingested),
     known('participant', 'ledger-end', end, PARTICIPANT),
   ]);

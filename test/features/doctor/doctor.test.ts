@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { runDeployDoctor, runDoctor } from '../../../src/features/doctor/doctor.ts';
+import { runDoctor, runPreDeployChecks } from '../../../src/features/doctor/doctor.ts';
 import { DoctorJson, toDoctorJson } from '../../../src/features/doctor/json.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
@@ -25,6 +25,6 @@ test('a failed check becomes a finding with its kind, and the later checks still
 });
 
 test('before a deployment, a config without anything on AWS has only the finding that it is valid', async () => {
-  const report = await runDeployDoctor(await folder.load([SET_NODE]));
+  const report = await runPreDeployChecks(await folder.load([SET_NODE]));
   expect(toDoctorJson(report).findings).toEqual([{ check: 'config', level: 'ok', text: 'ledgerhold.yaml is valid' }]);
 });

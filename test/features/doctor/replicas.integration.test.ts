@@ -7,7 +7,7 @@ import { expect, test } from '@jest/globals';
 import type { CheckContext } from '../../../src/features/doctor/check.ts';
 import { replicasCheck } from '../../../src/features/doctor/replicas.ts';
 import { connectReplica } from '../../../src/features/lightning/connect.ts';
-import { computePin, generatePrivateKey } from '../../../src/features/lightning/identity.ts';
+import { computePublicKeyPin, generatePrivateKey } from '../../../src/features/lightning/identity.ts';
 import { writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
 import { startReplica } from '../../fakes/lightning/replica.ts';
 
@@ -29,7 +29,7 @@ test('doctor fails if the replica of a Lightning node does not answer, or the no
         node: 'alice',
         key: nodeKey,
         lease: 1,
-        replica: { host: '127.0.0.1', port, pin: computePin(key) },
+        replica: { host: '127.0.0.1', port, pin: computePublicKeyPin(key) },
       });
       expect(await findings()).toEqual([]);
       await using lightningd = createServer((socket) => socket.destroy()).listen(join(folder, 'lightning-rpc'));
@@ -40,7 +40,7 @@ test('doctor fails if the replica of a Lightning node does not answer, or the no
       const plugin = await connectReplica({
         host: '127.0.0.1',
         port,
-        pin: computePin(key),
+        pin: computePublicKeyPin(key),
         node: 'alice',
         key: nodeKey,
         lease: 1,

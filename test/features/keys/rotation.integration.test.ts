@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
-import { beginRotation } from '../../../src/features/keys/begin.ts';
+import { backUpAndCheckNewKey } from '../../../src/features/keys/begin.ts';
 import {
   RotationBeginJson,
   RotationStatusJson,
   toRotationBeginJson,
   toRotationStatusJson,
 } from '../../../src/features/keys/json.ts';
-import { readRotationStatus } from '../../../src/features/keys/status.ts';
+import { recheckNewestRotationSet } from '../../../src/features/keys/status.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
 import { startAwsFixture } from '../../support/cli/on-aws.ts';
 import { loadTestContext } from '../../support/context.ts';
@@ -18,11 +18,11 @@ const key = `1220${'5a'.repeat(32)}`;
 test('a key that cannot be read from here blocks the revocation, at the beginning and later', async () => {
   await using deployment = await startAwsFixture();
   const ctx = await loadTestContext({ cwd: deployment.cwd });
-  const before = await readRotationStatus(ctx, {});
+  const before = await recheckNewestRotationSet(ctx, {});
   expect(before).toEqual({ node: 'toy-1', check: undefined });
   assertMatchesSchema(RotationStatusJson, toRotationStatusJson(before));
 
-  const begun = await beginRotation(ctx, {
+  const begun = await backUpAndCheckNewKey(ctx, {
     key,
     runBackup: async ({ slot, reason }) => void (await runToyBackup(deployment.world, slot, { reason })),
   });
@@ -30,7 +30,7 @@ test('a key that cannot be read from here blocks the revocation, at the beginnin
   expect(begun).toMatchObject({ key, check: { set: { value: { seq: 1, reason: 'pre-revoke' } } } });
   expect(begun.check.blockers[0]).toMatchObject({ kind: 'unknown', what: expect.stringContaining('the keys of app') });
   assertMatchesSchema(RotationBeginJson, toRotationBeginJson(begun));
-  const after = await readRotationStatus(ctx, {});
+  const after = await recheckNewestRotationSet(ctx, {});
   expect(after.check?.blockers).toEqual(begun.check.blockers);
   assertMatchesSchema(RotationStatusJson, toRotationStatusJson(after));
 });
@@ -40,6 +40,6 @@ test('a failed backup warns against revoking the old key', async () => {
   const events: ProgressEvent[] = [];
   const ctx = await loadTestContext({ cwd: deployment.cwd, events });
   const failure = new Error('the database is down');
-  await expect(beginRotation(ctx, { key, runBackup: () => Promise.reject(failure) })).rejects.toBe(failure);
+  await expect(backUpAndCheckNewKey(ctx, { key, runBackup: () => Promise.reject(failure) })).rejects.toBe(failure);
   expect(events).toEqual([{ type: 'warning', message: expect.stringContaining('DO NOT REVOKE') }]);
 });

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { findDifferentRow } from '../../../src/features/lightning/different-row.ts';
+import { describeFirstDifferingRow } from '../../../src/features/lightning/different-row.ts';
 
 const BOTH = `
   CREATE TABLE peers (id INTEGER PRIMARY KEY, seen BIGINT);
@@ -34,5 +34,5 @@ test.each([
   ['DELETE FROM pairs', "pairs, where one = a and two = x'0b'"],
   ['DROP TABLE version', 'version, which only one of them has'],
 ])('after %j the first row that differs is %s', (more, row) => {
-  expect(findDifferentRow(database('one', ''), database('other', more))).toBe(row);
+  expect(describeFirstDifferingRow(database('one', ''), database('other', more))).toBe(row);
 });

@@ -5,12 +5,12 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { checkBeforeStart } from '../../../src/features/lightning/use-cases/check.ts';
 import * as json from '../../../src/features/lightning/use-cases/json.ts';
-import { exportRecords } from '../../../src/features/lightning/use-cases/records.ts';
+import { exportDatabaseForInspection } from '../../../src/features/lightning/use-cases/records.ts';
 import { runReplica } from '../../../src/features/lightning/use-cases/replica.ts';
 import { restoreDatabase } from '../../../src/features/lightning/use-cases/restore.ts';
-import { setUpPlugin } from '../../../src/features/lightning/use-cases/setup.ts';
+import { writePluginSettingsAndListSteps } from '../../../src/features/lightning/use-cases/setup.ts';
 import { shipToVault } from '../../../src/features/lightning/use-cases/ship.ts';
-import { uploadSnapshot } from '../../../src/features/lightning/use-cases/snapshot.ts';
+import { uploadStoppedNodeDatabase } from '../../../src/features/lightning/use-cases/snapshot.ts';
 import { queryReplicaHealth } from '../../../src/features/lightning/use-cases/status.ts';
 import type { BaseContext } from '../../../src/features/shared/context.ts';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
@@ -31,7 +31,8 @@ beforeEach(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-lightning-'));
   ctx = createTestContext({ cwd, env: { HOME: cwd } });
   const pins = [];
-  for (const machine of [OLD, NEW]) pins.push((await setUpPlugin(ctx, { ...machine, node: 'shop' })).pin);
+  for (const machine of [OLD, NEW])
+    pins.push((await writePluginSettingsAndListSteps(ctx, { ...machine, node: 'shop' })).pin);
   const abort = new AbortController();
   const started = Promise.withResolvers<string>();
   const running = runReplica(
@@ -50,7 +51,7 @@ beforeEach(async () => {
   };
   const [, port, pin = ''] = /:(\d+)=(\w+)$/.exec(await Promise.race([started.promise, running])) ?? [];
   const replica = { host: '127.0.0.1', port: Number(port), pin };
-  for (const machine of [OLD, NEW]) await setUpPlugin(ctx, { ...machine, replica });
+  for (const machine of [OLD, NEW]) await writePluginSettingsAndListSteps(ctx, { ...machine, replica });
 });
 afterEach(async () => {
   await stopReplica();
@@ -61,11 +62,11 @@ function uploadDatabase() {
   const database = new DatabaseSync(join(cwd, 'old/bitcoin/lightningd.sqlite3'));
   for (const statement of [...toyWrites(VERSION)].flatMap(({ statements }) => statements)) database.exec(statement);
   database.close();
-  return uploadSnapshot(ctx, OLD);
+  return uploadStoppedNodeDatabase(ctx, OLD);
 }
 
 test('the check refuses a node whose config does not have the line from the setup', async () => {
-  const setup = await setUpPlugin(ctx, { ...OLD, aloneAfter: 30 });
+  const setup = await writePluginSettingsAndListSteps(ctx, { ...OLD, aloneAfter: 30 });
   expect(setup).toMatchObject({ node: 'shop', replica: { host: '127.0.0.1' } });
   expect(setup.steps).toContainEqual([`Add this line to ${join(cwd, 'old/bitcoin/config')}:`, setup.line]);
   assertMatchesSchema(json.PluginSetupJson, json.toPluginSetupJson(setup));
@@ -116,7 +117,7 @@ test('the records of a node can be read from the vault that it was shipped to', 
   });
   expect(shipped).toMatchObject({ status: 'SHIPPED', version: VERSION });
   assertMatchesSchema(json.ShipJson, json.toShipJson(shipped));
-  const records = await exportRecords(ctx, { ...source, identity: 'identity.txt', to: 'records.db' });
+  const records = await exportDatabaseForInspection(ctx, { ...source, identity: 'identity.txt', to: 'records.db' });
   expect(records).toMatchObject({ file: join(cwd, 'records.db'), version: VERSION });
   expect(records.tables).toContain('old_channels');
   assertMatchesSchema(json.RecordsJson, records);

@@ -2,8 +2,11 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { assertSeparateFolder } from '../../../src/features/members/folders.ts';
-import { listLocalMembers, recheckMissingDisks } from '../../../src/features/members/local-delivery.ts';
+import { assertNoVaultOrMemberFolderOverlap } from '../../../src/features/members/folders.ts';
+import {
+  listMembersServedByThisMachine,
+  resumeMembersWhoseDiskReturned,
+} from '../../../src/features/members/local-delivery.ts';
 import type { OpenRegistry } from '../../../src/features/members/registry.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
@@ -28,9 +31,9 @@ test.each(['share', 'share/inner', '.'])(
   'a folder that shares files with another member’s is refused: %s',
   async (path) => {
     const registry = await registered();
-    await expect(assertSeparateFolder(registry, 'bank-b', join(home, path))).rejects.toThrow('bank-a');
-    await assertSeparateFolder(registry, 'bank-b', join(home, 'share-of-bank-b'));
-    await assertSeparateFolder(registry, 'bank-a', join(home, path));
+    await expect(assertNoVaultOrMemberFolderOverlap(registry, 'bank-b', join(home, path))).rejects.toThrow('bank-a');
+    await assertNoVaultOrMemberFolderOverlap(registry, 'bank-b', join(home, 'share-of-bank-b'));
+    await assertNoVaultOrMemberFolderOverlap(registry, 'bank-a', join(home, path));
   },
 );
 
@@ -39,7 +42,7 @@ test.each([true, false])(
   async (enabled) => {
     const registry = await registered({ members: [{ id: 'bank-a', folder: './a', enabled }] });
     const { members } = await readMembers(registry.vault);
-    expect(await listLocalMembers(registry, members)).toHaveLength(enabled ? 1 : 0);
+    expect(await listMembersServedByThisMachine(registry, members)).toHaveLength(enabled ? 1 : 0);
   },
 );
 
@@ -49,7 +52,7 @@ test('`deliver` takes a member up again whose disk is back, and no other', async
   await updateMember(registry, 'bank-a', { what: 'suspend', fault });
   const stateAfter = async (faults: readonly object[]) => {
     const openDestination = () => ({ check: async () => faults });
-    await recheckMissingDisks({ ...registry, openDestination } as never, () => true);
+    await resumeMembersWhoseDiskReturned({ ...registry, openDestination } as never, () => true);
     return (await readMember(registry.vault, 'bank-a'))?.value.state;
   };
   expect(await stateAfter([fault])).toBe('suspended');

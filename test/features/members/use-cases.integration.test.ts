@@ -2,19 +2,19 @@ import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { addMember } from '../../../src/features/members/add.ts';
-import { checkMembers } from '../../../src/features/members/check.ts';
+import { registerAndCheckMember } from '../../../src/features/members/add.ts';
+import { testMemberDestinations } from '../../../src/features/members/check.ts';
 import { deliverToMembers } from '../../../src/features/members/deliver.ts';
 import * as json from '../../../src/features/members/json.ts';
 import { listMembers } from '../../../src/features/members/list.ts';
 import { MemberPolicyJson, toMemberPolicyJson } from '../../../src/features/members/policy/json.ts';
-import { buildMemberPolicy } from '../../../src/features/members/policy/policy.ts';
-import { exportReceipts } from '../../../src/features/members/receipts.ts';
-import { resumeMember } from '../../../src/features/members/resume.ts';
-import { changeMemberSettings, removeMember, suspendMember } from '../../../src/features/members/update.ts';
+import { buildMemberBucketTemplateOrPolicy } from '../../../src/features/members/policy/policy.ts';
+import { readAndOptionallySaveReceipts } from '../../../src/features/members/receipts.ts';
+import { resumeMemberIfCheckPasses } from '../../../src/features/members/resume.ts';
+import { changeMemberSettings, markMemberAsLeft, suspendMember } from '../../../src/features/members/update.ts';
 import { openSigner } from '../../../src/features/shared/config.ts';
 import type { Context, ProgressEvent } from '../../../src/features/shared/context.ts';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { ToyHistory } from '../../support/members/toy-deliveries.ts';
@@ -36,19 +36,19 @@ let ctx: Context;
 beforeEach(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-members-'));
   await mkdir(join(cwd, member));
-  await createKeyFile(join(cwd, 'signing-key.pem'));
+  await generateSigningKeyFile(join(cwd, 'signing-key.pem'));
   await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);
   ctx = await loadTestContext({ cwd });
 });
 afterEach(() => rm(cwd, { recursive: true }));
 
 async function addMemberWithBacklog(): Promise<void> {
-  await addMember(ctx, { member, deliver: true });
+  await registerAndCheckMember(ctx, { member, deliver: true });
   await new ToyHistory(await ctx.openVault(), await openSigner(ctx), 'consortium').seal(Buffer.from('a file'));
 }
 
 test('a new member is checked, and recorded under the name of the actor', async () => {
-  const added = await addMember(ctx, { member, chainFiles: false });
+  const added = await registerAndCheckMember(ctx, { member, chainFiles: false });
   expect(added).toMatchObject({
     status: 'CHECKED',
     member: { by: `tester@${hostname()}`, chainFiles: false, destination: { path: join(cwd, member) } },
@@ -68,7 +68,7 @@ test('a delivery ends the lag of a member, and leaves receipts', async () => {
   assertMatchesSchema(json.DeliverJson, json.toDeliverJson(delivery));
   expect((await listMembers(ctx)).members[0]?.status.chains).toMatchObject([{ manifests: 0 }]);
 
-  const receipts = await exportReceipts(ctx, { member, folder: 'receipts' });
+  const receipts = await readAndOptionallySaveReceipts(ctx, { member, folder: 'receipts' });
   expect(receipts.objects).toBeGreaterThan(0);
   expect(await readdir(join(cwd, 'receipts'))).toHaveLength(2 * receipts.receipts.length);
   assertMatchesSchema(json.MemberReceiptsJson, json.toMemberReceiptsJson(receipts));
@@ -80,7 +80,7 @@ test('a missing folder fails the delivery and the check', async () => {
   const delivery = await deliverToMembers(ctx, { member });
   expect(delivery.status).toBe('MEMBER_SUSPENDED');
   assertMatchesSchema(json.DeliverJson, json.toDeliverJson(delivery));
-  const checks = await checkMembers(ctx, {});
+  const checks = await testMemberDestinations(ctx, {});
   expect(checks).toMatchObject({ status: 'CHECK_FAILED', checked: [{ member }], started: [], unchecked: [] });
   assertMatchesSchema(json.MemberChecksJson, json.toMemberChecksJson(checks));
 });
@@ -94,8 +94,8 @@ test('a member is paused, suspended, resumed and removed', async () => {
   const suspended = await suspendMember(ctx, { member, reason: 'audit' });
   expect(suspended).toMatchObject({ status: 'SUSPENDED', member: { fault: { message: 'audit' } } });
   assertMatchesSchema(json.MemberResultJson, json.toMemberResultJson(suspended));
-  expect((await resumeMember(ctx, { member })).status).toBe('ACTIVE');
-  expect((await removeMember(ctx, { member })).status).toBe('LEFT');
+  expect((await resumeMemberIfCheckPasses(ctx, { member })).status).toBe('ACTIVE');
+  expect((await markMemberAsLeft(ctx, { member })).status).toBe('LEFT');
 });
 
 test('the policy for a bucket with an existing key comes with a statement for that key', async () => {
@@ -104,7 +104,7 @@ test('the policy for a bucket with an existing key comes with a statement for th
   const events: ProgressEvent[] = [];
   const kms = 'arn:aws:kms:eu-west-1:222222222222:key/1234abcd-12ab-34cd-56ef-1234567890ab';
   const request = { kind: 'json', member: 'bank-c', bucket: 'bank-c-files', kms } as const;
-  const policy = await buildMemberPolicy(await loadTestContext({ cwd, events }), request);
+  const policy = await buildMemberBucketTemplateOrPolicy(await loadTestContext({ cwd, events }), request);
   expect(policy).toMatchObject({ prefix: 'ledgerhold/acme/bank-c/', keyStatement: { Sid: 'DeliveryThroughS3' } });
   expect(policy.template.join('\n')).toContain('arn:aws:s3:::bank-c-files');
   expect(events.map(({ type }) => type)).toEqual(['warning', 'warning']);

@@ -4,18 +4,22 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { renderDemoConfig, SECRET_VARIABLE } from '../../../src/cli/demo/network/config.ts';
 import type { RestorePlan } from '../../../src/core/restore/plan.ts';
 import { parseRestoreMark } from '../../../src/core/restore/state.ts';
-import { type ApplyOptions, applyPlan, type RestoreStep } from '../../../src/features/restore/apply/apply-plan.ts';
-import { queryCurrentNames } from '../../../src/features/restore/apply/current-names.ts';
+import {
+  type ApplyOptions,
+  type RestoreStep,
+  restoreAndSwapDatabases,
+} from '../../../src/features/restore/apply/apply-plan.ts';
+import { queryStagingAndKeptNames } from '../../../src/features/restore/apply/current-names.ts';
 import { dropLeftoverDatabases } from '../../../src/features/restore/apply/leftover-databases.ts';
-import { previewPlan } from '../../../src/features/restore/apply/preview.ts';
+import { previewDatabaseRestores } from '../../../src/features/restore/apply/preview.ts';
 import type { ApplyRequest } from '../../../src/features/restore/apply/targets/target.ts';
-import { undoPlan } from '../../../src/features/restore/apply/undo.ts';
+import { undoDatabaseRestores } from '../../../src/features/restore/apply/undo.ts';
 import { applyRestore } from '../../../src/features/restore/apply.ts';
 import { ApplyJson, toApplyJson } from '../../../src/features/restore/apply-json.ts';
-import { RemoveJson, removeLeftovers } from '../../../src/features/restore/remove.ts';
+import { dropNamedLeftoverDatabases, RemoveJson } from '../../../src/features/restore/remove.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
 import { createAgeDecryption, generateAgeIdentity } from '../../../src/io/age.ts';
-import { verifySingleSet } from '../../../src/vault/verify/verified-set.ts';
+import { verifySetStructureAndLoad } from '../../../src/vault/verify/verified-set.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
@@ -52,7 +56,7 @@ describeWithPostgres('restore apply', () => {
   test('restores beside, checks, and then changes the names; the old ones stay', async () => {
     const { plan, options } = await world.target('plain');
     const seen: RestoreStep[] = [];
-    expect(await applyPlan(plan, { ...options, onStep: steps(seen) })).toEqual([
+    expect(await restoreAndSwapDatabases(plan, { ...options, onStep: steps(seen) })).toEqual([
       {
         component: 'validator-app',
         database: 'plain_app',
@@ -120,9 +124,11 @@ describeWithPostgres('restore apply', () => {
     expect(seen.at(-1)).toEqual({ kind: 'in-place', component: 'participant' });
     expect(await apply({ undo: true })).toMatchObject({ status: 'undone', forks: [] });
 
-    await expect(removeLeftovers(ctx, { databases: ['direct_app'] })).rejects.toMatchObject({ name: 'NotLeftOver' });
+    await expect(dropNamedLeftoverDatabases(ctx, { databases: ['direct_app'] })).rejects.toMatchObject({
+      name: 'NotLeftOver',
+    });
     const databases = ['direct_app_validator-1-1', 'direct_participant_validator-1-1'];
-    const removed = await removeLeftovers(ctx, { databases });
+    const removed = await dropNamedLeftoverDatabases(ctx, { databases });
     assertMatchesSchema(RemoveJson, removed);
     expect(removed.databases.map(({ database }) => database).toSorted()).toEqual(databases);
     expect(await world.databases('direct')).toEqual(['direct_app', 'direct_participant']);
@@ -139,31 +145,31 @@ describeWithPostgres('restore apply', () => {
   test('a new plan restores anew what an earlier one restored, and each can be taken back', async () => {
     const { plan, options } = await world.target('twice');
     await sql('postgres', `COMMENT ON DATABASE twice_app IS 'ours since 2020'`);
-    await applyPlan(plan, options);
+    await restoreAndSwapDatabases(plan, options);
     expect(await commentOf('twice_app')).toBe('ours since 2020');
     await sql('twice_app', 'CREATE TABLE since_then (id int)');
-    const set = await verifySingleSet('validator-1', 1, options);
-    expect([...(await queryCurrentNames(again(plan), set, options)).values()]).toEqual([
+    const set = await verifySetStructureAndLoad('validator-1', 1, options);
+    expect([...(await queryStagingAndKeptNames(again(plan), set, options)).values()]).toEqual([
       { beside: 'twice_app_validator-1-1', keptAs: 'twice_app_before_validator-1-1.2' },
       { beside: 'twice_participant_validator-1-1', keptAs: 'twice_participant_before_validator-1-1.2' },
     ]);
-    expect((await applyPlan(again(plan), options)).map(({ keptAs }) => keptAs)).toEqual([
+    expect((await restoreAndSwapDatabases(again(plan), options)).map(({ keptAs }) => keptAs)).toEqual([
       'twice_app_before_validator-1-1.2',
       'twice_participant_before_validator-1-1.2',
     ]);
     expect([await rowsIn('twice_app'), await rowsIn('twice_app_before_validator-1-1.2')]).toEqual([4, 5]);
-    await undoPlan(again(plan), options);
+    await undoDatabaseRestores(again(plan), options);
     expect(await rowsIn('twice_app')).toBe(5);
-    await undoPlan(plan, options);
+    await undoDatabaseRestores(plan, options);
     expect([await rowsIn('twice_app'), await commentOf('twice_app')]).toEqual([0, 'ours since 2020']);
   });
 
   test('a pair is restored of which one was restored alone before, and has gone on', async () => {
     const { plan, options } = await world.target('half');
     const alone = plan.components.filter(({ component }) => component === 'validator-app');
-    await applyPlan({ ...again(plan), components: alone }, options);
+    await restoreAndSwapDatabases({ ...again(plan), components: alone }, options);
     await sql('half_app', 'UPDATE validator.store_last_ingested_offsets SET last_ingested_offset = NULL');
-    expect(await applyPlan(plan, options)).toHaveLength(2);
+    expect(await restoreAndSwapDatabases(plan, options)).toHaveLength(2);
     expect(await rowsIn('half_participant')).toBeGreaterThan(0);
   });
 
@@ -174,9 +180,9 @@ describeWithPostgres('restore apply', () => {
     const onStep = (step: RestoreStep) => {
       if (step.kind === 'restoring' && step.component === 'participant') end.abort(new Error('enough'));
     };
-    await expect(applyPlan(plan, { ...options, onStep, signal: end.signal })).rejects.toThrow('enough');
+    await expect(restoreAndSwapDatabases(plan, { ...options, onStep, signal: end.signal })).rejects.toThrow('enough');
     expect(await world.databases('parts')).toContain('parts_app_validator-1-1');
-    expect(await applyPlan(again(plan), options)).toHaveLength(2);
+    expect(await restoreAndSwapDatabases(again(plan), options)).toHaveLength(2);
     expect(await world.databases('parts')).toHaveLength(4);
   });
 
@@ -219,7 +225,7 @@ describeWithPostgres('restore apply', () => {
       return rows[0];
     };
     const before = await told('owned_app');
-    expect((await applyPlan(plan, options)).map(({ lost }) => lost)).toEqual([[], []]);
+    expect((await restoreAndSwapDatabases(plan, options)).map(({ lost }) => lost)).toEqual([[], []]);
     expect(await told('owned_app')).toEqual(before);
     expect(before).toMatchObject({ owner: 'app', datconnlimit: 17 });
     await admin.end();
@@ -236,14 +242,17 @@ describeWithPostgres('restore apply', () => {
     await admin.query(`ALTER DATABASE modest_app SET work_mem TO '5MB'`);
     await admin.query('ALTER ROLE modest SET default_transaction_read_only = on');
     await admin.end();
-    expect((await applyPlan(plan, as('modest', options))).map(({ lost }) => lost)).toEqual([['log_statement'], []]);
-    expect((await applyPlan(plan, as('modest', options)))[0]?.lost).toEqual(['log_statement']);
+    expect((await restoreAndSwapDatabases(plan, as('modest', options))).map(({ lost }) => lost)).toEqual([
+      ['log_statement'],
+      [],
+    ]);
+    expect((await restoreAndSwapDatabases(plan, as('modest', options)))[0]?.lost).toEqual(['log_statement']);
   });
 
   test('a user who may not act as the owner is refused before anything is restored', async () => {
     const { plan, options, admin } = await ownedBy('landlord', 'rented');
     await admin.query(`CREATE ROLE tenant LOGIN CREATEDB PASSWORD '${world.network.server.password}'`);
-    await expect(applyPlan(plan, as('tenant', options))).rejects.toMatchObject({
+    await expect(restoreAndSwapDatabases(plan, as('tenant', options))).rejects.toMatchObject({
       name: 'NotTheOwner',
       kind: 'refused',
       message: 'database rented_app belongs to landlord, and tenant may not act as landlord',
@@ -251,7 +260,7 @@ describeWithPostgres('restore apply', () => {
     expect(await world.databases('rented')).toEqual(['rented_app', 'rented_participant']);
     await admin.query('GRANT landlord TO tenant');
     await admin.end();
-    expect(await applyPlan(plan, as('tenant', options))).toHaveLength(2);
+    expect(await restoreAndSwapDatabases(plan, as('tenant', options))).toHaveLength(2);
     const landlord = await connectPostgres(world.network.server.url('rented_participant', 'landlord'));
     expect((await landlord.query('UPDATE participant.lapi_parameters SET ledger_end = ledger_end')).rowCount).toBe(1);
     await landlord.end();
@@ -281,35 +290,35 @@ describeWithPostgres('restore apply', () => {
       name: 'NotReadyToRestore',
       message: expect.stringContaining('the permission to connect to listed_app_validator-1-1'),
     };
-    await expect(previewPlan(plan, options)).rejects.toMatchObject(refusal);
-    await expect(applyPlan(plan, options)).rejects.toMatchObject(refusal);
+    await expect(previewDatabaseRestores(plan, options)).rejects.toMatchObject(refusal);
+    await expect(restoreAndSwapDatabases(plan, options)).rejects.toMatchObject(refusal);
     expect(await world.databases('listed')).toEqual(['listed_app', 'listed_participant']);
     await ruled(rules);
     await admin.end();
-    expect(await previewPlan(plan, options)).toMatchObject([{ doubts: [] }, { doubts: [] }]);
+    expect(await previewDatabaseRestores(plan, options)).toMatchObject([{ doubts: [] }, { doubts: [] }]);
   });
 
   test('a plan that has lain about for too long is refused, unless it says that this was accepted', async () => {
     const { plan, options } = await world.target('stale');
     const late = { ...options, clock: { now: () => new Date(Date.now() + 31 * 86_400_000) } };
-    await expect(applyPlan(plan, late)).rejects.toMatchObject({
+    await expect(restoreAndSwapDatabases(plan, late)).rejects.toMatchObject({
       name: 'NoSafeSet',
       kind: 'refused',
       message: expect.stringContaining('it is 31.0 days old; the limit is 30'),
     });
-    await expect(previewPlan(plan, late)).rejects.toMatchObject({ name: 'NoSafeSet' });
+    await expect(previewDatabaseRestores(plan, late)).rejects.toMatchObject({ name: 'NoSafeSet' });
     expect(await world.databases('stale')).toEqual(['stale_app', 'stale_participant']);
     const accepted = [{ hazard: 'old' as const, why: 'a person said so' }];
-    expect(await applyPlan({ ...plan, accepted }, late)).toHaveLength(2);
+    expect(await restoreAndSwapDatabases({ ...plan, accepted }, late)).toHaveLength(2);
   });
 
   test('run again finds everything done, even with the node running on it', async () => {
     const { plan, options } = await world.target('again');
-    const first = await applyPlan(plan, options);
+    const first = await restoreAndSwapDatabases(plan, options);
     const client = await connectPostgres(world.network.server.url('again_participant'));
     await client.query('UPDATE participant.lapi_parameters SET ledger_end = ledger_end + 100');
     const { at } = parseRestoreMark(await commentOf('again_app_before_validator-1-1')) ?? {};
-    const second = await applyPlan(plan, options);
+    const second = await restoreAndSwapDatabases(plan, options);
     expect(second.map(({ inPlaceSince: _, ...rest }) => rest)).toEqual(first);
     expect([first[0]?.inPlaceSince, second[0]?.inPlaceSince]).toEqual([undefined, at]);
     await client.end();
@@ -320,16 +329,19 @@ describeWithPostgres('restore apply', () => {
     const admin = await connectPostgres(world.network.server.url('postgres'));
     for (const database of ['fresh_app', 'fresh_participant']) await admin.query(`DROP DATABASE ${database}`);
     await admin.end();
-    expect((await applyPlan(plan, options)).map(({ keptAs }) => keptAs)).toEqual([null, null]);
+    expect((await restoreAndSwapDatabases(plan, options)).map(({ keptAs }) => keptAs)).toEqual([null, null]);
     expect(await world.databases('fresh')).toEqual(['fresh_app', 'fresh_participant']);
-    expect((await undoPlan(plan, options)).map(({ outcome }) => outcome)).toEqual(['set-aside', 'set-aside']);
+    expect((await undoDatabaseRestores(plan, options)).map(({ outcome }) => outcome)).toEqual([
+      'set-aside',
+      'set-aside',
+    ]);
     expect(await world.databases('fresh')).toEqual(['fresh_app_validator-1-1', 'fresh_participant_validator-1-1']);
   });
 
   test('goes back: old names return, and what was in place is kept', async () => {
     const { plan, options } = await world.target('back');
-    await applyPlan(plan, options);
-    expect((await undoPlan(plan, options)).map(({ outcome }) => outcome)).toEqual(['back', 'back']);
+    await restoreAndSwapDatabases(plan, options);
+    expect((await undoDatabaseRestores(plan, options)).map(({ outcome }) => outcome)).toEqual(['back', 'back']);
     expect(await world.databases('back')).toEqual([
       'back_app',
       'back_app_validator-1-1',
@@ -337,39 +349,39 @@ describeWithPostgres('restore apply', () => {
       'back_participant_validator-1-1',
     ]);
     expect(await rowsIn('back_app')).toBe(0);
-    expect(await applyPlan(plan, options)).toHaveLength(2);
+    expect(await restoreAndSwapDatabases(plan, options)).toHaveLength(2);
     expect(await world.databases('back')).toContain('back_app_validator-1-1');
   });
 
   test('is undone as a whole or not at all', async () => {
     const { plan, options } = await world.target('whole');
-    await applyPlan(plan, options);
+    await restoreAndSwapDatabases(plan, options);
     const app = {
       ...again(plan),
       components: plan.components.filter(({ component }) => component === 'validator-app'),
     };
-    await applyPlan(app, options);
+    await restoreAndSwapDatabases(app, options);
     const there = await world.databases('whole');
     const partial = {
       name: 'PartialUndo',
       kind: 'refused',
       message: 'participant alone would go back, and whole_app would stay: the node would fork',
     };
-    await expect(undoPlan(plan, options)).rejects.toMatchObject(partial);
+    await expect(undoDatabaseRestores(plan, options)).rejects.toMatchObject(partial);
     expect(await world.databases('whole')).toEqual(there);
-    await undoPlan(app, options);
+    await undoDatabaseRestores(app, options);
     // Another plan has the same id if it continued this one.
-    await expect(undoPlan({ ...plan, components: app.components }, options)).rejects.toMatchObject({
+    await expect(undoDatabaseRestores({ ...plan, components: app.components }, options)).rejects.toMatchObject({
       message: 'validator-app alone would go back, and whole_participant would stay: the node would fork',
     });
-    expect((await undoPlan(plan, options)).map(({ outcome }) => outcome)).toEqual(['back', 'back']);
-    await applyPlan(plan, options);
+    expect((await undoDatabaseRestores(plan, options)).map(({ outcome }) => outcome)).toEqual(['back', 'back']);
+    await restoreAndSwapDatabases(plan, options);
     const { removed, orphans } = await remove('whole_app_before_validator-1-1', options);
     expect([removed, orphans].map((each) => each.map(({ database }) => database))).toEqual([
       ['whole_app_before_validator-1-1'],
       ['whole_participant_before_validator-1-1'],
     ]);
-    await expect(undoPlan(plan, options)).rejects.toMatchObject(partial);
+    await expect(undoDatabaseRestores(plan, options)).rejects.toMatchObject(partial);
   });
 
   const remove = (database: string, { source, vault, environment }: ApplyOptions) =>
@@ -385,29 +397,31 @@ describeWithPostgres('restore apply', () => {
     const source = (component: string) =>
       as(component === 'participant' ? 'tenant_b' : 'tenant_a', options).source(component);
     const both = { ...options, source };
-    expect(await applyPlan(plan, both)).toHaveLength(2);
+    expect(await restoreAndSwapDatabases(plan, both)).toHaveLength(2);
     await admin.query('ALTER ROLE tenant_b NOCREATEDB');
-    await expect(undoPlan(plan, both)).rejects.toMatchObject({ message: expect.stringContaining('permission denied') });
+    await expect(undoDatabaseRestores(plan, both)).rejects.toMatchObject({
+      message: expect.stringContaining('permission denied'),
+    });
     await admin.query('ALTER ROLE tenant_b CREATEDB');
     await admin.end();
-    expect((await undoPlan(plan, both)).map(({ outcome }) => outcome)).toEqual(['untouched', 'back']);
+    expect((await undoDatabaseRestores(plan, both)).map(({ outcome }) => outcome)).toEqual(['untouched', 'back']);
   });
 
   test('replaces no database of another participant, and none of another component', async () => {
     const { plan, options } = await world.target('others');
-    await applyPlan(plan, options);
+    await restoreAndSwapDatabases(plan, options);
     await sql('others_participant', `UPDATE participant.common_node_id SET identifier = 'bigbank'`);
     await sql(
       'others_participant',
       `UPDATE participant.lapi_parameters SET participant_id = replace(participant_id, split_part(participant_id, '::', 1), 'bigbank')`,
     );
     const foreign = { name: 'ForeignDatabase', message: expect.stringContaining('belongs to PAR::bigbank::1220') };
-    await expect(previewPlan(again(plan), options)).rejects.toMatchObject(foreign);
-    await expect(applyPlan(again(plan), options)).rejects.toMatchObject(foreign);
+    await expect(previewDatabaseRestores(again(plan), options)).rejects.toMatchObject(foreign);
+    await expect(restoreAndSwapDatabases(again(plan), options)).rejects.toMatchObject(foreign);
     await sql('others_app', 'ALTER SCHEMA validator RENAME TO elsewhere');
     await sql('postgres', 'ALTER DATABASE others_participant RENAME TO others_third');
     await sql('postgres', 'ALTER DATABASE others_app RENAME TO others_participant');
-    await expect(applyPlan(again(plan), options)).rejects.toMatchObject({
+    await expect(restoreAndSwapDatabases(again(plan), options)).rejects.toMatchObject({
       name: 'ForeignDatabase',
       message: expect.stringContaining('others_participant is that of a validator-app'),
     });
@@ -420,7 +434,7 @@ describeWithPostgres('restore apply', () => {
       'subscribed_app',
       `CREATE SUBSCRIPTION feed CONNECTION 'port=1' PUBLICATION p WITH (connect = false, slot_name = NONE)`,
     );
-    await applyPlan(plan, options);
+    await restoreAndSwapDatabases(plan, options);
     await admin.end();
     const name = 'subscribed_app_before_validator-1-1';
     await expect(remove(name, as('subscriber', options))).rejects.toMatchObject({
@@ -470,13 +484,13 @@ describeWithPostgres('restore apply', () => {
     ],
   ])('refuses %s', async (_, name, change) => {
     const { plan, options } = await world.target(`refused_${Math.trunc(Math.random() * 1e9)}`);
-    await expect(applyPlan(...(await change(plan, options)))).rejects.toMatchObject({ name });
+    await expect(restoreAndSwapDatabases(...(await change(plan, options)))).rejects.toMatchObject({ name });
   });
 
   test('refuses databases that somebody uses, before anything is restored', async () => {
     const { plan, options } = await world.target('used');
     const client = await connectPostgres(`${world.network.server.url('used_participant')}?application_name=canton`);
-    await expect(applyPlan(plan, options)).rejects.toMatchObject({
+    await expect(restoreAndSwapDatabases(plan, options)).rejects.toMatchObject({
       name: 'TargetInUse',
       kind: 'refused',
       message: expect.stringMatching(
@@ -497,11 +511,11 @@ describeWithPostgres('restore apply', () => {
     const onStep = ({ kind }: RestoreStep) => {
       if (kind === 'restoring') connected = connecting();
     };
-    await expect(applyPlan(plan, { ...options, onStep })).rejects.toMatchObject({ name: 'TargetInUse' });
+    await expect(restoreAndSwapDatabases(plan, { ...options, onStep })).rejects.toMatchObject({ name: 'TargetInUse' });
     await connected;
     await client?.end();
     expect(await world.databases('late_app')).toEqual(['late_app', 'late_app_validator-1-1']);
-    expect(await applyPlan(plan, options)).toHaveLength(2);
+    expect(await restoreAndSwapDatabases(plan, options)).toHaveLength(2);
   });
 
   test('a program that wrote meanwhile is found out, also if it has left, and then nothing is put in place', async () => {
@@ -511,7 +525,7 @@ describeWithPostgres('restore apply', () => {
     const onStep = ({ kind }: RestoreStep) => {
       if (kind === 'restoring') writing ??= sql('crept_app', 'INSERT INTO orders VALUES (1), (2)');
     };
-    await expect(applyPlan(plan, { ...options, onStep })).rejects.toMatchObject({
+    await expect(restoreAndSwapDatabases(plan, { ...options, onStep })).rejects.toMatchObject({
       name: 'TargetInUse',
       kind: 'refused',
       message: expect.stringMatching(
@@ -522,7 +536,7 @@ describeWithPostgres('restore apply', () => {
     expect(await world.databases('crept_app')).toEqual(['crept_app', 'crept_app_validator-1-1']);
     // The node is stopped now, and what was restored is still there.
     const steps: RestoreStep[] = [];
-    await applyPlan(plan, { ...options, onStep: (step) => void steps.push(step) });
+    await restoreAndSwapDatabases(plan, { ...options, onStep: (step) => void steps.push(step) });
     expect(steps.map(({ kind }) => kind)).toContain('found-checked');
   });
 
@@ -535,7 +549,7 @@ describeWithPostgres('restore apply', () => {
     await theirs.end();
     // What an attempt leaves that was killed between making it and marking it.
     await admin.query('CREATE DATABASE "foreign_participant_validator-1-1"');
-    expect(await applyPlan(plan, options)).toHaveLength(2);
+    expect(await restoreAndSwapDatabases(plan, options)).toHaveLength(2);
     expect(await rowsIn('foreign_app_validator-1-1')).toBe(1);
     expect(await world.databases('foreign')).toHaveLength(5);
     await admin.end();
@@ -544,7 +558,7 @@ describeWithPostgres('restore apply', () => {
   test('a newer set refuses an older plan', async () => {
     const { plan, options } = await world.target('older');
     await world.backup('second');
-    await expect(applyPlan(plan, options)).rejects.toMatchObject({
+    await expect(restoreAndSwapDatabases(plan, options)).rejects.toMatchObject({
       name: 'PlanOutdated',
       kind: 'refused',
       message: expect.stringContaining('set validator-1/2 was sealed after it'),
@@ -553,6 +567,6 @@ describeWithPostgres('restore apply', () => {
     await chmod(head, 0o600);
     await truncate(head, 100);
     // A plan made now passes over the damaged set, and so must its execution.
-    expect(await applyPlan(plan, options)).toHaveLength(2);
+    expect(await restoreAndSwapDatabases(plan, options)).toHaveLength(2);
   });
 });

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { getDrillMachineName } from '../../../src/core/deployed-names.ts';
 import { buildStateMachineArn } from '../../../src/core/executions.ts';
 import type { DrillRecord } from '../../../src/core/sets/drill.ts';
-import { drillIfDeployed } from '../../../src/features/restore/drill/drill-on-aws.ts';
+import { drillOnAwsIfConfigured } from '../../../src/features/restore/drill/drill-on-aws.ts';
 import { DrillJson, toDrillJson } from '../../../src/features/restore/drill/json.ts';
 import { runDrill } from '../../../src/features/restore/drill/run-drill.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
@@ -67,7 +67,10 @@ const record = (outcome: DrillRecord['outcome'], rtoMilliseconds = 1_200_000) =>
 };
 
 const drilled = async ({ vault, ...request }: { node?: string; set?: string; vault?: string } = {}) =>
-  drillIfDeployed(await loadTestContext({ cwd: folder, env: {} }, vault === undefined ? {} : { vault }), request);
+  drillOnAwsIfConfigured(
+    await loadTestContext({ cwd: folder, env: {} }, vault === undefined ? {} : { vault }),
+    request,
+  );
 
 test.each([
   ['passed', 0],

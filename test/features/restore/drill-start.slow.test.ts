@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
 import { expect, test } from '@jest/globals';
 import { startAndWatchNode } from '../../../src/features/restore/drill/start-node.ts';
-import { createStepRunner, type DrillStep } from '../../../src/features/restore/drill/steps.ts';
+import { createTimedStepRunner, type DrillStep } from '../../../src/features/restore/drill/steps.ts';
 import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
 
 const login = {
@@ -29,7 +29,7 @@ async function rehearse(
     environment: { ...process.env, PROGRAM: program },
     ...(healthy !== undefined && { healthy }),
   };
-  await startAndWatchNode(order, new Map([['validator-app', login]]), createStepRunner(steps, options), options);
+  await startAndWatchNode(order, new Map([['validator-app', login]]), createTimedStepRunner(steps, options), options);
   return steps;
 }
 

@@ -4,15 +4,19 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { ApprovalJson, approveRestore, readPlanToApprove } from '../../../src/features/restore/approve.ts';
 import {
-  awaitDeduplication,
   DeduplicationJson,
   type DedupWait,
   toDeduplicationJson,
+  waitUntilDeduplicationWorks,
 } from '../../../src/features/restore/await-dedup.ts';
-import { ResumedBackupsJson, resumeBackups, toResumedBackupsJson } from '../../../src/features/restore/resume.ts';
+import {
+  ResumedBackupsJson,
+  toResumedBackupsJson,
+  unblockBackupsAfterRestore,
+} from '../../../src/features/restore/resume.ts';
 import { RestoredUsersJson, restoreUsers, toRestoredUsersJson } from '../../../src/features/restore/users.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { addUser, createEmptyParticipant, type MockLedgerApi, startLedgerApi } from '../../fakes/canton/ledger-api.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { loadTestContext } from '../../support/context.ts';
@@ -27,7 +31,7 @@ beforeAll(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-follow-up-'));
   participant = await startLedgerApi(createEmptyParticipant());
   addUser(participant.state, 'alice', []);
-  await createKeyFile(join(cwd, 'signing-key.pem'));
+  await generateSigningKeyFile(join(cwd, 'signing-key.pem'));
   await writeFile(
     join(cwd, 'ledgerhold.yaml'),
     `network: acme
@@ -61,7 +65,7 @@ test('an approval names the actor and the reason', async () => {
 });
 
 test('resuming changes nothing if no restore blocks the backups', async () => {
-  const result = await resumeBackups(ctx, {});
+  const result = await unblockBackupsAfterRestore(ctx, {});
   expect(result).toEqual({ status: 'RESUMED', node: 'bank-users', ended: null, reused: [], replaced: [] });
   assertMatchesSchema(ResumedBackupsJson, toResumedBackupsJson(result));
 });
@@ -79,7 +83,7 @@ test('deduplication is pending until the synchronizer has passed the stop plus t
   const { state } = participant;
   state.times = [{ synchronizerId: state.synchronizers[0]?.synchronizerId ?? '', recordTime: '2020-01-01T08:01:30Z' }];
   const stopped = '2020-01-01T08:00:00Z';
-  const result = await awaitDeduplication(ctx, { stopped });
+  const result = await waitUntilDeduplicationWorks(ctx, { stopped });
   expect(result).toMatchObject({ stoppedBy: '2020-01-01T08:00:00.000Z', notConnected: [] });
   assertMatchesSchema(DeduplicationJson, toDeduplicationJson(result));
 
@@ -89,7 +93,10 @@ test('deduplication is pending until the synchronizer has passed the stop plus t
     pending.push(...waits);
     abort.abort();
   };
-  const waiting = awaitDeduplication({ ...ctx, signal: abort.signal }, { stopped, toleranceSeconds: 120, onPending });
+  const waiting = waitUntilDeduplicationWorks(
+    { ...ctx, signal: abort.signal },
+    { stopped, toleranceSeconds: 120, onPending },
+  );
   await expect(waiting).rejects.toMatchObject({ name: 'AbortError' });
   expect(pending).toMatchObject([{ progress: [{ isOver: false }] }]);
 });

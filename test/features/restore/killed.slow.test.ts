@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { applyPlan } from '../../../src/features/restore/apply/apply-plan.ts';
-import { undoPlan } from '../../../src/features/restore/apply/undo.ts';
+import { restoreAndSwapDatabases } from '../../../src/features/restore/apply/apply-plan.ts';
+import { undoDatabaseRestores } from '../../../src/features/restore/apply/undo.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 import type { CrashRequest } from '../../support/restore/apply-and-die.ts';
@@ -68,7 +68,7 @@ describeWithPostgres('a restore that is killed', () => {
   test.each(POINTS)('at "%s" (%i) goes on when it is run again', async (at, count) => {
     const name = `on_${POINTS.findIndex((point) => point[0] === at && point[1] === count)}`;
     const { plan, options } = await killedAt(name, at, count);
-    expect((await eventually(() => applyPlan(plan, options))).map(({ keptAs }) => keptAs)).toEqual([
+    expect((await eventually(() => restoreAndSwapDatabases(plan, options))).map(({ keptAs }) => keptAs)).toEqual([
       `${name}_app_before_validator-1-1`,
       `${name}_participant_before_validator-1-1`,
     ]);
@@ -79,7 +79,7 @@ describeWithPostgres('a restore that is killed', () => {
   test.each(POINTS)('at "%s" (%i) goes back when that is asked for', async (at, count) => {
     const name = `back_${POINTS.findIndex((point) => point[0] === at && point[1] === count)}`;
     const { plan, options } = await killedAt(name, at, count);
-    await eventually(() => undoPlan(plan, options));
+    await eventually(() => undoDatabaseRestores(plan, options));
     const left = await world.databases(name);
     expect(left).toEqual(expect.arrayContaining([`${name}_app`, `${name}_participant`]));
     expect(left.filter((database) => database.includes('_before_'))).toEqual([]);

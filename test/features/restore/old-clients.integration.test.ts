@@ -3,9 +3,9 @@ import { isSetNode } from '../../../src/config/order.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
 import {
   assertNoWriters,
-  describeUnknownClients,
+  describeFailedClientQueries,
   hasWriters,
-  queryOldClients,
+  queryClientsOfReplacedInstances,
 } from '../../../src/features/restore/plan/old-clients.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
@@ -26,7 +26,9 @@ nodes:
   const none = async () => '';
   const secrets = { env: { DB: url }, readFile: none, secretsManager: none };
   const loaded = { configFile: 'ledgerhold.yaml', configText: text, config, path: (path: string) => path, secrets };
-  return queryOldClients(loaded, { node }, [['participant', { snapshot: { source: 'main' }, beside: 'new' }]]);
+  return queryClientsOfReplacedInstances(loaded, { node }, [
+    ['participant', { snapshot: { source: 'main' }, beside: 'new' }],
+  ]);
 }
 
 describeWithPostgres('the clients of an old instance in RDS', () => {
@@ -49,7 +51,7 @@ describeWithPostgres('the clients of an old instance in RDS', () => {
     );
     await admin.end();
     const one = await clientsAt(url);
-    expect([hasWriters(one), describeUnknownClients(one)]).toEqual([false, []]);
+    expect([hasWriters(one), describeFailedClientQueries(one)]).toEqual([false, []]);
     await monitor.end();
   });
 
@@ -58,7 +60,7 @@ describeWithPostgres('the clients of an old instance in RDS', () => {
     gone.username = 'nobody';
     for (const found of [await clientsAt(gone.href), await clientsAt('', '{ rds: old }')]) {
       expect(hasWriters(found)).toBe(false);
-      expect(describeUnknownClients(found)).toEqual([
+      expect(describeFailedClientQueries(found)).toEqual([
         expect.stringMatching(/^nobody can say who is connected to the old main: \w/),
       ]);
     }

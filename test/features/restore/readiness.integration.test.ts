@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import {
   checkDiskSpace,
-  listVersionWarnings,
+  listWarningsIfServerOlder,
   type PendingRestore,
 } from '../../../src/features/restore/apply/readiness.ts';
 
@@ -61,7 +61,7 @@ describe('the room on a server’s disk', () => {
 });
 
 test('a server that is older than the captured one is in doubt', () => {
-  expect(listVersionWarnings('18.6', { version: 15 })).toMatchObject([{ what: 'PostgreSQL 18' }]);
+  expect(listWarningsIfServerOlder('18.6', { version: 15 })).toMatchObject([{ what: 'PostgreSQL 18' }]);
   for (const captured of ['15.18', '14.2', undefined])
-    expect(listVersionWarnings(captured, { version: 15 })).toEqual([]);
+    expect(listWarningsIfServerOlder(captured, { version: 15 })).toEqual([]);
 });

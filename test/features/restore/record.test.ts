@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { RestorePlan } from '../../../src/core/restore/plan.ts';
 import { tryRecordRestore } from '../../../src/features/restore/plan/record.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { readRestoresNewestFirst } from '../../../src/vault/restores.ts';
 import { loadTestContext } from '../../support/context.ts';
 
@@ -13,7 +13,7 @@ let folder = '';
 
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), 'ledgerhold-record-'));
-  await createKeyFile(join(folder, 'signing-key.pem'));
+  await generateSigningKeyFile(join(folder, 'signing-key.pem'));
   await writeFile(
     join(folder, 'ledgerhold.yaml'),
     `network: acme\nvault: { folder: ./vault }\nencryption: none\nsigning: { keyFile: ./signing-key.pem }

@@ -1,19 +1,19 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { Instant } from '../../../src/core/names.ts';
-import { buildDeploymentSteps } from '../../../src/core/restore/deployments.ts';
+import { buildStopAndStartCommands } from '../../../src/core/restore/deployments.ts';
 import { planRestore, type RestorePlan } from '../../../src/core/restore/plan.ts';
 import { type LogWindow, toPointInTimePlan } from '../../../src/core/restore/points.ts';
 import type { FoundCopy, RdsTarget, SnapshotCopies } from '../../../src/core/restore/rds.ts';
 import type { Facts } from '../../../src/core/sets/facts.ts';
 import {
-  previewSnapshots,
+  previewSnapshotRestores,
   restoreSnapshots,
   type SnapshotRestoreOptions,
 } from '../../../src/features/restore/apply/snapshots.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { readSnapshotReference } from '../../../src/vault/sets/snapshot-reference.ts';
-import { verifySingleSet } from '../../../src/vault/verify/verified-set.ts';
+import { verifySetStructureAndLoad } from '../../../src/vault/verify/verified-set.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildReading, buildToyRun, createToySteps, generateKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
 import { createSnapshotCaptures } from '../../support/snapshots/sets.ts';
@@ -84,7 +84,7 @@ beforeEach(async () => {
   await steps.capture();
   await steps.seal();
   const prove = { vault, publicKeys: [keys.publicKey], lookupProtocol: () => protocol };
-  const { manifest, proof } = await verifySingleSet('toy-1', 1, prove);
+  const { manifest, proof } = await verifySetStructureAndLoad('toy-1', 1, prove);
   const targets: Record<string, { snapshot: Awaited<ReturnType<typeof readSnapshotReference>> }> = {};
   for (const { component, artifact } of proof.artifacts) {
     targets[component] = { snapshot: await readSnapshotReference(vault, artifact) };
@@ -94,7 +94,7 @@ beforeEach(async () => {
     createdAt: Instant.parse('2026-11-01T01:00:00.000Z'),
     vault: vault.url,
     manifest,
-    deployment: buildDeploymentSteps(undefined),
+    deployment: buildStopAndStartCommands(undefined),
     protocol,
     targets,
     digest: sha256,
@@ -218,7 +218,7 @@ describe('a restore of snapshots', () => {
   });
 
   test('tells beforehand what it would make, and makes nothing', async () => {
-    const previews = await previewSnapshots(plan, options);
+    const previews = await previewSnapshotRestores(plan, options);
     expect(previews).toEqual([
       { component: 'app', identifier: 'db-app-toy-1-1', step: { next: 'restore' } },
       { component: 'ledger', identifier: 'db-ledger-toy-1-1', step: { next: 'restore' } },

@@ -1,11 +1,11 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { type ChainSettings, findDueSlot, getIntervalSeconds } from '../../../src/core/chain/settings.ts';
+import { type ChainSettings, findLatestDueSlot, getIntervalSeconds } from '../../../src/core/chain/settings.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import { createSchedule } from '../../../src/core/schedule.ts';
 import { createAlarmBoard, type Notification } from '../../../src/features/serve/alarm-board.ts';
 import type { ServedNode } from '../../../src/features/serve/node-schedule.ts';
 import { runScheduler, runSchedulerOnce, type ServePorts } from '../../../src/features/serve/scheduler.ts';
-import { readCurrentSettings, updateChainSettings } from '../../../src/vault/chain/settings.ts';
+import { readStoredOrDefaultSettings, updateChainSettings } from '../../../src/vault/chain/settings.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
@@ -28,10 +28,10 @@ function chainServer(start: string, initial: ChainSettings) {
       return long.runs > 0 && newest !== undefined ? new Date(Date.parse(newest) + 1000) : undefined;
     },
     readSchedule: async (now) => {
-      const settings = await readCurrentSettings(vault, 'consortium', initial);
+      const settings = await readStoredOrDefaultSettings(vault, 'consortium', initial);
       const since = settings.since === null ? undefined : new Date(settings.since);
       const every = createSchedule(getIntervalSeconds(settings), 'UTC');
-      return { enabled: settings.enabled, schedule: every, slot: findDueSlot(settings, 'UTC', now), since };
+      return { enabled: settings.enabled, schedule: every, slot: findLatestDueSlot(settings, 'UTC', now), since };
     },
   };
   const tell = async (notice: Notification) => void notices.push(notice);

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import type { KmsKeyStatus } from '../../../src/core/kms.ts';
 import { createAlarmBoard, type Notification } from '../../../src/features/serve/alarm-board.ts';
-import { createKeyWatch } from '../../../src/features/serve/key-watch.ts';
+import { createKmsKeyAlarmCheck } from '../../../src/features/serve/key-watch.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { sealSetWithNotes } from '../../support/rotation/noted-sets.ts';
 
@@ -17,7 +17,11 @@ test('serve names the sets that are lost with a KMS key, once, and tells when th
   const alarms = createAlarmBoard({ network: 'toy-net', clock, channels: [channel], warn: () => {} });
   let answer: () => KmsKeyStatus = () => ({ fault: 'PendingDeletion' });
   const look = async (key: string) => (key === 'key-1' ? answer() : {});
-  const watch = createKeyWatch({ vault, clock, report: ({ message }) => void said.push(message) }, alarms, look);
+  const watch = createKmsKeyAlarmCheck(
+    { vault, clock, report: ({ message }) => void said.push(message) },
+    alarms,
+    look,
+  );
   const { signal } = new AbortController();
   await watch(signal);
   await watch(signal);

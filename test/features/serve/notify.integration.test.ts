@@ -13,12 +13,12 @@ import {
   createCommandChannel,
   createWebhookChannel,
   NotificationFailed,
-  ping,
+  pingDeadMansSwitch,
   signWebhookBody,
 } from '../../../src/features/serve/notify.ts';
 import { createGuardedHttp } from '../../../src/io/http.ts';
-import { allowOrigins } from '../../../src/io/http-guard.ts';
-import { assertEnoughSpace, DiskTooFull } from '../../../src/local/free-space.ts';
+import { createOriginAllowlist } from '../../../src/io/http-guard.ts';
+import { assertSpaceForNextSet, DiskTooFull } from '../../../src/local/free-space.ts';
 import { createJsonStore, type ValueStore } from '../../../src/local/json-store.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
 import { readRequestBody, serve } from '../../support/loopback.ts';
@@ -99,7 +99,7 @@ async function receiver(...statuses: number[]) {
   const url = `${server.origin}/hooks/a-secret-path`;
   const waits: number[] = [];
   const pause = async (seconds: number) => void waits.push(seconds);
-  const options = { url, http: createGuardedHttp(allowOrigins([url])), pause, clock: new FakeTime(START) };
+  const options = { url, http: createGuardedHttp(createOriginAllowlist([url])), pause, clock: new FakeTime(START) };
   return { calls, waits, options, server };
 }
 
@@ -144,7 +144,7 @@ describe('a webhook', () => {
   test('is never followed elsewhere', async () => {
     const { options, server, calls } = await receiver(302);
     await using _ = server;
-    await expect(ping(options, signal)).rejects.toThrow('it answered 302, a redirect');
+    await expect(pingDeadMansSwitch(options, signal)).rejects.toThrow('it answered 302, a redirect');
     expect(calls).toHaveLength(1);
   });
 });
@@ -319,9 +319,9 @@ describe('the board of alarms', () => {
 
 describe('the check for room', () => {
   test('wants a fifth more than the last set took, and nothing before there is one', async () => {
-    await assertEnoughSpace(dir, undefined, async () => 0);
-    await assertEnoughSpace(dir, 100, async () => 120);
-    await expect(assertEnoughSpace(dir, 100, async () => 119)).rejects.toThrow(DiskTooFull);
-    await assertEnoughSpace(join(dir, 'not', 'yet', 'there'), 1);
+    await assertSpaceForNextSet(dir, undefined, async () => 0);
+    await assertSpaceForNextSet(dir, 100, async () => 120);
+    await expect(assertSpaceForNextSet(dir, 100, async () => 119)).rejects.toThrow(DiskTooFull);
+    await assertSpaceForNextSet(join(dir, 'not', 'yet', 'there'), 1);
   });
 });

@@ -4,12 +4,12 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { computePin, generatePrivateKey } from '../../../src/features/lightning/identity.ts';
+import { computePublicKeyPin, generatePrivateKey } from '../../../src/features/lightning/identity.ts';
 import { type PluginSettings, writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
 import { getSpoolFolder, Spool } from '../../../src/features/lightning/plugin/spool.ts';
 import type { Notification } from '../../../src/features/serve/alarm-board.ts';
 import { prepareServe } from '../../../src/features/serve/ports.ts';
-import { checkReplication } from '../../../src/features/serve/replication.ts';
+import { updateReplicationAlarms } from '../../../src/features/serve/replication.ts';
 import { startReplica } from '../../fakes/lightning/replica.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
@@ -41,7 +41,7 @@ notify: { command: [tee, -a, notices] }
   try {
     const { ports } = await prepareServe(await loadTestContext({ cwd, signal }));
     const notices = async (): Promise<Notification[]> => {
-      await checkReplication({ ...ports, pause: async () => {} }, signal);
+      await updateReplicationAlarms({ ...ports, pause: async () => {} }, signal);
       const lines = await readFile(join(cwd, 'notices'), 'utf8').catch(() => '');
       return lines.split('\n').flatMap((line) => (line === '' ? [] : (JSON.parse(line) as Notification)));
     };
@@ -51,7 +51,7 @@ notify: { command: [tee, -a, notices] }
         key: nodeKey,
         lease: 1,
         ...policy,
-        replica: { host: '127.0.0.1', port, pin: computePin(key) },
+        replica: { host: '127.0.0.1', port, pin: computePublicKeyPin(key) },
       });
 
     expect(await notices()).toEqual([]);

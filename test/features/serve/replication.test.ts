@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import type { NodeReplication } from '../../../src/features/doctor/replication.ts';
 import { createAlarmBoard, type Notification } from '../../../src/features/serve/alarm-board.ts';
-import { checkReplication } from '../../../src/features/serve/replication.ts';
+import { updateReplicationAlarms } from '../../../src/features/serve/replication.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
 
 const well: NodeReplication = { node: 'sync', problems: [] };
@@ -15,7 +15,8 @@ async function noticesAfter(...looks: readonly (readonly NodeReplication[])[]): 
   const alarms = createAlarmBoard({ network: 'net', clock, channels: [{ name: 'test', send: tell }], warn: () => {} });
   const left = [...looks];
   const replication = async () => left.shift() ?? [];
-  while (left.length > 0) await checkReplication({ replication, alarms, pause: async () => {} }, AbortSignal.any([]));
+  while (left.length > 0)
+    await updateReplicationAlarms({ replication, alarms, pause: async () => {} }, AbortSignal.any([]));
   return notices.map(({ alarm, state, what }) => `${alarm} ${state}: ${what}`);
 }
 

@@ -3,9 +3,9 @@ import { createSchedule } from '../../../src/core/schedule.ts';
 import { createAlarmBoard, type Notification } from '../../../src/features/serve/alarm-board.ts';
 import { runScheduler, runSchedulerOnce, type ServePorts } from '../../../src/features/serve/scheduler.ts';
 import type { RunResult, SlotSteps } from '../../../src/features/serve/slot-work.ts';
-import { readSets } from '../../../src/vault/manifests.ts';
-import { findNewestVerifiedSet, hasSetForSlot } from '../../../src/vault/sets/newest.ts';
-import { loadTrustedKeys } from '../../../src/vault/trust.ts';
+import { readAllSetsOrThrow } from '../../../src/vault/manifests.ts';
+import { findNewestTrustedSetWithProvenVerdict, hasSetForSlot } from '../../../src/vault/sets/newest.ts';
+import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildToyRun, createToySteps, generateKeys } from '../../support/sets/toy-sets.ts';
@@ -170,13 +170,13 @@ describe('serving', () => {
     for (const holder of ['one', 'other']) start([node('toy-1', 1)], serverNamed(holder));
     await time.pass('2026-11-21T10:10Z');
     const slots = [];
-    for await (const { manifest } of readSets(vault, 'toy-1')) slots.push(manifest.value.slot.slice(11));
+    for await (const { manifest } of readAllSetsOrThrow(vault, 'toy-1')) slots.push(manifest.value.slot.slice(11));
     expect(slots).toEqual(['06:00:00Z', '07:00:00Z', '08:00:00Z', '09:00:00Z', '10:00:00Z']);
-    const trust = await loadTrustedKeys(vault, [keys.publicKey]);
-    const since = (instant: string) => findNewestVerifiedSet(vault, 'toy-1', trust, new Date(instant));
+    const trust = await loadPinnedAndEndorsedKeys(vault, [keys.publicKey]);
+    const since = (instant: string) => findNewestTrustedSetWithProvenVerdict(vault, 'toy-1', trust, new Date(instant));
     expect((await since('2026-11-21T10:00Z'))?.value.slot).toBe('2026-11-21T10:00:00Z');
     expect(await since('2026-11-21T10:05Z')).toBeUndefined();
-    expect(await findNewestVerifiedSet(vault, 'toy-1', new Map(), new Date(0))).toBeUndefined();
+    expect(await findNewestTrustedSetWithProvenVerdict(vault, 'toy-1', new Map(), new Date(0))).toBeUndefined();
   });
 
   test('runs a node once at a time, and no more than two nodes side by side', async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { parse } from 'yaml';
-import { withRetained } from '../../../src/features/setup/deployed-config.ts';
+import { setAwsRetainedInYaml } from '../../../src/features/setup/deployed-config.ts';
 
 const RETAINED = { bucket: 'acme-vault', keys: { vault: 'arn:aws:kms:a' }, secrets: ['arn:aws:secretsmanager:b'] };
 
@@ -9,16 +9,18 @@ describe('what `init --retained` writes', () => {
     ['a block', "network: acme\naws: # ours\n  account: '111111111111' # backups\n  region: eu-central-1\nnodes: []\n"],
     ['one line', "network: acme\naws: { account: '111111111111', region: eu-central-1 } # ours\nnodes: []\n"],
   ])('is added to `aws` in %s, replaced the next time, and all else stays', (_, text) => {
-    const written = withRetained(text, RETAINED);
+    const written = setAwsRetainedInYaml(text, RETAINED);
     const before = parse(text);
     expect(parse(written)).toEqual({ ...before, aws: { ...before.aws, retained: RETAINED } });
     for (const comment of text.match(/#.*/g) ?? []) expect(written).toContain(comment);
-    expect(withRetained(written, RETAINED)).toBe(written);
+    expect(setAwsRetainedInYaml(written, RETAINED)).toBe(written);
     const other = { ...RETAINED, secrets: [] };
-    expect(parse(withRetained(written, other)).aws.retained).toEqual(other);
+    expect(parse(setAwsRetainedInYaml(written, other)).aws.retained).toEqual(other);
   });
 
   test('is refused for a config without `aws`, with the line to write', () => {
-    expect(() => withRetained('network: acme\n', RETAINED)).toThrow(expect.objectContaining({ name: 'NotWritable' }));
+    expect(() => setAwsRetainedInYaml('network: acme\n', RETAINED)).toThrow(
+      expect.objectContaining({ name: 'NotWritable' }),
+    );
   });
 });

@@ -7,9 +7,12 @@ import { SFNClient } from '@aws-sdk/client-sfn';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
 import { parse } from 'yaml';
-import { adoptRetainedResources, toAdoptedResourcesJson } from '../../../src/features/setup/adopt-retained.ts';
-import { createConfig, toNewConfigJson } from '../../../src/features/setup/create-config.ts';
-import { importStackOutputs, toStackOutputsJson } from '../../../src/features/setup/import-outputs.ts';
+import {
+  toAdoptedResourcesJson,
+  writeRetainedResourcesIntoConfig,
+} from '../../../src/features/setup/adopt-retained.ts';
+import { toNewConfigJson, writeExampleConfigAndGitignore } from '../../../src/features/setup/create-config.ts';
+import { toStackOutputsJson, writeStackOutputsIntoConfig } from '../../../src/features/setup/import-outputs.ts';
 import { installPostgres, toPostgresInstallJson } from '../../../src/features/setup/install-postgres.ts';
 import * as json from '../../../src/features/setup/json.ts';
 import { selectPostgresRelease } from '../../../src/io/postgres/packages/fetch.ts';
@@ -40,12 +43,12 @@ const readConfig = async () => parse(await readFile(join(cwd, configFile), 'utf8
 async function importOutputs() {
   await writeFile(join(cwd, configFile), UNDEPLOYED_CONFIG);
   await writeFile(join(cwd, 'outputs.json'), JSON.stringify({ 'Ledgerhold-acme': OUTPUTS }));
-  return importStackOutputs(createTestContext({ cwd }), { configFile, outputs: 'outputs.json' });
+  return writeStackOutputsIntoConfig(createTestContext({ cwd }), { configFile, outputs: 'outputs.json' });
 }
 
 test('a new config overwrites no file, and names the secrets that git would not ignore', async () => {
   await writeFile(join(cwd, '.gitignore'), 'identity*.txt\n/keys.json\n');
-  const create = () => createConfig(createTestContext({ cwd }), { configFile, protocol: 'splice' });
+  const create = () => writeExampleConfigAndGitignore(createTestContext({ cwd }), { configFile, protocol: 'splice' });
   const created = await create();
   expect(created).toMatchObject({ unignored: ['signing-key*.pem'], gitignore: { isNew: false } });
   assertMatchesSchema(json.NewConfigJson, toNewConfigJson(created));
@@ -66,7 +69,7 @@ test('while the first stack exists, only the secrets of nodes are adopted', asyn
   mockClient(SecretsManagerClient).resolves({ SecretList: [secret] });
   mockClient(SFNClient).rejects('unexpected call');
   await importOutputs();
-  const adopted = await adoptRetainedResources(await loadTestContext({ cwd }));
+  const adopted = await writeRetainedResourcesIntoConfig(await loadTestContext({ cwd }));
   expect(adopted).toMatchObject({ isChanged: true, needsNewKeys: false });
   expect((await readConfig()).aws.retained).toEqual({ keys: {}, secrets: [ARN] });
   assertMatchesSchema(json.AdoptedResourcesJson, toAdoptedResourcesJson(adopted));

@@ -8,13 +8,13 @@ import {
   listRdsSources,
 } from '../../../src/features/backup/snapshot-sources.ts';
 import {
-  getNode,
   type LoadedConfig,
   NotSupportedYet,
-  selectNodes,
+  requireNamedOrOnlyNode,
+  selectNamedOrEnabledNodes,
   UnknownNode,
 } from '../../../src/features/shared/config.ts';
-import { buildRun, parseSlot, prepareNode } from '../../../src/features/shared/nodes.ts';
+import { buildBackupRunInput, parseSlot, prepareNodeDatabasesAndOrder } from '../../../src/features/shared/nodes.ts';
 
 const example = (name: string) =>
   readFileSync(new URL(`../../examples/${name}/ledgerhold.yaml`, import.meta.url), 'utf8');
@@ -39,10 +39,10 @@ const urls = {
 };
 const prepare = (env: Record<string, string>, text = synchronizer) => {
   const context = loaded(text, env);
-  return prepareNode(context, getNode(context.config, undefined));
+  return prepareNodeDatabasesAndOrder(context, requireNamedOrOnlyNode(context.config, undefined));
 };
 
-describe('prepareNode', () => {
+describe('prepareNodeDatabasesAndOrder', () => {
   test('resolves addresses, makes paths absolute, and sorts the components', async () => {
     const { plan, databases } = await prepare(urls);
     expect(plan.waves).toEqual([['participant', 'mediator'], ['sequencer']]);
@@ -111,7 +111,7 @@ nodes: [{ name: c, protocol: ethereum, client: geth, monitor: { rpc: http://10.0
 
   test('gives the workflow names alone', async () => {
     const context = loaded(synchronizer, urls);
-    const run = buildRun(context, await prepare(urls), parseSlot('manual-1', 'UTC'), 'manual');
+    const run = buildBackupRunInput(context, await prepare(urls), parseSlot('manual-1', 'UTC'), 'manual');
     expect(JSON.stringify(run)).not.toContain('pw');
     expect(run).toMatchObject({ network: 'my-synchronizer', pollSeconds: 0, maxSpreadSeconds: 21_600 });
   });
@@ -140,12 +140,12 @@ describe('the nodes meant', () => {
   ).config;
 
   test('are those that are enabled, or the one named', () => {
-    expect(selectNodes(two, undefined).map(({ name }) => name)).toEqual(['synchronizer-1']);
-    expect(selectNodes(two, 'synchronizer-2').map(({ name }) => name)).toEqual(['synchronizer-2']);
+    expect(selectNamedOrEnabledNodes(two, undefined).map(({ name }) => name)).toEqual(['synchronizer-1']);
+    expect(selectNamedOrEnabledNodes(two, 'synchronizer-2').map(({ name }) => name)).toEqual(['synchronizer-2']);
   });
 
   test('are asked for where there are several, and suggested where the name is wrong', () => {
-    expect(() => getNode(two, undefined)).toThrow(UnknownNode);
-    expect(() => getNode(two, 'synchronizr-2')).toThrow('synchronizr-2');
+    expect(() => requireNamedOrOnlyNode(two, undefined)).toThrow(UnknownNode);
+    expect(() => requireNamedOrOnlyNode(two, 'synchronizr-2')).toThrow('synchronizr-2');
   });
 });

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { formatOverdue } from '../../../src/cli/render/sets/status-rows.ts';
+import { formatOverdueSuffix } from '../../../src/cli/render/sets/status-rows.ts';
 import type { Lease } from '../../../src/core/sets/manifest.ts';
 import { isOverdue } from '../../../src/features/status/network/overdue.ts';
 
@@ -28,5 +28,5 @@ test.each([
 ])('%s is told as it is', (_what, given, text) => {
   const overdue = isOverdue({ ...node, ...given }, now);
   expect(overdue).toBe(text !== '');
-  expect(formatOverdue({ ...node, ...given, overdue })).toBe(text);
+  expect(formatOverdueSuffix({ ...node, ...given, overdue })).toBe(text);
 });

@@ -5,7 +5,7 @@ import { afterAll, expect, test } from '@jest/globals';
 import { ChainFilesJson, toChainFilesJson } from '../../../src/features/verify/chain-files-json.ts';
 import { DumpsJson, toDumpsJson } from '../../../src/features/verify/dumps-json.ts';
 import { verifyChainFiles } from '../../../src/features/verify/verify-chain-files.ts';
-import { verifyDumps } from '../../../src/features/verify/verify-dumps.ts';
+import { verifyDumpFilesRestorableTogether } from '../../../src/features/verify/verify-dumps.ts';
 import { buildToyChain } from '../../support/chain/writer.ts';
 import { createTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
@@ -41,7 +41,7 @@ test.each([
   await writeFile(join(cwd, 'app'), renderPlainDump(buildAppFacts(['0', formatStoreOffset(offset)])));
   await writeFile(join(cwd, 'participant'), renderPlainDump(buildLedgerFacts('224')));
 
-  const result = await verifyDumps(ctx, { files: ['app', 'participant'] });
+  const result = await verifyDumpFilesRestorableTogether(ctx, { files: ['app', 'participant'] });
 
   expect(result.status).toBe(status);
   expect(result.nodes.map(({ reading }) => reading.role)).toEqual(['app', 'participant']);

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type pg from 'pg';
 import { isMissingRequiredObject, type LeftOut } from '../../../src/core/restore/left-out.ts';
 import { parseConnection } from '../../../src/io/postgres/connection.ts';
-import { openDump, restoreOpenedDump } from '../../../src/io/postgres/restore.ts';
+import { openDumpForRestore, restoreOpenedDump } from '../../../src/io/postgres/restore.ts';
 import { openDatabaseServer } from '../../../src/io/postgres/servers/database-server.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { openSnapshot } from '../../../src/io/postgres/sessions/snapshot.ts';
@@ -59,7 +59,7 @@ describeWithPostgres('a database that has everything', () => {
   const restoreAs = async (user: string, database: string, of = dump, via?: string): Promise<LeftOut[]> => {
     const source = { url: server.url(database, user), ...(via === undefined ? {} : { via }) };
     const databases = await openDatabaseServer(source, options);
-    const opened = await openDump(
+    const opened = await openDumpForRestore(
       'pg_dump-custom',
       (async function* () {
         for (let at = 0; at < of.length; at += 9999) yield of.subarray(at, at + 9999);

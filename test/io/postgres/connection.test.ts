@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import {
-  buildConnectionString,
-  describeSource,
+  buildPasswordlessConnectionString,
+  formatSourceWithoutCredentials,
   parseConnection,
   redactPassword,
   URL_PARAMETERS,
@@ -62,7 +62,7 @@ describe('a database’s address', () => {
   ])('behind the command %s is refused, since it is told in receipts, and the secret is not told', (via) => {
     let error = new Error('it was accepted');
     try {
-      describeSource({ url: 'postgres://me@/shop', via });
+      formatSourceWithoutCredentials({ url: 'postgres://me@/shop', via });
     } catch (caught) {
       error = caught as Error;
     }
@@ -75,7 +75,7 @@ describe('a database’s address', () => {
     'kubectl --context=prod exec -i POD --',
     'env DOCKER_HOST=tcp://h docker exec -i db',
   ])('behind the command %s is accepted', (via) => {
-    expect(describeSource({ url: 'postgres://me@/shop', via })).toContain(via);
+    expect(formatSourceWithoutCredentials({ url: 'postgres://me@/shop', via })).toContain(via);
   });
 
   test('with a root certificate is of a server that is verified in full', () => {
@@ -103,16 +103,16 @@ describe('a database’s address', () => {
   });
 
   test('is described without user and password', () => {
-    expect(describeSource({ url })).toBe('postgres://db.internal:6543/my%20shop');
-    expect(describeSource({ url, via: 'docker exec -i db' })).toBe(
+    expect(formatSourceWithoutCredentials({ url })).toBe('postgres://db.internal:6543/my%20shop');
+    expect(formatSourceWithoutCredentials({ url, via: 'docker exec -i db' })).toBe(
       'postgres://db.internal:6543/my%20shop by docker exec -i db',
     );
-    expect(describeSource({ url: 'postgres://me:x@[::1]/shop' })).toBe('postgres://[::1]:5432/shop');
+    expect(formatSourceWithoutCredentials({ url: 'postgres://me:x@[::1]/shop' })).toBe('postgres://[::1]:5432/shop');
   });
 
   test('is written for programs without the password, each value quoted', () => {
     const connection = parseConnection({ url: "postgres://o'brien:hidden@host/a%5Cb" });
-    expect(buildConnectionString(connection)).toBe(
+    expect(buildPasswordlessConnectionString(connection)).toBe(
       "host='host' port='5432' user='o\\'brien' dbname='a\\\\b' sslmode='prefer' application_name='ledgerhold' connect_timeout='10' " +
         "keepalives_idle='60' keepalives_interval='15' keepalives_count='4'",
     );

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { Sha256 } from '../../../src/core/names.ts';
 import type { PostgresSource } from '../../../src/io/postgres/connection.ts';
 import { dumpDatabase } from '../../../src/io/postgres/dumps/dump.ts';
-import { openDump, restoreOpenedDump } from '../../../src/io/postgres/restore.ts';
+import { openDumpForRestore, restoreOpenedDump } from '../../../src/io/postgres/restore.ts';
 import { openDatabaseServer } from '../../../src/io/postgres/servers/database-server.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import {
@@ -142,7 +142,7 @@ describeWithEveryPostgres('a database', () => {
 async function restored(source: PostgresSource, database: string, dump: readonly Buffer[]): Promise<string[]> {
   const options = { environment: process.env };
   const databases = await openDatabaseServer(source, options);
-  const opened = await openDump('pg_dump-custom', pieces(dump));
+  const opened = await openDumpForRestore('pg_dump-custom', pieces(dump));
   try {
     const changed = await databases.create(database, database, opened.database);
     return [...changed, ...(await restoreOpenedDump(source, database, opened, options))].map(({ what }) => what);

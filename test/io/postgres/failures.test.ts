@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { parseConnection } from '../../../src/io/postgres/connection.ts';
 import { ObjectRefused } from '../../../src/io/postgres/errors.ts';
-import { classifyFailure } from '../../../src/io/postgres/failures.ts';
+import { createClassifiedPostgresError } from '../../../src/io/postgres/failures.ts';
 
 const connection = parseConnection({ url: 'postgres://node:hush@db/app?sslmode=require' });
 
@@ -12,7 +12,7 @@ test.each([
   ['', 'server does not support SSL, but SSL was required', 'Turn on TLS'],
   ['57P03', 'the database system is starting up', 'run again'],
 ])('%s %s: what to do is said', (code, said, remedy) => {
-  expect(classifyFailure(said, connection, { code })).toMatchObject({
+  expect(createClassifiedPostgresError(said, connection, { code })).toMatchObject({
     name: 'DatabaseUnavailable',
     remedy: expect.stringContaining(remedy),
   });
@@ -21,12 +21,12 @@ test.each([
 test('a user without the right CONNECT gets the statement that gives it', () => {
   const said = 'permission denied for database "app": User does not have CONNECT privilege.';
   for (const code of ['42501', '']) {
-    expect(classifyFailure(said, connection, { code })).toMatchObject({
+    expect(createClassifiedPostgresError(said, connection, { code })).toMatchObject({
       name: 'LoginRefused',
       remedy: expect.stringContaining('GRANT CONNECT ON DATABASE "app" TO "node";'),
     });
   }
-  const other = classifyFailure('permission denied for table thing', connection, { code: '42501' });
+  const other = createClassifiedPostgresError('permission denied for table thing', connection, { code: '42501' });
   expect(other).toMatchObject({ name: 'DatabaseNotReadable' });
 });
 

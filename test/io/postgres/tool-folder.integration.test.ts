@@ -2,7 +2,7 @@ import { chmod, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { selectDumpTools } from '../../../src/io/postgres/dumps/tool.ts';
+import { selectOldestCompatibleToolFolder } from '../../../src/io/postgres/dumps/tool.ts';
 import { selectRestoreTools } from '../../../src/io/postgres/start-restore.ts';
 import { listToolFolders, requireToolFolder, type ToolFolder } from '../../../src/io/postgres/tool-folder.ts';
 
@@ -22,24 +22,26 @@ describe('the tools for a dump', () => {
     ['18beta1', 18],
     ['13.1', 14],
   ])('of a server %s are those of version %i', (server, major) => {
-    expect(selectDumpTools(found, undefined, server)).toEqual(named(major));
+    expect(selectOldestCompatibleToolFolder(found, undefined, server)).toEqual(named(major));
   });
 
   test('are those that the configuration names, if they can', () => {
-    expect(selectDumpTools([named(17, true), ...found], '/tools/17', '15.1').major).toBe(17);
-    expect(() => selectDumpTools([named(14, true), ...found], '/tools/14', '15.1')).toThrow(
+    expect(selectOldestCompatibleToolFolder([named(17, true), ...found], '/tools/17', '15.1').major).toBe(17);
+    expect(() => selectOldestCompatibleToolFolder([named(14, true), ...found], '/tools/14', '15.1')).toThrow(
       expect.objectContaining({ name: 'ToolOlderThanServer', message: expect.stringContaining('/tools/14') }),
     );
   });
 
   test('are missed by name, with what to install', () => {
-    expect(() => selectDumpTools(found, undefined, '19.1')).toThrow(
+    expect(() => selectOldestCompatibleToolFolder(found, undefined, '19.1')).toThrow(
       expect.objectContaining({
         name: 'ToolOlderThanServer',
         remedy: expect.stringContaining('`ledgerhold postgres install 19`'),
       }),
     );
-    expect(() => selectDumpTools([], undefined, '16.2')).toThrow(expect.objectContaining({ name: 'NoPostgresTools' }));
+    expect(() => selectOldestCompatibleToolFolder([], undefined, '16.2')).toThrow(
+      expect.objectContaining({ name: 'NoPostgresTools' }),
+    );
   });
 });
 

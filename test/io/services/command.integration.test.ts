@@ -1,12 +1,12 @@
 import { tmpdir } from 'node:os';
 import { describe, expect, test } from '@jest/globals';
-import { runCommand } from '../../../src/io/process/command.ts';
+import { runDetachedCommandOrThrow } from '../../../src/io/process/command.ts';
 
 const place = { cwd: tmpdir(), env: { PATH: process.env['PATH'], GIVEN: 'yes' } };
 
 describe('a command of the config', () => {
   test('runs in its folder, with the given environment and no more', async () => {
-    await runCommand(`sh -c 'test "$GIVEN$HOME" = yes && test "$PWD" -ef ${tmpdir()}'`, 10, place);
+    await runDetachedCommandOrThrow(`sh -c 'test "$GIVEN$HOME" = yes && test "$PWD" -ef ${tmpdir()}'`, 10, place);
   });
 
   test.each([
@@ -14,19 +14,19 @@ describe('a command of the config', () => {
     ['sh -c "kill -9 $$"', /exited with SIGKILL/],
     ['no-such-program', /ENOENT/],
   ])('%s fails with its last words', async (command, why) => {
-    await expect(runCommand(command, 10, place)).rejects.toMatchObject({
+    await expect(runDetachedCommandOrThrow(command, 10, place)).rejects.toMatchObject({
       name: 'CommandFailed',
       message: expect.stringMatching(why),
     });
   });
 
   test('is killed when its time is over', async () => {
-    await expect(runCommand('sleep 60', 0.1, place)).rejects.toMatchObject({
+    await expect(runDetachedCommandOrThrow('sleep 60', 0.1, place)).rejects.toMatchObject({
       message: expect.stringMatching(/has not ended after 0.1 s/),
     });
   });
 
   test('may leave a service behind that keeps its output open', async () => {
-    await runCommand('sh -c "sleep 2 & echo started"', 10, place);
+    await runDetachedCommandOrThrow('sh -c "sleep 2 & echo started"', 10, place);
   });
 });

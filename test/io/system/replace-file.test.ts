@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 
 const fsyncSync = jest.fn(fs.fsyncSync);
 jest.unstable_mockModule('node:fs', () => ({ ...fs, fsyncSync }));
-const { replaceFile, replaceFileSync } = await import('../../../src/io/system/replace-file.ts');
+const { writeFileAtomically, writeFileAtomicallySync } = await import('../../../src/io/system/replace-file.ts');
 
 let folder: string;
 let file: string;
@@ -16,18 +16,21 @@ beforeEach(() => {
 });
 afterEach(() => fs.rmSync(folder, { recursive: true }));
 
-test.each([replaceFile, replaceFileSync])('%p never writes into the old file, and leaves no other', async (replace) => {
-  fs.writeFileSync(file, 'old', { mode: 0o644 });
-  fs.linkSync(file, join(folder, 'old'));
-  await Promise.resolve(replace(file, 'new'));
-  const contents = fs.readdirSync(folder).map((name) => `${name}: ${fs.readFileSync(join(folder, name), 'utf8')}`);
-  expect(contents).toEqual(['lease: new', 'old: old']);
-  expect(fs.statSync(file).mode & 0o777).toBe(0o600);
-});
+test.each([writeFileAtomically, writeFileAtomicallySync])(
+  '%p never writes into the old file, and leaves no other',
+  async (replace) => {
+    fs.writeFileSync(file, 'old', { mode: 0o644 });
+    fs.linkSync(file, join(folder, 'old'));
+    await Promise.resolve(replace(file, 'new'));
+    const contents = fs.readdirSync(folder).map((name) => `${name}: ${fs.readFileSync(join(folder, name), 'utf8')}`);
+    expect(contents).toEqual(['lease: new', 'old: old']);
+    expect(fs.statSync(file).mode & 0o777).toBe(0o600);
+  },
+);
 
 test('the folder is synced unless the change need not be durable', () => {
-  replaceFileSync(file, '1', { durable: false });
+  writeFileAtomicallySync(file, '1', { durable: false });
   expect(fsyncSync).toHaveBeenCalledTimes(0);
-  replaceFileSync(file, '2');
+  writeFileAtomicallySync(file, '2');
   expect(fsyncSync).toHaveBeenCalledTimes(1);
 });

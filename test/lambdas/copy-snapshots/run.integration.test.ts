@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { run as turn } from '../../../lambdas/copy-vault/run.ts';
 import { toCanonicalBytes } from '../../../src/core/canonical.ts';
-import { copyVault } from '../../../src/vault/copies/copy-vault.ts';
-import { listMissingCopies } from '../../../src/vault/copies/missing-copies.ts';
-import { findSet } from '../../../src/vault/manifests.ts';
+import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
+import { listUncopiedSnapshots } from '../../../src/vault/copies/missing-copies.ts';
+import { requireSetBySelector } from '../../../src/vault/manifests.ts';
 import { expireSet } from '../../../src/vault/sets/expire.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { holdStatus, holdStatusThen } from '../../fakes/snapshots/world.ts';
@@ -70,13 +70,13 @@ describe('the copies of a set’s snapshots', () => {
   });
 
   test('lack nothing afterwards, and a look at what was lacking changes nothing', async () => {
-    const lacking = await listMissingCopies(world.vault, world.second, 100);
+    const lacking = await listUncopiedSnapshots(world.vault, world.second, 100);
     expect(lacking.map(({ seq, component }) => ({ seq, component }))).toEqual([
       { seq: 1, component: 'app' },
       { seq: 1, component: 'ledger' },
     ]);
     await untilDone();
-    expect(await listMissingCopies(world.vault, world.second, 100)).toEqual([]);
+    expect(await listUncopiedSnapshots(world.vault, world.second, 100)).toEqual([]);
     const before = [...world.second.objects.keys()];
     for (const rds of [world.here, world.there]) rds.log.length = 0;
     expect(await world.look(20, lacking)).toMatchObject({ done: true, copied: 2 });
@@ -100,7 +100,7 @@ describe('the copies of a set’s snapshots', () => {
   });
 
   test('prove in the second vault as a note where they lie; another capture’s is a violation', async () => {
-    await copyVault(world.vault, world.second);
+    await copyMissingVaultObjects(world.vault, world.second);
     await untilDone();
     const { keys, second } = world;
     const prove = () =>
@@ -197,14 +197,14 @@ describe('what is waited for', () => {
 
   test('is nothing of a set that has expired, nor of one whose tombstone is written though its references are there', async () => {
     const { vault, keys, now } = world;
-    const stored = await findSet(vault, 'toy-1/1');
+    const stored = await requireSetBySelector(vault, 'toy-1/1');
     const janitor = { remove: async () => false, sweepUnfinished: async () => 0 };
     await expireSet({ stored, snapshots: new Map() }, ['old'], { vault, janitor, clock: { now }, signer: keys.signer });
-    expect(await listMissingCopies(vault, world.second, 100)).toHaveLength(2);
+    expect(await listUncopiedSnapshots(vault, world.second, 100)).toHaveLength(2);
     expect(await world.look()).toMatchObject({ done: true, copied: 2 });
     expect(begun()).toEqual([]);
     for (const key of [...vault.objects.keys()]) if (key.endsWith('.snapshot.json')) vault.objects.delete(key);
-    expect(await listMissingCopies(vault, world.second, 100)).toEqual([]);
+    expect(await listUncopiedSnapshots(vault, world.second, 100)).toEqual([]);
   });
 });
 
@@ -212,7 +212,7 @@ test('a copy that RDS has not begun yet is waited for, and stays shared', async 
   world.there.world.course = () =>
     holdStatusThen(60, 'pending', holdStatusThen(120, 'copying', holdStatus('available')));
   await untilDone();
-  expect(await listMissingCopies(world.vault, world.second, 100)).toEqual([]);
+  expect(await listUncopiedSnapshots(world.vault, world.second, 100)).toEqual([]);
 });
 
 describe('what will not heal', () => {

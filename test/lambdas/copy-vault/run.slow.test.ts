@@ -2,7 +2,7 @@ import { S3Client } from '@aws-sdk/client-s3';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { copyVault } from '../../../lambdas/copy-vault/contract.ts';
 import { run } from '../../../lambdas/copy-vault/run.ts';
-import { createS3LargeCopy } from '../../../src/aws/s3/large-copy.ts';
+import { createS3MultipartCopier } from '../../../src/aws/s3/large-copy.ts';
 import { createS3Vault } from '../../../src/aws/s3/vault.ts';
 import type { LogFields } from '../../../src/core/ports.ts';
 import { toSlot } from '../../../src/core/schedule.ts';
@@ -37,7 +37,7 @@ function world() {
   const to = { ...at, prefix: 'second', partSize: () => 16 };
   const vault = createS3Vault(from);
   const second = createS3Vault({ ...at, prefix: 'second' });
-  const large = createS3LargeCopy(from, to, 64);
+  const large = createS3MultipartCopier(from, to, 64);
   const notes: [string, LogFields][] = [];
   const journal = { note: (what: string, about: LogFields) => void notes.push([what, about]), failure: () => {} };
   const clock = { ticks: 0, now: () => new Date(day(9).getTime() + clock.ticks++ * 1000) };

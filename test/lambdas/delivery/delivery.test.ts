@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { run as startDeliveries } from '../../../lambdas/start-deliveries/run.ts';
-import { parseExecutionMember } from '../../../src/core/deployed-names.ts';
+import { parseMemberIdFromExecutionArn } from '../../../src/core/deployed-names.ts';
 import { ExecutionNameTaken } from '../../../src/core/executions.ts';
-import { isOnAws } from '../../../src/core/members/destination.ts';
+import { isAwsBucketDestination } from '../../../src/core/members/destination.ts';
 import { createRefusingDestination, validateAwsDestination } from '../../../src/core/members/destinations-on-aws.ts';
 import { type Member, MemberId } from '../../../src/core/members/members.ts';
 import { MAX_MEMBER_PAGES, MEMBERS_PER_PAGE, paginateMembers } from '../../../src/core/members/pages.ts';
@@ -182,7 +182,7 @@ describe('a look at the members of a deployed network', () => {
     expect(await startDeliveries({ page }, { machine: { start }, clock })).toEqual({ started: 2 });
     expect(started).toEqual(['bank-a_20261129T1234_3', 'bank-b_20261129T1234']);
     const arn = (name: string) => `arn:aws:states:eu-central-1:111111111111:execution:ledgerhold-acme_Delivery:${name}`;
-    expect([...ended, ...started].map((name) => parseExecutionMember(arn(name)))).toEqual([
+    expect([...ended, ...started].map((name) => parseMemberIdFromExecutionArn(arn(name)))).toEqual([
       'bank-a',
       'bank-a',
       'bank-a',
@@ -335,7 +335,7 @@ describe('where a deployed delivery may go', () => {
 
   test('is looked at for members with such a bucket alone', () => {
     const others = [{ ...bucket, endpoint: 'http://127.0.0.1' }, { kind: 'folder', path: '/tmp' } as const, null];
-    expect([bucket, ...others].map(isOnAws)).toEqual([true, false, false, false]);
+    expect([bucket, ...others].map(isAwsBucketDestination)).toEqual([true, false, false, false]);
   });
 
   test('is nowhere else: what was registered otherwise is suspended by its fault, and a check names it', async () => {

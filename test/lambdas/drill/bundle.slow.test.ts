@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, expect, test } from '@jest/globals';
-import { bundleStep } from '../../../lib/bundle-step.ts';
+import { ensureStepBundleFolder } from '../../../lib/bundle-step.ts';
 import { parseConnection } from '../../../src/io/postgres/connection.ts';
 import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
@@ -15,7 +15,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 describeWithPostgres('the bundle that reads restored databases', () => {
   test('calls PostgreSQL, and logs no password', async () => {
-    const file = pathToFileURL(join(bundleStep('drill-read', folder), 'index.mjs')).href;
+    const file = pathToFileURL(join(ensureStepBundleFolder('drill-read', folder), 'index.mjs')).href;
     const server = await startThrowawayPostgres();
     try {
       const { host, port, user, password } = parseConnection({ url: server.url('postgres') });

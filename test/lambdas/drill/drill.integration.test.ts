@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
+import { createLocalWorkflowRuntime } from '../../../src/features/backup/runtime/runtime.ts';
 import { readActiveHolds } from '../../../src/vault/sets/holds.ts';
 import { createDrillFixture, DRILL_SUBNET, type DrillFixture } from '../../support/drills/world.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
@@ -205,7 +205,7 @@ test('a drill that began before a deployment brought the opening of files goes o
   const { drillOpen: _, ...steps } = world.steps;
   world.running('earlier', 'toy-1');
   const asked = { asked: { node: 'toy-1', by: 'schedule' } };
-  await createRuntime({ definition, steps }).run(asked, { executionId: 'earlier' });
+  await createLocalWorkflowRuntime({ definition, steps }).run(asked, { executionId: 'earlier' });
   expect(await world.newest()).toMatchObject({ outcome: 'passed' });
   expect(world.left()).toEqual([]);
 });

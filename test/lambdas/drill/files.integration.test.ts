@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { ByteFilter } from '../../../src/core/ports.ts';
-import { findDecidingStep, listUnopenedComponents } from '../../../src/core/sets/drill.ts';
+import { findFirstWorstOrLastStep, listUnopenedComponents } from '../../../src/core/sets/drill.ts';
 import type { Reading } from '../../../src/core/sets/positions.ts';
 import { createBackupKmsMock, sealWithFiles } from '../../support/drills/files.ts';
 import { createDrillFixture, type DrillFixture } from '../../support/drills/world.ts';
@@ -113,7 +113,7 @@ describe('a drill on AWS that may decrypt', () => {
     await world.drill();
     const record = await world.newest();
     expect(record).toMatchObject({ outcome: 'unknown' });
-    expect(findDecidingStep(record?.steps ?? [])).toMatchObject({
+    expect(findFirstWorstOrLastStep(record?.steps ?? [])).toMatchObject({
       name: 'open identities',
       text: 'not opened: no right',
     });

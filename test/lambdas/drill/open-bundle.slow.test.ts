@@ -6,12 +6,12 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { KMSClient } from '@aws-sdk/client-kms';
 import { afterAll, describe, expect, test } from '@jest/globals';
-import { bundleStep } from '../../../lib/bundle-step.ts';
+import { ensureStepBundleFolder } from '../../../lib/bundle-step.ts';
 import { createKmsEncryption } from '../../../src/aws/kms-envelope.ts';
 import { ComponentName, Instant } from '../../../src/core/names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import { Captured } from '../../../src/core/sets/receipts.ts';
-import { readDump } from '../../../src/io/postgres/dumps/reader.ts';
+import { readDumpSummaryAndFacts } from '../../../src/io/postgres/dumps/reader.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { storeArtifact } from '../../../src/vault/artifact.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
@@ -48,7 +48,7 @@ describeRecorded('the bundle that opens the files of a set', () => {
       ...steps.ports.captures,
       finish: async (handle) => {
         const { prefix, network, node } = JSON.parse(handle) as CaptureOrder;
-        const { facts } = await readDump(CONTENT, createReadStream(dump), canton.positions.queries);
+        const { facts } = await readDumpSummaryAndFacts(CONTENT, createReadStream(dump), canton.positions.queries);
         const how = { content: CONTENT, compress: 'zstd', context: { network, node } } as const;
         const encryption = createKmsEncryption(client, 'envelope');
         const artifact = await storeArtifact(vault, `${prefix}participant.dump.kms`, createReadStream(dump), {
@@ -64,7 +64,7 @@ describeRecorded('the bundle that opens the files of a set', () => {
       await steps.claim();
       await steps.capture();
       await steps.seal();
-      const file = pathToFileURL(join(bundleStep('drill-open', folder), 'index.mjs')).href;
+      const file = pathToFileURL(join(ensureStepBundleFolder('drill-open', folder), 'index.mjs')).href;
       const open = async () => {
         for (const [key, body] of vault.objects)
           s3.memory.objects.set(`acme/${key}`, { body: Buffer.from(body), metadata: {}, modified: now() });

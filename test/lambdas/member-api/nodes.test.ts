@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { StoredSettings } from '../../../src/core/chain/settings.ts';
 import { Fence, NodeName, Slot } from '../../../src/core/names.ts';
 import { HISTORY } from '../../../src/vault/chain/history.ts';
-import { putDocument } from '../../../src/vault/documents.ts';
+import { putDocumentIfAbsent } from '../../../src/vault/documents.ts';
 import { getAgreementKey, getSettingsKey } from '../../../src/vault/layout.ts';
 import { claimSlotLease } from '../../../src/vault/leases.ts';
 import { BANK_A, createApiFixture, OPERATOR, STRANGER } from '../../support/members/api-world.ts';
@@ -86,7 +86,7 @@ describe('the backup of a chain', () => {
       JSON.parse(String(Buffer.from(world.vault.objects.get(getSettingsKey('consortium', 1)) ?? []))),
     );
     world.vault.objects.delete(getSettingsKey('consortium', 1));
-    await putDocument(world.vault, getSettingsKey('consortium', 1), { ...first, enabled: false });
+    await putDocumentIfAbsent(world.vault, getSettingsKey('consortium', 1), { ...first, enabled: false });
     expect((await world.call(OPERATOR, 'GET', URL)).status).toBe(500);
   });
 

@@ -4,7 +4,7 @@ import { Instant } from '../../../src/core/names.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { appendReceipt, readDeliveredState } from '../../../src/vault/members/deliveries.ts';
 import { readMember, updateMember } from '../../../src/vault/members/members.ts';
-import { appendReadBack, loadReadBacks, type ReadBackResult } from '../../../src/vault/members/read-backs.ts';
+import { appendReadBack, loadNewestReadBack, type ReadBackResult } from '../../../src/vault/members/read-backs.ts';
 import { BANK_A, BANK_B, createApiFixture } from '../../support/members/api-world.ts';
 import { ToyHistory, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
@@ -79,7 +79,7 @@ async function readableWorld() {
   await registered();
   const prove = async (read: Partial<ReadBackResult> = {}) => {
     const ports = { vault: world.vault, clock: world.ports.clock, signer };
-    await appendReadBack(ports, await member(), await loadReadBacks(world.vault, await member()), {
+    await appendReadBack(ports, await member(), await loadNewestReadBack(world.vault, await member()), {
       ...TAMPERED,
       ...read,
     });

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, jest, test } from '@jest/globals';
-import { openExecutionsInLambda, STEP_LIMITS } from '../../../src/aws/executions.ts';
+import { createLambdaExecutionsClient, STEP_LIMITS } from '../../../src/aws/executions.ts';
 import { createHistoryFixture } from '../../support/chain/toy-history.ts';
 
 const MACHINE = 'arn:aws:states:eu-central-1:111111111111:stateMachine:ledgerhold-acme_Deliveries';
@@ -32,7 +32,7 @@ test('a chain is sealed, and its run ends, though Step Functions never answers',
   // A tenth of the waits that are deployed.
   const { connectionTimeout, socketTimeout } = STEP_LIMITS.requestHandler;
   const requestHandler = { connectionTimeout: connectionTimeout / 10, socketTimeout: socketTimeout / 10 };
-  const deliveries = openExecutionsInLambda(MACHINE, { ...access, endpoint: server.endpoint, requestHandler });
+  const deliveries = createLambdaExecutionsClient(MACHINE, { ...access, endpoint: server.endpoint, requestHandler });
   Object.assign(it.ports, { deliveries, journal: { note: () => {}, failure } });
   expect((await it.run('one')).sealChain).toMatchObject({ seq: 1, head: 2 });
   expect(server.asked).toHaveLength(STEP_LIMITS.maxAttempts);

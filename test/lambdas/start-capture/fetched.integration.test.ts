@@ -1,7 +1,7 @@
 import { ECSClient } from '@aws-sdk/client-ecs';
 import { GetSecretValueCommand } from '@aws-sdk/client-secrets-manager';
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { captureFetchedComponent } from '../../../lambdas/start-capture/fetched.ts';
+import { captureComponentOverHttp } from '../../../lambdas/start-capture/fetched.ts';
 import { createRdsClient } from '../../../src/aws/snapshots/client.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import type { Http } from '../../../src/io/http.ts';
@@ -37,7 +37,9 @@ function take(component: string) {
     http: () => silent,
   };
   const store = () => Promise.reject(new Error('nothing is there to be stored'));
-  return captureRejection(captureFetchedComponent(source, reach, store, { node: 'master', component } as CaptureOrder));
+  return captureRejection(
+    captureComponentOverHttp(source, reach, store, { node: 'master', component } as CaptureOrder),
+  );
 }
 
 afterEach(() => void jest.useRealTimers());

@@ -1,6 +1,6 @@
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { run as failRun } from '../../../lambdas/fail-run/run.ts';
-import { awsAlarms, getAwsRule } from '../../../src/core/alarms/alarms.ts';
+import { awsAlarms, getCloudWatchAlarmRule } from '../../../src/core/alarms/alarms.ts';
 import { Fence } from '../../../src/core/names.ts';
 import { putSigned } from '../../../src/vault/documents.ts';
 import { getManifestKey } from '../../../src/vault/layout.ts';
@@ -75,7 +75,9 @@ const RPO = ['toy-1_app_RPO_EXCEEDED', 'toy-1_ledger_RPO_EXCEEDED'];
  * Those of chains and of members are in stacks of their own, and driven in `chain.slow` and in `test/lambdas/delivery`. Those
  * of a declared replication are driven in `replication.slow.test.ts`.
  */
-const ofSets = awsAlarms.filter((name) => ![...OTHER_STACK_SCOPES, 'replicated node'].includes(getAwsRule(name).each));
+const ofSets = awsAlarms.filter(
+  (name) => ![...OTHER_STACK_SCOPES, 'replicated node'].includes(getCloudWatchAlarmRule(name).each),
+);
 
 /** Each fault, by what it is, with every alarm that it raises and no other. */
 const faults: readonly (readonly [string, readonly string[], () => Promise<void> | void])[] = [
@@ -294,7 +296,9 @@ describe('the watchdog, with the alarms as they are deployed', () => {
 
   test('that no longer runs raises all that its absence is a danger to, and first of all its own', () => {
     const absent = ofSets.filter(
-      (name) => getAwsRule(name).missing === 'breaching' && getAwsRule(name).metric.namespace === 'Ledgerhold',
+      (name) =>
+        getCloudWatchAlarmRule(name).missing === 'breaching' &&
+        getCloudWatchAlarmRule(name).metric.namespace === 'Ledgerhold',
     );
     const raised = raisedBy([]);
     expect(raised).toContain('WATCHDOG_SILENT');
@@ -320,7 +324,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
 
   test('is driven into a fault for each of its alarms', () => {
     const driven = new Set(faults.flatMap(([, raised]) => raised.map(parseAlarmKind)));
-    const watched = ofSets.filter((name) => getAwsRule(name).metric.namespace === 'Ledgerhold');
+    const watched = ofSets.filter((name) => getCloudWatchAlarmRule(name).metric.namespace === 'Ledgerhold');
     expect(driven).toEqual(new Set(watched));
   });
 });

@@ -2,11 +2,11 @@ import { beforeAll, describe, expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { watchdog } from '../../../lambdas/watchdog/contract.ts';
-import { measureReplication } from '../../../lambdas/watchdog/watch-replication.ts';
+import { emitRdsReplicationFaultCount } from '../../../lambdas/watchdog/watch-replication.ts';
 import { createBackupStacks } from '../../../lib/backup-stacks.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { createTopologyReader } from '../../../src/aws/replication/topology.ts';
-import { parseForDeployment } from '../../../src/config/for-deployment.ts';
+import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
 import type { Gauges } from '../../../src/core/ports.ts';
 import { getProtocol } from '../../../src/protocols/step-protocols.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
@@ -31,7 +31,7 @@ type Resources = Readonly<Record<string, { readonly Type: string; readonly Prope
 
 function deployed(text: string): Resources {
   const app = new App({ context: { [UNBUNDLED]: true } });
-  const [stack] = createBackupStacks(app, parseForDeployment('ledgerhold.yaml', text));
+  const [stack] = createBackupStacks(app, parseConfigForCdkDeploy('ledgerhold.yaml', text));
   return Template.fromStack(stack).toJSON()['Resources'] as Resources;
 }
 
@@ -74,7 +74,7 @@ describe('the alarm for a replication in RDS that is not as declared', () => {
     const journal = { note: (what: string) => void notes.push(what), failure: () => {} };
     const fetchRdsReplicationInfo = createTopologyReader(rds.client({ maxAttempts: 1 }));
     for (const node of watchedIn(resources)) {
-      await measureReplication('acme', node, {
+      await emitRdsReplicationFaultCount('acme', node, {
         gauges,
         journal,
         lookupProtocol: getProtocol,

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { type KeyPorts, measureKeys } from '../../../lambdas/watchdog/watch-keys.ts';
+import { emitEndangeredKmsKeyCount, type KeyPorts } from '../../../lambdas/watchdog/watch-keys.ts';
 import type { KmsKeyStatus } from '../../../src/core/kms.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 
@@ -14,7 +14,7 @@ async function measured(changes: Partial<KeyPorts> = {}) {
     all: ['a/1', 'a/2', 'b/1'],
     byKey: new Map(Object.entries({ gone: ['a/1', 'a/2'], foreign: ['b/1'], sound: ['b/1'] })),
   };
-  await measureKeys('net', ['signing', 'bucket'], {
+  await emitEndangeredKmsKeyCount('net', ['signing', 'bucket'], {
     gauges: { set: (name, value) => void log.push([name, value]) },
     journal: { note: (what, about) => void log.push([what, about]), failure: (what) => void log.push(what) },
     vaultKeys: ['bucket'],

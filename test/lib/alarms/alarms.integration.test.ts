@@ -4,7 +4,7 @@ import { MAX_ALARMS_PER_RULE, NO_COMPOSITE } from '../../../lib/alarms/alarms.ts
 import {
   awsAlarms,
   countNodeAlarms,
-  getAwsRule,
+  getCloudWatchAlarmRule,
   getRunbookPath,
   isDrillAlarm,
 } from '../../../src/core/alarms/alarms.ts';
@@ -24,7 +24,7 @@ describe('the alarms of a network', () => {
     // Those of a chain and of members are in stacks of their own: test/lambdas/watchdog/chain.slow.test.ts, delivery-stack.
     // These nodes declare no replication: test/lambdas/watchdog/replication.slow.test.ts.
     const here = awsAlarms.filter(
-      (name) => ![...OTHER_STACK_SCOPES, 'replicated node'].includes(getAwsRule(name).each),
+      (name) => ![...OTHER_STACK_SCOPES, 'replicated node'].includes(getCloudWatchAlarmRule(name).each),
     );
     expect(new Set(made.alarms.map(({ AlarmName }) => parseAlarmKind(AlarmName)))).toEqual(new Set(here));
     expect(named('_validator-1_')).toHaveLength(countNodeAlarms({ components: COMPONENTS }));
@@ -88,7 +88,7 @@ describe('the alarms of a network', () => {
 describe('what wakes somebody', () => {
   const paging = (alarms: readonly AlarmProperties[]) =>
     alarms.filter(({ AlarmName }) =>
-      awsAlarms.some((name) => parseAlarmKind(AlarmName) === name && getAwsRule(name).pages),
+      awsAlarms.some((name) => parseAlarmKind(AlarmName) === name && getCloudWatchAlarmRule(name).pages),
     );
   const pages = (template: Template) =>
     Object.values(template.findResources('AWS::CloudWatch::CompositeAlarm')).map(({ Properties }) => Properties);

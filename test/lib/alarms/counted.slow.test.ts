@@ -11,7 +11,7 @@ import type { Journal } from '../../../src/core/ports.ts';
 import type { AnyStep, InputOf, OutputOf } from '../../../src/core/step.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import type { LocalStep } from '../../../src/features/backup/runtime/local-step.ts';
-import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
+import { createLocalWorkflowRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/state.ts';
 import { createWatchedStack } from '../../support/alarms/watched-stack.ts';
@@ -91,7 +91,10 @@ describe('RETENTION_FAILED', () => {
       listNodes: deployed(listNodes, runListNodes, { vault }),
       retainNode: deployed(retainNode, runRetainNode, ports, errors.count),
     };
-    await createRuntime({ definition: loadBuiltWorkflow('retention'), steps }).run({}, { executionId: 'exec-1' });
+    await createLocalWorkflowRuntime({ definition: loadBuiltWorkflow('retention'), steps }).run(
+      {},
+      { executionId: 'exec-1' },
+    );
     return errors.points;
   }
 
@@ -134,7 +137,7 @@ describe('RETENTION_SILENT', () => {
         listNodes: deployed(listNodes, runListNodes, { vault: each }),
         retainNode: defineLocalStep(retainNode, () => Promise.reject(new VaultUnavailable('locked', 'Wait.'))),
       };
-      const machine = createRuntime({ definition: loadBuiltWorkflow('retention'), steps });
+      const machine = createLocalWorkflowRuntime({ definition: loadBuiltWorkflow('retention'), steps });
       await machine.run({}, { executionId: `exec-${hour}` }).then(count, () => {});
     }
     return hours.map(({ points }) => points);
@@ -173,7 +176,7 @@ describe('SECOND_VAULT_BEHIND', () => {
         return { done: true, waitSeconds: 0, copied: 0, going: 0, waiting: 0 };
       }),
     };
-    const machine = createRuntime({ definition: loadBuiltWorkflow('second-vault'), steps });
+    const machine = createLocalWorkflowRuntime({ definition: loadBuiltWorkflow('second-vault'), steps });
     for (const [hour, { count }] of hours.entries()) {
       await machine.run({}, { executionId: `exec-${hour}` }).then(count, () => {});
     }

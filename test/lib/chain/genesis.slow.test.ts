@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
-import { bundleStep } from '../../../lib/bundle-step.ts';
+import { ensureStepBundleFolder } from '../../../lib/bundle-step.ts';
 import { ChainBackup, chainsOf, LedgerBackup } from '../../../lib/cdk.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { NetworkName } from '../../../src/core/names.ts';
@@ -71,7 +71,7 @@ async function exportedBy(exportRange: string, chains: string, signers: readonly
     BLOCKS_PER_FILE: '100',
     CHAINS: chains.replaceAll(MONITOR, monitor.url).replaceAll(VALIDATOR, validator.url),
   };
-  const moduleOf = (step: string) => pathToFileURL(join(bundleStep(step), 'index.mjs')).href;
+  const moduleOf = (step: string) => pathToFileURL(join(ensureStepBundleFolder(step), 'index.mjs')).href;
   const run = { network: 'acme', node: 'consortium', protocol: 'ethereum', slot: 'one', reason: 'manual' };
   const code = `
     const handler = async (url) => (await import(url)).handler;

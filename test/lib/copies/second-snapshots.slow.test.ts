@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { Template } from 'aws-cdk-lib/assertions';
 import { buildBackupProps } from '../../../lib/backup-props.ts';
 import { Config } from '../../../src/config/schema.ts';
-import { getSecondSnapshotsRoleName, getSnapshotKeeperRoleName } from '../../../src/core/deployed-names.ts';
+import { getSecondAccountCopyRoleName, getSnapshotSharingRoleName } from '../../../src/core/deployed-names.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import {
   BASE_CONFIG,
@@ -29,8 +29,8 @@ describe('the role that has snapshots copied', () => {
   test('has a name that the other account can rely on, within what IAM allows', () => {
     expect(JSON.stringify(ours.findResources('AWS::IAM::Role'))).toContain('"RoleName":"ledgerhold-acme_SecondRds"');
     const longest = NetworkName.parse('x'.repeat(40));
-    expect(getSecondSnapshotsRoleName(longest).length).toBeLessThanOrEqual(64);
-    expect(getSnapshotKeeperRoleName(longest).length).toBeLessThanOrEqual(64);
+    expect(getSnapshotSharingRoleName(longest).length).toBeLessThanOrEqual(64);
+    expect(getSecondAccountCopyRoleName(longest).length).toBeLessThanOrEqual(64);
   });
 
   test('is the only role of the first account that may share a snapshot, and shares this network’s alone', () => {

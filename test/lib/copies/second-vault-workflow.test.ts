@@ -5,7 +5,7 @@ import { Instant } from '../../../src/core/names.ts';
 import { SnapshotNotCopied, UncopiedSnapshot } from '../../../src/core/snapshots/copies.ts';
 import { RdsUnavailable } from '../../../src/core/snapshots/rds.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
+import { createLocalWorkflowRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import { CopyRefused } from '../../../src/vault/copies/copy-object.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
@@ -28,7 +28,7 @@ function copying(turn: (n: number) => boolean, look: (n: number) => boolean = ()
   });
   const definition = loadBuiltWorkflow('second-vault');
   const steps = { copyVault: turning, copySnapshots: looking };
-  const run = () => createRuntime({ definition, steps }).run({}, { executionId: 'exec-1' });
+  const run = () => createLocalWorkflowRuntime({ definition, steps }).run({}, { executionId: 'exec-1' });
   return { run, turns: () => turns, looks };
 }
 

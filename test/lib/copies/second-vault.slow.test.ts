@@ -4,7 +4,7 @@ import aslValidator from 'asl-validator';
 import { Validations } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { extractDefinition } from '../../../lib/workflow-definition.ts';
+import { extractDefinitionWithStepNames } from '../../../lib/workflow-definition.ts';
 import { getSecondVaultRoleName } from '../../../src/core/deployed-names.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import { type AlarmProperties, evaluateAlarm } from '../../support/alarms/state.ts';
@@ -248,7 +248,7 @@ describe('the copy', () => {
   test('is deployed as the build has written it, and valid to the validator of the language', () => {
     const { secondVault } = main.backup;
     if (secondVault === undefined) throw new Error('the first group has it');
-    expect(extractDefinition(secondVault.workflow.stateMachine, secondVault.all)).toEqual(
+    expect(extractDefinitionWithStepNames(secondVault.workflow.stateMachine, secondVault.all)).toEqual(
       loadBuiltWorkflow('second-vault'),
     );
     const text = JSON.stringify(loadBuiltWorkflow('second-vault'));

@@ -6,7 +6,7 @@ import { TURN_SECONDS } from '../../../src/core/cost/member-calls.ts';
 import { MemberId } from '../../../src/core/members/members.ts';
 import { paginateMembers } from '../../../src/core/members/pages.ts';
 import type { RuntimeEvent } from '../../../src/features/backup/runtime/local-step.ts';
-import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
+import { createLocalWorkflowRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 /** What Step Functions allows. */
@@ -17,7 +17,7 @@ const OF_A_TASK = 5;
 const OF_ANOTHER = 2;
 
 /** The real definition, its largest state in bytes, and at most so many events as each state of a turn leaves behind. */
-async function simulated(props: Omit<Parameters<typeof createRuntime>[0], 'onEvent'>, input: object) {
+async function simulated(props: Omit<Parameters<typeof createLocalWorkflowRuntime>[0], 'onEvent'>, input: object) {
   let tasks = 0;
   let largest = 0;
   const size = (value: unknown) => {
@@ -28,7 +28,7 @@ async function simulated(props: Omit<Parameters<typeof createRuntime>[0], 'onEve
     size(event.input);
     if (event.kind === 'ended') size(event.output);
   };
-  size(await createRuntime({ ...props, onEvent }).run(input, { executionId: 'e' }));
+  size(await createLocalWorkflowRuntime({ ...props, onEvent }).run(input, { executionId: 'e' }));
   // A task has at most a turn of a Map beside it (started and succeeded), a Map, a choice and an end.
   return { events: tasks * (OF_A_TASK + 4 * OF_ANOTHER) + OF_ANOTHER, largest };
 }

@@ -6,7 +6,7 @@ import { buildMemberExecutionName } from '../../../src/core/deployed-names.ts';
 import { StepFunctionsUnavailable } from '../../../src/core/executions.ts';
 import { MemberId } from '../../../src/core/members/members.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
+import { createLocalWorkflowRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 const ids = (...names: string[]) => names.map((name) => MemberId.parse(name));
@@ -28,7 +28,10 @@ describe('a look at the members', () => {
     });
     const steps = { listMembers: listing, startDeliveries: starting };
     const run = () =>
-      createRuntime({ definition: loadBuiltWorkflow('delivery'), steps }).run({}, { executionId: 'exec-1' });
+      createLocalWorkflowRuntime({ definition: loadBuiltWorkflow('delivery'), steps }).run(
+        {},
+        { executionId: 'exec-1' },
+      );
     return { run, started, looks: () => look };
   }
 
@@ -66,7 +69,8 @@ describe('the delivery to one member', () => {
     const definition = loadBuiltWorkflow('member-delivery');
     const input = { member: 'bank-a' };
     return {
-      run: () => createRuntime({ definition, steps: { deliverMember: turn } }).run(input, { executionId: 'e' }),
+      run: () =>
+        createLocalWorkflowRuntime({ definition, steps: { deliverMember: turn } }).run(input, { executionId: 'e' }),
       asked,
     };
   }

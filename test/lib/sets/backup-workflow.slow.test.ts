@@ -19,7 +19,7 @@ import { CyclicOrder } from '../../../src/core/sets/waves.ts';
 import { RdsUnavailable, SourceUnusable } from '../../../src/core/snapshots/rds.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import type { LocalStep } from '../../../src/features/backup/runtime/local-step.ts';
-import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
+import { createLocalWorkflowRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 const components = ['identities', 'app', 'wallet', 'participant'];
@@ -94,7 +94,10 @@ function backup(fault: (call: string, times: number) => void = () => {}, outcome
     }),
   } satisfies Record<string, LocalStep>;
   const run = () =>
-    createRuntime({ definition: loadBuiltWorkflow('backup'), steps }).run({ run: input }, { executionId: 'exec-1' });
+    createLocalWorkflowRuntime({ definition: loadBuiltWorkflow('backup'), steps }).run(
+      { run: input },
+      { executionId: 'exec-1' },
+    );
   return { calls, failures, run };
 }
 

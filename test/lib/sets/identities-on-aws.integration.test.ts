@@ -7,8 +7,8 @@ import {
 import { describe, expect, test } from '@jest/globals';
 import { promoteIdentities } from '../../../lambdas/promote-identities/contract.ts';
 import { run as runPromote } from '../../../lambdas/promote-identities/run.ts';
-import { createDeployedSource } from '../../../lambdas/start-capture/sources.ts';
-import { createDeployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
+import { createCaptureSourceByKind } from '../../../lambdas/start-capture/sources.ts';
+import { createCaptureDispatcher } from '../../../src/aws/sets/deployed-captures.ts';
 import { createFinishedCaptureTracker } from '../../../src/aws/sets/lambda-captures.ts';
 import { CANDIDATE, promoteSecretVersion } from '../../../src/aws/sets/secrets-store.ts';
 import { createRdsClient } from '../../../src/aws/snapshots/client.ts';
@@ -19,7 +19,7 @@ import type { Reading } from '../../../src/core/sets/positions.ts';
 import { type Captured, EndReceipt } from '../../../src/core/sets/receipts.ts';
 import type { CaptureSource } from '../../../src/core/snapshots/capture-sources.ts';
 import { createBackupSteps } from '../../../src/features/backup/runtime/backup.ts';
-import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
+import { createLocalWorkflowRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import type { Http } from '../../../src/io/http.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { readDocument } from '../../../src/vault/documents.ts';
@@ -80,11 +80,11 @@ function deployed(configured: CaptureSource = { identities: source }) {
   const reach = { vault, encryption, rds, clock: { now }, secrets: secrets.client, http: () => http, ...noDumps };
   const readings: Record<string, Reading> = { ...healthy };
   const toy = createToyCaptures(vault, readings, now);
-  const captures = createDeployedCaptures({
+  const captures = createCaptureDispatcher({
     ends: { identities: createFinishedCaptureTracker(), toy },
     findSource: (_, component) =>
       component === 'identities'
-        ? createDeployedSource(configured, reach)
+        ? createCaptureSourceByKind(configured, reach)
         : { kind: 'toy', at: component, start: toy.start },
   });
   const ports = {
@@ -105,7 +105,7 @@ function deployed(configured: CaptureSource = { identities: source }) {
   const backup = async (slot: string, names = ['identities', 'app', 'ledger']) => {
     const components = names.map((component) => ({ component, role: component }));
     const run = buildToyRun(slot, { components, reason: 'manual' } as never);
-    const machine = createRuntime({
+    const machine = createLocalWorkflowRuntime({
       definition: loadBuiltWorkflow('backup'),
       steps,
       onEvent: (event) => void seen.push(event),

@@ -5,8 +5,8 @@ import { GetSecretValueCommand } from '@aws-sdk/client-secrets-manager';
 import { describe, expect, test } from '@jest/globals';
 import { promoteIdentities } from '../../../lambdas/promote-identities/contract.ts';
 import { run as runPromote } from '../../../lambdas/promote-identities/run.ts';
-import { createDeployedSource } from '../../../lambdas/start-capture/sources.ts';
-import { createDeployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
+import { createCaptureSourceByKind } from '../../../lambdas/start-capture/sources.ts';
+import { createCaptureDispatcher } from '../../../src/aws/sets/deployed-captures.ts';
 import { promoteSecretVersion } from '../../../src/aws/sets/secrets-store.ts';
 import { createRdsClient } from '../../../src/aws/snapshots/client.ts';
 import { getBackupNodes } from '../../../src/config/backup-nodes.ts';
@@ -17,7 +17,7 @@ import { PLACEHOLDER } from '../../../src/core/sets/identities-secret.ts';
 import { EndReceipt } from '../../../src/core/sets/receipts.ts';
 import { type CaptureSource, CaptureSources } from '../../../src/core/snapshots/capture-sources.ts';
 import { createBackupSteps } from '../../../src/features/backup/runtime/backup.ts';
-import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
+import { createLocalWorkflowRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import { getProtocol } from '../../../src/protocols/step-protocols.ts';
 import { readDocument } from '../../../src/vault/documents.ts';
 import { getReceiptKey } from '../../../src/vault/layout.ts';
@@ -81,9 +81,9 @@ function deployed(
     ecs: new ECSClient({ region: 'eu-central-1' }),
     place: undefined,
   };
-  const captures = createDeployedCaptures({
+  const captures = createCaptureDispatcher({
     ends: {},
-    findSource: (name, component) => createDeployedSource(spoil(sources[name]?.[component]), reach),
+    findSource: (name, component) => createCaptureSourceByKind(spoil(sources[name]?.[component]), reach),
   });
   const { signer } = generateKeys();
   const ports = { vault, clock, signer, isHolderGone: () => false, lookupProtocol: getProtocol };
@@ -98,7 +98,7 @@ function deployed(
   const seen: unknown[] = [];
   const backup = async () => {
     const run = { ...getBackupNodes(config)[0]?.run, slot: 's1', reason: 'manual', pollSeconds: 0 };
-    const machine = createRuntime({
+    const machine = createLocalWorkflowRuntime({
       definition: loadBuiltWorkflow('backup'),
       steps,
       onEvent: (event) => void seen.push(event),

@@ -9,7 +9,7 @@ import { PolicyStatement } from 'aws-cdk-lib/aws-iam';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
 import { type StepLambda, UNBUNDLED } from '../../../lib/step-lambda.ts';
-import { extractDefinition } from '../../../lib/workflow-definition.ts';
+import { extractDefinitionWithStepNames } from '../../../lib/workflow-definition.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import type { AnyStep } from '../../../src/core/step.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
@@ -48,7 +48,7 @@ beforeAll(() => {
 
 describe('the workflow', () => {
   test('that the build has written is the one that is deployed, whatever the config', () => {
-    const deployed = extractDefinition(backup.workflow.stateMachine, backup.steps.all);
+    const deployed = extractDefinitionWithStepNames(backup.workflow.stateMachine, backup.steps.all);
     expect({ hint: 'if not: node --run build', definition: loadBuiltWorkflow('backup') }).toMatchObject({
       definition: deployed,
     });

@@ -4,7 +4,7 @@ import { retainNode } from '../../../lambdas/retain-node/contract.ts';
 import { KmsUnavailable } from '../../../src/core/kms.ts';
 import { NodeName } from '../../../src/core/names.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
+import { createLocalWorkflowRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import { RetentionRefused } from '../../../src/vault/sets/retain.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
@@ -28,7 +28,10 @@ function retention(fault: (node: string, times: number) => void = () => {}) {
     }),
   };
   const run = () =>
-    createRuntime({ definition: loadBuiltWorkflow('retention'), steps }).run({}, { executionId: 'exec-1' });
+    createLocalWorkflowRuntime({ definition: loadBuiltWorkflow('retention'), steps }).run(
+      {},
+      { executionId: 'exec-1' },
+    );
   return { calls, run, most: () => most };
 }
 

@@ -4,7 +4,7 @@ import { App, Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
-import { extractDefinition } from '../../../lib/workflow-definition.ts';
+import { extractDefinitionWithStepNames } from '../../../lib/workflow-definition.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
@@ -38,7 +38,7 @@ describe('retention', () => {
   test('is deployed as the build has written it, and valid to the validator of the language', () => {
     if (backup.retention === undefined) throw new Error('the first group has the retention');
     const { workflow, steps } = backup.retention;
-    expect(extractDefinition(workflow.stateMachine, steps.all)).toEqual(loadBuiltWorkflow('retention'));
+    expect(extractDefinitionWithStepNames(workflow.stateMachine, steps.all)).toEqual(loadBuiltWorkflow('retention'));
     const text = JSON.stringify(loadBuiltWorkflow('retention'));
     const bound = JSON.parse(text.replaceAll(/\$\{(\w+)\}/g, 'arn:aws:lambda:eu-central-1:111111111111:function:$1'));
     expect(aslValidator(bound, { checkArn: true, checkPaths: true })).toMatchObject({ isValid: true });

@@ -4,7 +4,7 @@ import { NodeName } from '../../../src/core/names.ts';
 import { Run } from '../../../src/core/sets/run.ts';
 import { createBackupSteps } from '../../../src/features/backup/runtime/backup.ts';
 import type { LocalStep } from '../../../src/features/backup/runtime/local-step.ts';
-import { createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
+import { createLocalWorkflowRuntime } from '../../../src/features/backup/runtime/runtime.ts';
 import { readManifest } from '../../../src/vault/manifests.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { createSeededRandom } from '../../support/numbers.ts';
@@ -63,7 +63,7 @@ function backup({ ports, invoke }: SeededFixture, again: Again[]) {
     },
   });
   const steps = createBackupSteps({ ...ports, captures: { ...ports.captures, stop: async () => {} } });
-  return createRuntime({
+  return createLocalWorkflowRuntime({
     definition,
     steps: Object.fromEntries(Object.entries(steps).map(([name, step]) => [name, mortal(step)])),
   });

@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { templateLedger } from '../../../src/protocols/_template/ledger.ts';
 import { templateOrdering } from '../../../src/protocols/_template/ordering.ts';
 import type { TemplateNode } from '../../../src/protocols/_template/schema.ts';
@@ -30,7 +30,7 @@ beforeAll(async () => {
   run = await loadCliWithLedger(files);
   rpc = await serve((_, response) => void response.end(KEYS));
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-files-'));
-  await writeFile(join(cwd, 'public-key.pem'), await createKeyFile(join(cwd, 'signing-key.pem')));
+  await writeFile(join(cwd, 'public-key.pem'), await generateSigningKeyFile(join(cwd, 'signing-key.pem')));
   const yaml = `network: acme
 vault: { folder: ./vault }
 encryption: none

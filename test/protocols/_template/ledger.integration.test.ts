@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { templateLedger } from '../../../src/protocols/_template/ledger.ts';
 import { loadCliWithLedger } from '../../support/cli/with-ledger.ts';
 
@@ -26,7 +26,7 @@ let run: Awaited<ReturnType<typeof loadCliWithLedger>>;
 beforeAll(async () => {
   run = await loadCliWithLedger(templateLedger);
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-template-'));
-  await createKeyFile(join(cwd, 'signing-key.pem'));
+  await generateSigningKeyFile(join(cwd, 'signing-key.pem'));
   await writeFile(join(cwd, 'ledgerhold.yaml'), config());
 });
 afterAll(() => rm(cwd, { recursive: true, force: true }));

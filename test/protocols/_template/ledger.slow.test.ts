@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { templateLedger } from '../../../src/protocols/_template/ledger.ts';
 import { loadCliWithLedger } from '../../support/cli/with-ledger.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';
@@ -32,7 +32,7 @@ describeWithPostgres('a ledger that only its own folder knows', () => {
     await sql('node', 'CREATE TABLE blocks (number bigint)', 'INSERT INTO blocks VALUES (11), (12)');
     await sql('indexer', 'CREATE TABLE indexer_cursor (block bigint)', 'INSERT INTO indexer_cursor VALUES (11)');
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-template-'));
-    await writeFile(join(cwd, 'public-key.pem'), await createKeyFile(join(cwd, 'signing-key.pem')));
+    await writeFile(join(cwd, 'public-key.pem'), await generateSigningKeyFile(join(cwd, 'signing-key.pem')));
     for (const name of ['node', 'indexer']) await writeFile(join(cwd, name), postgres.url(name));
     const yaml = `network: acme
 vault: { folder: ./vault }

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import type { Artifact } from '../../../src/core/sets/receipts.ts';
 import { createGuardedHttp } from '../../../src/io/http.ts';
-import { allowOrigins } from '../../../src/io/http-guard.ts';
+import { createOriginAllowlist } from '../../../src/io/http-guard.ts';
 import { captureUsers, fetchUsersDocument } from '../../../src/protocols/canton-users/capture.ts';
 import { parseUsersDocument } from '../../../src/protocols/canton-users/document.ts';
 import { createLedgerApi, type LedgerApi } from '../../../src/protocols/canton-users/ledger-api.ts';
@@ -19,7 +19,7 @@ import {
 import { serve } from '../../support/loopback.ts';
 
 const ports: FetchPorts = {
-  http: (urls, settings) => createGuardedHttp(allowOrigins(urls), settings),
+  http: (urls, settings) => createGuardedHttp(createOriginAllowlist(urls), settings),
   secret: async () => 'client-secret',
   now: () => new Date('2026-11-21T08:00:00Z'),
   signal: new AbortController().signal,

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { cantonUsers } from '../../../src/protocols/canton-users/canton-users.ts';
 import { cantonUsersLedger } from '../../../src/protocols/canton-users/ledger.ts';
 import { behavesLikeALedger } from '../../conformance/behaves-like-a-ledger.ts';
@@ -47,7 +47,7 @@ const json = async (...args: string[]) => (await cli(...args, '--json')).json();
 
 beforeAll(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-users-'));
-  await writeFile(join(cwd, 'public-key.pem'), await createKeyFile(join(cwd, 'signing-key.pem')));
+  await writeFile(join(cwd, 'public-key.pem'), await generateSigningKeyFile(join(cwd, 'signing-key.pem')));
   const age = await generateAgeIdentity();
   await writeFile(join(cwd, 'identity.txt'), age.identity);
   recipient = age.recipient;

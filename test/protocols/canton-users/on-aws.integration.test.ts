@@ -2,11 +2,11 @@ import { expect, test } from '@jest/globals';
 import type { Artifact } from '../../../src/core/sets/receipts.ts';
 import { CaptureSource } from '../../../src/core/snapshots/capture-sources.ts';
 import { createGuardedHttp } from '../../../src/io/http.ts';
-import { allowOrigins } from '../../../src/io/http-guard.ts';
+import { createOriginAllowlist } from '../../../src/io/http-guard.ts';
 import {
   cantonUsersOnAws,
   explainUsersNotOnAws,
-  getUsersCaptureSource,
+  getUsersAwsCaptureSource,
 } from '../../../src/protocols/canton-users/on-aws.ts';
 import { CantonUsersNode } from '../../../src/protocols/canton-users/schema.ts';
 import { startLedgerApi } from '../../fakes/canton/ledger-api.ts';
@@ -33,11 +33,11 @@ test('a Lambda logs in and captures the users, with what the config says', async
     response.end('{"access_token":"admin","token_type":"Bearer","expires_in":60}');
   });
   const auth = { tokenUrl: `${tokens.origin}/token`, clientId: 'backup', clientSecret: { secretsManager: arn } };
-  const source = CaptureSource.parse(getUsersCaptureSource(nodeWith({ ledgerApi: participant.origin, auth })));
+  const source = CaptureSource.parse(getUsersAwsCaptureSource(nodeWith({ ledgerApi: participant.origin, auth })));
   if (!('fetched' in source)) throw new Error('it is captured elsewhere');
   const asked: unknown[] = [];
   const captured = await cantonUsersOnAws.captures['users']?.('users', source.fetched, {
-    http: (urls, settings) => createGuardedHttp(allowOrigins(urls), settings),
+    http: (urls, settings) => createGuardedHttp(createOriginAllowlist(urls), settings),
     secret: async (secret) => {
       asked.push(secret);
       return 'word';
@@ -63,5 +63,5 @@ test.each([
   ['an address without TLS outside of a private network', { vpc: undefined }, '`ledgerApi`'],
 ])('a config with %s cannot be deployed', (_, more, why) => {
   expect(explainUsersNotOnAws(nodeWith(more))).toContain(why);
-  expect(getUsersCaptureSource(nodeWith(more))).toHaveProperty('elsewhere');
+  expect(getUsersAwsCaptureSource(nodeWith(more))).toHaveProperty('elsewhere');
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { FactRow, Facts } from '../../../src/core/sets/facts.ts';
-import { describeLaterUpgrade } from '../../../src/protocols/canton/upgrades.ts';
+import { describeSynchronizerUpgradeSinceSet } from '../../../src/protocols/canton/upgrades.ts';
 import { deduplicationWaits } from '../../../src/protocols/canton/waits.ts';
 
 const old = 'sync::1220aa::34-0';
@@ -9,12 +9,14 @@ const other = 'other::1220bb::34-4';
 
 describe('an upgrade of a synchronizer', () => {
   test('is named if the set knows only the synchronizer from before', () => {
-    expect(describeLaterUpgrade([old, other], [old, current, other])).toContain(`from ${old} to ${current}`);
+    expect(describeSynchronizerUpgradeSinceSet([old, other], [old, current, other])).toContain(
+      `from ${old} to ${current}`,
+    );
   });
 
   test('is none if the set knows the newest one, or the other synchronizer alone was upgraded', () => {
-    expect(describeLaterUpgrade([old, current], [current])).toBeUndefined();
-    expect(describeLaterUpgrade([other], [old, current, other])).toBeUndefined();
+    expect(describeSynchronizerUpgradeSinceSet([old, current], [current])).toBeUndefined();
+    expect(describeSynchronizerUpgradeSinceSet([other], [old, current, other])).toBeUndefined();
   });
 });
 

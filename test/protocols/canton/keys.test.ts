@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import type { FactRow } from '../../../src/core/sets/facts.ts';
-import { readNodeKeys } from '../../../src/protocols/canton/keys.ts';
+import { readPrivateAndKmsKeyIds } from '../../../src/protocols/canton/keys.ts';
 
 const rows = (...given: FactRow[]) => [{ schema: 'public', status: 'rows', rows: given } as const];
 
@@ -12,11 +12,14 @@ test('a Canton node has the keys in its database, encrypted or not, and those in
     ),
     common_kms_metadata_store: rows({ fingerprint: '1220cc', kms_key_id: 'in-kms' }),
   };
-  expect(readNodeKeys(facts)).toEqual({ keys: ['1220aa', '1220bb', '1220cc'], kmsKeys: ['wrapper', 'in-kms'] });
+  expect(readPrivateAndKmsKeyIds(facts)).toEqual({
+    keys: ['1220aa', '1220bb', '1220cc'],
+    kmsKeys: ['wrapper', 'in-kms'],
+  });
 });
 
 test('another database has none, and one that cannot be read to its end is in doubt', () => {
-  expect(readNodeKeys({ common_crypto_private_keys: [] })).toBeUndefined();
+  expect(readPrivateAndKmsKeyIds({ common_crypto_private_keys: [] })).toBeUndefined();
   const long = { common_crypto_private_keys: [{ schema: 'public', status: 'too-many-rows' } as const] };
-  expect(() => readNodeKeys(long)).toThrow('too many rows');
+  expect(() => readPrivateAndKmsKeyIds(long)).toThrow('too many rows');
 });

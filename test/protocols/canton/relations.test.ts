@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import type { Facts } from '../../../src/core/sets/facts.ts';
-import { areReadingsConsistent, evaluateInvariants, type KnownReading } from '../../../src/core/sets/positions.ts';
-import { checkDumps } from '../../../src/features/verify/check-dumps.ts';
+import { evaluateInvariants, type KnownReading, matchesRecordedReading } from '../../../src/core/sets/positions.ts';
+import { checkDumpsRestorableTogether } from '../../../src/features/verify/check-dumps.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { splice } from '../../../src/protocols/splice/splice.ts';
@@ -34,7 +34,7 @@ const judgeReadings = (protocol: Protocol, ...readings: KnownReading[]) =>
   });
 
 const judgeAsDumps = (...readings: KnownReading[]) =>
-  checkDumps(
+  checkDumpsRestorableTogether(
     readings.map((reading, index) => ({ about: `dump-${index}`, reading })),
     canton.laws,
   );
@@ -133,8 +133,8 @@ describe('the recorded sequencer', () => {
   test('agrees with a receipt that has only its positions, and not with one that has other members', () => {
     const now = read('sequencer', facts.sequencer);
     const { members: _members, servesFrom: _servesFrom, ...positions } = now;
-    expect(areReadingsConsistent(positions, now)).toBe(true);
-    expect(areReadingsConsistent({ ...now, members: [OTHER_ID] }, now)).toBe(false);
-    expect(areReadingsConsistent(now, positions)).toBe(false);
+    expect(matchesRecordedReading(positions, now)).toBe(true);
+    expect(matchesRecordedReading({ ...now, members: [OTHER_ID] }, now)).toBe(false);
+    expect(matchesRecordedReading(now, positions)).toBe(false);
   });
 });

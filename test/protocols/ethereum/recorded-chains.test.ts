@@ -5,7 +5,7 @@ import { beforeAll, expect, test } from '@jest/globals';
 import { computeBlockHash } from '../../../src/protocols/ethereum/blocks/hash.ts';
 import { getCandidateHashRules, HASH_RULES } from '../../../src/protocols/ethereum/blocks/hash-rules.ts';
 import { createKeccak256, type Keccak, toHex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
-import { createBlockLayout, readLayout } from '../../../src/protocols/ethereum/blocks/layout.ts';
+import { createEmptyBlockLayout, parseBlockOffsetsIntoLayout } from '../../../src/protocols/ethereum/blocks/layout.ts';
 import { createBlockSplitter } from '../../../src/protocols/ethereum/blocks/splitter.ts';
 import { verifyChainFile } from '../../../src/protocols/ethereum/verify-file.ts';
 import { describeWithRecordings, getRecordingPath, RECORDED_CHAINS } from '../../support/chain/fixtures.ts';
@@ -18,9 +18,9 @@ beforeAll(async () => {
 /** Every block's number, header and hash, by the rule that its header tells. */
 function blocksOf(file: string): { number: number; header: Uint8Array; hash: string }[] {
   const found: { number: number; header: Uint8Array; hash: string }[] = [];
-  const layout = createBlockLayout();
+  const layout = createEmptyBlockLayout();
   const cutter = createBlockSplitter((bytes, at, end) => {
-    readLayout(bytes, at, end, layout);
+    parseBlockOffsetsIntoLayout(bytes, at, end, layout);
     const [rule = 'keccak'] = getCandidateHashRules(bytes, layout, 'auto');
     const header = bytes.slice(layout.header, layout.headerEnd);
     found.push({ number: layout.number, header, hash: toHex(computeBlockHash(bytes, layout, rule, keccak)) });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { Spool } from '../../../src/features/lightning/plugin/spool.ts';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { deriveNodeId } from '../../../src/protocols/lightning/secret.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { startLightningRpc } from '../../support/lightning-rpc.ts';
@@ -37,7 +37,7 @@ beforeAll(async () => {
     listconfigs: { result: { configs: { 'important-plugin': { values_str: [PLUGIN], sources: ['config:1'] } } } },
   });
   await writeFile(join(node.folder, 'hsm_secret'), secret);
-  await writeFile(join(cwd, 'public-key.pem'), await createKeyFile(join(cwd, 'signing-key.pem')));
+  await writeFile(join(cwd, 'public-key.pem'), await generateSigningKeyFile(join(cwd, 'signing-key.pem')));
   const age = await generateAgeIdentity();
   await writeFile(join(cwd, 'identity.txt'), age.identity);
   await writeFile(

@@ -1,7 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { deriveNodeId, detectSecretFormat, parseSecretReading } from '../../../src/protocols/lightning/secret.ts';
+import {
+  deriveNodeId,
+  deriveNodeIdReadingFromSecret,
+  detectSecretFormat,
+} from '../../../src/protocols/lightning/secret.ts';
 
 const words = (text: string, mark: Uint8Array = Buffer.alloc(32)): Buffer => Buffer.concat([mark, Buffer.from(text)]);
 const ABANDON = `${'abandon '.repeat(11)}about`;
@@ -18,7 +22,12 @@ describe('an hsm_secret', () => {
   ])('of the form "%s" shows the id of its node', (form, bytes, id) => {
     expect(detectSecretFormat(bytes)).toBe(form);
     expect(deriveNodeId(bytes)).toBe(id);
-    expect(parseSecretReading(bytes)).toEqual({ status: 'known', role: 'hsm-secret', identity: id, counters: [] });
+    expect(deriveNodeIdReadingFromSecret(bytes)).toEqual({
+      status: 'known',
+      role: 'hsm-secret',
+      identity: id,
+      counters: [],
+    });
   });
 
   test.each([
@@ -26,7 +35,7 @@ describe('an hsm_secret', () => {
     ['words and passphrase', words(ABANDON, randomBytes(32))],
   ])('of the form "%s" is known by its form alone', (form, bytes) => {
     expect(detectSecretFormat(bytes)).toBe(form);
-    expect(parseSecretReading(bytes)).toMatchObject({ status: 'known', identity: null });
+    expect(deriveNodeIdReadingFromSecret(bytes)).toMatchObject({ status: 'known', identity: null });
   });
 
   test.each([
@@ -38,13 +47,13 @@ describe('an hsm_secret', () => {
     ['a database', Buffer.from('SQLite format 3\0'.repeat(10))],
   ])('is not what has %s', (_, bytes) => {
     expect(detectSecretFormat(bytes)).toBeUndefined();
-    expect(parseSecretReading(bytes).status).toBe('unknown');
+    expect(deriveNodeIdReadingFromSecret(bytes).status).toBe('unknown');
   });
 
   test('of any bytes is read without a throw', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
-        expect(['known', 'unknown']).toContain(parseSecretReading(bytes).status);
+        expect(['known', 'unknown']).toContain(deriveNodeIdReadingFromSecret(bytes).status);
       }),
       { numRuns: 300 },
     );

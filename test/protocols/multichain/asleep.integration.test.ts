@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import type { Artifact } from '../../../src/core/sets/receipts.ts';
-import { listStateComponents } from '../../../src/protocols/multichain/state/state.ts';
+import { listDataFolderComponentIfConfigured } from '../../../src/protocols/multichain/state/state.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import type { MockMultiChainNode } from '../../fakes/multichain/node.ts';
 import { makeReplica } from '../../fakes/multichain/replica.ts';
@@ -32,7 +32,7 @@ describe('the files of a replica that is stopped', () => {
   /** Captures the state. `meanwhile`: what happens after the list of files is made, and before they are read. */
   async function capture(meanwhile: () => Promise<void>): Promise<unknown> {
     const state = { folder, stop: 'true', start: 'true' };
-    const [fetched] = listStateComponents(buildNodeConfig(node.origin, { state }));
+    const [fetched] = listDataFolderComponentIfConfigured(buildNodeConfig(node.origin, { state }));
     return fetched?.capture({
       ...createFetchPorts([]),
       withServiceStopped: async (work) => {

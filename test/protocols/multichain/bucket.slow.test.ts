@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { CreateBucketCommand, S3Client } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { startNode } from '../../fakes/multichain/node.ts';
 import { runCli } from '../../support/cli/cli.ts';
@@ -33,7 +33,7 @@ function onOneMachine(program: string) {
       RPC_PASSWORD: password,
     });
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-bucket-'));
-    await writeFile(join(cwd, 'public-key.pem'), await createKeyFile(join(cwd, 'signing-key.pem')));
+    await writeFile(join(cwd, 'public-key.pem'), await generateSigningKeyFile(join(cwd, 'signing-key.pem')));
     const age = await generateAgeIdentity();
     recipient = age.recipient;
     await writeFile(join(cwd, 'identity.txt'), age.identity);

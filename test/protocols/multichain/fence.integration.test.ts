@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { describeTakeover } from '../../../src/core/restore/takeover.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { readNewestTakeover } from '../../../src/vault/takeovers.ts';
 import { deriveKey } from '../../fakes/multichain/codec.ts';
 import { makeNetwork, type Network } from '../../fakes/multichain/network.ts';
@@ -64,7 +64,7 @@ nodes:
 
   beforeEach(async () => {
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-fence-'));
-    await createKeyFile(join(cwd, 'signing-key.pem'));
+    await generateSigningKeyFile(join(cwd, 'signing-key.pem'));
     network = makeNetwork(3);
     peers = makePeers(network.chain);
     master = await started(...network.keys);

@@ -4,7 +4,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { startNode } from '../../fakes/multichain/node.ts';
 import { runCli } from '../../support/cli/cli.ts';
@@ -37,7 +37,7 @@ nodes:
 
   beforeAll(async () => {
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-gate-'));
-    await createKeyFile(at('signing-key.pem'));
+    await generateSigningKeyFile(at('signing-key.pem'));
     await using master = await startOwner(network, { password });
     await config(master.origin);
     expect((await cli('backup', '--json')).json()).toMatchObject({ code: 'SEALED' });

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { type MockMultiChainNode, startNode } from '../../fakes/multichain/node.ts';
 import { runCli } from '../../support/cli/cli.ts';
@@ -43,7 +43,7 @@ let sealed: unknown;
 let isLost = false;
 beforeAll(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-multichain-'));
-  await writeFile(join(cwd, 'public-key.pem'), await createKeyFile(join(cwd, 'signing-key.pem')));
+  await writeFile(join(cwd, 'public-key.pem'), await generateSigningKeyFile(join(cwd, 'signing-key.pem')));
   await mkdir(join(cwd, 'shared'));
   const age = await generateAgeIdentity();
   recipient = age.recipient;

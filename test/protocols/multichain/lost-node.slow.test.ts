@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { type MockMultiChainNode, Refusal, startNode } from '../../fakes/multichain/node.ts';
 import { PROGRAM, type ProgramResult, waitForResult } from '../../support/cli/world.ts';
@@ -29,7 +29,7 @@ const seen = new Set<string>();
 beforeAll(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-lost-'));
   await mkdir(join(cwd, 'tmp'));
-  await writeFile(join(cwd, 'public-key.pem'), await createKeyFile(join(cwd, 'signing-key.pem')));
+  await writeFile(join(cwd, 'public-key.pem'), await generateSigningKeyFile(join(cwd, 'signing-key.pem')));
   const age = await generateAgeIdentity();
   recipient = age.recipient;
   await writeFile(join(cwd, 'identity.txt'), age.identity, { mode: 0o600 });

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { evaluateInvariants } from '../../../src/core/sets/positions.ts';
 import { multichain } from '../../../src/protocols/multichain/multichain.ts';
-import { listArchiveChunks, REQUIRED_ENTRIES } from '../../../src/protocols/multichain/state/files.ts';
+import { REQUIRED_ENTRIES, splitDataFolderIntoTarChunks } from '../../../src/protocols/multichain/state/files.ts';
 import { RECORD_PATH, STATE_CONTENT, STATE_READINGS } from '../../../src/protocols/multichain/state/reading.ts';
 import { describeWithRecordings, getRecordingPath } from '../../support/chain/fixtures.ts';
 
@@ -26,7 +26,7 @@ const record = {
 
 async function archiveOf(folder: string): Promise<Buffer> {
   const bytes: Buffer[] = [];
-  for (const piece of await listArchiveChunks(folder, record))
+  for (const piece of await splitDataFolderIntoTarChunks(folder, record))
     for await (const each of piece.bytes()) bytes.push(Buffer.from(each));
   return Buffer.concat(bytes);
 }
@@ -129,14 +129,14 @@ describe('a stored data folder', () => {
   test.each([...REQUIRED_ENTRIES])('is not made without %s', async (name) => {
     const data = await makeData();
     await rm(join(data, name), { recursive: true });
-    await expect(listArchiveChunks(data, record)).rejects.toMatchObject({ name: 'StateNotReadable' });
+    await expect(splitDataFolderIntoTarChunks(data, record)).rejects.toMatchObject({ name: 'StateNotReadable' });
   });
 
   test('is not made if a file’s name has no room in it, which is named', async () => {
     const data = await makeData();
     const name = 'f'.repeat(101);
     await writeFile(join(data, name), '');
-    await expect(listArchiveChunks(data, record)).rejects.toMatchObject({
+    await expect(splitDataFolderIntoTarChunks(data, record)).rejects.toMatchObject({
       name: 'StateNotReadable',
       message: expect.stringContaining(join(data, name)),
     });
@@ -154,7 +154,7 @@ describe('a stored data folder', () => {
     const data = await makeData();
     const path = join(data, 'blocks', 'blk00000.dat');
     await writeFile(path, Buffer.alloc(5 * 2 ** 20));
-    const marks = async () => (await listArchiveChunks(data, record)).map(({ same }) => same);
+    const marks = async () => (await splitDataFolderIntoTarChunks(data, record)).map(({ same }) => same);
     const before = await marks();
     expect(before).toEqual([expect.stringMatching(/^blocks\/blk00000.dat 5242880 /), undefined]);
     expect(await marks()).toEqual(before);

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createSlotSteps } from '../../../src/features/serve/steps.ts';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
@@ -51,7 +51,7 @@ nodes:
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-cometbft-'));
     await mkdir(inCluster('claims/cometbft-data'), { recursive: true });
     await mkdir(inCluster('snapshots'));
-    await createKeyFile(join(folder, 'signing-key.pem'));
+    await generateSigningKeyFile(join(folder, 'signing-key.pem'));
     await writeFile(join(folder, 'kubectl'), `#!/bin/sh\nexec '${process.execPath}' '${STAND_IN}' "$@"\n`);
     await chmod(join(folder, 'kubectl'), 0o755);
     await network.event();

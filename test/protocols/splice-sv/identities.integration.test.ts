@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { LedgerholdError } from '../../../src/core/errors.ts';
 import { createGuardedHttp } from '../../../src/io/http.ts';
-import { allowOrigins } from '../../../src/io/http-guard.ts';
+import { createOriginAllowlist } from '../../../src/io/http-guard.ts';
 import type { FetchPorts } from '../../../src/protocols/fetched.ts';
 import {
   captureSvIdentities,
@@ -20,7 +20,7 @@ function portsTo(origin: string, stored: Buffer[] = []): FetchPorts {
   return {
     http: (urls) => {
       expect(urls.every((url) => url.startsWith(origin))).toBe(true);
-      return createGuardedHttp(allowOrigins([origin]));
+      return createGuardedHttp(createOriginAllowlist([origin]));
     },
     now: () => new Date('2026-11-21T10:00:00.000Z'),
     signal: AbortSignal.timeout(20_000),

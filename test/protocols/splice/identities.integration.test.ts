@@ -3,7 +3,7 @@ import { describe, expect, test } from '@jest/globals';
 import type { Artifact, Captured } from '../../../src/core/sets/receipts.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { createGuardedHttp, type HttpSettings } from '../../../src/io/http.ts';
-import { allowOrigins } from '../../../src/io/http-guard.ts';
+import { createOriginAllowlist } from '../../../src/io/http-guard.ts';
 import { captureIdentities, fetchIdentities, type StoreSecret } from '../../../src/protocols/splice/identities.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';
 import { captureRejection, dumpError } from '../../support/said.ts';
@@ -14,7 +14,7 @@ const unsafe = { user: 'ledger-api-user', audience: 'https://validator.example.c
 const clock = () => new Date('2026-11-21T10:00:00.000Z');
 
 const callsTo = ({ origin }: Loopback, settings?: HttpSettings) => ({
-  http: createGuardedHttp(allowOrigins([origin]), settings),
+  http: createGuardedHttp(createOriginAllowlist([origin]), settings),
   now: clock,
 });
 const sourceAt = ({ origin }: Loopback) => ({ url: `${origin}/api/validator/`, auth: { unsafe } });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { createGuardedHttp } from '../../../src/io/http.ts';
-import { allowOrigins } from '../../../src/io/http-guard.ts';
+import { createOriginAllowlist } from '../../../src/io/http-guard.ts';
 import { describeSynchronizerChange, fetchScanFacts } from '../../../src/protocols/splice/scan.ts';
 import { serve } from '../../support/loopback.ts';
 
@@ -22,7 +22,7 @@ async function factsFrom(serial: unknown, listed: unknown) {
     if (answer === undefined) response.writeHead(404).end();
     else response.end(typeof answer === 'string' ? answer : JSON.stringify(answer));
   });
-  return await fetchScanFacts(`${server.origin}/`, createGuardedHttp(allowOrigins([server.origin])));
+  return await fetchScanFacts(`${server.origin}/`, createGuardedHttp(createOriginAllowlist([server.origin])));
 }
 
 const global = 'global-domain::1220ab';
@@ -72,14 +72,14 @@ describe('fetchScanFacts', () => {
   });
 
   test('a Scan that is away is said to be unavailable, by the name of the error', async () => {
-    const facts = await fetchScanFacts('https://scan.example', createGuardedHttp(allowOrigins([])));
+    const facts = await fetchScanFacts('https://scan.example', createGuardedHttp(createOriginAllowlist([])));
     const away = 'unavailable: OriginNotAllowed';
     expect(facts).toEqual({ serial: away, logicalSynchronizer: away, migrationId: away });
   });
 
   test('whoever gives up is told so', async () => {
     const reason = new Error('stopped');
-    const http = createGuardedHttp(allowOrigins(['https://scan.example']));
+    const http = createGuardedHttp(createOriginAllowlist(['https://scan.example']));
     await expect(fetchScanFacts('https://scan.example', http, AbortSignal.abort(reason))).rejects.toBe(reason);
   });
 });

@@ -6,8 +6,8 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
-import { readRestoreEntries } from '../../../src/vault/restores.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
+import { readRestoredOrTrustedEntries } from '../../../src/vault/restores.ts';
 import { type CliResult, runCli } from '../../support/cli/cli.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../../support/restore/toy-synchronizer.ts';
@@ -92,7 +92,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
     }
     const { identity, recipient } = await generateAgeIdentity();
     await writeFile(join(folder, 'identity.txt'), `${identity}\n`, { mode: 0o600 });
-    await writeFile(join(folder, 'public-key.pem'), await createKeyFile(join(folder, 'signing-key.pem')));
+    await writeFile(join(folder, 'public-key.pem'), await generateSigningKeyFile(join(folder, 'signing-key.pem')));
     const nodes = Object.entries(NODES).map(([name, roles]) => {
       const components = roles.map((role) => `${role}: { postgres: { url: { env: ${role.toUpperCase()} } } }`);
       return `  - { name: ${name}, protocol: canton, components: { ${components.join(', ')} } }\n`;
@@ -163,9 +163,9 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
     await runAndExpectNoForks();
     await runOk('ledgerhold restore check night/network.json');
     const publicKey = await readFile(join(folder, 'public-key.pem'), 'utf8');
-    expect(await readRestoreEntries(createFolderVault(join(folder, 'vault')), 'bank', [publicKey])).toMatchObject([
-      { act: 'fits', databases: [{ component: 'participant' }] },
-    ]);
+    expect(
+      await readRestoredOrTrustedEntries(createFolderVault(join(folder, 'vault')), 'bank', [publicKey]),
+    ).toMatchObject([{ act: 'fits', databases: [{ component: 'participant' }] }]);
     await backUp('bank', 'sync');
     await runOk('ledgerhold verify --all');
   });

@@ -2,7 +2,7 @@ import { appendFileSync, cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, wri
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { type CliResult, runCli } from '../../support/cli/cli.ts';
 
 /** Environment for lightningd and the commands: a PATH with this Node.js, as `setup` prints it for the service. */
@@ -28,7 +28,7 @@ export class Operator implements AsyncDisposable {
     const { identity, recipient } = await generateAgeIdentity();
     operator.#recipient = recipient;
     writeFileSync(join(root, 'identity.txt'), identity);
-    writeFileSync(join(root, 'public-key.pem'), await createKeyFile(join(root, 'signing-key.pem')));
+    writeFileSync(join(root, 'public-key.pem'), await generateSigningKeyFile(join(root, 'signing-key.pem')));
     return operator;
   }
 

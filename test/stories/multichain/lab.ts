@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
 import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { CHAIN, type CommandResult, type Driver, locateFolder, type Machine } from './driver.ts';
 
 const ASSET = 'EUR';
@@ -213,6 +213,6 @@ export class Lab implements AsyncDisposable {
 
 export async function openLab(driver: Driver): Promise<Lab> {
   const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-story-'));
-  await createKeyFile(join(cwd, 'signing-key.pem'));
+  await generateSigningKeyFile(join(cwd, 'signing-key.pem'));
   return new Lab(driver, cwd);
 }

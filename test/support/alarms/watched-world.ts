@@ -8,16 +8,16 @@ import { serve } from '../../../lambdas/serve.ts';
 import { WatchedNode, watchdog } from '../../../lambdas/watchdog/contract.ts';
 import { type WatchdogPorts } from '../../../lambdas/watchdog/ports.ts';
 import { run } from '../../../lambdas/watchdog/run.ts';
-import { createKeyInspector, findKeyProblem } from '../../../src/aws/key-states.ts';
+import { createKeyInspector, findKeyUnusableReason } from '../../../src/aws/key-states.ts';
 import { createKmsSigner } from '../../../src/aws/kms-signer.ts';
 import { createS3Client } from '../../../src/aws/s3/client.ts';
 import { createS3Vault } from '../../../src/aws/s3/vault.ts';
-import { readSecretState } from '../../../src/aws/secret-states.ts';
+import { fetchSecretVersionOrFault } from '../../../src/aws/secret-states.ts';
 import { readSnapshotInventory } from '../../../src/aws/snapshots/inventory.ts';
-import { fetchSnapshotQuotaUsage } from '../../../src/aws/snapshots/quotas.ts';
+import { fetchHighestSnapshotQuotaPercent } from '../../../src/aws/snapshots/quotas.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { createRetainedSetsReader } from '../../../src/vault/rotation/retained-sets.ts';
+import { createCachedRetainedSetsReader } from '../../../src/vault/rotation/retained-sets.ts';
 import { startAwsAccount } from '../../fakes/aws/aws-account.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
@@ -62,16 +62,16 @@ export async function startWatchdogFixture(nodes: readonly WatchedNode[] = [crea
     lookupProtocol: () => toyProtocol,
     keys: KEYS.slice(0, 1),
     vaultKeys: KEYS.slice(1),
-    listRetainedSets: createRetainedSetsReader(world.vault, { now: () => world.now }),
+    listRetainedSets: createCachedRetainedSetsReader(world.vault, { now: () => world.now }),
     gauges: createEmfGauges(),
     journal: createPowertoolsJournal(),
     heads: new Map<string, number>(),
     publicKeyPem: createKmsSigner(kms, KEYS[0] ?? '').publicKeyPem,
-    findKeyProblem: (arn) => findKeyProblem(kms, arn),
+    findKeyProblem: (arn) => findKeyUnusableReason(kms, arn),
     inspectKey: createKeyInspector(there),
-    secretState: (arn) => readSecretState(secrets, arn),
+    secretState: (arn) => fetchSecretVersionOrFault(secrets, arn),
     fetchSnapshotInventory: (network) => readSnapshotInventory(rdsServer.client, network),
-    snapshotQuotaUsed: () => fetchSnapshotQuotaUsage(rdsServer.client),
+    snapshotQuotaUsed: () => fetchHighestSnapshotQuotaPercent(rdsServer.client),
   });
   const environment = Object.fromEntries(watchdog.env.map((name) => [name, '']));
   const handler = serve(watchdog, run, createPorts, environment);

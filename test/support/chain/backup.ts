@@ -3,7 +3,7 @@ import { NetworkName, NodeName, Slot } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { createChainRuntime } from '../../../src/features/backup/runtime/chain.ts';
 import { openChainSource } from '../../../src/protocols/ethereum/nodes/open-chain-source.ts';
-import { claimVaultFormat } from '../../../src/vault/format.ts';
+import { initOrAssertVaultNetwork } from '../../../src/vault/format.ts';
 import type { Keys } from '../sets/toy-sets.ts';
 import { loadBuiltWorkflow } from '../workflows.ts';
 import type { GethNode } from './geth.ts';
@@ -23,7 +23,7 @@ export interface ChainBackup {
 /** One run of the real steps over real nodes, of which the first is the monitor and all must agree. */
 export async function backUpChain(nodes: readonly GethNode[], backup: ChainBackup) {
   const { vault, keys, node, slot, compression, blocksPerFile } = backup;
-  await claimVaultFormat(vault, NETWORK);
+  await initOrAssertVaultNetwork(vault, NETWORK);
   const addresses = nodes.map(({ url }, n) => ({ name: `signer-${n}`, url }));
   const [monitor] = addresses;
   if (monitor === undefined) throw new Error('a chain needs a node');

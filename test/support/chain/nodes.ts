@@ -1,5 +1,5 @@
 import { createGuardedHttp } from '../../../src/io/http.ts';
-import { allowOrigins } from '../../../src/io/http-guard.ts';
+import { createOriginAllowlist } from '../../../src/io/http-guard.ts';
 import {
   type ChainNode,
   type ChainNodeSettings,
@@ -28,7 +28,7 @@ export async function startObservedNode(
     url: `${fake.url}/v3/${SECRET_PATH}`,
     client: 'geth',
     random: () => 0.5,
-    http: createGuardedHttp(allowOrigins([fake.url]), { totalMs: settings.totalMs ?? 10_000 }),
+    http: createGuardedHttp(createOriginAllowlist([fake.url]), { totalMs: settings.totalMs ?? 10_000 }),
     pause: async (seconds) => void pauses.push(seconds),
     warn: (text) => warnings.push(text),
     ...settings,

@@ -1,6 +1,6 @@
 import { ConsensusStalled, type Evidence, type FileCompression, NodeBehind } from '../../../src/core/chain/chain.ts';
 import { Instant } from '../../../src/core/names.ts';
-import { queryValidators } from '../../../src/protocols/ethereum/nodes/agreement.ts';
+import { compareBlockWithValidators } from '../../../src/protocols/ethereum/nodes/agreement.ts';
 import type { ChainNode } from '../../../src/protocols/ethereum/nodes/chain-node.ts';
 import type { ChainSource } from '../../../src/protocols/ethereum/nodes/chain-source.ts';
 import { buildToyChain, buildToyTransactions, type ToyBlock, type ToyChain } from './writer.ts';
@@ -77,7 +77,7 @@ export function createToySource(
     compression,
     fetchHeight: monitor.fetchHead,
     agree,
-    queryValidators: (block) => queryValidators([monitor], block, { clock: { now: () => new Date() } }),
+    queryValidators: (block) => compareBlockWithValidators([monitor], block, { clock: { now: () => new Date() } }),
     readHeads: async () => [],
   };
 }

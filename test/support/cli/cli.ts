@@ -1,5 +1,5 @@
 import type { ExitCode } from '../../../src/cli/exit-codes.ts';
-import { type CliDeps, run } from '../../../src/cli/run.ts';
+import { type CliDeps, runCommandLine } from '../../../src/cli/run.ts';
 import type { TerminationSignal } from '../../../src/features/shared/interrupted.ts';
 import { assertMatchesSchema } from '../json-result.ts';
 
@@ -44,6 +44,6 @@ export async function runCli(args: readonly string[], options: CliOptions): Prom
       return () => {};
     },
   };
-  const exit = await run(args, world);
+  const exit = await runCommandLine(args, world);
   return { exit, ...written, json: () => JSON.parse(written.stdout.trimEnd().split('\n').at(-1) ?? '') };
 }

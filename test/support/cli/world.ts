@@ -6,7 +6,7 @@ import type { OAuthServer } from '../../../src/cli/demo/network/oauth-server.ts'
 import type { DemoParticipant } from '../../../src/cli/demo/network/participant.ts';
 import type { ValidatorEndpoint } from '../../../src/cli/demo/network/validator-endpoint.ts';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
-import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { type DemoNetwork, startPostgresDemoNetwork } from '../sets/demo-network.ts';
 
 export const PROGRAM = join(import.meta.dirname, '../../../dist/ledgerhold.js');
@@ -67,7 +67,7 @@ async function setUpCliFolder(folder: string, network: DemoNetwork, stop: () => 
   const { oauth, endpoint: validator, client } = network;
   const age = await generateAgeIdentity();
   await writeFile(join(folder, 'identity.txt'), `${age.identity}\n`, { mode: 0o600 });
-  await writeFile(join(folder, 'public-key.pem'), await createKeyFile(join(folder, 'signing-key.pem')));
+  await writeFile(join(folder, 'public-key.pem'), await generateSigningKeyFile(join(folder, 'signing-key.pem')));
   const env = {
     VALIDATOR_SECRET: client.clientSecret,
     VALIDATOR_DB_URL: network.appUrl,

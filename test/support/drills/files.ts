@@ -3,7 +3,7 @@ import { mockClient } from 'aws-sdk-client-mock';
 import { run as finishCapture } from '../../../lambdas/finish-capture/run.ts';
 import { run as planWaves } from '../../../lambdas/plan-waves/run.ts';
 import { run as startCapture } from '../../../lambdas/start-capture/run.ts';
-import { createDrillDecryption } from '../../../src/aws/drills/decryption.ts';
+import { createDrillKmsDecryption } from '../../../src/aws/drills/decryption.ts';
 import { createKmsEncryption } from '../../../src/aws/kms-envelope.ts';
 import { Instant } from '../../../src/core/names.ts';
 import type { CaptureOrder, Captures, Encryption } from '../../../src/core/ports.ts';
@@ -37,7 +37,7 @@ export function createBackupKmsMock() {
     const { Plaintext } = callKms('Decrypt', input);
     return { Plaintext: decodeBase64(Plaintext ?? '') };
   });
-  return { state, encryption: createKmsEncryption(client, KEY), decrypt: createDrillDecryption(client) };
+  return { state, encryption: createKmsEncryption(client, KEY), decrypt: createDrillKmsDecryption(client) };
 }
 
 /** Seals a set of `app`, `ledger` and `identities`. Those with a reading here are encrypted files, the others are in RDS. */

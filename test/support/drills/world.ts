@@ -10,17 +10,17 @@ import { run as open } from '../../../lambdas/drill-open/run.ts';
 import { drillRestore } from '../../../lambdas/drill-restore/contract.ts';
 import { run as restore } from '../../../lambdas/drill-restore/run.ts';
 import { createDrillJanitor } from '../../../src/aws/drills/janitor.ts';
-import { createSnapshotCopies } from '../../../src/aws/snapshots/restores.ts';
+import { createSnapshotRestorer } from '../../../src/aws/snapshots/restores.ts';
 import { CopyUnreadable } from '../../../src/core/drills/ports.ts';
 import type { Execution } from '../../../src/core/executions.ts';
 import type { ByteFilter } from '../../../src/core/ports.ts';
 import type { DrillRecord } from '../../../src/core/sets/drill.ts';
 import type { Facts } from '../../../src/core/sets/facts.ts';
 import type { LocalStep } from '../../../src/features/backup/runtime/local-step.ts';
-import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
+import { createLocalWorkflowRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
-import { readNewestDrill } from '../../../src/vault/sets/drills.ts';
-import { loadTrustedKeys } from '../../../src/vault/trust.ts';
+import { readNewestDrillIfTrusted } from '../../../src/vault/sets/drills.ts';
+import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
 import { buildReading, toyProtocol } from '../sets/toy-sets.ts';
@@ -67,7 +67,7 @@ export function createDrillFixture({ everyDays = 30, decrypt }: { everyDays?: nu
   const heights: Record<string, number> = { app: 5, ledger: 7 };
   const executions = new Map<string, Execution>();
   const client = here.client({ maxAttempts: 1 });
-  const copies = createSnapshotCopies(client);
+  const copies = createSnapshotRestorer(client);
   const publicKeyPem = async () => keys.publicKey;
   const reader = {
     read: async ({ beside, snapshot: { component } }: { beside: string; snapshot: { component: string } }) => {
@@ -149,12 +149,12 @@ export function createDrillFixture({ everyDays = 30, decrypt }: { everyDays?: nu
       const id = `drill-${time}`;
       running(id, node);
       const asked = { asked: { node, by } };
-      return createRuntime({ definition: loadBuiltWorkflow('drill'), steps })
+      return createLocalWorkflowRuntime({ definition: loadBuiltWorkflow('drill'), steps })
         .run(asked, { executionId: id })
         .finally(() => executions.delete(id));
     },
     newest: async (): Promise<DrillRecord | undefined> =>
-      readNewestDrill(vault, 'toy-1', await loadTrustedKeys(vault, [keys.publicKey])),
+      readNewestDrillIfTrusted(vault, 'toy-1', await loadPinnedAndEndorsedKeys(vault, [keys.publicKey])),
   };
 }
 

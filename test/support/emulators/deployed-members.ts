@@ -4,9 +4,9 @@ import { DescribeExecutionCommand, ListExecutionsCommand, SFNClient } from '@aws
 import { createS3Vault } from '../../../src/aws/s3/vault.ts';
 import {
   getChainMachineName,
-  getDeliveryMachineName,
-  getMemberMachineName,
-  parseExecutionMember,
+  getDeliveryDispatchMachineName,
+  getMemberDeliveryMachineName,
+  parseMemberIdFromExecutionArn,
 } from '../../../src/core/deployed-names.ts';
 import { buildStateMachineArn } from '../../../src/core/executions.ts';
 import type { MemberAction } from '../../../src/core/members/members.ts';
@@ -84,7 +84,7 @@ export async function deployMembers(python: string) {
     /** Of the schedule that starts deliveries, and of no other. */
     setHourly: async (State: 'ENABLED' | 'DISABLED', ScheduleExpression = 'rate(1 hour)'): Promise<void> => {
       const hourly = (await listSchedules(ministack)).find(
-        ({ Target }) => Target.Arn === getMachineArn(getDeliveryMachineName(NETWORK)),
+        ({ Target }) => Target.Arn === getMachineArn(getDeliveryDispatchMachineName(NETWORK)),
       );
       if (hourly === undefined) throw new Error('nothing starts deliveries');
       await changeSchedule(ministack, hourly, { State, ScheduleExpression });
@@ -94,9 +94,10 @@ export async function deployMembers(python: string) {
     member: async (id: string) => (await readMember(vault, id))?.value,
     /** One execution of the state machine that the hourly schedule starts, and of those of the members that it starts. */
     deliver: async (): Promise<ExecutionResult> => {
-      const ended = await runStateMachine(sfn, getMachineArn(getDeliveryMachineName(NETWORK)), {});
+      const ended = await runStateMachine(sfn, getMachineArn(getDeliveryDispatchMachineName(NETWORK)), {});
       await pollUntilDefined(
-        async () => ((await hasRunningExecution(sfn, getMachineArn(getMemberMachineName(NETWORK)))) ? undefined : true),
+        async () =>
+          (await hasRunningExecution(sfn, getMachineArn(getMemberDeliveryMachineName(NETWORK)))) ? undefined : true,
         'an end',
         200,
       );
@@ -106,8 +107,8 @@ export async function deployMembers(python: string) {
     deliveryTo: async (member: string): Promise<ExecutionResult | undefined> => {
       const [executionArn] = await listExecutionArns(
         sfn,
-        getMachineArn(getMemberMachineName(NETWORK)),
-        (each) => parseExecutionMember(each) === member,
+        getMachineArn(getMemberDeliveryMachineName(NETWORK)),
+        (each) => parseMemberIdFromExecutionArn(each) === member,
       );
       if (executionArn === undefined) return undefined;
       const { status = '', error, cause } = await sfn.send(new DescribeExecutionCommand({ executionArn }));
@@ -115,7 +116,7 @@ export async function deployMembers(python: string) {
     },
     /** Names of the executions that began a delivery to whoever lacks something. */
     starts: async (): Promise<string[]> =>
-      (await listExecutionArns(sfn, getMachineArn(getDeliveryMachineName(NETWORK)))).map((each) =>
+      (await listExecutionArns(sfn, getMachineArn(getDeliveryDispatchMachineName(NETWORK)))).map((each) =>
         each.replace(/^.*:/, ''),
       ),
     /** The chain has some blocks more, and a run of the deployed workflow seals them. */

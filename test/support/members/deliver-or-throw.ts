@@ -1,8 +1,8 @@
-import { type DeliveryEnd, deliverAll } from '../../../src/vault/members/deliver.ts';
+import { type DeliveryResult, deliverToMembers } from '../../../src/vault/members/deliver.ts';
 
-/** Calls `deliverAll`, and rejects with its first failure so that none goes unnoticed. */
-export async function deliverOrThrow(...args: Parameters<typeof deliverAll>): Promise<DeliveryEnd[]> {
-  const { ends, failures } = await deliverAll(...args);
+/** Calls `deliverToMembers`, and rejects with its first failure so that none goes unnoticed. */
+export async function deliverOrThrow(...args: Parameters<typeof deliverToMembers>): Promise<DeliveryResult[]> {
+  const { ends, failures } = await deliverToMembers(...args);
   if (failures.length > 0) throw failures[0];
   return ends;
 }

@@ -12,7 +12,7 @@ import { Instant, NetworkName, type Sha256 } from '../../../src/core/names.ts';
 import type { Signer } from '../../../src/core/ports.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { getSignatureKey } from '../../../src/vault/layout.ts';
-import { type DeliverBounds, type DeliveryEnd } from '../../../src/vault/members/deliver.ts';
+import { type DeliverBounds, type DeliveryResult } from '../../../src/vault/members/deliver.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { CrashableVault, type PlannedFailure } from '../../fakes/mortal-vault.ts';
@@ -63,7 +63,7 @@ export interface DeliveryRequest {
 }
 
 export interface DeliveryOutcome {
-  readonly ends?: Record<string, DeliveryEnd>;
+  readonly ends?: Record<string, DeliveryResult>;
   readonly error?: unknown;
   /** The vault, or the process, failed under way. */
   readonly failed: boolean;

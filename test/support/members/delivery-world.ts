@@ -1,10 +1,10 @@
 import type { Member } from '../../../src/core/members/members.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import { type DeliverOptions, type DeliverPorts } from '../../../src/vault/members/deliver.ts';
-import { readDeliveryReceipts } from '../../../src/vault/members/deliveries.ts';
+import { readDeliveryReceiptsNewestFirst } from '../../../src/vault/members/deliveries.ts';
 import { systemTimer, type Timer, withIdleTimeout } from '../../../src/vault/members/idle-timeout.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
-import { type ReadBounds, readBackMember } from '../../../src/vault/members/read-back-member.ts';
+import { type ReadBounds, readBackAndVerifyMemberFiles } from '../../../src/vault/members/read-back-member.ts';
 import { MemberStore } from '../../fakes/member-store.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { deliverOrThrow } from './deliver-or-throw.ts';
@@ -93,7 +93,7 @@ export function createDeliveryFixture() {
       const found = await readMember(vault, member);
       if (found === undefined) throw new Error(`there is no ${member}`);
       const ports = { ...registry, signer: unprovenSigner, openDestination, signal: AbortSignal.any([]) };
-      return readBackMember(ports, found.value, bounds);
+      return readBackAndVerifyMemberFiles(ports, found.value, bounds);
     },
     /** Registers a member that lets us read, and makes it a target. */
     joinReadable: async (member: string) => {
@@ -112,6 +112,6 @@ export function createDeliveryFixture() {
     /** What of the vault a member is to have in the end. */
     shared: () => [...vault.objects.keys()].filter((key) => /^(chain\/|keys\/|format\.json)/.test(key)).sort(),
     held: (member: string) => [...storeOf(member).objects.keys()].sort(),
-    receipts: async (member: string) => Array.fromAsync(readDeliveryReceipts(vault, member)),
+    receipts: async (member: string) => Array.fromAsync(readDeliveryReceiptsNewestFirst(vault, member)),
   };
 }

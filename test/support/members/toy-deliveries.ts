@@ -4,10 +4,10 @@ import { NetworkName, type Sha256 } from '../../../src/core/names.ts';
 import type { Signer } from '../../../src/core/ports.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { computeKeyFingerprint } from '../../../src/io/signatures.ts';
-import { putDocument, putSigned } from '../../../src/vault/documents.ts';
-import { claimVaultFormat } from '../../../src/vault/format.ts';
+import { putDocumentIfAbsent, putSigned } from '../../../src/vault/documents.ts';
+import { initOrAssertVaultNetwork } from '../../../src/vault/format.ts';
 import { getAgreementKey, getChainFileKey, getChainManifestKey, getRecordKey } from '../../../src/vault/layout.ts';
-import { endorseKey, publishKey } from '../../../src/vault/trust.ts';
+import { endorseKey, storeSignerPublicKey } from '../../../src/vault/trust.ts';
 
 /** A key of its own, in memory. */
 export function createToySigner(): Signer {
@@ -61,7 +61,7 @@ export class ToyHistory {
 
   private async sealAfter(orphaned: ChainManifest['orphaned'], ...bodies: readonly Uint8Array[]): Promise<void> {
     const { vault, node } = this;
-    await claimVaultFormat(vault, NetworkName.parse('acme'));
+    await initOrAssertVaultNetwork(vault, NetworkName.parse('acme'));
     this.#seq += 1;
     const slot = `slot-${this.#seq}`;
     const at = '2026-11-01T00:00:00.000Z';
@@ -94,12 +94,12 @@ export class ToyHistory {
         } as ChainRecord;
         return {
           key: getRecordKey(node, name),
-          sha256: (await putDocument(vault, getRecordKey(node, name), record)).sha256,
+          sha256: (await putDocumentIfAbsent(vault, getRecordKey(node, name), record)).sha256,
         };
       }),
     );
     const agreement = getAgreementKey({ node, slot, fence: 1 });
-    const agreed = await putDocument(vault, agreement, {
+    const agreed = await putDocumentIfAbsent(vault, agreement, {
       format: 'ledgerhold/chain-agreement/1',
       ...common,
       fence: 1,
@@ -124,7 +124,7 @@ export class ToyHistory {
       records,
       orphaned,
       head: end,
-      signer: await publishKey(vault, this.signer),
+      signer: await storeSignerPublicKey(vault, this.signer),
     } as unknown as ChainManifest;
     this.#newest = records.at(-1) ?? this.#newest;
     this.#previous = (await putSigned(vault, this.signer, getChainManifestKey(node, this.#seq), manifest)).sha256;

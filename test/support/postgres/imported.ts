@@ -3,11 +3,15 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { readGivenDump } from '../../../src/io/postgres/imports/given-dump.ts';
+import { readAndVerifyDumpFile } from '../../../src/io/postgres/imports/given-dump.ts';
 
 /** What an import stores of this file or folder. */
 export async function convertFile(file: string): Promise<Buffer> {
-  const dump = await readGivenDump(file, { queries: [], environment: process.env, signal: AbortSignal.any([]) });
+  const dump = await readAndVerifyDumpFile(file, {
+    queries: [],
+    environment: process.env,
+    signal: AbortSignal.any([]),
+  });
   return Buffer.concat(await Array.fromAsync(dump.open(new Date()), (piece) => Buffer.from(piece)));
 }
 

@@ -1,6 +1,6 @@
 import type { LeftOut } from '../../../src/core/restore/left-out.ts';
 import { type PostgresSource } from '../../../src/io/postgres/connection.ts';
-import { openDump, type RestoreOptions, restoreOpenedDump } from '../../../src/io/postgres/restore.ts';
+import { openDumpForRestore, type RestoreOptions, restoreOpenedDump } from '../../../src/io/postgres/restore.ts';
 
 /** Makes the calls of `restore apply` for one dump: opens it, restores it and closes it. */
 export async function restoreDump(
@@ -10,7 +10,7 @@ export async function restoreDump(
   dump: AsyncIterable<Uint8Array>,
   options: RestoreOptions,
 ): Promise<LeftOut[]> {
-  const opened = await openDump(content, dump, options);
+  const opened = await openDumpForRestore(content, dump, options);
   try {
     return await restoreOpenedDump(source, database, opened, options);
   } finally {

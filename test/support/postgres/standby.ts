@@ -3,7 +3,7 @@ import { chown, mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { startServer } from '../../../src/io/postgres/servers/process.ts';
+import { startServerOrReturnLogTail } from '../../../src/io/postgres/servers/process.ts';
 import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 
 /** Settings with which a server can have standbys, and commits wait for those that it names. */
@@ -28,7 +28,11 @@ export async function startStandby(primary: ThrowawayPostgres, name: string): Pr
     const args = ['-D', join(folder, 'data'), '-d', from, '-R', '-X', 'stream', '-c', 'fast'];
     await promisify(execFile)(join(tools, 'pg_basebackup'), args, { ...owner, cwd: folder });
     const settings = { max_connections: '50', shared_buffers: '16MB', listen_addresses: '127.0.0.1', fsync: 'off' };
-    const server = await startServer(tools, folder, owner, { ...REPLICATES, ...settings, hot_standby: 'on' });
+    const server = await startServerOrReturnLogTail(tools, folder, owner, {
+      ...REPLICATES,
+      ...settings,
+      hot_standby: 'on',
+    });
     if (typeof server === 'string') throw new Error(`the standby did not start: ${server}`);
     const { port, stop } = server;
     return { port, stop, url: (database) => `postgres://postgres:${password}@127.0.0.1:${port}/${database}` };

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { RestorePlan } from '../../../src/core/restore/plan.ts';
-import { applyPlan } from '../../../src/features/restore/apply/apply-plan.ts';
+import { restoreAndSwapDatabases } from '../../../src/features/restore/apply/apply-plan.ts';
 import { createAgeDecryption } from '../../../src/io/age.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
@@ -20,7 +20,7 @@ export interface CrashRequest {
 
 const doom = JSON.parse(readFileSync(0, 'utf8')) as CrashRequest;
 let seen = 0;
-await applyPlan(RestorePlan.parse(doom.plan), {
+await restoreAndSwapDatabases(RestorePlan.parse(doom.plan), {
   vault: createFolderVault(doom.vault),
   publicKeys: [doom.publicKey],
   lookupProtocol: getProtocol,

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { ECSClient } from '@aws-sdk/client-ecs';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { jest } from '@jest/globals';
-import { createPredecessorTrackers } from '../../../lambdas/capture-trackers.ts';
-import { createDeployedSource } from '../../../lambdas/start-capture/sources.ts';
-import { createDeployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
+import { createIdentitiesAndRdsTrackers } from '../../../lambdas/capture-trackers.ts';
+import { createCaptureSourceByKind } from '../../../lambdas/start-capture/sources.ts';
+import { createCaptureDispatcher } from '../../../src/aws/sets/deployed-captures.ts';
 import { getBackupNodes } from '../../../src/config/backup-nodes.ts';
 import { getCaptureSources } from '../../../src/config/capture-sources.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
@@ -106,9 +106,10 @@ export async function deployNetwork(nodes: string) {
       runs += 1;
       const run = buildToyRun(`run-${runs}`, { network, node: asked.node, protocol, components });
       const steps = createToySteps({ vault, keys, protocol: getProtocol(protocol), now }, run);
-      steps.ports.captures = createDeployedCaptures({
-        ends: createPredecessorTrackers(reach),
-        findSource: (name, component) => createDeployedSource(getCaptureSources(deployed)[name]?.[component], reach),
+      steps.ports.captures = createCaptureDispatcher({
+        ends: createIdentitiesAndRdsTrackers(reach),
+        findSource: (name, component) =>
+          createCaptureSourceByKind(getCaptureSources(deployed)[name]?.[component], reach),
       });
       await steps.claim();
       await steps.capture();

@@ -2,9 +2,9 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createRdsCopier } from '../../../src/aws/snapshots/copier.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
-import { copyVault } from '../../../src/vault/copies/copy-vault.ts';
-import { listMissingCopies } from '../../../src/vault/copies/missing-copies.ts';
-import { readPendingCopy, recordCopy } from '../../../src/vault/copies/pending-copy.ts';
+import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
+import { listUncopiedSnapshots } from '../../../src/vault/copies/missing-copies.ts';
+import { readCopyOrderIfStillNeeded, writeSnapshotCopyRecord } from '../../../src/vault/copies/pending-copy.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
 import { holdStatus } from '../../fakes/snapshots/world.ts';
 import { type RdsNetwork, startRdsNetwork } from './rds-network.ts';
@@ -28,8 +28,8 @@ export async function startNetworkWithSecondVault() {
     shareWith: SECOND_LOCATION.account,
   });
   const copySnapshots = async (): Promise<void> => {
-    for (const lacking of await listMissingCopies(vault, second, 100)) {
-      const wanted = await readPendingCopy(lacking, { vault, second });
+    for (const lacking of await listUncopiedSnapshots(vault, second, 100)) {
+      const wanted = await readCopyOrderIfStillNeeded(lacking, { vault, second });
       if (wanted === undefined) throw new Error('a lacking copy is wanted');
       await takeSnapshot(rds, wanted.reference);
       await copier.share(wanted.order);
@@ -37,14 +37,14 @@ export async function startNetworkWithSecondVault() {
       await copier.begin(wanted.order, new Date(clock.now));
       const copy = await copier.copy(wanted.order);
       if (copy === undefined) throw new Error('RDS has made the copy');
-      await recordCopy(wanted, copy, second);
+      await writeSnapshotCopyRecord(wanted, copy, second);
     }
   };
   return {
     network,
     there,
     copySnapshots,
-    copyFiles: () => copyVault(vault, second),
+    copyFiles: () => copyMissingVaultObjects(vault, second),
     /** The first Region does not answer any more, and the config names the second one. `more`: lines to add. */
     lose: async (more = ''): Promise<void> => {
       process.env['AWS_ENDPOINT_URL_RDS'] = server.origin;
@@ -62,7 +62,7 @@ export async function startNetworkWithSecondVault() {
 
 async function takeSnapshot(
   rds: RdsNetwork['rds'],
-  { id, kind, source, tags }: NonNullable<Awaited<ReturnType<typeof readPendingCopy>>>['reference'],
+  { id, kind, source, tags }: NonNullable<Awaited<ReturnType<typeof readCopyOrderIfStillNeeded>>>['reference'],
 ): Promise<void> {
   rds.world.course = () => holdStatus('available', 100);
   const Tags = Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { ComponentName, NetworkName, NodeName } from '../../../src/core/names.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
-import { claimVaultFormat } from '../../../src/vault/format.ts';
+import { initOrAssertVaultNetwork } from '../../../src/vault/format.ts';
 import { databaseCalls } from '../../fakes/snapshots/databases.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
 import { type Handlers, holdStatus } from '../../fakes/snapshots/world.ts';
@@ -43,7 +43,7 @@ export async function startRdsNetwork(url?: (component: string) => string): Prom
   const server = await rds.serve();
   const keys = generateKeys();
   const vault = createFolderVault(join(folder, 'vault'));
-  await claimVaultFormat(vault, NetworkName.parse('acme'));
+  await initOrAssertVaultNetwork(vault, NetworkName.parse('acme'));
   const renderSource = (component: string): string => {
     const place = component === 'sequencer' ? 'rdsCluster: db-sequencer' : `rds: db-${component}`;
     return `${component}: { ${place}${url === undefined ? '' : `, positions: { url: { env: ${component.toUpperCase()} } }`} }`;

@@ -4,18 +4,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { renderDemoConfig, SECRET_VARIABLE } from '../../../src/cli/demo/network/config.ts';
 import { Instant } from '../../../src/core/names.ts';
-import { buildDeploymentSteps } from '../../../src/core/restore/deployments.ts';
+import { buildStopAndStartCommands } from '../../../src/core/restore/deployments.ts';
 import { planRestore, type RestorePlan } from '../../../src/core/restore/plan.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import type { ApplyOptions } from '../../../src/features/restore/apply/apply-plan.ts';
-import { formatServerName } from '../../../src/features/restore/apply/destinations.ts';
+import { formatServerAddress } from '../../../src/features/restore/apply/destinations.ts';
 import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../src/io/age.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import type { PostgresSource } from '../../../src/io/postgres/connection.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { splice } from '../../../src/protocols/splice/splice.ts';
-import { verifySingleSet } from '../../../src/vault/verify/verified-set.ts';
+import { verifySetStructureAndLoad } from '../../../src/vault/verify/verified-set.ts';
 import { connectPostgres, type DemoNetwork, startPostgresDemoNetwork } from '../sets/demo-network.ts';
 import { runBackupInProcess } from '../sets/splice-backups.ts';
 import { generateKeys, type Keys } from '../sets/toy-sets.ts';
@@ -72,9 +72,9 @@ export async function startRestoreFixture(): Promise<RestoreFixture> {
         url: network.server.url(component === 'participant' ? `${name}_participant` : `${name}_app`),
       });
       const prove = { vault, publicKeys: [keys.publicKey], lookupProtocol: getProtocol };
-      const { manifest, proof } = await verifySingleSet('validator-1', 1, prove);
+      const { manifest, proof } = await verifySetStructureAndLoad('validator-1', 1, prove);
       const target = (component: string) => ({
-        server: formatServerName(source(component)),
+        server: formatServerAddress(source(component)),
         database: `${name}_${component === 'participant' ? 'participant' : 'app'}`,
       });
       const plan = planRestore({
@@ -83,7 +83,7 @@ export async function startRestoreFixture(): Promise<RestoreFixture> {
         vault: vault.url,
         manifest,
         accepted: [],
-        deployment: buildDeploymentSteps(undefined),
+        deployment: buildStopAndStartCommands(undefined),
         protocol: splice,
         artifacts: Object.fromEntries(proof.artifacts.map(({ component, artifact }) => [component, artifact])),
         targets: {

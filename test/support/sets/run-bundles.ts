@@ -13,7 +13,7 @@ import { promoteIdentities } from '../../../lambdas/promote-identities/contract.
 import { sealManifest } from '../../../lambdas/seal-manifest/contract.ts';
 import { startCapture } from '../../../lambdas/start-capture/contract.ts';
 import { toCamelCase } from '../../../src/core/step.ts';
-import { createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
+import { createLocalWorkflowRuntime } from '../../../src/features/backup/runtime/runtime.ts';
 import { loadBuiltWorkflow } from '../workflows.ts';
 
 const [folder = ''] = process.argv.slice(2);
@@ -28,7 +28,7 @@ const steps = Object.fromEntries(
   ),
 );
 const run = JSON.parse(process.env['RUN'] ?? '');
-await createRuntime({ definition: loadBuiltWorkflow('backup'), steps })
+await createLocalWorkflowRuntime({ definition: loadBuiltWorkflow('backup'), steps })
   .run({ run }, { executionId: 'execution-1' })
   .then(
     (state) => process.stdout.write(JSON.stringify(state)),

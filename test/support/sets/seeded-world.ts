@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { RDSClient } from '@aws-sdk/client-rds';
-import { createDeployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
+import { createCaptureDispatcher } from '../../../src/aws/sets/deployed-captures.ts';
 import { createRdsSource, createRdsTracker } from '../../../src/aws/snapshots/captures.ts';
 import { ComponentName, type NodeName } from '../../../src/core/names.ts';
 import { AFTER_TAG, TAG } from '../../../src/core/snapshots/snapshots.ts';
@@ -88,7 +88,7 @@ export function createSeededFixture(random: SeededRandom, keys: Keys, node: Node
   };
   const clock = { now: () => new Date(Date.now() + (invocations.getStore()?.skew ?? 0)) };
   const reach = { rds: client, vault: mortal, clock };
-  const captures = createDeployedCaptures({
+  const captures = createCaptureDispatcher({
     ends: { rds: createRdsTracker(reach) },
     findSource: (_, component) => createRdsSource({ kind: 'instance', id: component }, reach),
   });

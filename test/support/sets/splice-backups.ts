@@ -4,11 +4,15 @@ import { Slot } from '../../../src/core/names.ts';
 import type { Encryption } from '../../../src/core/ports.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { createLocalCaptures, type LocalCapture } from '../../../src/features/backup/capture/captures.ts';
-import { createNodeCaptures } from '../../../src/features/backup/node-captures.ts';
+import { createComponentCaptureFactory } from '../../../src/features/backup/node-captures.ts';
 import { type BackupState, createBackupRuntime } from '../../../src/features/backup/runtime/backup.ts';
 import type { LoadedConfig } from '../../../src/features/shared/config.ts';
-import { buildRun, type PreparedNode, prepareNode } from '../../../src/features/shared/nodes.ts';
-import { createHolderId, isHolderDead } from '../../../src/local/holder.ts';
+import {
+  buildBackupRunInput,
+  type PreparedNode,
+  prepareNodeDatabasesAndOrder,
+} from '../../../src/features/shared/nodes.ts';
+import { createLeaseHolderId, isHolderProcessCertainlyDead } from '../../../src/local/holder.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { loadBuiltWorkflow } from '../workflows.ts';
@@ -45,14 +49,14 @@ export async function loadFirstNode({
   };
   const [node] = config.nodes;
   if (node === undefined) throw new Error('the config has no node');
-  return { loaded, prepared: await prepareNode(loaded, node) };
+  return { loaded, prepared: await prepareNodeDatabasesAndOrder(loaded, node) };
 }
 
 /** How each component is captured, as the CLI makes it. */
 export async function createFixtureCaptures(world: BackupFixture) {
   const { loaded, prepared: real } = await loadFirstNode(world);
   const prepared = { ...real, protocol: world.protocol ?? real.protocol };
-  const captureOf = createNodeCaptures(loaded, prepared, {
+  const captureOf = createComponentCaptureFactory(loaded, prepared, {
     vault: world.vault,
     encryption: world.encryption,
     clock,
@@ -76,10 +80,10 @@ export async function runBackupInProcess(world: BackupFixture, slot: string): Pr
     vault: world.vault,
     signer: world.keys.signer,
     clock,
-    isHolderGone: isHolderDead,
+    isHolderGone: isHolderProcessCertainlyDead,
     lookupProtocol: (name: string) => world.protocol ?? getProtocol(name),
     captures: createLocalCaptures(captures, () => {}),
   };
-  const run = buildRun(loaded, prepared, Slot.parse(slot), 'manual');
-  return createBackupRuntime(loadBuiltWorkflow('backup'), ports).backup(run, { executionId: createHolderId() });
+  const run = buildBackupRunInput(loaded, prepared, Slot.parse(slot), 'manual');
+  return createBackupRuntime(loadBuiltWorkflow('backup'), ports).backup(run, { executionId: createLeaseHolderId() });
 }

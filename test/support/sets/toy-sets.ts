@@ -14,7 +14,7 @@ import type { Vault } from '../../../src/core/vault.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { computeKeyFingerprint } from '../../../src/io/signatures.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
-import { captureAbsence } from '../../../src/vault/sets/absent-identities.ts';
+import { storeAbsentIdentitiesMarker } from '../../../src/vault/sets/absent-identities.ts';
 
 const law: Invariant = {
   id: 'app-behind-ledger',
@@ -91,7 +91,7 @@ export function createToyCaptures(
     finish: async (handle) => {
       const order = JSON.parse(handle) as CaptureOrder;
       if (order.role === 'identities' && readings['identities'] === undefined)
-        return captureAbsence(order, withheld, undefined, { vault, clock: { now } });
+        return storeAbsentIdentitiesMarker(order, withheld, undefined, { vault, clock: { now } });
       const body = Buffer.from(`state of ${order.component} at ${order.slot}`);
       const key = `${order.prefix}${order.component}.bin`;
       await vault.putOnce(key, body);

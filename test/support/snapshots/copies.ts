@@ -6,10 +6,10 @@ import { run as startCapture } from '../../../lambdas/start-capture/run.ts';
 import { createRdsCopier } from '../../../src/aws/snapshots/copier.ts';
 import { type Instant, NodeName } from '../../../src/core/names.ts';
 import type { LogFields } from '../../../src/core/ports.ts';
-import { buildCopyOrder, SnapshotCopy, type UncopiedSnapshot } from '../../../src/core/snapshots/copies.ts';
+import { buildSnapshotCopyOrder, SnapshotCopy, type UncopiedSnapshot } from '../../../src/core/snapshots/copies.ts';
 import type { SnapshotReference } from '../../../src/core/snapshots/snapshots.ts';
 import { parseStepOutput } from '../../../src/core/step.ts';
-import { listMissingCopies } from '../../../src/vault/copies/missing-copies.ts';
+import { listUncopiedSnapshots } from '../../../src/vault/copies/missing-copies.ts';
 import { readDocument } from '../../../src/vault/documents.ts';
 import { getSnapshotCopyKey } from '../../../src/vault/layout.ts';
 import { listManifestSeqs, readManifest } from '../../../src/vault/manifests.ts';
@@ -52,7 +52,7 @@ export function createTwoAccounts({ account = SECOND, region = 'eu-west-1' } = {
     failure: (_: string, about: LogFields) => void failures.push(about),
   };
   const look = async (minutes = 20, lacking?: readonly UncopiedSnapshot[]) => {
-    const snapshots = [...(lacking ?? (await listMissingCopies(vault, second, 100)))];
+    const snapshots = [...(lacking ?? (await listUncopiedSnapshots(vault, second, 100)))];
     const lookUntil = new Date(time + minutes * 60_000).toISOString() as Instant;
     const ports = { vault, second, copier, clock: { now }, journal };
     return parseStepOutput(copySnapshots, await run({ snapshots, lookUntil }, ports));
@@ -127,7 +127,7 @@ export async function listCopyOrders(vault: MemoryVault) {
       for (const artifact of artifacts) {
         const reference = await readSnapshotReference(vault, artifact);
         const of = { set: `${node}/${seq}`, receipt: end.sha256 };
-        found.push({ reference, artifact, order: buildCopyOrder(reference, artifact.sha256, of) });
+        found.push({ reference, artifact, order: buildSnapshotCopyOrder(reference, artifact.sha256, of) });
       }
     }
   }

@@ -1,6 +1,6 @@
 import type { RDSClient } from '@aws-sdk/client-rds';
 import { createRdsSource, createRdsTracker } from '../../../src/aws/snapshots/captures.ts';
-import { createSnapshotCopies } from '../../../src/aws/snapshots/restores.ts';
+import { createSnapshotRestorer } from '../../../src/aws/snapshots/restores.ts';
 import type { RdsSource } from '../../../src/aws/snapshots/source.ts';
 import { Fence, NetworkName, NodeName, Sha256, Slot } from '../../../src/core/names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
@@ -8,7 +8,7 @@ import {
   buildRestoreTags,
   type CopyStep,
   type FoundCopy,
-  getNextCopyStep,
+  getNextRdsRestoreStep,
   type RdsTarget,
 } from '../../../src/core/restore/rds.ts';
 import type { Vault } from '../../../src/core/vault.ts';
@@ -53,12 +53,12 @@ export async function captureRestoreTarget(source: RdsSource, beside: string, pl
 
 /** All that a restore does until there is nothing left to do, or a person must look. */
 export async function runRestoreSteps(target: RdsTarget, { client, pass }: Omit<RdsFixture, 'vault' | 'now'>) {
-  const copies = createSnapshotCopies(client);
+  const copies = createSnapshotRestorer(client);
   const tags = buildRestoreTags(MANIFEST, target);
   const steps: CopyStep['next'][] = [];
   for (let looks = 0; looks < 20; looks += 1) {
     const found: FoundCopy | undefined = await copies.find(target);
-    const step = getNextCopyStep(target, tags, found);
+    const step = getNextRdsRestoreStep(target, tags, found);
     if (steps.at(-1) !== step.next) steps.push(step.next);
     if (step.next === 'restore') await copies.restore(target, tags);
     else if (step.next === 'add-instance') await copies.addInstance(target, tags);

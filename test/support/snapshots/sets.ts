@@ -5,7 +5,7 @@ import { Captured } from '../../../src/core/sets/receipts.ts';
 import { buildSnapshotTags, SNAPSHOT_CONTENT, SnapshotReference } from '../../../src/core/snapshots/snapshots.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { putDocument } from '../../../src/vault/documents.ts';
+import { putDocumentIfAbsent } from '../../../src/vault/documents.ts';
 
 /** The reference to a snapshot that a capture of an instance or Aurora cluster leaves. */
 export function buildToySnapshotReference(
@@ -65,7 +65,7 @@ export function createSnapshotCaptures(
       const order = JSON.parse(handle) as CaptureOrder;
       const key = `${order.prefix}${order.component}.snapshot.json`;
       const reference = buildToySnapshotReference(order, kinds[order.component] ?? 'instance', now(), kmsKey);
-      const { sha256: digest } = await putDocument(vault, key, reference);
+      const { sha256: digest } = await putDocumentIfAbsent(vault, key, reference);
       const size = (await vault.stat(key))?.size ?? 0;
       const at = Instant.parse(now().toISOString());
       return Captured.parse({

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { getProtocol } from '../../../src/protocols/registry.ts';
-import { copyVault } from '../../../src/vault/copies/copy-vault.ts';
+import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createHistoryFixture, type HistoryFixture } from '../../support/chain/toy-history.ts';
@@ -20,16 +20,17 @@ test('a history is copied so that at every moment what the copy holds is proven'
   const world = await createHistoryFixture(10);
   await world.run('one');
   const second = new MemoryVault();
-  await copyVault(world.vault, second);
+  await copyMissingVaultObjects(world.vault, second);
   expect(await proven(second, world)).toEqual({ status: 'proven', head: 9 });
   world.node.chain = await extendChain(world.node.chain, 10, buildBranch(5, 1));
   await world.run('two');
   // Broken off after each object: the older history is whole, and then the newer one.
   for (let heads = new Set<number | undefined>(); !heads.has(14); ) {
     const end = new AbortController();
-    await copyVault(world.vault, second, { signal: end.signal, onObject: () => end.abort(new Error('enough')) }).catch(
-      (error: Error) => expect(error.message).toBe('enough'),
-    );
+    await copyMissingVaultObjects(world.vault, second, {
+      signal: end.signal,
+      onObject: () => end.abort(new Error('enough')),
+    }).catch((error: Error) => expect(error.message).toBe('enough'));
     const { status, head } = await proven(second, world);
     expect(status).not.toBe('violated');
     heads = heads.add(head);
@@ -51,8 +52,8 @@ test('a manifest that was sealed while the listing ran is left to the next copy'
       await world.run('0-before-all-others');
     }
   };
-  await copyVault(from, second);
+  await copyMissingVaultObjects(from, second);
   expect(await proven(second, world)).toEqual({ status: 'proven', head: 9 });
-  await copyVault(world.vault, second);
+  await copyMissingVaultObjects(world.vault, second);
   expect(await proven(second, world)).toEqual({ status: 'proven', head: 14 });
 });

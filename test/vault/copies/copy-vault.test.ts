@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { toSlot } from '../../../src/core/schedule.ts';
-import { CopiesDiffer, CopyRefused, copyVault } from '../../../src/vault/copies/copy-vault.ts';
+import { CopiesDiffer, CopyRefused, copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { applyRetention, planRetention } from '../../../src/vault/sets/retain.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -45,22 +45,22 @@ describe('a copy of a vault', () => {
     const from = await vaultOf(3);
     const to = new MemoryVault();
     const copied: string[] = [];
-    const { objects, bytes } = await copyVault(from, to, { onObject: (key) => copied.push(key) });
+    const { objects, bytes } = await copyMissingVaultObjects(from, to, { onObject: (key) => copied.push(key) });
     expect(to.objects).toEqual(from.objects);
     expect(objects).toBe(from.objects.size);
     expect(bytes).toBe([...from.objects.values()].reduce((sum, body) => sum + body.length, 0));
     expect(copied.toSorted()).toEqual([...from.objects.keys()].toSorted());
     expect((await proof(to)).status).toBe('proven');
-    expect(await copyVault(from, to)).toEqual({ objects: 0, bytes: 0 });
+    expect(await copyMissingVaultObjects(from, to)).toEqual({ objects: 0, bytes: 0 });
   });
 
   test('gets what came since, and back what was lost in it', async () => {
     const from = await vaultOf(1);
     const to = new MemoryVault();
-    await copyVault(from, to);
+    await copyMissingVaultObjects(from, to);
     await runToyBackup({ vault: from, keys, now: () => day(2) }, toSlot(day(2)));
     to.objects.delete(artifacts(to)[0] ?? '');
-    await copyVault(from, to);
+    await copyMissingVaultObjects(from, to);
     expect(to.objects).toEqual(from.objects);
   });
 
@@ -70,7 +70,7 @@ describe('a copy of a vault', () => {
     const steps = createToySteps({ vault: from, keys }, buildToyRun('under-way', { reason: 'manual' }));
     await steps.claim();
     await steps.capture();
-    await copyVault(from, to);
+    await copyMissingVaultObjects(from, to);
     expect([...to.objects.keys()].filter((key) => key.includes('/runs/under-way/'))).toEqual([]);
     expect((await proof(to)).status).toBe('proven');
   });
@@ -79,10 +79,10 @@ describe('a copy of a vault', () => {
     const from = await vaultOf(3);
     const early = new MemoryVault();
     const late = new MemoryVault();
-    await copyVault(from, early);
+    await copyMissingVaultObjects(from, early);
     await keepLast(from, { keepLast: 1 });
     for (const to of [early, late]) {
-      await copyVault(from, to);
+      await copyMissingVaultObjects(from, to);
       expect((await proof(to)).status).toBe('proven');
       expect((await proof(to)).sets.map(({ expired }) => expired)).toEqual([true, true, false]);
     }
@@ -103,9 +103,9 @@ describe('a copy of a vault', () => {
       }
     }
     const busy = Object.assign(new Busy(), { objects: to.objects });
-    await copyVault(from, busy);
+    await copyMissingVaultObjects(from, busy);
     expect((await proof(to)).status).toBe('proven');
-    await copyVault(from, busy);
+    await copyMissingVaultObjects(from, busy);
     expect((await proof(to)).sets.map(({ expired }) => expired)).toEqual([true, true, false]);
   });
 
@@ -124,11 +124,13 @@ describe('a copy of a vault', () => {
       fc.asyncProperty(fc.array(fc.integer({ min: 0, max: 40 }), { maxLength: 4 }), async (lives) => {
         const to = new MemoryVault();
         for (const left of lives) {
-          const error = await rejection(copyVault(from, Object.assign(new Mortal(), { left, objects: to.objects })));
+          const error = await rejection(
+            copyMissingVaultObjects(from, Object.assign(new Mortal(), { left, objects: to.objects })),
+          );
           if (error !== undefined) expect(error).toEqual(new Error('killed'));
           expect((await proof(to)).sets.filter(({ status }) => status !== 'proven')).toEqual([]);
         }
-        await copyVault(from, to);
+        await copyMissingVaultObjects(from, to);
         expect(to.objects).toEqual(from.objects);
       }),
       { numRuns: 12 },
@@ -138,7 +140,7 @@ describe('a copy of a vault', () => {
   test('may be made twice at the same moment', async () => {
     const from = await vaultOf(2);
     const to = new MemoryVault();
-    await Promise.all([copyVault(from, to), copyVault(from, to)]);
+    await Promise.all([copyMissingVaultObjects(from, to), copyMissingVaultObjects(from, to)]);
     expect(to.objects).toEqual(from.objects);
   });
 
@@ -155,7 +157,7 @@ describe('a copy of a vault', () => {
     };
     const size = (key: string) => from.objects.get(key)?.length ?? 0;
     const atLeast = Math.min(...artifacts(from).map(size));
-    const error = await rejection(copyVault(from, to, { large: { atLeast, copy } }));
+    const error = await rejection(copyMissingVaultObjects(from, to, { large: { atLeast, copy } }));
     expect(error).toMatchObject({ name: 'CopyRefused', keys: [spoilt] });
     expect([...from.objects.keys()].filter((key) => !to.objects.has(key))).toEqual([spoilt]);
     for (const key of artifacts(from)) expect(asked.join()).toMatch(new RegExp(`${key} [0-9a-f]{64}`));
@@ -166,7 +168,7 @@ describe('a copy of a vault', () => {
   test('ends with the reason of its signal', async () => {
     const controller = new AbortController();
     const to = new MemoryVault();
-    const copying = copyVault(await vaultOf(2), to, {
+    const copying = copyMissingVaultObjects(await vaultOf(2), to, {
       signal: controller.signal,
       onObject: () => controller.abort(new Error('interrupted')),
     });
@@ -182,7 +184,7 @@ describe('damage in the first vault', () => {
     const [flipped = '', , lost = ''] = artifacts(from);
     flip(from, flipped);
     from.objects.delete(lost);
-    const error = await rejection(copyVault(from, to));
+    const error = await rejection(copyMissingVaultObjects(from, to));
     expect(error).toBeInstanceOf(CopyRefused);
     expect(error).toMatchObject({ kind: 'violation', keys: [flipped, lost] });
     expect([...from.objects.keys()].filter((key) => !to.objects.has(key))).toEqual([flipped]);
@@ -198,10 +200,10 @@ describe('damage in the first vault', () => {
       const key = [...from.objects.keys()].find((each) => what.test(each)) ?? '';
       if (key.endsWith('.sig')) from.objects.delete(key);
       else flip(from, key);
-      await expect(copyVault(from, to)).rejects.toBeInstanceOf(CopyRefused);
+      await expect(copyMissingVaultObjects(from, to)).rejects.toBeInstanceOf(CopyRefused);
       expect([...to.objects.keys()].filter((each) => each.endsWith('.json') && /manifests/.test(each))).toHaveLength(1);
       from.objects.set(key, whole.objects.get(key) ?? Buffer.alloc(0));
-      await copyVault(from, to);
+      await copyMissingVaultObjects(from, to);
       expect(to.objects).toEqual(whole.objects);
     }
   });
@@ -209,9 +211,9 @@ describe('damage in the first vault', () => {
   test('that came after the copy leaves the copy whole', async () => {
     const from = await vaultOf(1);
     const to = new MemoryVault();
-    await copyVault(from, to);
+    await copyMissingVaultObjects(from, to);
     from.objects.set(artifacts(from)[0] ?? '', Buffer.from('cut'));
-    await expect(copyVault(from, to)).rejects.toBeInstanceOf(CopyRefused);
+    await expect(copyMissingVaultObjects(from, to)).rejects.toBeInstanceOf(CopyRefused);
     expect((await proof(to)).status).toBe('proven');
   });
 });
@@ -222,7 +224,7 @@ describe('two vaults', () => {
     const other = new MemoryVault();
     await runToyBackup({ vault: other, keys: generateKeys() }, 'another-history', { reason: 'manual' });
     const before = new Map(other.objects);
-    await expect(copyVault(one, other)).rejects.toBeInstanceOf(CopiesDiffer);
+    await expect(copyMissingVaultObjects(one, other)).rejects.toBeInstanceOf(CopiesDiffer);
     expect(other.objects).toEqual(before);
   });
 
@@ -235,7 +237,7 @@ describe('two vaults', () => {
       node: 'toy-2' as never,
     });
     const before = new Map(other.objects);
-    await expect(copyVault(one, other)).rejects.toThrow('format.json is different');
+    await expect(copyMissingVaultObjects(one, other)).rejects.toThrow('format.json is different');
     expect(other.objects).toEqual(before);
   });
 
@@ -244,6 +246,6 @@ describe('two vaults', () => {
     const to = new MemoryVault();
     const [lease = ''] = [...from.objects.keys()].filter((key) => key.startsWith('leases/'));
     await to.putOnce(lease, Buffer.from('something else'));
-    await expect(copyVault(from, to)).rejects.toThrow(`${lease} is different`);
+    await expect(copyMissingVaultObjects(from, to)).rejects.toThrow(`${lease} is different`);
   });
 });

@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
-import { readLongestStall, recordProgress } from '../../../src/vault/copies/seen-progress.ts';
+import { readLongestStallSeconds, recordPercentAndGetStallSeconds } from '../../../src/vault/copies/seen-progress.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
 test('what was seen of a component says nothing of another whose name begins like it', async () => {
   const vault = new MemoryVault();
   const at = (minutes: number) => new Date(Date.parse('2026-11-01T00:00:00Z') + minutes * 60_000);
   const capture = { node: 'validator-1', slot: '2026-11-01T00:00:00Z', fence: 1 };
-  await recordProgress(vault, { ...capture, component: 'app' }, 0, at(0));
-  await recordProgress(vault, { ...capture, component: 'app-2' }, 50, at(30));
-  expect(await readLongestStall(vault, { ...capture, component: 'app' }, at(60))).toBe(3600);
+  await recordPercentAndGetStallSeconds(vault, { ...capture, component: 'app' }, 0, at(0));
+  await recordPercentAndGetStallSeconds(vault, { ...capture, component: 'app-2' }, 50, at(30));
+  expect(await readLongestStallSeconds(vault, { ...capture, component: 'app' }, at(60))).toBe(3600);
 });

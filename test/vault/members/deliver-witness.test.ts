@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { evaluateMemberAlarms } from '../../../src/core/members/alarms.ts';
 import { readDeliveredState } from '../../../src/vault/members/deliveries.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
-import { readMemberStatus } from '../../../src/vault/members/status.ts';
+import { readMemberStatusWithEstimate } from '../../../src/vault/members/status.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
 
 const bytes = (text: string) => Buffer.from(text);
@@ -33,7 +33,7 @@ function witnessWorld() {
     take: (member: string, chainFiles: boolean) => act(member, { what: 'set', chainFiles }),
     /** What was put there since this was asked last. */
     putsOf: (member: string) => (puts.get(member) ?? []).splice(0).sort(),
-    status: async (member: string) => readMemberStatus(vault, await memberNow(member)),
+    status: async (member: string) => readMemberStatusWithEstimate(vault, await memberNow(member)),
     cursor: async (member: string) => (await readDeliveredState(vault, await memberNow(member))).cursors['consortium'],
     lacks: (member: string) => shared().filter((key) => !held(member).includes(key)),
     /** Keys that its receipts list, each as often as they do. */

@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, test } from '@jest/globals';
 import { getMemberKey } from '../../../src/vault/layout.ts';
 import { isDamageError } from '../../../src/vault/members/deliverables.ts';
 import { updateMember } from '../../../src/vault/members/members.ts';
-import { publishKey } from '../../../src/vault/trust.ts';
+import { storeSignerPublicKey } from '../../../src/vault/trust.ts';
 import { checkReceiptInvariants, checkReceiptsVerify } from '../../support/members/delivery-laws.ts';
 import {
   DeliveryModel,
@@ -31,7 +31,7 @@ beforeAll(async () => {
   for (const id of MEMBERS.filter((each) => each !== JOINER)) await model.join(id, `/${id}/1`);
   await updateMember(model.registry, PICKY, { what: 'set', chains: ['consortium'] });
   await model.set(WITNESS, 'no files');
-  await publishKey(model.vault, unprovenSigner);
+  await storeSignerPublicKey(model.vault, unprovenSigner);
   begun = model.vault.objects;
 });
 

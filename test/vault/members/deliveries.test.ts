@@ -4,11 +4,15 @@ import type { Delivered } from '../../../src/core/members/delivery.ts';
 import type { Member } from '../../../src/core/members/members.ts';
 import type { Signer } from '../../../src/core/ports.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { getDeliveryKey, getProofKey, getPublicKeyKey, getSignatureKey } from '../../../src/vault/layout.ts';
-import { appendReceipt, readDeliveredState, readDestinationReceipts } from '../../../src/vault/members/deliveries.ts';
+import { getDeliveryReceiptKey, getPublicKeyKey, getReadBackKey, getSignatureKey } from '../../../src/vault/layout.ts';
+import {
+  appendReceipt,
+  readCurrentRegistrationReceipts,
+  readDeliveredState,
+} from '../../../src/vault/members/deliveries.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
-import { loadReadBacks } from '../../../src/vault/members/read-backs.ts';
-import { publishKey } from '../../../src/vault/trust.ts';
+import { loadNewestReadBack } from '../../../src/vault/members/read-backs.ts';
+import { storeSignerPublicKey } from '../../../src/vault/trust.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
 import { createToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 
@@ -37,7 +41,7 @@ async function world() {
 }
 
 type World = Awaited<ReturnType<typeof world>>;
-const receipt = (n: number): string => getDeliveryKey('bank-a', n);
+const receipt = (n: number): string => getDeliveryReceiptKey('bank-a', n);
 
 const BAD: readonly (readonly [what: string, spoil: (world: World) => unknown, named: string])[] = [
   [
@@ -86,7 +90,7 @@ const BAD: readonly (readonly [what: string, spoil: (world: World) => unknown, n
     'behind one that was signed again by a key that is there',
     async ({ vault, json, signAgain }) => {
       const signer = createToySigner();
-      await publishKey(vault, signer);
+      await storeSignerPublicKey(vault, signer);
       await signAgain(receipt(2), json(receipt(2)), signer);
     },
     'deliveries/bank-a/00000003.json does not cite the document before it',
@@ -117,7 +121,7 @@ describe('what was delivered is told by receipts that are as they were signed', 
       },
     });
     const seqs = [];
-    for await (const { value } of readDestinationReceipts(counting, await member(), 3)) seqs.push(value.seq);
+    for await (const { value } of readCurrentRegistrationReceipts(counting, await member(), 3)) seqs.push(value.seq);
     expect(seqs).toEqual([3, 2, 1]);
     expect(read.filter((key) => key.startsWith('keys/'))).toHaveLength(1);
     expect(read).toHaveLength(7);
@@ -129,7 +133,9 @@ describe('what was delivered is told by receipts that are as they were signed', 
     await spoil(made);
     const refused = { name: 'NotADocument', message: expect.stringContaining(named) };
     await expect(readDeliveredState(vault, await member())).rejects.toMatchObject(refused);
-    await expect(Array.fromAsync(readDestinationReceipts(vault, await member(), 3))).rejects.toMatchObject(refused);
+    await expect(Array.fromAsync(readCurrentRegistrationReceipts(vault, await member(), 3))).rejects.toMatchObject(
+      refused,
+    );
     await history.seal(Buffer.from('d'));
     const before = held('bank-a');
     await expect(run()).rejects.toMatchObject(refused);
@@ -146,10 +152,10 @@ describe('what was delivered is told by receipts that are as they were signed', 
 
   test('a proof whose signature does not fit is refused by name', async () => {
     const { vault, member, readBack, history, run } = await world();
-    const bytes = vault.objects.get(getProofKey('bank-a', 2)) ?? new Uint8Array();
-    vault.objects.set(getSignatureKey(getProofKey('bank-a', 2), sha256(bytes)), await createToySigner().sign(bytes));
+    const bytes = vault.objects.get(getReadBackKey('bank-a', 2)) ?? new Uint8Array();
+    vault.objects.set(getSignatureKey(getReadBackKey('bank-a', 2), sha256(bytes)), await createToySigner().sign(bytes));
     const refused = { name: 'NotADocument', message: expect.stringContaining('proofs/bank-a/00000002.json') };
-    await expect(loadReadBacks(vault, await member())).rejects.toMatchObject(refused);
+    await expect(loadNewestReadBack(vault, await member())).rejects.toMatchObject(refused);
     await history.seal(Buffer.from('d'));
     await run();
     await expect(readBack('bank-a')).rejects.toMatchObject(refused);

@@ -5,8 +5,8 @@ import { READ_BACK_DAYS } from '../../../src/core/members/read-back.ts';
 import { Instant } from '../../../src/core/names.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
-import { loadReadBacks } from '../../../src/vault/members/read-backs.ts';
-import { readMemberStatus } from '../../../src/vault/members/status.ts';
+import { loadNewestReadBack } from '../../../src/vault/members/read-backs.ts';
+import { readMemberStatusWithEstimate } from '../../../src/vault/members/status.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
 
 const DAY = 86_400;
@@ -24,7 +24,7 @@ async function readable(files = 6) {
     if (found === undefined) throw new Error('bank-a is gone');
     return found.value;
   };
-  const newest = async () => (await loadReadBacks(world.vault, await member())).newest;
+  const newest = async () => (await loadNewestReadBack(world.vault, await member())).newest;
   const week = async (bytes = 1e9) => {
     const ends = [];
     for (let n = 0; n < READ_BACK_DAYS; n++) {
@@ -33,7 +33,14 @@ async function readable(files = 6) {
     }
     return ends;
   };
-  return { ...world, store, member, newest, week, status: async () => readMemberStatus(world.vault, await member()) };
+  return {
+    ...world,
+    store,
+    member,
+    newest,
+    week,
+    status: async () => readMemberStatusWithEstimate(world.vault, await member()),
+  };
 }
 
 describe('what was delivered is read back', () => {

@@ -5,7 +5,12 @@ import type { ReadBack } from '../../../src/core/members/read-back.ts';
 import type { Signer } from '../../../src/core/ports.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
-import { getChainManifestKey, getDeliveryKey, getProofKey, getSignatureKey } from '../../../src/vault/layout.ts';
+import {
+  getChainManifestKey,
+  getDeliveryReceiptKey,
+  getReadBackKey,
+  getSignatureKey,
+} from '../../../src/vault/layout.ts';
 import { endorseKey } from '../../../src/vault/trust.ts';
 import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -59,8 +64,8 @@ const codes = ({ members }: VerifyReport, member = 'bank-a') => [
   ...new Set(members.find((each) => each.member === member)?.findings.map(({ code }) => code)),
 ];
 const told = (report: VerifyReport) => report.members.flatMap(({ findings }) => findings);
-const receipt = (n: number, member = 'bank-a'): string => getDeliveryKey(member, n);
-const proof = (n: number): string => getProofKey('bank-a', n);
+const receipt = (n: number, member = 'bank-a'): string => getDeliveryReceiptKey(member, n);
+const proof = (n: number): string => getReadBackKey('bank-a', n);
 
 /** What somebody with a key makes of a document; what follows it is linked to it anew, and signed as well. */
 async function signAgain<T extends DeliveryReceipt | ReadBack>(

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { formatSetRanges } from '../../../src/core/rotation/format-set-ranges.ts';
 import { getManifestKey, getTombstoneKey } from '../../../src/vault/layout.ts';
-import { createRetainedSetsReader } from '../../../src/vault/rotation/retained-sets.ts';
+import { createCachedRetainedSetsReader } from '../../../src/vault/rotation/retained-sets.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { sealSetWithNotes } from '../../support/rotation/noted-sets.ts';
 
@@ -12,7 +12,7 @@ test('names the kept sets that need a KMS key, also one that newer sets no longe
   await sealSetWithNotes(vault, 'toy-2', 'slot', { kmsKeys: 'new' });
   await vault.putOnce(getTombstoneKey('toy-1', 1), Buffer.from('{}'));
   let now = new Date('2026-11-01T00:00:00Z');
-  const keptSets = createRetainedSetsReader(vault, { now: () => now });
+  const keptSets = createCachedRetainedSetsReader(vault, { now: () => now });
   const all = ['toy-1/2', 'toy-1/3', 'toy-1/4', 'toy-2/1'];
   const byKey = { old: ['toy-1/2', 'toy-1/3'], new: ['toy-1/3', 'toy-2/1'], wrapper: ['toy-1/3'] };
   const read = async () => {

@@ -4,7 +4,7 @@ import { buildSnapshotId } from '../../../src/core/deployed-names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import { buildSnapshotTags } from '../../../src/core/snapshots/snapshots.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { holdSet } from '../../../src/vault/sets/holds.ts';
+import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
 import { applyRetention, planRetention } from '../../../src/vault/sets/retain.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -194,7 +194,7 @@ describe('retention of sets whose state lies in RDS', () => {
     const kept = async () => (await plan(1)).sets.find(({ set }) => set.seq === 1);
     const by = 'restore of toy-1';
     const hold = (seq: number, until: Date, who = by) =>
-      holdSet({ node: 'toy-1', seq, by: who, until }, { vault, clock: { now: () => NOW } });
+      placeRetentionHold({ node: 'toy-1', seq, by: who, until }, { vault, clock: { now: () => NOW } });
     await hold(1, at(8), 'an old drill');
     expect((await kept())?.keep).toBe(false);
     await hold(1, at(10));

@@ -6,7 +6,7 @@ import { Fence, Slot } from '../../../src/core/names.ts';
 import { StaleFence } from '../../../src/core/sets/slot.ts';
 import { getLeaseKey } from '../../../src/vault/layout.ts';
 import { readLatestLease } from '../../../src/vault/leases.ts';
-import { readSets } from '../../../src/vault/manifests.ts';
+import { readAllSetsOrThrow } from '../../../src/vault/manifests.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildToyRun, createToySteps, generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
@@ -16,7 +16,7 @@ const keys = generateKeys();
 
 async function setsIn(vault: MemoryVault) {
   const sets = [];
-  for await (const { manifest } of readSets(vault, 'toy-1')) sets.push(manifest.value);
+  for await (const { manifest } of readAllSetsOrThrow(vault, 'toy-1')) sets.push(manifest.value);
   return sets;
 }
 

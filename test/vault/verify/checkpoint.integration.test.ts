@@ -4,8 +4,13 @@ import type { DeliveryReceipt } from '../../../src/core/members/delivery.ts';
 import type { ReadBack } from '../../../src/core/members/read-back.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { putSigned } from '../../../src/vault/documents.ts';
-import { getChainManifestKey, getDeliveryKey, getProofKey, getTombstoneKey } from '../../../src/vault/layout.ts';
-import { verifySinceCheckpoint } from '../../../src/vault/verify/checkpoint.ts';
+import {
+  getChainManifestKey,
+  getDeliveryReceiptKey,
+  getReadBackKey,
+  getTombstoneKey,
+} from '../../../src/vault/layout.ts';
+import { verifyVaultUsingCheckpoints } from '../../../src/vault/verify/checkpoint.ts';
 import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { TimedVault } from '../../fakes/timed-vault.ts';
@@ -51,7 +56,7 @@ beforeAll(async () => {
 const options = (of: TimedVault, key = publicKey) => ({
   ...({ vault: of, publicKeys: [key], lookupProtocol: getProtocol, newest: true, depth: 'bytes' } as const),
 });
-const since = (of: TimedVault, key?: string) => verifySinceCheckpoint(options(of, key), checkpoints, BOUNDS);
+const since = (of: TimedVault, key?: string) => verifyVaultUsingCheckpoints(options(of, key), checkpoints, BOUNDS);
 
 const codes = ({ findings, chains, members }: VerifyReport) =>
   [...findings, ...[...chains, ...members].flatMap((each) => each.findings)].map(({ code }) => code);
@@ -79,8 +84,8 @@ describe('with a checkpoint', () => {
     expect(report.chains).toMatchObject([{ files: 8, orphaned: 0, head: from.chains[0]?.head }]);
     expect(report.checkpoint?.objects).toBe(checkpoints.kept?.listed.objects);
     expect(report.skipped.map(({ code }) => code)).toContain('SINCE_CHECKPOINT');
-    const old = [getChainManifestKey('consortium', 3), getDeliveryKey('bank-a', 4), getProofKey('bank-a', 4)];
-    const now = [getChainManifestKey('consortium', 4), getDeliveryKey('bank-a', 6), getProofKey('bank-a', 6)];
+    const old = [getChainManifestKey('consortium', 3), getDeliveryReceiptKey('bank-a', 4), getReadBackKey('bank-a', 4)];
+    const now = [getChainManifestKey('consortium', 4), getDeliveryReceiptKey('bank-a', 6), getReadBackKey('bank-a', 6)];
     expect([...old, ...now].filter((key) => read.has(key))).toEqual(now);
   });
 
@@ -104,8 +109,8 @@ describe('with a checkpoint', () => {
     <T extends object>(key: string, change: (value: T) => object) =>
     (objects: Objects) =>
       forgeDocument<T>(objects, unprovenSigner, key, change);
-  const receipt = (change: (value: DeliveryReceipt) => object) => saying(getDeliveryKey('bank-a', 7), change);
-  const proof = (change: (value: ReadBack) => object) => saying(getProofKey('bank-a', 7), change);
+  const receipt = (change: (value: DeliveryReceipt) => object) => saying(getDeliveryReceiptKey('bank-a', 7), change);
+  const proof = (change: (value: ReadBack) => object) => saying(getReadBackKey('bank-a', 7), change);
 
   test.each([
     ['a manifest of an earlier slot', saying(getChainManifestKey('consortium', 7), () => ({ slot: 'slot-1' }))],
@@ -121,7 +126,9 @@ describe('with a checkpoint', () => {
     [
       'a receipt that lists what an early one has listed',
       async (objects: Objects) => {
-        const [first] = JSON.parse(Buffer.from(objects.get(getDeliveryKey('bank-a', 2)) ?? []).toString()).delivered;
+        const [first] = JSON.parse(
+          Buffer.from(objects.get(getDeliveryReceiptKey('bank-a', 2)) ?? []).toString(),
+        ).delivered;
         await receipt(({ delivered }) => ({ delivered: [...delivered, first] }))(objects);
       },
     ],
@@ -143,7 +150,7 @@ test('a set that has expired since then is held to its tombstone', async () => {
   const own = createMemoryCheckpoints();
   const prove = (of: TimedVault) => {
     const named = { ...options(of, world.keys.publicKey), lookupProtocol: () => toyProtocol };
-    return Promise.all([verifySinceCheckpoint(named, own, BOUNDS), verifyVault(named)]);
+    return Promise.all([verifyVaultUsingCheckpoints(named, own, BOUNDS), verifyVault(named)]);
   };
   await prove(TimedVault.of(world.vault));
   const expired = async (manifest: string) => {
@@ -171,7 +178,7 @@ test('a set that has expired since then is held to its tombstone', async () => {
 describe('everything is read again', () => {
   const isRead = async (change: Partial<ReturnType<typeof createMemoryCheckpoints>>, key = publicKey) => {
     const own = { ...checkpoints, write: async () => {}, ...change };
-    return (await verifySinceCheckpoint(options(vault, key), own, BOUNDS)).checkpoint === undefined;
+    return (await verifyVaultUsingCheckpoints(options(vault, key), own, BOUNDS)).checkpoint === undefined;
   };
 
   test('after 7 days, and by another version', async () => {

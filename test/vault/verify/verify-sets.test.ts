@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { NetworkName, NodeName } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { claimVaultFormat } from '../../../src/vault/format.ts';
+import { initOrAssertVaultNetwork } from '../../../src/vault/format.ts';
 import { getManifestKey } from '../../../src/vault/layout.ts';
 import { withReadCache } from '../../../src/vault/verify/read-cache.ts';
 import { verifySets, verifyVault } from '../../../src/vault/verify/verify.ts';
@@ -11,7 +11,7 @@ import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-
 test('the sets of some nodes are proved as with the whole vault, and read once', async () => {
   const memory = new MemoryVault();
   const keys = generateKeys();
-  await claimVaultFormat(memory, NetworkName.parse('toy-net'));
+  await initOrAssertVaultNetwork(memory, NetworkName.parse('toy-net'));
   for (const node of ['one', 'two', 'three'].map((each) => NodeName.parse(each))) {
     for (const slot of ['first', 'second']) await runToyBackup({ vault: memory, keys }, slot, { node });
   }

@@ -5,8 +5,8 @@ import { verifyChainFiles } from '../../../features/verify/verify-chain-files.ts
 import { HASH_RULES, type RuleChoice } from '../../../protocols/ethereum/blocks/hash-rules.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { formatChainFiles } from '../../render/chain/verify.ts';
-import { createFileTracker } from '../../render/chain/verify-progress.ts';
+import { formatChainVerificationReport } from '../../render/chain/verify.ts';
+import { createFileProgressTracker } from '../../render/chain/verify-progress.ts';
 import { STATUS_CODES } from '../../status-codes.ts';
 
 interface ChainVerifyFlags {
@@ -41,13 +41,13 @@ async function runChainVerify(
     ...(after !== undefined && { after: parseBlockHash('--after', after) }),
     ...(expectHead !== undefined && { head: parseBlockHash('--expect-head', expectHead) }),
   };
-  const request = { ...flags, files, expected, trackFiles: createFileTracker(cli) };
+  const request = { ...flags, files, expected, trackFiles: createFileProgressTracker(cli) };
   const result = await verifyChainFiles(createBaseContext(cli), request);
   return {
     ...STATUS_CODES[result.status],
     data: toChainFilesJson(result),
     schema: ChainFilesJson,
-    text: formatChainFiles(result),
+    text: formatChainVerificationReport(result),
   };
 }
 

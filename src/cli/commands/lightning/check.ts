@@ -6,15 +6,19 @@ import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts
 import { formatStartCheck } from '../../render/lightning/results.ts';
 import { LIGHTNINGD_ARGUMENTS } from './options.ts';
 
-export function defineCheck(command: Command, act: HandlerFactory): void {
+export function definePreStartCheckCommand(command: Command, act: HandlerFactory): void {
   command
     .description('before lightningd starts, check that every change to its database will be replicated')
     .option('--rows', 'compare every row with the newest database of the replica, which can take minutes')
     .argument(...LIGHTNINGD_ARGUMENTS)
-    .action(act(runCheck));
+    .action(act(runPreStartCheck));
 }
 
-async function runCheck(cli: CliContext, flags: { rows?: boolean }, args: readonly string[]): Promise<CommandResult> {
+async function runPreStartCheck(
+  cli: CliContext,
+  flags: { rows?: boolean },
+  args: readonly string[],
+): Promise<CommandResult> {
   const check = await checkBeforeStart(createBaseContext(cli), { ...flags, args });
   const exit = check.status === 'GUARDED' ? 0 : 1;
   return {

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { HandlerFactory } from '../../command.ts';
-import { defineCheck } from './check.ts';
-import { defineRecords } from './records.ts';
+import { definePreStartCheckCommand } from './check.ts';
+import { defineExportRecordsCommand } from './records.ts';
 import { defineReplica } from './replica.ts';
 import { defineRestore } from './restore.ts';
 import { defineSetup } from './setup.ts';
@@ -13,12 +13,12 @@ import { defineStatus } from './status.ts';
 const SUBCOMMANDS = {
   replica: defineReplica,
   setup: defineSetup,
-  check: defineCheck,
+  check: definePreStartCheckCommand,
   snapshot: defineSnapshot,
   status: defineStatus,
   ship: defineShip,
   restore: defineRestore,
-  records: defineRecords,
+  records: defineExportRecordsCommand,
 };
 
 export function define(command: Command, act: HandlerFactory): void {

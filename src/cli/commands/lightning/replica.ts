@@ -4,20 +4,24 @@ import { createBaseContext } from '../../base-context.ts';
 import type { HandlerFactory } from '../../command.ts';
 import { parsePositive } from './options.ts';
 
-type Nodes = ReadonlyMap<string, readonly string[]>;
+type PinsByNode = ReadonlyMap<string, readonly string[]>;
 
 export function defineReplica(command: Command, act: HandlerFactory): void {
   command
     .description('store every change to the nodes’ databases on this machine, until stopped')
-    .option('--node <name=pin>', 'a node and its key’s pin, from `lightning setup`; once for each key', addNode)
+    .option(
+      '--node <name=pin>',
+      'a node and its key’s pin, from `lightning setup`; once for each key',
+      parseAndAddNodePin,
+    )
     .option(
       '--reference <name=port>',
       'a node with the reference `backup` plugin: it finds the replica at socket:127.0.0.1:PORT, by an SSH tunnel',
-      addReference,
+      parseAndAddReferencePort,
     )
     .addOption(
       new Option('--listen <host:port>', 'the address for the nodes')
-        .argParser(parseAddress)
+        .argParser(parseListenAddress)
         .default({ port: 9740 }, 'port 9740 on every address'),
     )
     .option('--folder <path>', 'where the databases are stored', 'lightning-replica')
@@ -29,21 +33,24 @@ export function defineReplica(command: Command, act: HandlerFactory): void {
     .action(act<ReplicaRequest>((cli, request) => runReplica(createBaseContext(cli), request)));
 }
 
-function addNode(text: string, before: Nodes = new Map()): Nodes {
+function parseAndAddNodePin(text: string, previous: PinsByNode = new Map()): PinsByNode {
   // The name is also used as a folder name.
   const [, name, pin] = /^([a-z0-9][\w.-]{0,63})=([0-9a-f]{64})$/i.exec(text) ?? [];
   if (name === undefined || pin === undefined)
     throw new InvalidArgumentError('it is NAME=PIN: letters, digits, ., - or _, and the 64 digits of the pin.');
-  return new Map([...before, [name, [...(before.get(name) ?? []), pin]]]);
+  return new Map([...previous, [name, [...(previous.get(name) ?? []), pin]]]);
 }
 
-function addReference(text: string, before: ReadonlyMap<string, number> = new Map()): ReadonlyMap<string, number> {
+function parseAndAddReferencePort(
+  text: string,
+  previous: ReadonlyMap<string, number> = new Map(),
+): ReadonlyMap<string, number> {
   const [, name, port] = /^([a-z0-9][\w.-]{0,63})=(\d{1,5})$/i.exec(text) ?? [];
   if (name === undefined || Number(port) > 65535) throw new InvalidArgumentError('it is NAME=PORT.');
-  return new Map([...before, [name, Number(port)]]);
+  return new Map([...previous, [name, Number(port)]]);
 }
 
-function parseAddress(text: string): ReplicaRequest['listen'] {
+function parseListenAddress(text: string): ReplicaRequest['listen'] {
   const [, host, port] = /^\[?(.+?)\]?:(\d{1,5})$/.exec(text) ?? [];
   if (host === undefined || Number(port) > 65535) throw new InvalidArgumentError('it is HOST:PORT.');
   return { host, port: Number(port) };

@@ -1,9 +1,12 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { PluginSetupJson, toPluginSetupJson } from '../../../features/lightning/use-cases/json.ts';
-import { type PluginSetupRequest, setUpPlugin } from '../../../features/lightning/use-cases/setup.ts';
+import {
+  type PluginSetupRequest,
+  writePluginSettingsAndListSteps,
+} from '../../../features/lightning/use-cases/setup.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { formatSetup } from '../../render/lightning/results.ts';
+import { formatSetupNextSteps } from '../../render/lightning/results.ts';
 import { LIGHTNINGD_ARGUMENTS } from './options.ts';
 
 type Flags = Omit<PluginSetupRequest, 'args'>;
@@ -12,30 +15,34 @@ export function defineSetup(command: Command, act: HandlerFactory): void {
   command
     .description('create this node’s key and the plugin’s settings, and print the remaining steps')
     .option('--node <name>', 'the name under which the replica stores this node (default: lightning)')
-    .option('--replica <host:port=pin>', 'the replica’s address and pin, as it prints them', parseReplica)
-    .option('--alone-after <seconds>', 'continue without the replica after this; 0: always wait (default)', parseDelay)
+    .option('--replica <host:port=pin>', 'the replica’s address and pin, as it prints them', parseReplicaAddressAndPin)
+    .option(
+      '--alone-after <seconds>',
+      'continue without the replica after this; 0: always wait (default)',
+      parseWholeSeconds,
+    )
     .argument(...LIGHTNINGD_ARGUMENTS)
-    .action(act(runSetup));
+    .action(act(runPluginSetup));
 }
 
-async function runSetup(cli: CliContext, flags: Flags, args: readonly string[]): Promise<CommandResult> {
-  const setup = await setUpPlugin(createBaseContext(cli), { ...flags, args });
+async function runPluginSetup(cli: CliContext, flags: Flags, args: readonly string[]): Promise<CommandResult> {
+  const setup = await writePluginSettingsAndListSteps(createBaseContext(cli), { ...flags, args });
   return {
     exit: 0,
     code: 'WRITTEN',
     data: toPluginSetupJson(setup),
     schema: PluginSetupJson,
-    text: formatSetup(setup),
+    text: formatSetupNextSteps(setup),
   };
 }
 
-function parseReplica(text: string): Flags['replica'] {
+function parseReplicaAddressAndPin(text: string): Flags['replica'] {
   const [, host = '', port, pin = ''] = /^\[?(.+?)\]?:(\d{1,5})=([0-9a-f]{64})$/.exec(text) ?? [];
   if (host === '') throw new InvalidArgumentError('it is HOST:PORT=PIN, as the replica prints it.');
   return { host, port: Number(port), pin };
 }
 
-function parseDelay(text: string): number {
+function parseWholeSeconds(text: string): number {
   if (!/^\d{1,6}$/.test(text)) throw new InvalidArgumentError('it is a number of seconds.');
   return Number(text);
 }

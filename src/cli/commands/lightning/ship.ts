@@ -3,7 +3,7 @@ import { ShipJson, toShipJson } from '../../../features/lightning/use-cases/json
 import { type ShipRequest, shipToVault } from '../../../features/lightning/use-cases/ship.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { formatShipment } from '../../render/lightning/results.ts';
+import { formatShipResult } from '../../render/lightning/results.ts';
 import { parsePositive } from './options.ts';
 
 export function defineShip(command: Command, act: HandlerFactory): void {
@@ -13,19 +13,19 @@ export function defineShip(command: Command, act: HandlerFactory): void {
     .requiredOption('--vault <url>', 'a path, file:///… or s3://bucket/prefix')
     .requiredOption('--recipient <age1...>', 'age recipients that can read it')
     .option('--folder <path>', 'the replica’s folder', 'lightning-replica')
-    .option('--every <seconds>', 'the time between shipments', parseInterval, 60)
+    .option('--every <seconds>', 'the time between shipments', parseIntervalSeconds, 60)
     .option('--check-every <hours>', 'how often to re-read the vault: new entries, and some others', parsePositive, 24)
     .option('--once', 'exit as soon as the vault has everything')
-    .action(act(runShip));
+    .action(act(runShipToVault));
 }
 
-async function runShip(cli: CliContext, request: ShipRequest): Promise<CommandResult> {
+async function runShipToVault(cli: CliContext, request: ShipRequest): Promise<CommandResult> {
   const result = await shipToVault(createBaseContext(cli), request);
   const exit = result.status === 'SHIPPED' ? 0 : 1;
-  return { exit, code: result.status, data: toShipJson(result), schema: ShipJson, text: formatShipment(result) };
+  return { exit, code: result.status, data: toShipJson(result), schema: ShipJson, text: formatShipResult(result) };
 }
 
-function parseInterval(text: string): number {
+function parseIntervalSeconds(text: string): number {
   const number = Number(text);
   if (!(number >= 1 && number <= 86_400)) throw new InvalidArgumentError('it is a number of seconds, from 1 to 86400.');
   return number;

@@ -1,19 +1,25 @@
 import type { Command } from 'commander';
 import { SnapshotJson, toSnapshotJson } from '../../../features/lightning/use-cases/json.ts';
-import { uploadSnapshot } from '../../../features/lightning/use-cases/snapshot.ts';
+import { uploadStoppedNodeDatabase } from '../../../features/lightning/use-cases/snapshot.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { formatSnapshot } from '../../render/lightning/results.ts';
+import { formatSnapshotUploadedMessage } from '../../render/lightning/results.ts';
 import { LIGHTNINGD_ARGUMENTS } from './options.ts';
 
 export function defineSnapshot(command: Command, act: HandlerFactory): void {
   command
     .description('send the stopped node’s database to the replica: at the start, or after changes without the plugin')
     .argument(...LIGHTNINGD_ARGUMENTS)
-    .action(act(runSnapshot));
+    .action(act(runUploadSnapshot));
 }
 
-async function runSnapshot(cli: CliContext, _: object, args: readonly string[]): Promise<CommandResult> {
-  const result = await uploadSnapshot(createBaseContext(cli), { args });
-  return { exit: 0, code: 'STORED', data: toSnapshotJson(result), schema: SnapshotJson, text: formatSnapshot(result) };
+async function runUploadSnapshot(cli: CliContext, _: object, args: readonly string[]): Promise<CommandResult> {
+  const result = await uploadStoppedNodeDatabase(createBaseContext(cli), { args });
+  return {
+    exit: 0,
+    code: 'STORED',
+    data: toSnapshotJson(result),
+    schema: SnapshotJson,
+    text: formatSnapshotUploadedMessage(result),
+  };
 }

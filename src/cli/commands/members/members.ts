@@ -1,23 +1,28 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { MemberChange } from '../../../core/members/api.ts';
-import { type AddMemberRequest, addMember } from '../../../features/members/add.ts';
-import { checkMembers } from '../../../features/members/check.ts';
+import { type AddMemberRequest, registerAndCheckMember } from '../../../features/members/add.ts';
+import { testMemberDestinations } from '../../../features/members/check.ts';
 import * as json from '../../../features/members/json.ts';
 import { listMembers } from '../../../features/members/list.ts';
 import type { MemberResult } from '../../../features/members/member-result.ts';
-import { exportReceipts } from '../../../features/members/receipts.ts';
-import { resumeMember } from '../../../features/members/resume.ts';
+import { readAndOptionallySaveReceipts } from '../../../features/members/receipts.ts';
+import { resumeMemberIfCheckPasses } from '../../../features/members/resume.ts';
 import {
-  assertValidReason,
+  assertReasonIsOneShortLine,
   changeMemberSettings,
-  removeMember,
+  markMemberAsLeft,
   suspendMember,
 } from '../../../features/members/update.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { getExitCode, pickWorstExitCode } from '../../exit-codes.ts';
-import { formatChecks, formatMemberList, formatMemberResult, formatReceipts } from '../../render/members/members.ts';
+import {
+  formatMemberChecks,
+  formatMemberList,
+  formatMemberResult,
+  formatReceiptCountSummary,
+} from '../../render/members/members.ts';
 import { definePolicy } from './policy.ts';
 
 type Args = readonly string[];
@@ -36,7 +41,7 @@ const WITH_FILES = ['--chain-files', 'also deliver chain files, which is the def
 const WITHOUT_FILES = ['--no-chain-files', 'deliver only records, evidence and manifests, to a witness'] as const;
 
 export function define(command: Command, act: HandlerFactory): void {
-  command.command('list').description('list members: state, destination, lag, last error').action(act(runList));
+  command.command('list').description('list members: state, destination, lag, last error').action(act(runListMembers));
   command
     .command('add')
     .description('register or change a destination, and check it; deliveries start with --deliver or resume')
@@ -51,12 +56,12 @@ export function define(command: Command, act: HandlerFactory): void {
     .option(...WITHOUT_FILES)
     .option('--again', 'register the same destination again: everything is delivered again, existing files stay')
     .option('--deliver', 'deliver all earlier and new files, if the check finds no error')
-    .action(act(runAdd));
+    .action(act(runAddMember));
   command
     .command('check')
     .description('test destinations: write a canary, and try to overwrite and delete it, which must be refused')
     .argument('[id]', 'default: all registered members')
-    .action(act(runCheck));
+    .action(act(runCheckMemberDestinations));
   command
     .command('set')
     .description('change what a member receives from now on; its other settings and files stay')
@@ -65,29 +70,29 @@ export function define(command: Command, act: HandlerFactory): void {
     .option('--no-target', 'pause deliveries until --target; the member itself may also end the pause')
     .addOption(
       new Option('--chains <names>', 'only these chains, separated by commas')
-        .argParser(parseChains)
+        .argParser(parseChainNameList)
         .conflicts('allChains'),
     )
     .option('--all-chains', 'every chain, also future ones')
     .option(...WITH_FILES)
     .option(...WITHOUT_FILES)
-    .action(act(runSet));
+    .action(act(runChangeMemberSettings));
   command
     .command('suspend')
     .description('stop deliveries to a member; its files stay')
     .argument(...ID)
     .option('--reason <text>', 'shown in the registry and in status')
-    .action(act(runSuspend));
+    .action(act(runSuspendMember));
   command
     .command('resume')
     .description('check the destination, then deliver all missing and new files')
     .argument(...ID)
-    .action(act(runResume));
+    .action(act(runResumeMember));
   command
     .command('remove')
     .description('remove a member: it keeps its files, and receives no more')
     .argument(...ID)
-    .action(act(runRemove));
+    .action(act(runRemoveMember));
   command
     .command('receipts')
     .description('show a member’s signed delivery receipts and read-back proofs, oldest first')
@@ -96,35 +101,35 @@ export function define(command: Command, act: HandlerFactory): void {
       '--out <folder>',
       'write the original files with their signatures, and proofs into `proofs`; --json prints both',
     )
-    .action(act(runReceipts));
+    .action(act(runExportReceipts));
   definePolicy(command, act);
 }
 
-function parseChains(text: string): readonly string[] {
+function parseChainNameList(text: string): readonly string[] {
   const parsed = MemberChange.shape.chains.safeParse([...new Set(text.split(','))]);
   if (parsed.success && parsed.data) return parsed.data;
   throw new InvalidArgumentError('give names of chains, 100 at most, such as one,another.');
 }
 
-async function runList(cli: CliContext): Promise<CommandResult> {
+async function runListMembers(cli: CliContext): Promise<CommandResult> {
   const list = await listMembers(await loadContext(cli));
   const exit = list.status === 'DAMAGED' ? 1 : 0;
   const text = formatMemberList(list, cli.clock.now());
   return { exit, code: list.status, data: json.toMemberListJson(list), schema: json.MemberListJson, text };
 }
 
-export const runAdd = async (cli: CliContext, flags: AddFlags, [member = '']: Args): Promise<CommandResult> =>
-  toCommandResult(cli, await addMember(await loadContext(cli), { ...flags, member }));
+export const runAddMember = async (cli: CliContext, flags: AddFlags, [member = '']: Args): Promise<CommandResult> =>
+  toCommandResult(cli, await registerAndCheckMember(await loadContext(cli), { ...flags, member }));
 
-async function runCheck(cli: CliContext, _: object, [member]: Args): Promise<CommandResult> {
-  const checks = await checkMembers(await loadContext(cli), { member });
+async function runCheckMemberDestinations(cli: CliContext, _: object, [member]: Args): Promise<CommandResult> {
+  const checks = await testMemberDestinations(await loadContext(cli), { member });
   const exits = checks.unchecked.map(({ fault }) => getExitCode(fault));
   const exit = pickWorstExitCode([checks.status === 'CHECK_FAILED' ? 1 : 0, ...exits]);
-  const text = formatChecks(checks, cli.clock.now());
+  const text = formatMemberChecks(checks, cli.clock.now());
   return { exit, code: checks.status, data: json.toMemberChecksJson(checks), schema: json.MemberChecksJson, text };
 }
 
-async function runSet(cli: CliContext, flags: SetFlags, [member = '']: Args): Promise<CommandResult> {
+async function runChangeMemberSettings(cli: CliContext, flags: SetFlags, [member = '']: Args): Promise<CommandResult> {
   const { target, chainFiles, chains = flags.allChains === true ? null : undefined } = flags;
   if (target === undefined && chains === undefined && chainFiles === undefined) {
     const remedy = 'Give --target, --no-target, --chains, --all-chains, --chain-files or --no-chain-files.';
@@ -134,22 +139,26 @@ async function runSet(cli: CliContext, flags: SetFlags, [member = '']: Args): Pr
   return toCommandResult(cli, await changeMemberSettings(ctx, { member, target, chains, chainFiles }));
 }
 
-async function runSuspend(cli: CliContext, { reason }: { reason?: string }, [member = '']: Args) {
-  assertValidReason(reason);
+async function runSuspendMember(cli: CliContext, { reason }: { reason?: string }, [member = '']: Args) {
+  assertReasonIsOneShortLine(reason);
   return toCommandResult(cli, await suspendMember(await loadContext(cli), { member, reason }));
 }
 
-export const runResume = async (cli: CliContext, _: object, [member = '']: Args): Promise<CommandResult> =>
-  toCommandResult(cli, await resumeMember(await loadContext(cli), { member }));
+export const runResumeMember = async (cli: CliContext, _: object, [member = '']: Args): Promise<CommandResult> =>
+  toCommandResult(cli, await resumeMemberIfCheckPasses(await loadContext(cli), { member }));
 
-const runRemove = async (cli: CliContext, _: object, [member = '']: Args): Promise<CommandResult> =>
-  toCommandResult(cli, await removeMember(await loadContext(cli), { member }));
+const runRemoveMember = async (cli: CliContext, _: object, [member = '']: Args): Promise<CommandResult> =>
+  toCommandResult(cli, await markMemberAsLeft(await loadContext(cli), { member }));
 
-async function runReceipts(cli: CliContext, { out }: { out?: string }, [member = '']: Args): Promise<CommandResult> {
+async function runExportReceipts(
+  cli: CliContext,
+  { out }: { out?: string },
+  [member = '']: Args,
+): Promise<CommandResult> {
   if (out === '') throw new UsageError('--out is empty', 'Name the folder for the receipts.');
-  const result = await exportReceipts(await loadContext(cli), { member, folder: out });
+  const result = await readAndOptionallySaveReceipts(await loadContext(cli), { member, folder: out });
   const code = result.receipts.length === 0 ? 'NO_RECEIPTS' : 'RECEIPTS';
-  const text = formatReceipts(result);
+  const text = formatReceiptCountSummary(result);
   return { exit: 0, code, data: json.toMemberReceiptsJson(result), schema: json.MemberReceiptsJson, text };
 }
 

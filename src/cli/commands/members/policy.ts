@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
 import { MemberPolicyJson, toMemberPolicyJson } from '../../../features/members/policy/json.ts';
-import { buildMemberPolicy, type PolicyRequest } from '../../../features/members/policy/policy.ts';
+import { buildMemberBucketTemplateOrPolicy, type PolicyRequest } from '../../../features/members/policy/policy.ts';
 import { TEMPLATES, type TemplateKind } from '../../../features/members/policy/templates.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
@@ -22,11 +22,11 @@ export function definePolicy(command: Command, act: HandlerFactory): void {
     .option('--object-lock-days <days>', 'lock delivered files for this many days, in governance mode', Number)
     .option('--grant-reads', 'allow us to read delivered files, to verify that they have not changed')
     .option('--endpoint <url>', 'the address of an S3 server other than AWS: prints a policy for it')
-    .action(act(runPolicy));
+    .action(act(runPrintPolicyTemplate));
 }
 
-async function runPolicy(cli: CliContext, { for: kind, ...flags }: Flags): Promise<CommandResult> {
-  const policy = await buildMemberPolicy(await loadContext(cli), { ...flags, kind });
+async function runPrintPolicyTemplate(cli: CliContext, { for: kind, ...flags }: Flags): Promise<CommandResult> {
+  const policy = await buildMemberBucketTemplateOrPolicy(await loadContext(cli), { ...flags, kind });
   const data = toMemberPolicyJson(policy);
   return { exit: 0, code: 'POLICY', data, schema: MemberPolicyJson, text: policy.template, isDocument: true };
 }

@@ -63,13 +63,13 @@ export async function runApply(
   };
   const plan = await readPlanToApply(createBaseContext(cli), request);
   const isChain = plan.format === 'ledgerhold/chain-restore-plan/1';
-  const ctx = isChain ? await loadChainContext(cli, flags) : await loadContext(cli, flags);
+  const ctx = isChain ? await loadContextWithOptionalConfig(cli, flags) : await loadContext(cli, flags);
   const result = await applyRestore(ctx, { ...request, plan });
   return { ...OUTCOMES[result.status], data: toApplyJson(result), schema: ApplyJson, text: renderApplyResult(result) };
 }
 
 /** A chain's plan names its vault, so it needs the config only for the keys, unless --public-key or --vault is given. */
-async function loadChainContext(cli: CliContext, access: VaultAccess): Promise<VaultContext> {
+async function loadContextWithOptionalConfig(cli: CliContext, access: VaultAccess): Promise<VaultContext> {
   try {
     return await loadContext(cli, access);
   } catch (error) {

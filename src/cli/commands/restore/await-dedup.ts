@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
 import {
-  awaitDeduplication,
   DeduplicationJson,
   type DeduplicationRequest,
   toDeduplicationJson,
+  waitUntilDeduplicationWorks,
 } from '../../../features/restore/await-dedup.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
-import { formatDeduplication, formatWaits } from '../../render/restore/await-dedup.ts';
+import { formatDeduplicationRestoredMessage, formatDedupWaitProgress } from '../../render/restore/await-dedup.ts';
 import { parseTolerance, TOLERANCE_OPTION } from './tolerance-option.ts';
 
 export function defineAwaitDedup(command: Command, act: HandlerFactory): void {
@@ -24,13 +24,13 @@ interface Flags extends Pick<DeduplicationRequest, 'node' | 'stopped'> {
 }
 
 async function runAwaitDedup(cli: CliContext, { tolerance, ...flags }: Flags): Promise<CommandResult> {
-  const result = await awaitDeduplication(await loadContext(cli), {
+  const result = await waitUntilDeduplicationWorks(await loadContext(cli), {
     ...flags,
     toleranceSeconds: parseTolerance(tolerance),
     onPending: (waits) => {
-      for (const line of formatWaits(waits)) cli.note(line);
+      for (const line of formatDedupWaitProgress(waits)) cli.note(line);
     },
   });
-  const text = formatDeduplication(result);
+  const text = formatDeduplicationRestoredMessage(result);
   return { exit: 0, code: 'DEDUPLICATES', data: toDeduplicationJson(result), schema: DeduplicationJson, text };
 }

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { checkRestore } from '../../../features/restore/check.ts';
+import { checkPositionsAndRecordOutcome } from '../../../features/restore/check.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '../../../features/restore/plan/check/json.ts';
-import { readCheckablePlan } from '../../../features/restore/plan-file.ts';
+import { readNetworkOrFailoverPlan } from '../../../features/restore/plan-file.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
@@ -37,8 +37,8 @@ async function runRestoreCheck(
   [file = '']: readonly string[],
 ): Promise<CommandResult> {
   const toleranceSeconds = parseTolerance(tolerance);
-  const plan = await readCheckablePlan(createBaseContext(cli), file);
-  const result = await checkRestore(await loadContext(cli), { plan, file, wait, toleranceSeconds });
+  const plan = await readNetworkOrFailoverPlan(createBaseContext(cli), file);
+  const result = await checkPositionsAndRecordOutcome(await loadContext(cli), { plan, file, wait, toleranceSeconds });
   return {
     ...OUTCOMES[result.status],
     data: toRestoreCheckJson(result),

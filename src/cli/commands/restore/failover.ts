@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import { planFailover } from '../../../features/restore/failover.ts';
-import { createStatement } from '../../../features/restore/fence-statement.ts';
+import { createFenceStatement } from '../../../features/restore/fence-statement.ts';
 import { FailoverJson, toFailoverJson } from '../../../features/restore/plan/failover/json.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
-import { formatFailover } from '../../render/restore/failover.ts';
+import { formatFailoverPlan } from '../../render/restore/failover.ts';
 import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-options.ts';
 
 interface FailoverFlags extends FenceFlags {
@@ -42,12 +42,12 @@ async function runRestoreFailover(cli: CliContext, flags: FailoverFlags): Promis
   const result = await planFailover(ctx, {
     lost: flags.lost,
     out: flags.out,
-    statement: fenced && createStatement(ctx, fenced),
+    statement: fenced && createFenceStatement(ctx, fenced),
   });
   return {
     ...OUTCOMES[result.status],
     data: toFailoverJson(result),
     schema: FailoverJson,
-    text: formatFailover(result),
+    text: formatFailoverPlan(result),
   };
 }

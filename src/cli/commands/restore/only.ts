@@ -6,11 +6,11 @@ import { UsageError } from '../../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadVaultContext } from '../../context.ts';
 import { IDENTITY_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
-import { renderExtracted } from '../../render/restore/only.ts';
+import { formatExtractedComponent } from '../../render/restore/only.ts';
 import { BINARY_OPTION, GENESIS_OPTION } from './client-options.ts';
 import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-options.ts';
 
-interface OnlyFlags extends VaultAccess, FenceFlags {
+interface ExtractComponentFlags extends VaultAccess, FenceFlags {
   readonly lookOnly?: boolean;
   readonly only?: string;
   readonly to?: string;
@@ -20,7 +20,7 @@ interface OnlyFlags extends VaultAccess, FenceFlags {
 }
 
 /** Defines `restore --only`, which extracts one component. These options also apply to the subcommands of `restore`. */
-export function defineOnly(command: Command, act: HandlerFactory): void {
+export function defineExtractComponentCommand(command: Command, act: HandlerFactory): void {
   addFenceOptions(command)
     .option(
       '--look-only',
@@ -38,10 +38,10 @@ export function defineOnly(command: Command, act: HandlerFactory): void {
     .option(...PUBLIC_KEY_OPTION)
     .option(...GENESIS_OPTION)
     .option(...BINARY_OPTION)
-    .action(act<OnlyFlags>(runOnly));
+    .action(act<ExtractComponentFlags>(runExtractComponent));
 }
 
-async function runOnly(cli: CliContext, flags: OnlyFlags): Promise<CommandResult> {
+async function runExtractComponent(cli: CliContext, flags: ExtractComponentFlags): Promise<CommandResult> {
   const { only: component, to, set, node, identity, lookOnly = false } = flags;
   assertSetBelongsToNode(node, set);
   if (component === undefined || to === undefined) {
@@ -56,5 +56,5 @@ async function runOnly(cli: CliContext, flags: OnlyFlags): Promise<CommandResult
     ...(node !== undefined && { node }),
     ...(identity !== undefined && { identity }),
   });
-  return { exit: 0, code: 'WRITTEN', data: result, schema: ExtractJson, text: renderExtracted(result) };
+  return { exit: 0, code: 'WRITTEN', data: result, schema: ExtractJson, text: formatExtractedComponent(result) };
 }

@@ -5,21 +5,21 @@ import { defineApprove } from './approve.ts';
 import { defineAwaitDedup } from './await-dedup.ts';
 import { defineCheck } from './check.ts';
 import { defineFailover } from './failover.ts';
-import { defineOnly } from './only.ts';
+import { defineExtractComponentCommand } from './only.ts';
 import { definePlan } from './plan.ts';
-import { defineRemove } from './remove.ts';
-import { defineResume } from './resume.ts';
-import { defineUsers } from './users.ts';
+import { defineRemoveLeftoversCommand } from './remove.ts';
+import { defineResumeBackupsCommand } from './resume.ts';
+import { defineRestoreUsersCommand } from './users.ts';
 
 export function define(command: Command, act: HandlerFactory): void {
-  defineOnly(command, act);
+  defineExtractComponentCommand(command, act);
   definePlan(command, act);
   defineApply(command, act);
   defineApprove(command, act);
   defineCheck(command, act);
-  defineResume(command, act);
+  defineResumeBackupsCommand(command, act);
   defineFailover(command, act);
-  defineUsers(command, act);
+  defineRestoreUsersCommand(command, act);
   defineAwaitDedup(command, act);
-  defineRemove(command, act);
+  defineRemoveLeftoversCommand(command, act);
 }

@@ -2,23 +2,23 @@ import type { Command } from 'commander';
 import {
   type ResumeBackupsRequest,
   ResumedBackupsJson,
-  resumeBackups,
   toResumedBackupsJson,
+  unblockBackupsAfterRestore,
 } from '../../../features/restore/resume.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { formatResumedBackups } from '../../render/restore/resume.ts';
 
-export function defineResume(command: Command, act: HandlerFactory): void {
+export function defineResumeBackupsCommand(command: Command, act: HandlerFactory): void {
   command
     .command('resume')
     .description('resume a node’s backups after an abandoned restore of several nodes; changes no database')
     .option('--reuse-address', 'confirm that a replaced address in the config leads to the node’s database again')
-    .action(act(runResume));
+    .action(act(runResumeBackups));
 }
 
-async function runResume(cli: CliContext, request: ResumeBackupsRequest): Promise<CommandResult> {
-  const result = await resumeBackups(await loadContext(cli), request);
+async function runResumeBackups(cli: CliContext, request: ResumeBackupsRequest): Promise<CommandResult> {
+  const result = await unblockBackupsAfterRestore(await loadContext(cli), request);
   const exit = result.status === 'RESUMED' ? 0 : 5;
   const text = formatResumedBackups(result);
   return { exit, code: result.status, data: toResumedBackupsJson(result), schema: ResumedBackupsJson, text };

@@ -11,16 +11,16 @@ import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts
 import { loadContext } from '../../context.ts';
 import { formatRestoredUsers } from '../../render/restore/users.ts';
 
-export function defineUsers(command: Command, act: HandlerFactory): void {
+export function defineRestoreUsersCommand(command: Command, act: HandlerFactory): void {
   command
     .command('users')
     .description('create the users, rights and parties that a restored Canton participant lacks; changes no others')
     .option('--dry-run', 'compare, and change nothing')
     .option('--caught-up', 'before Canton 3.6: confirm that it has caught up, so that parties are created too')
-    .action(act(runUsers));
+    .action(act(runRestoreUsers));
 }
 
-async function runUsers(cli: CliContext, flags: RestoreUsersRequest & VaultAccess): Promise<CommandResult> {
+async function runRestoreUsers(cli: CliContext, flags: RestoreUsersRequest & VaultAccess): Promise<CommandResult> {
   assertSetBelongsToNode(flags.node, flags.set);
   const result = await restoreUsers(await loadContext(cli, flags), flags);
   const exit = result.status === 'USERS_MISSING' ? 4 : 0;

@@ -33,11 +33,11 @@ export function define(command: Command, act: HandlerFactory): void {
         .choices(Reason.options)
         .default('manual'),
     )
-    .action(act<Options>((cli, options) => backup(cli, options)));
+    .action(act<Options>((cli, options) => runBackupCommand(cli, options)));
 }
 
 /** Runs `ledgerhold backup`. The demo passes its own dumper in `overrides`. */
-export async function backup(
+export async function runBackupCommand(
   cli: CliContext,
   options: Options,
   overrides: Pick<CaptureOptions, 'dumper'> = {},

@@ -18,10 +18,10 @@ export function define(command: Command, act: HandlerFactory): void {
     .argument('<component=file...>', 'a `pg_dump` file, in any format, for each database of the node')
     .option('--node <name>', 'the node, if the config has several')
     .option('--dumped-at <time>', 'when plain dumps were made; default: the time in the file name, or the file’s mtime')
-    .action(act<Options>(runImport));
+    .action(act<Options>(runImportDumps));
 }
 
-async function runImport(cli: CliContext, options: Options, args: readonly string[]): Promise<CommandResult> {
+async function runImportDumps(cli: CliContext, options: Options, args: readonly string[]): Promise<CommandResult> {
   const result = await importDumps(await loadContext(cli), {
     node: options.node,
     files: args.map(parseDumpArgument),

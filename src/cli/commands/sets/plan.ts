@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { parseForPlan } from '../../../config/for-deployment.ts';
+import { parseConfigWithPlaceholderVault } from '../../../config/for-deployment.ts';
 import { loadConfig } from '../../../features/shared/config.ts';
 import { createContext } from '../../../features/shared/context.ts';
 import { BackupPlanJson, toBackupPlanJson } from '../../../features/status/plan/json.ts';
@@ -14,15 +14,18 @@ export function define(command: Command, act: HandlerFactory): void {
   command
     .option('--node <name>', 'only this node')
     .option('--prices <file>', 'JSON file with prices in US dollars, which override the built-in ones')
-    .action(act<Options>((cli, options) => runPlan(cli, options)));
+    .action(act<Options>((cli, options) => runBackupPlanCommand(cli, options)));
 }
 
-export async function runPlan(
+export async function runBackupPlanCommand(
   cli: CliContext,
   options: Options,
   overrides: Pick<BackupPlanRequest, 'dumper'> = {},
 ): Promise<CommandResult> {
-  const ctx = createContext(createBaseContext(cli), await loadConfig(cli.flags.config, cli, parseForPlan));
+  const ctx = createContext(
+    createBaseContext(cli),
+    await loadConfig(cli.flags.config, cli, parseConfigWithPlaceholderVault),
+  );
   const result = await planBackups(ctx, { ...options, ...overrides });
   return {
     exit: 0,

@@ -18,10 +18,10 @@ export function define(command: Command, act: HandlerFactory): void {
     .option('--node <name>', 'only this node')
     .option(...VAULT_OPTION)
     .option(...PUBLIC_KEY_OPTION)
-    .action(act<Options>(runSets));
+    .action(act<Options>(runListSets));
 }
 
-async function runSets(cli: CliContext, options: Options): Promise<CommandResult> {
+async function runListSets(cli: CliContext, options: Options): Promise<CommandResult> {
   const list = await listVaultSets(await loadVaultContext(cli, options), options);
   const exits = list.sets.map((set) => ('fault' in set ? getExitCode(set.fault) : getSignatureExitCode(set.signature)));
   return {

@@ -19,10 +19,14 @@ export function define(command: Command, act: HandlerFactory): void {
     .option('--node <name>', 'the set’s node, if the vault has several')
     .option(...VAULT_OPTION)
     .option(...PUBLIC_KEY_OPTION)
-    .action(act<Options>(runShow));
+    .action(act<Options>(runShowSet));
 }
 
-async function runShow(cli: CliContext, options: Options, [set = 'latest']: readonly string[]): Promise<CommandResult> {
+async function runShowSet(
+  cli: CliContext,
+  options: Options,
+  [set = 'latest']: readonly string[],
+): Promise<CommandResult> {
   assertSetBelongsToNode(options.node, set);
   const details = await readSetDetails(await loadVaultContext(cli, options), { set, node: options.node });
   return {

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { createExternalStateReader } from '../../../features/status/network/external-state.ts';
+import { createCachedExternalStateReader } from '../../../features/status/network/external-state.ts';
 import { StatusJson, toStatusJson } from '../../../features/status/network/json.ts';
 import { readNetworkStatus } from '../../../features/status/network/status.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
@@ -20,7 +20,7 @@ export function define(command: Command, act: HandlerFactory): void {
 
 async function runStatus(cli: CliContext, { watch }: Options): Promise<CommandResult> {
   const ctx = await loadContext(cli);
-  const readExternalState = createExternalStateReader(ctx);
+  const readExternalState = createCachedExternalStateReader(ctx);
   for (;;) {
     const result = await readNetworkStatus(ctx, { readExternalState });
     const text = formatNetworkStatus(result);

@@ -16,10 +16,10 @@ export const DemoNodeFailed = defineError('DemoNodeFailed', 'external', (what: s
 export const ANVIL_PACKAGE = '@foundry-rs/anvil';
 
 /** Returns the path of this platform's anvil binary, resolved from the module `from`; undefined if not installed. */
-export function findAnvil(from: string): string | undefined {
+export function findAnvilBinary(fromModuleUrl: string): string | undefined {
   const arch = process.arch === 'x64' ? 'amd64' : process.arch;
   try {
-    const owner = createRequire(from).resolve(`${ANVIL_PACKAGE}/package.json`);
+    const owner = createRequire(fromModuleUrl).resolve(`${ANVIL_PACKAGE}/package.json`);
     return createRequire(owner).resolve(`${ANVIL_PACKAGE}-${process.platform}-${arch}/bin/anvil`);
   } catch (error) {
     if (getErrorCode(error) === 'MODULE_NOT_FOUND') return undefined;

@@ -37,12 +37,14 @@ interface Position {
 }
 
 /** Continues from the state of the databases. Each update is two commits: first the participant's, then the app's. */
-export async function startCausalLoad(options: LoadOptions): Promise<CausalLoad> {
-  const at = await readPosition(options.participant);
-  const progress = { ledgerEnd: at.offset, ingested: at.offset };
+export async function startSimulatedLedgerTraffic(options: LoadOptions): Promise<CausalLoad> {
+  const position = await readPosition(options.participant);
+  const progress = { ledgerEnd: position.offset, ingested: position.offset };
   const abort = new AbortController();
   const enqueue = pLimit(1);
-  const ended = repeatAtRate(options, abort.signal, () => enqueue(() => commitUpdate(options, at, progress)));
+  const ended = repeatAtRate(options, abort.signal, () =>
+    enqueue(() => commitUpdateToParticipantThenApp(options, position, progress)),
+  );
   // Avoids an unhandled rejection. Callers of `waitForOffset` and `stop` still see the error.
   ended.catch(() => {});
   return {
@@ -75,24 +77,28 @@ async function repeatAtRate({ updatesPerSecond, now }: LoadOptions, signal: Abor
   }
 }
 
-async function commitUpdate(
+async function commitUpdateToParticipantThenApp(
   { app, participant, now }: LoadOptions,
-  at: Position,
+  position: Position,
   progress: { ledgerEnd: bigint; ingested: bigint },
 ): Promise<void> {
   const instant = BigInt(now().getTime()) * 1000n;
-  at.offset += 1n;
-  at.sequencerCounter += 1n;
-  at.ts = instant > at.ts ? instant : at.ts + 1n;
+  position.offset += 1n;
+  position.sequencerCounter += 1n;
+  position.ts = instant > position.ts ? instant : position.ts + 1n;
   const updateId = randomBytes(32);
-  await commitToLedger(participant, at, updateId);
-  progress.ledgerEnd = at.offset;
-  await ingestUpdate(app, at, updateId);
-  progress.ingested = at.offset;
+  await insertEventAndAdvanceLedgerEnd(participant, position, updateId);
+  progress.ledgerEnd = position.offset;
+  await insertUpdateIntoAppHistory(app, position, updateId);
+  progress.ingested = position.offset;
 }
 
 /** One statement, so one commit: the event, its metadata, and the ledger end that makes it visible. */
-async function commitToLedger(participant: Sql, { offset, ts, sequencerCounter }: Position, updateId: Uint8Array) {
+async function insertEventAndAdvanceLedgerEnd(
+  participant: Sql,
+  { offset, ts, sequencerCounter }: Position,
+  updateId: Uint8Array,
+) {
   await participant.query(
     `WITH event AS (
        INSERT INTO common_sequenced_events VALUES ($1, $2, 'del', $3, $4, '', false)
@@ -104,7 +110,7 @@ async function commitToLedger(participant: Sql, { offset, ts, sequencerCounter }
   );
 }
 
-async function ingestUpdate(app: Sql, { offset, ts }: Position, updateId: Uint8Array) {
+async function insertUpdateIntoAppHistory(app: Sql, { offset, ts }: Position, updateId: Uint8Array) {
   await app.query(
     `WITH history AS (
        INSERT INTO validator.update_history_transactions

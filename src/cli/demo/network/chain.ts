@@ -38,10 +38,10 @@ export async function startDemoChain({ genesis, ...options }: DemoChainOptions):
   const names = [MONITOR, ...VALIDATORS];
   const ports = await reserveFreePorts(names.length);
   const getPort = (name: string) => ports[names.findIndex((each) => each === name)] ?? 0;
-  const getAddress = (name: string) => ({ name, url: `http://127.0.0.1:${getPort(name)}` });
+  const getNodeNameAndUrl = (name: string) => ({ name, url: `http://127.0.0.1:${getPort(name)}` });
   const running = new Map<string, Anvil>();
   let height = 0;
-  const grow: DemoChain['grow'] = async (to) => {
+  const mineAllNodesToHeight: DemoChain['grow'] = async (to) => {
     height = to;
     const heads = await Promise.all([...running.values()].map((node) => mineToHeight(node, to)));
     if (new Set(heads).size > 1)
@@ -50,7 +50,7 @@ export async function startDemoChain({ genesis, ...options }: DemoChainOptions):
   const startNode = async (name: string) => {
     const { chainId } = GENESIS.config;
     running.set(name, await startAnvil({ ...options, name, port: getPort(name), genesis, chainId }));
-    await grow(height);
+    await mineAllNodesToHeight(height);
   };
   const stopNode = async (name: string) => {
     await running.get(name)?.stop();
@@ -59,7 +59,14 @@ export async function startDemoChain({ genesis, ...options }: DemoChainOptions):
   const stop = async () => void (await Promise.all(names.map(stopNode)));
   try {
     for (const name of names) await startNode(name);
-    return { monitor: getAddress(MONITOR), validators: VALIDATORS.map(getAddress), grow, stopNode, startNode, stop };
+    return {
+      monitor: getNodeNameAndUrl(MONITOR),
+      validators: VALIDATORS.map(getNodeNameAndUrl),
+      grow: mineAllNodesToHeight,
+      stopNode,
+      startNode,
+      stop,
+    };
   } catch (error) {
     await stop();
     throw error;

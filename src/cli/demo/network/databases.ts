@@ -29,7 +29,7 @@ const HISTORY_EVERY_MICROSECONDS = 250_000;
 export const formatHexOffset = (offset: bigint): string => offset.toString(16).padStart(18, '0');
 
 /** Creates the tables in both empty databases, with the rows of a newly onboarded validator. */
-export async function createDemoDatabases(
+export async function createAndSeedDemoTables(
   { app, participant }: DemoDatabases,
   identity: DemoParticipant,
 ): Promise<void> {
@@ -64,7 +64,7 @@ export async function createDemoDatabases(
 }
 
 /** Adds `megabytes` of incompressible events older than `before`, so that a dump takes some time. */
-export async function fillHistory(participant: Sql, megabytes: number, before: Date): Promise<void> {
+export async function insertFillerEvents(participant: Sql, megabytes: number, before: Date): Promise<void> {
   const rows = (1024 * 1024) / HISTORY_EVENT_BYTES;
   const start = BigInt(before.getTime()) * 1000n - BigInt(megabytes * rows * HISTORY_EVERY_MICROSECONDS);
   for (let done = 0; done < megabytes * rows; done += rows) {

@@ -41,14 +41,14 @@ export async function startPostgresEngine(signal?: AbortSignal): Promise<Postgre
     await client.connect();
     return client;
   };
-  const getClient = (database: string): Promise<pg.Client> => {
+  const getOrConnectClient = (database: string): Promise<pg.Client> => {
     const client = clients.get(database) ?? connect(database);
     clients.set(database, client);
     return client;
   };
-  const createSqlClient = (database: string): Sql => ({
-    query: async (text, values) => (await getClient(database)).query(text, values),
-    exec: async (script) => (await getClient(database)).query(script),
+  const createLazySqlClient = (database: string): Sql => ({
+    query: async (text, values) => (await getOrConnectClient(database)).query(text, values),
+    exec: async (script) => (await getOrConnectClient(database)).query(script),
   });
   const disconnect = async () => {
     const open = [...clients.values()];
@@ -60,12 +60,12 @@ export async function startPostgresEngine(signal?: AbortSignal): Promise<Postgre
     await server.stop();
   };
   try {
-    const admin = createSqlClient('postgres');
+    const admin = createLazySqlClient('postgres');
     for (const database of [APP_DATABASE, PARTICIPANT_DATABASE]) await admin.query(`CREATE DATABASE ${database}`);
     return {
       kind: 'postgres',
       server,
-      databases: { app: createSqlClient(APP_DATABASE), participant: createSqlClient(PARTICIPANT_DATABASE) },
+      databases: { app: createLazySqlClient(APP_DATABASE), participant: createLazySqlClient(PARTICIPANT_DATABASE) },
       disconnect,
       stop,
     };

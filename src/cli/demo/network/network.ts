@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { type CausalLoad, startCausalLoad } from './causal-load.ts';
-import { createDemoDatabases, fillHistory } from './databases.ts';
+import { type CausalLoad, startSimulatedLedgerTraffic } from './causal-load.ts';
+import { createAndSeedDemoTables, insertFillerEvents } from './databases.ts';
 import type { Engine } from './engines.ts';
 import { type OAuthServer, startOAuthServer } from './oauth-server.ts';
 import { createDemoParticipant, type DemoParticipant } from './participant.ts';
@@ -46,8 +46,8 @@ export async function startDemoNetwork(options: NetworkOptions): Promise<DemoNet
   };
   try {
     const who = options.who ?? createDemoParticipant('demo-validator');
-    await createDemoDatabases(engine.databases, who);
-    await fillHistory(engine.databases.participant, options.megabytes, now());
+    await createAndSeedDemoTables(engine.databases, who);
+    await insertFillerEvents(engine.databases.participant, options.megabytes, now());
     const client = {
       clientId: 'ledgerhold-demo',
       clientSecret: randomBytes(24).toString('base64url'),
@@ -57,14 +57,15 @@ export async function startDemoNetwork(options: NetworkOptions): Promise<DemoNet
     stops.push(oauth.stop);
     const endpoint = await startValidatorEndpoint({ participant: who, accepts: oauth.accepts });
     stops.push(endpoint.stop);
-    const startLoad = () => startCausalLoad({ ...engine.databases, updatesPerSecond: options.updatesPerSecond, now });
+    const startLoad = () =>
+      startSimulatedLedgerTraffic({ ...engine.databases, updatesPerSecond: options.updatesPerSecond, now });
     let load = await startLoad();
     stops.push(() => load.stop());
-    const halt = async () => {
+    const stopLoadAndDisconnect = async () => {
       await load.stop();
       if (engine.kind === 'postgres') await engine.disconnect();
     };
-    const resume = async () => {
+    const restartLoad = async () => {
       load = await startLoad();
     };
     return {
@@ -73,8 +74,8 @@ export async function startDemoNetwork(options: NetworkOptions): Promise<DemoNet
       oauth,
       endpoint,
       client,
-      halt,
-      resume,
+      halt: stopLoadAndDisconnect,
+      resume: restartLoad,
       stop,
       get load() {
         return load;

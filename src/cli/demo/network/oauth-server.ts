@@ -46,7 +46,7 @@ export async function startOAuthServer(options: OAuthOptions): Promise<OAuthServ
 
   const server = await listenOnLoopback((request, response) => {
     const jwks = { keys: [{ ...publicKey.export({ format: 'jwk' }), kid: keyId, use: 'sig', alg: 'RS256' }] };
-    handleRequest(request, response, { issuer: server.origin, jwks, options, issue: issueToken }).catch(() =>
+    handleOAuthRequest(request, response, { issuer: server.origin, jwks, options, issue: issueToken }).catch(() =>
       response.destroy(),
     );
   });
@@ -68,7 +68,11 @@ interface OAuthContext {
   readonly issue: (issuer: string) => unknown;
 }
 
-async function handleRequest(request: IncomingMessage, response: ServerResponse, context: OAuthContext): Promise<void> {
+async function handleOAuthRequest(
+  request: IncomingMessage,
+  response: ServerResponse,
+  context: OAuthContext,
+): Promise<void> {
   const route = `${request.method} ${request.url}`;
   if (route === 'GET /.well-known/jwks.json') return sendJson(response, 200, context.jwks);
   if (/^GET \/\.well-known\/(openid-configuration|oauth-authorization-server)$/.test(route)) {
@@ -102,8 +106,9 @@ function parseClientCredentials(header: string | undefined, form: URLSearchParam
   const basic = /^Basic (.+)$/i.exec(header ?? '')?.[1];
   if (basic === undefined) return { id: form.get('client_id') ?? '', secret: form.get('client_secret') ?? '' };
   const [id = '', secret = ''] = Buffer.from(basic, 'base64').toString().split(':');
-  const decode = (part: string) => decodeURIComponent(part.replaceAll('+', ' '));
-  return { id: decode(id), secret: decode(secret) };
+  const decodeFormComponent = (encodeBase64UrlJson: string) =>
+    decodeURIComponent(encodeBase64UrlJson.replaceAll('+', ' '));
+  return { id: decodeFormComponent(id), secret: decodeFormComponent(secret) };
 }
 
 function isEqualInConstantTime(a: string, b: string): boolean {
@@ -113,7 +118,7 @@ function isEqualInConstantTime(a: string, b: string): boolean {
 }
 
 function signJwt(key: KeyObject, kid: string, claims: object): string {
-  const part = (value: object) => Buffer.from(JSON.stringify(value)).toString('base64url');
-  const signed = `${part({ alg: 'RS256', typ: 'JWT', kid })}.${part(claims)}`;
+  const encodeBase64UrlJson = (value: object) => Buffer.from(JSON.stringify(value)).toString('base64url');
+  const signed = `${encodeBase64UrlJson({ alg: 'RS256', typ: 'JWT', kid })}.${encodeBase64UrlJson(claims)}`;
   return `${signed}.${sign('sha256', Buffer.from(signed), key).toString('base64url')}`;
 }

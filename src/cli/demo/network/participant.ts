@@ -25,7 +25,7 @@ const PURPOSES = ['namespace', 'signing', 'encryption'] as const;
 /** Creates a participant with new or given keys. Tests pass known keys to search for them later. */
 export function createDemoParticipant(
   identifier: string,
-  getKeyPair: (purpose: DemoKey['purpose']) => Uint8Array = generateKeyPair,
+  getKeyPair: (purpose: DemoKey['purpose']) => Uint8Array = generatePrivateKeyDer,
 ): DemoParticipant {
   const keys = PURPOSES.map((purpose) => {
     const keyPair = getKeyPair(purpose);
@@ -35,7 +35,7 @@ export function createDemoParticipant(
   return { id: `PAR::${identifier}::${namespace}`, identifier, namespace, keys };
 }
 
-function generateKeyPair(purpose: DemoKey['purpose']): Uint8Array {
+function generatePrivateKeyDer(purpose: DemoKey['purpose']): Uint8Array {
   const { privateKey } = purpose === 'encryption' ? generateKeyPairSync('x25519') : generateKeyPairSync('ed25519');
   return privateKey.export({ type: 'pkcs8', format: 'der' });
 }

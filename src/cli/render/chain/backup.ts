@@ -21,7 +21,7 @@ export function formatChainBackup(backup: ChainBackup): string[] {
   return [
     formatBackupHeading(backup),
     ...formatTable([
-      ['  exported', formatExported(backup)],
+      ['  exported', formatExportedFilesSummary(backup)],
       ...(agreed === undefined ? [] : [['  agreed by', agreed.map(({ validator }) => validator).join(', ')]]),
       ...(orphaned.length === 0 ? [] : [['  left', `${formatCount(orphaned.length, 'file')} left the chain; ${kept}`]]),
       ['  history', `${formatCount(historyFiles, 'file')}, blocks 0 to ${head?.number ?? 'none'}`],
@@ -32,7 +32,7 @@ export function formatChainBackup(backup: ChainBackup): string[] {
   ];
 }
 
-function formatExported({ files, backlog }: ChainBackup): string {
+function formatExportedFilesSummary({ files, backlog }: ChainBackup): string {
   if (files.length > 0) return `${formatCount(files.length, 'file')}, ${formatTotalSize(files)}`;
   return backlog === undefined ? 'nothing: the chain has not grown' : 'nothing: no new block is final';
 }

@@ -1,16 +1,16 @@
 import { FILES_PER_RUN } from '../../../core/chain/chain.ts';
-import { describeBacklog, describeReplacement } from '../../../core/chain/observations.ts';
+import { describeBacklog, describeReplacedFinalBlocks } from '../../../core/chain/observations.ts';
 import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
-import { formatAge, formatSeconds } from '../../../features/shared/format.ts';
+import { formatSeconds, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { ChainStatus } from '../../../features/status/network/chain-status.ts';
 import {
   formatActiveRun,
   formatDrill,
   formatFailedRun,
-  formatOverdue,
+  formatOverdueSuffix,
+  formatRowsThatHaveText,
   formatSchedule,
-  formatStatusRows,
 } from '../sets/status-rows.ts';
 
 const UNFINISHED = `more to come: the last run reached its limit of ${FILES_PER_RUN} files, and the next one continues`;
@@ -21,12 +21,18 @@ export function formatChainStatus(chain: ChainStatus, now: Date): string[] {
   const orphanedFiles = formatCount(orphaned, 'file is', 'files are');
   return [
     `${chain.node}  chain, ${formatSchedule(chain)}`,
-    ...formatStatusRows([
-      ['last run', `${last === undefined ? 'none yet' : formatAge(last.value.sealedAt, now)}${formatOverdue(chain)}`],
+    ...formatRowsThatHaveText([
+      [
+        'last run',
+        `${last === undefined ? 'none yet' : formatTimeAgo(last.value.sealedAt, now)}${formatOverdueSuffix(chain)}`,
+      ],
       ['history', head && `blocks 0 to ${head.number}, ${formatCount(files, 'file')}, ${formatBytes(bytes)}`],
       ['unfinished', chain.unfinished ? UNFINISHED : undefined],
-      ['RPO', formatBacklog(chain)],
-      ...chain.replaced.map((each) => ['REPLACED', `${formatAge(each.at, now)}: ${describeReplacement(each)}`]),
+      ['RPO', formatRpoAndBacklog(chain)],
+      ...chain.replaced.map((each) => [
+        'REPLACED',
+        `${formatTimeAgo(each.at, now)}: ${describeReplacedFinalBlocks(each)}`,
+      ]),
       ['left', orphaned === 0 ? undefined : `${orphanedFiles} no longer part of the chain`],
       ['drill', drill && formatDrill(drill, now)],
       ['later drill', laterDrill && formatDrill(laterDrill, now)],
@@ -37,7 +43,7 @@ export function formatChainStatus(chain: ChainStatus, now: Date): string[] {
   ];
 }
 
-function formatBacklog({ backlog, rpoSeconds, last }: ChainStatus): string | undefined {
+function formatRpoAndBacklog({ backlog, rpoSeconds, last }: ChainStatus): string | undefined {
   if (backlog === undefined || rpoSeconds === undefined) return undefined;
   return `${formatSeconds(rpoSeconds)}: ${describeBacklog(backlog, last?.value.head?.number ?? -1)}`;
 }

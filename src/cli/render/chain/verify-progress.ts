@@ -4,7 +4,7 @@ import type { TrackFiles } from '../../../features/verify/threads.ts';
 import type { CliContext } from '../../command.ts';
 
 /** Shows a progress bar for each chain file. */
-export const createFileTracker =
+export const createFileProgressTracker =
   (cli: CliContext): TrackFiles =>
   async (files) => {
     const view = await cli.progress(files);

@@ -5,15 +5,15 @@ import { describeCommittedRanges } from '../../../features/verify/committed-rang
 import type { ChainFilesResult, VerifiedChainFile } from '../../../features/verify/verify-chain-files.ts';
 import type { ChainProblem, FirstBlock } from '../../../protocols/ethereum/report.ts';
 
-const formatBlocks = (count: number): string => formatCount(count, 'block');
+const formatBlockCount = (count: number): string => formatCount(count, 'block');
 
-export function formatChainFiles(result: ChainFilesResult): string[] {
+export function formatChainVerificationReport(result: ChainFilesResult): string[] {
   const { status, files, totals, expected, ranges = [] } = result;
   const last = files.at(-1)?.last;
-  const rules = Object.entries(totals.rules).map(([rule, blocks]) => `${rule} (${formatBlocks(blocks)})`);
+  const rules = Object.entries(totals.rules).map(([rule, blocks]) => `${rule} (${formatBlockCount(blocks)})`);
   const uncovered = `${formatCount(totals.unchecked, 'item')} that no known field of a header commits to`;
   return [
-    ...files.flatMap(formatFile),
+    ...files.flatMap(formatFileVerificationResult),
     '',
     ...formatTable([
       ['first', formatFirstBlock(files[0]?.first, expected.after)],
@@ -22,18 +22,18 @@ export function formatChainFiles(result: ChainFilesResult): string[] {
       ...(totals.unchecked === 0 ? [] : [['not checked', uncovered]]),
     ]),
     ...describeCommittedRanges(ranges),
-    ...formatUncheckedSeals(result),
-    `${status.toUpperCase()}: ${formatBlocks(totals.blocks)} in ${formatCount(files.length, 'file')} (${formatBytes(totals.bytes)} read)`,
+    ...formatUncheckedSealWarnings(result),
+    `${status.toUpperCase()}: ${formatBlockCount(totals.blocks)} in ${formatCount(files.length, 'file')} (${formatBytes(totals.bytes)} read)`,
   ];
 }
 
 const FILE_LABELS = { proven: 'proven ', violated: 'damaged', unknown: 'unknown' } as const;
 
-function formatFile(verified: VerifiedChainFile): string[] {
+function formatFileVerificationResult(verified: VerifiedChainFile): string[] {
   const { file, status, first, last, blocks, transactions, problems, moreProblems } = verified;
   const range = first === undefined || last === undefined ? '' : `  ${first.number} to ${last.number}`;
   return [
-    `${FILE_LABELS[status]}  ${file}${range}, ${formatBlocks(blocks)}, ${formatCount(transactions, 'transaction')}`,
+    `${FILE_LABELS[status]}  ${file}${range}, ${formatBlockCount(blocks)}, ${formatCount(transactions, 'transaction')}`,
     ...problems.map((problem) => `         ${formatProblem(problem)}`),
     ...(moreProblems === 0 ? [] : [`         and ${moreProblems} more`]),
   ];
@@ -48,16 +48,21 @@ function formatProblem({ error, text, block, offset }: ChainProblem): string {
 }
 
 /** The first block and its parent. Says if the parent was not checked. */
-function formatFirstBlock(first: FirstBlock | undefined, after: string | undefined): string {
+function formatFirstBlock(first: FirstBlock | undefined, expectedParentHash: string | undefined): string {
   if (first === undefined) return 'unknown';
   const { number, hash, parentHash } = first;
-  const parent = number === 0 ? '' : after === parentHash ? `, after ${after}` : `, after ${parentHash} (not checked)`;
+  const parent =
+    number === 0
+      ? ''
+      : expectedParentHash === parentHash
+        ? `, after ${expectedParentHash}`
+        : `, after ${parentHash} (not checked)`;
   return `${number}, ${hash}${parent}`;
 }
 
 /** Forged or absent seals in these blocks do not change the verdict, so the reader must see them. */
-function formatUncheckedSeals({ uncheckedSeals, unsealedBlocks }: ChainFilesResult): string[] {
-  const unchecked = `Not checked: the validators’ committed seals in ${formatBlocks(uncheckedSeals)}, which no hash covers`;
-  const unsealed = `Not checked: who made ${formatBlocks(unsealedBlocks)}. They have no seals, and the genesis names no QBFT, IBFT or Clique`;
+function formatUncheckedSealWarnings({ uncheckedSeals, unsealedBlocks }: ChainFilesResult): string[] {
+  const unchecked = `Not checked: the validators’ committed seals in ${formatBlockCount(uncheckedSeals)}, which no hash covers`;
+  const unsealed = `Not checked: who made ${formatBlockCount(unsealedBlocks)}. They have no seals, and the genesis names no QBFT, IBFT or Clique`;
   return [...(uncheckedSeals === 0 ? [] : [unchecked]), ...(unsealedBlocks === 0 ? [] : [unsealed])];
 }

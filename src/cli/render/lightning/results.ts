@@ -1,13 +1,13 @@
 import { OLD_TABLE_PREFIX } from '../../../features/lightning/restore/readable.ts';
 import type { StartCheck } from '../../../features/lightning/use-cases/check.ts';
-import { formatLightningdArgs } from '../../../features/lightning/use-cases/local-node.ts';
+import { formatLightningdArgsSuffix } from '../../../features/lightning/use-cases/local-node.ts';
 import type { ExportedRecords } from '../../../features/lightning/use-cases/records.ts';
 import type { DatabaseRestore } from '../../../features/lightning/use-cases/restore.ts';
 import type { PluginSetup } from '../../../features/lightning/use-cases/setup.ts';
 import type { ShipResult } from '../../../features/lightning/use-cases/ship.ts';
 import type { UploadedSnapshot } from '../../../features/lightning/use-cases/snapshot.ts';
 
-export const formatSetup = ({ file, steps }: PluginSetup): string[] => [
+export const formatSetupNextSteps = ({ file, steps }: PluginSetup): string[] => [
   `Wrote ${file}. What is left to do:`,
   ...steps.flatMap(([step, ...lines], index) => [`${index + 1}. ${step}`, ...lines.map((line) => `     ${line}`)]),
 ];
@@ -20,12 +20,12 @@ export function formatStartCheck({ status, problems, open, hasSpool }: StartChec
   return [`lightningd can start: each change of its database is replicated before it counts${spool}.`, ...unchecked];
 }
 
-export const formatSnapshot = ({ file, version }: UploadedSnapshot): string[] => [
+export const formatSnapshotUploadedMessage = ({ file, version }: UploadedSnapshot): string[] => [
   `The replica has ${file}, version ${version}.`,
   'Start lightningd: each change goes there first.',
 ];
 
-export function formatShipment(result: ShipResult): string[] {
+export function formatShipResult(result: ShipResult): string[] {
   const { node, version } = result;
   if (result.status === 'NOT_RESTORABLE') {
     return [
@@ -44,7 +44,7 @@ export function formatDatabaseRestore(result: DatabaseRestore, args: readonly st
       `Nothing was restored: ${result.why}.`,
       'It may have a newer state, and an older one would lose the funds of the channels.',
       'Make it reachable, and run this again. Only if it is lost for good:',
-      `  ledgerhold lightning restore --lost ${result.places.join(' ')}${formatLightningdArgs(args)}`,
+      `  ledgerhold lightning restore --lost ${result.places.join(' ')}${formatLightningdArgsSuffix(args)}`,
     ];
   }
   const { file, node, nodeId, version, sha256, isStopped, warnings, steps } = result;
@@ -58,7 +58,7 @@ export function formatDatabaseRestore(result: DatabaseRestore, args: readonly st
   ];
 }
 
-export const formatRecords = ({ file, version, at }: ExportedRecords): string[] => [
+export const formatRecordsExportedMessage = ({ file, version, at }: ExportedRecords): string[] => [
   `${file} is for reading only: version ${version}, shipped at ${at}. The node may have made later changes.`,
   `Each table name has the prefix ${OLD_TABLE_PREFIX}, so that lightningd cannot use it. For example:`,
   `  sqlite3 ${file} "SELECT * FROM ${OLD_TABLE_PREFIX}invoices"`,

@@ -4,7 +4,7 @@ import type { ReplicaHealth } from '../../../features/lightning/use-cases/status
 
 export const formatReplicaHealth = (health: ReplicaHealth): string[] => [
   ...(health.status === 'FAULT' ? [`ALARM: ${health.fault.what}`, `  → ${health.fault.remedy}`] : []),
-  ...formatStatus(health.replica),
+  ...formatReplicaStatusLines(health.replica),
 ];
 
 function* formatVaultCheck({ url, checkedAt, damage }: VaultCheck): Generator<string> {
@@ -13,17 +13,17 @@ function* formatVaultCheck({ url, checkedAt, damage }: VaultCheck): Generator<st
     yield `  last damage    ${damage.entries.join('; ')}. Everything was shipped again ${damage.mendedAt}. Find out who can write to the vault.`;
 }
 
-function describeLag({ connected, newerVersion }: ReplicaStatus): string {
+function describeReplicaLag({ connected, newerVersion }: ReplicaStatus): string {
   if (newerVersion !== undefined) return `the replica is missing the changes up to version ${newerVersion}`;
   return connected
     ? 'none: the node waits for each change'
     : 'unknown: the node is not connected. It is stopped, waits, or runs without the plugin';
 }
 
-function* formatStatus(status: ReplicaStatus): Generator<string> {
+function* formatReplicaStatusLines(status: ReplicaStatus): Generator<string> {
   const { node, version, changedAt, perWrite, logSize, snapshotSize, compactedAt, verifiedAt, vault } = status;
   yield version === undefined ? `${node}: the replica has no change yet` : `${node}: version ${version}`;
-  yield `  lag            ${describeLag(status)}`;
+  yield `  lag            ${describeReplicaLag(status)}`;
   yield `  last change    ${changedAt ?? 'none yet'}`;
   if (perWrite !== undefined)
     yield `  per change     ${formatLatency(perWrite.p50)} (p50), ${formatLatency(perWrite.p99)} (p99)`;

@@ -2,10 +2,10 @@ import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import type { DeliverResult } from '../../../features/members/deliver.ts';
 import { formatTable } from '../../../features/shared/format.ts';
-import type { DeliveryEnd } from '../../../vault/members/deliver.ts';
+import type { DeliveryResult } from '../../../vault/members/deliver.ts';
 import { formatUnreadableMember } from './members.ts';
 
-const OUTCOME_LABELS: Readonly<Record<DeliveryEnd['outcome'], string>> = {
+const OUTCOME_LABELS: Readonly<Record<DeliveryResult['outcome'], string>> = {
   whole: 'has all of its files',
   more: 'does not have all files yet: run again',
   failed: 'failed; it will be retried automatically',

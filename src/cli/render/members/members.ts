@@ -6,7 +6,7 @@ import type { MemberChecks } from '../../../features/members/check.ts';
 import type { MemberList } from '../../../features/members/list.ts';
 import type { MemberResult } from '../../../features/members/member-result.ts';
 import type { MemberReceipts } from '../../../features/members/receipts.ts';
-import { formatAge, formatSeconds, formatTable } from '../../../features/shared/format.ts';
+import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { UnreadableMember } from '../../../vault/members/members.ts';
 import type { MemberStatus } from '../../../vault/members/status.ts';
 
@@ -32,45 +32,47 @@ export const formatMemberList = (list: MemberList, now: Date): string[] => [
 ];
 
 export function formatMemberResult({ member, isDisabled, execution, remedy }: MemberResult, now: Date): string[] {
-  if (execution === undefined) return formatMember(member, now, isDisabled);
+  if (execution === undefined) return formatMemberDestinationAndChecks(member, now, isDisabled);
   const started = `Its check was started (${execution}): \`ledgerhold members list\` shows the result.`;
-  return [...formatMember(member, now), started, ...(remedy === undefined ? [] : [remedy])];
+  return [...formatMemberDestinationAndChecks(member, now), started, ...(remedy === undefined ? [] : [remedy])];
 }
 
-export const formatChecks = ({ checked, unchecked, started }: MemberChecks, now: Date): string[] => [
-  ...checked.flatMap((member) => formatMember(member, now)),
+export const formatMemberChecks = ({ checked, unchecked, started }: MemberChecks, now: Date): string[] => [
+  ...checked.flatMap((member) => formatMemberDestinationAndChecks(member, now)),
   ...unchecked.flatMap(({ id, fault }) => [`${id}: ${fault.message}`, `  ${fault.remedy}`]),
   ...started.map((id) => `${id}: its check was started; \`ledgerhold members list\` shows the result`),
 ];
 
-export function formatReceipts({ member, receipts, objects, proofs, folder }: MemberReceipts): string[] {
+export function formatReceiptCountSummary({ member, receipts, objects, proofs, folder }: MemberReceipts): string[] {
   const delivered = `${formatCount(receipts.length, 'receipt')} of ${member}, of ${formatCount(objects, 'object')}`;
   const summary = `${delivered}, and ${formatCount(proofs.length, 'read-back proof')}`;
   if (folder !== undefined) return [`${summary}, in ${folder}`];
   return receipts.length === 0 ? [summary] : [summary, '`--out FOLDER` writes them, `--json` prints them'];
 }
 
-function formatMember(member: Member, now: Date, isDisabled = false): string[] {
+function formatMemberDestinationAndChecks(member: Member, now: Date, isDisabled = false): string[] {
   const { check, chains } = member;
-  const checked = check === null ? 'never' : `${formatAge(check.at, now)}${check.faults.length === 0 ? ': OK' : ''}`;
+  const checked =
+    check === null ? 'never' : `${formatTimeAgo(check.at, now)}${check.faults.length === 0 ? ': OK' : ''}`;
   const rows = [
     ['destination', formatDestination(member)],
     ...(chains === null ? [] : [['chains', chains.join(', ') || 'none']]),
     ['checked', checked],
-    ...buildFaultRows(member),
+    ...buildErrorAndRetryRows(member),
   ];
-  return [formatHeading(member, isDisabled), ...formatRows(rows)];
+  return [formatMemberStateHeading(member, isDisabled), ...formatIndentedLabelTable(rows)];
 }
 
-function formatHeading(member: Member, isDisabled: boolean): string {
+function formatMemberStateHeading(member: Member, isDisabled: boolean): string {
   const why = isDisabled ? 'disabled in the configuration' : 'environmentBackupTarget is false';
   const target = member.environmentBackupTarget && !isDisabled ? '' : `, gets nothing now (${why})`;
   return `${member.member}  ${member.state}${wantsChainFiles(member) ? '' : ', takes no chain files'}${target}`;
 }
 
-const formatRows = (rows: readonly string[][]): string[] => formatTable(rows.map(([a = '', b = '']) => [`  ${a}`, b]));
+const formatIndentedLabelTable = (rows: readonly string[][]): string[] =>
+  formatTable(rows.map(([a = '', b = '']) => [`  ${a}`, b]));
 
-function buildFaultRows({ member, state, check, fault, retry }: Member): string[][] {
+function buildErrorAndRetryRows({ member, state, check, fault, retry }: Member): string[][] {
   const faults = check?.faults.filter(({ name }) => name !== fault?.name) ?? [];
   return [
     ...[...(fault === null ? [] : [fault]), ...faults].flatMap(({ name, message, remedy }) => [
@@ -88,9 +90,13 @@ function buildFaultRows({ member, state, check, fault, retry }: Member): string[
 }
 
 /** A member for `status`, without its destination. */
-export const formatMemberBrief = (status: MemberStatus, now: Date, isDisabled: boolean): string[] => [
-  formatHeading(status.member, isDisabled),
-  ...formatRows([...buildFaultRows(status.member), buildDeliveredRow(status, now), ...buildLagRows(status, now)]),
+export const formatMemberDeliverySummary = (status: MemberStatus, now: Date, isDisabled: boolean): string[] => [
+  formatMemberStateHeading(status.member, isDisabled),
+  ...formatIndentedLabelTable([
+    ...buildErrorAndRetryRows(status.member),
+    buildDeliveredRow(status, now),
+    ...buildLagRows(status, now),
+  ]),
 ];
 
 function formatMemberStatus(status: MemberStatus, now: Date, isDisabled: boolean): string[] {
@@ -103,12 +109,15 @@ function formatMemberStatus(status: MemberStatus, now: Date, isDisabled: boolean
     ...buildReadBackRows(status, now),
     ...buildLagRows(status, now),
   ];
-  return [...formatMember(member, now, isDisabled), ...formatRows(rows)];
+  return [...formatMemberDestinationAndChecks(member, now, isDisabled), ...formatIndentedLabelTable(rows)];
 }
 
 function buildDeliveredRow({ totals, lastReceiptAt }: MemberStatus, now: Date): string[] {
   const delivered = `${formatCount(totals.files, 'file')}, ${formatCount(totals.objects, 'object')}, ${formatBytes(totals.bytes)}`;
-  return ['delivered', lastReceiptAt === null ? 'nothing yet' : `${delivered}, last ${formatAge(lastReceiptAt, now)}`];
+  return [
+    'delivered',
+    lastReceiptAt === null ? 'nothing yet' : `${delivered}, last ${formatTimeAgo(lastReceiptAt, now)}`,
+  ];
 }
 
 function buildLagRows({ chains, progress, estimateSeconds }: MemberStatus, now: Date): string[][] {
@@ -118,7 +127,7 @@ function buildLagRows({ chains, progress, estimateSeconds }: MemberStatus, now: 
   return [
     ...behind.map(({ node, blocks, behindSince }) => [
       `lag ${node}`,
-      `${formatCount(blocks, 'block')}${behindSince === null ? '' : `, since ${formatAge(behindSince, now)}`}`,
+      `${formatCount(blocks, 'block')}${behindSince === null ? '' : `, since ${formatTimeAgo(behindSince, now)}`}`,
     ]),
     ...(progress === null ? [] : [['progress', `${Math.floor(progress * 100)} %${left}`]]),
   ];
@@ -130,7 +139,7 @@ function buildReadBackRows({ readBack }: MemberStatus, now: Date): string[][] {
   const date = new Date(day * 86_400_000).toISOString().slice(0, 10);
   const found = fault === null ? '' : `, ${fault.name}: ${fault.key}`;
   const left = unread === 0 ? '' : `, ${unread} too large to be read`;
-  return [['read back', `${whole ? '' : 'part of '}the objects of ${date}, ${formatAge(at, now)}${found}${left}`]];
+  return [['read back', `${whole ? '' : 'part of '}the objects of ${date}, ${formatTimeAgo(at, now)}${found}${left}`]];
 }
 
 export const formatUnreadableMember = ({ id, fault }: UnreadableMember): string[] => [

@@ -2,12 +2,12 @@ import { formatCount } from '../../../core/format-count.ts';
 import type { ChainRestorePlan, Survivor } from '../../../core/restore/chain-plan.ts';
 import type { ChainPreviewed, ChainRestored } from '../../../features/restore/apply/targets/results.ts';
 import { formatTable } from '../../../features/shared/format.ts';
-import { formatCommands, formatList } from './steps.ts';
+import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
-export const renderChainPreview = ({ plan, datadir, survivors }: ChainPreviewed): string[] => [
+export const formatChainRestoreDryRun = ({ plan, datadir, survivors }: ChainPreviewed): string[] => [
   `The history of ${plan.node} is valid up to ${plan.set}, and its client is installed. Nothing was changed.`,
   `A restore would import ${formatCount(plan.files.length, 'file')}, blocks 0 to ${plan.head.number}, into ${datadir}. Their bytes were not read yet.`,
-  ...renderSurvivors(survivors),
+  ...formatComparedNodesAndCopies(survivors),
 ];
 
 const PRIVATE_STATE_ROWS: Readonly<Record<ChainRestored['privateState'], readonly string[][]>> = {
@@ -27,22 +27,22 @@ export function renderRestoredChain(result: ChainRestored): string[] {
       ...PRIVATE_STATE_ROWS[privateState],
       ...result.conflicts.map(({ hazard, why }) => ['  accepted', `${hazard}: ${why}`]),
     ]),
-    ...renderSurvivors(result.survivors),
-    ...formatList('Still missing; get it from another place:', plan.notInFiles),
-    ...formatList('And then:', result.after),
-    ...renderStart(result.start),
+    ...formatComparedNodesAndCopies(result.survivors),
+    ...formatBulletSectionIfAny('Still missing; get it from another place:', plan.notInFiles),
+    ...formatBulletSectionIfAny('And then:', result.after),
+    ...formatNodeStartCommands(result.start),
   ];
 }
 
-export function renderSurvivors(survivors: readonly Survivor[]): string[] {
+export function formatComparedNodesAndCopies(survivors: readonly Survivor[]): string[] {
   const lines = survivors.map(({ text }) => text);
-  return formatList(
+  return formatBulletSectionIfAny(
     'Other nodes and copies:',
     lines.length > 0 ? lines : ['none was compared: any of them may have newer blocks'],
   );
 }
 
-export const renderStart = (start: ChainRestorePlan['start']): string[] => [
-  ...formatCommands('If the network still makes blocks:', start?.join ?? []),
-  ...formatCommands('If the network stands still or is lost:', start?.network ?? []),
+export const formatNodeStartCommands = (start: ChainRestorePlan['start']): string[] => [
+  ...formatCommandSectionIfAny('If the network still makes blocks:', start?.join ?? []),
+  ...formatCommandSectionIfAny('If the network stands still or is lost:', start?.network ?? []),
 ];

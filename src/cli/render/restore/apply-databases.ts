@@ -6,26 +6,32 @@ import type { TargetState } from '../../../core/restore/state.ts';
 import type { RestoredDatabase } from '../../../features/restore/apply/apply-plan.ts';
 import type { ApplyResult, DatabasesPreviewed } from '../../../features/restore/apply/targets/results.ts';
 import type { UndoneDatabase } from '../../../features/restore/apply/undo.ts';
-import { formatCommands, formatList } from './steps.ts';
+import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
-export const renderPreviewTitle = ({ set }: RestorePlan): string => `${set} is valid. Nothing has been changed.`;
+export const formatSetValidNothingChangedLine = ({ set }: RestorePlan): string =>
+  `${set} is valid. Nothing has been changed.`;
 
-export function renderDatabasesPreview({ plan, databases }: Pick<DatabasesPreviewed, 'plan' | 'databases'>): string[] {
+export function formatDatabaseRestoreDryRun({
+  plan,
+  databases,
+}: Pick<DatabasesPreviewed, 'plan' | 'databases'>): string[] {
   const isUnused = databases.every(({ visitors }) => visitors.length === 0);
   return [
-    renderPreviewTitle(plan),
+    formatSetValidNothingChangedLine(plan),
     ...databases.flatMap(({ component, state, visitors, leftOut, bytes, doubts }) => [
-      `  ${component}: ${describeState(state)}`,
+      `  ${component}: ${describeNextRestoreAction(state)}`,
       ...visitors.map((client) => `    in use by ${client}`),
       ...(bytes === 0 ? [] : [`    needs up to ${formatBytes(bytes)} of the server's disk`]),
-      ...renderWithSql('could fail', doubts),
-      ...(leftOut === null ? ['    with --identity this also shows what would be left out'] : renderLeftOut(leftOut)),
+      ...formatProblemsWithFixSql('could fail', doubts),
+      ...(leftOut === null
+        ? ['    with --identity this also shows what would be left out']
+        : formatOmittedObjectsWithSql(leftOut)),
     ]),
     isUnused ? 'The databases have no connections.' : 'Stop these connections before you apply the plan.',
   ];
 }
 
-function describeState(state: TargetState): string {
+function describeNextRestoreAction(state: TargetState): string {
   switch (state.next) {
     case 'restore':
       return state.beside === 'free' ? 'will be restored' : 'will be restored again, in place of an unfinished restore';
@@ -71,28 +77,31 @@ export function renderRestoredDatabases({
       ...lost
         .filter((setting) => !leftOut.some(({ what }) => what.endsWith(` setting ${setting}`)))
         .map((setting) => `    not copied: its setting ${setting}; only a superuser can make it`),
-      ...renderLeftOut(leftOut),
+      ...formatOmittedObjectsWithSql(leftOut),
     ]),
     ...(partOf === undefined
       ? [
-          ...formatCommands(isIncomplete ? 'When that is done, start it:' : 'Now start it:', deployment.start),
-          ...formatList('And afterwards:', after),
-          ...formatCommands(
+          ...formatCommandSectionIfAny(
+            isIncomplete ? 'When that is done, start it:' : 'Now start it:',
+            deployment.start,
+          ),
+          ...formatBulletSectionIfAny('And afterwards:', after),
+          ...formatCommandSectionIfAny(
             'If it does not run well, stop it again. Then:',
-            toCommands(undoCommand, 'go back to the old databases'),
+            toCommandListIfDefined(undoCommand, 'go back to the old databases'),
           ),
         ]
       : [
           '',
           `Do not start it yet. First run every restore of ${partOf}, and then its \`restore check\`.`,
-          ...formatCommands(
+          ...formatCommandSectionIfAny(
             'To go back, stop all nodes, and undo every restore of that plan:',
-            toCommands(undoCommand, 'undo this one'),
+            toCommandListIfDefined(undoCommand, 'undo this one'),
           ),
         ]),
-    ...formatCommands(
+    ...formatCommandSectionIfAny(
       'When it runs well:',
-      toCommands(removeCommand, 'remove the old databases; after that you cannot go back'),
+      toCommandListIfDefined(removeCommand, 'remove the old databases; after that you cannot go back'),
     ),
   ];
 }
@@ -101,10 +110,11 @@ export function renderRestoredDatabases({
 const MAX_SQL_LINES = 8;
 
 /** What differs from the captured database, with the SQL that corrects it. */
-const renderLeftOut = (leftOut: readonly LeftOut[]): string[] => renderWithSql('left out', leftOut);
+const formatOmittedObjectsWithSql = (leftOut: readonly LeftOut[]): string[] =>
+  formatProblemsWithFixSql('left out', leftOut);
 
-const renderWithSql = (title: string, all: readonly LeftOut[]): string[] =>
-  all.flatMap(({ what, why, make }) => {
+const formatProblemsWithFixSql = (title: string, problems: readonly LeftOut[]): string[] =>
+  problems.flatMap(({ what, why, make }) => {
     const lines = make.split('\n');
     const more =
       lines.length > MAX_SQL_LINES
@@ -116,7 +126,8 @@ const renderWithSql = (title: string, all: readonly LeftOut[]): string[] =>
     ];
   });
 
-const toCommands = (run: string | undefined, why: string): Command[] => (run === undefined ? [] : [{ run, why }]);
+const toCommandListIfDefined = (run: string | undefined, why: string): Command[] =>
+  run === undefined ? [] : [{ run, why }];
 
 const OUTCOMES = {
   back: 'the old database is back',
@@ -140,6 +151,6 @@ export function renderUndoneDatabases(
       const kept = keptAs === null ? '' : `; the restored one is kept as ${keptAs}`;
       return `  ${component}: ${OUTCOMES[outcome]}${kept}`;
     }),
-    ...formatList(`Do not start it yet: the network would fork. First undo ${others} too.`, forks),
+    ...formatBulletSectionIfAny(`Do not start it yet: the network would fork. First undo ${others} too.`, forks),
   ];
 }

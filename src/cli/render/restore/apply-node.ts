@@ -1,8 +1,8 @@
 import { type FenceEvidence, formatStatement } from '../../../core/restore/takeover.ts';
 import type { NodePreviewed, NodeRestored } from '../../../features/restore/apply/targets/results.ts';
 import { formatTable } from '../../../features/shared/format.ts';
-import { renderPreviewTitle } from './apply-databases.ts';
-import { formatCommands, formatList } from './steps.ts';
+import { formatSetValidNothingChangedLine } from './apply-databases.ts';
+import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
 const FENCE_TITLES: Readonly<Record<FenceEvidence['state'], string>> = {
   fenced: 'The old node cannot act with its keys any more:',
@@ -10,12 +10,12 @@ const FENCE_TITLES: Readonly<Record<FenceEvidence['state'], string>> = {
   unproved: 'Nothing proves that the old node is stopped, so `restore apply` needs --fenced:',
 };
 
-export const renderNodePreview = ({ plan, fence }: NodePreviewed): string[] => [
-  renderPreviewTitle(plan),
+export const formatNodeRestoreDryRun = ({ plan, fence }: NodePreviewed): string[] => [
+  formatSetValidNothingChangedLine(plan),
   ...plan.components.flatMap(({ component, target }) =>
     target.kind === 'node' ? [`  ${component}: to be put into the node that runs at ${target.at}`] : [],
   ),
-  ...formatList(FENCE_TITLES[fence.state], [...fence.seen, ...fence.missing]),
+  ...formatBulletSectionIfAny(FENCE_TITLES[fence.state], [...fence.seen, ...fence.missing]),
 ];
 
 export const renderRestoredNode = ({ status, plan, components, fence, statement }: NodeRestored): string[] => [
@@ -24,10 +24,10 @@ export const renderRestoredNode = ({ status, plan, components, fence, statement 
     `  ${component}, into the node at ${at}:`,
     ...formatTable(Object.entries(result).map(([name, text]) => [`    ${name}`, text])),
   ]),
-  ...formatList('Only the new node may send:', [
+  ...formatBulletSectionIfAny('Only the new node may send:', [
     ...fence.seen,
     ...(statement === undefined ? [] : [`the old one is stopped, says ${formatStatement(statement)}`]),
   ]),
-  ...formatList('And afterwards:', plan.after),
-  ...formatCommands('Then:', plan.deployment.start),
+  ...formatBulletSectionIfAny('And afterwards:', plan.after),
+  ...formatCommandSectionIfAny('Then:', plan.deployment.start),
 ];

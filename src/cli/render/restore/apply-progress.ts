@@ -13,7 +13,7 @@ const STEP_TEXTS: Readonly<Record<Exclude<RestoreStep['kind'], 'restoring'>, str
 export async function openRestoreProgress(cli: CliContext, components: readonly string[]): Promise<RestoreProgress> {
   const view = await cli.progress(components);
   const startedAt = new Map<string, number>();
-  const begin = (component: string) => {
+  const beginComponentOnce = (component: string) => {
     if (startedAt.has(component)) return;
     startedAt.set(component, performance.now());
     view.begin(component);
@@ -21,7 +21,7 @@ export async function openRestoreProgress(cli: CliContext, components: readonly 
   return {
     onStep: (step) => {
       const { component } = step;
-      begin(component);
+      beginComponentOnce(component);
       if (step.kind === 'in-place') return view.end(component, STEP_TEXTS[step.kind]);
       const seconds = (performance.now() - (startedAt.get(component) ?? 0)) / 1000;
       const { bytes = 0, of = 0 } = 'bytes' in step ? step : {};

@@ -1,9 +1,9 @@
 import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
 import type { CopyStep } from '../../../core/restore/rds.ts';
 import type { RdsPreviewed, RdsRestored, RdsUndone } from '../../../features/restore/apply/targets/results.ts';
-import { describeUnknownClients } from '../../../features/restore/plan/old-clients.ts';
-import { renderDatabasesPreview, renderRestoredDatabases, renderUndoneDatabases } from './apply-databases.ts';
-import { formatCommands, formatList } from './steps.ts';
+import { describeFailedClientQueries } from '../../../features/restore/plan/old-clients.ts';
+import { formatDatabaseRestoreDryRun, renderRestoredDatabases, renderUndoneDatabases } from './apply-databases.ts';
+import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
 const STEP_TEXTS: Readonly<Record<CopyStep['next'], string>> = {
   restore: 'will be created',
@@ -14,14 +14,14 @@ const STEP_TEXTS: Readonly<Record<CopyStep['next'], string>> = {
   failed: 'has failed',
 };
 
-export const renderRdsPreview = ({ plan, copies, old, databases }: RdsPreviewed): string[] => [
+export const formatRdsRestoreDryRun = ({ plan, copies, old, databases }: RdsPreviewed): string[] => [
   findEarliestRestorePoint(plan) === undefined
     ? `${plan.set} is valid, and its snapshots have not changed since the seal. Nothing was changed.`
     : 'The transaction logs reach the planned times. Nothing was changed.',
   ...copies.map(({ component, identifier, step }) => `  ${component}: ${identifier} ${STEP_TEXTS[step.next]}`),
   ...old.flatMap(({ instance, clients }) => clients.map(({ text }) => `  the old ${instance} is in use by ${text}`)),
-  ...describeUnknownClients(old).map((line) => `  ${line}`),
-  ...(databases.length === 0 ? [] : renderDatabasesPreview({ plan, databases })),
+  ...describeFailedClientQueries(old).map((line) => `  ${line}`),
+  ...(databases.length === 0 ? [] : formatDatabaseRestoreDryRun({ plan, databases })),
 ];
 
 const DEPLOY = 'After you have changed the config, deploy it: npx cdk deploy --all';
@@ -48,7 +48,7 @@ export function renderRestoredRds(result: RdsRestored): string[] {
   return [
     `${node} is restored ${to === undefined ? `from ${set}` : `to ${to}`}, beside the old instances, which have not changed.`,
     ...checkLines,
-    ...formatList(
+    ...formatBulletSectionIfAny(
       'Switch the node to these endpoints, and name their databases in the config:',
       copies.map(({ component, identifier, old, endpoint: { host, port } }) => {
         return `${component}: ${host}:${port} (${identifier}, in place of ${old})`;
@@ -56,10 +56,13 @@ export function renderRestoredRds(result: RdsRestored): string[] {
     ),
     isRecorded ? 'Backups of the old ones are refused.' : 'Nothing refuses backups of the old ones: keep them stopped.',
     ...DEPLOY_LINES[result.deploy],
-    ...formatList('Settings that did not come back:', result.dropped),
-    ...formatList('It loses:', loses),
+    ...formatBulletSectionIfAny('Settings that did not come back:', result.dropped),
+    ...formatBulletSectionIfAny('It loses:', loses),
     ...(partOf === undefined
-      ? [...formatCommands('Then start it:', deployment.start), ...formatList('And afterwards:', after)]
+      ? [
+          ...formatCommandSectionIfAny('Then start it:', deployment.start),
+          ...formatBulletSectionIfAny('And afterwards:', after),
+        ]
       : ['', `Do not start it yet. First restore the other nodes of ${partOf}, and run its \`restore check\`.`]),
     ...(isRecorded ? ['', 'To go back to the old instances, stop the node and run:', `  ${undoCommand}`] : []),
     ...(databases.length === 0 ? [] : renderRestoredDatabases({ status, plan, databases, removeCommand })),
@@ -68,7 +71,7 @@ export function renderRestoredRds(result: RdsRestored): string[] {
 
 export const renderUndoneRds = ({ plan, copies, databases, isDeployed }: RdsUndone): string[] => [
   `The restore of ${plan.node} is undone. Nothing in RDS has changed.`,
-  ...formatList(
+  ...formatBulletSectionIfAny(
     'Switch the node back to these, and name them in the config:',
     copies.map(({ component, identifier, old }) => `${component}: ${old}, in place of ${identifier}`),
   ),

@@ -1,41 +1,44 @@
 import type { ApplyResult } from '../../../features/restore/apply/targets/results.ts';
-import { describeVolumeDatabase } from '../../../features/restore/apply/volumes.ts';
-import { renderChainPreview, renderRestoredChain } from './apply-chain.ts';
+import { describeVolumePositionMatch } from '../../../features/restore/apply/volumes.ts';
+import { formatChainRestoreDryRun, renderRestoredChain } from './apply-chain.ts';
 import {
-  renderDatabasesPreview,
-  renderPreviewTitle,
+  formatDatabaseRestoreDryRun,
+  formatSetValidNothingChangedLine,
   renderRestoredDatabases,
   renderUndoneDatabases,
 } from './apply-databases.ts';
-import { renderNodePreview, renderRestoredNode } from './apply-node.ts';
-import { renderRdsPreview, renderRestoredRds, renderUndoneRds } from './apply-rds.ts';
+import { formatNodeRestoreDryRun, renderRestoredNode } from './apply-node.ts';
+import { formatRdsRestoreDryRun, renderRestoredRds, renderUndoneRds } from './apply-rds.ts';
 
 export function renderApplyResult(result: ApplyResult): string[] {
   switch (result.kind) {
     case 'databases-previewed':
-      return renderDatabasesPreview(result);
+      return formatDatabaseRestoreDryRun(result);
     case 'databases-restored':
       return renderRestoredDatabases(result);
     case 'databases-undone':
       return renderUndoneDatabases(result.plan, result.databases, result.forks);
     case 'rds-previewed':
-      return renderRdsPreview(result);
+      return formatRdsRestoreDryRun(result);
     case 'rds-restored':
       return renderRestoredRds(result);
     case 'rds-undone':
       return renderUndoneRds(result);
     case 'volumes-previewed':
-      return [renderPreviewTitle(result.plan), ...result.volumes.map((each) => `  ${describeVolumeDatabase(each)}`)];
+      return [
+        formatSetValidNothingChangedLine(result.plan),
+        ...result.volumes.map((each) => `  ${describeVolumePositionMatch(each)}`),
+      ];
     case 'volumes-restored': {
       const databases = result.databases.map((each) => ({ ...each, lost: [], leftOut: [] }));
       return renderRestoredDatabases({ ...result, databases });
     }
     case 'node-previewed':
-      return renderNodePreview(result);
+      return formatNodeRestoreDryRun(result);
     case 'node-restored':
       return renderRestoredNode(result);
     case 'chain-previewed':
-      return renderChainPreview(result);
+      return formatChainRestoreDryRun(result);
     case 'chain-restored':
       return renderRestoredChain(result);
   }

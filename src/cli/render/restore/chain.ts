@@ -1,8 +1,8 @@
 import { formatBytes } from '../../../core/format-bytes.ts';
 import type { ChainPlanResult } from '../../../features/restore/chain-plan.ts';
-import { formatAge, formatTable } from '../../../features/shared/format.ts';
-import { renderStart, renderSurvivors } from './apply-chain.ts';
-import { formatCommands, formatList } from './steps.ts';
+import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
+import { formatComparedNodesAndCopies, formatNodeStartCommands } from './apply-chain.ts';
+import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
 /** The maximum number of commands shown. The plan file has all of them. */
 const MAX_STEPS = 12;
@@ -12,7 +12,7 @@ export function formatChainPlan({ plan, file, genesis, now, apply }: ChainPlanRe
   const bytes = files.reduce((sum, each) => sum + each.file.size, 0);
   const more = steps.length - MAX_STEPS;
   return [
-    `Restore of the chain ${plan.node} from ${set}, sealed ${sealedAt} (${formatAge(sealedAt, now)}), by ${plan.client}`,
+    `Restore of the chain ${plan.node} from ${set}, sealed ${sealedAt} (${formatTimeAgo(sealedAt, now)}), by ${plan.client}`,
     ...formatTable([
       ['  vault', plan.vault],
       ['  manifest', plan.manifest],
@@ -22,20 +22,20 @@ export function formatChainPlan({ plan, file, genesis, now, apply }: ChainPlanRe
       ...(genesis === undefined ? [] : [['  genesis', `${genesis}, changed for the import: same genesis hash`]]),
       ...accepted.map(({ hazard, why }) => ['  accepted', `${hazard}: ${why}`]),
     ]),
-    ...renderSurvivors(plan.survivors ?? []),
-    ...formatList(
+    ...formatComparedNodesAndCopies(plan.survivors ?? []),
+    ...formatBulletSectionIfAny(
       'Do not restore yet; `restore apply` refuses this plan, unless --accept names the hazard:',
       (plan.conflicts ?? []).map(({ hazard, why, remedy }) => `${hazard}: ${why}. ${remedy}`),
     ),
-    ...formatList('Not in the files; get it from another place:', plan.notInFiles),
-    ...formatList('Beware:', plan.hazards),
+    ...formatBulletSectionIfAny('Not in the files; get it from another place:', plan.notInFiles),
+    ...formatBulletSectionIfAny('Beware:', plan.hazards),
     '',
     'If the client is installed:',
     `  ${apply}`,
-    ...formatCommands('By hand:', steps.slice(0, MAX_STEPS)),
+    ...formatCommandSectionIfAny('By hand:', steps.slice(0, MAX_STEPS)),
     ...(more > 0 ? [`  … and ${more} more: \`steps\` in ${file} has them all`] : []),
-    ...formatList('And afterwards:', plan.after),
-    ...renderStart(plan.start),
+    ...formatBulletSectionIfAny('And afterwards:', plan.after),
+    ...formatNodeStartCommands(plan.start),
     '',
     `Written to ${file}. Nothing has been changed.`,
   ];

@@ -1,9 +1,12 @@
 import type { WaitProgress } from '../../../core/restore/waits.ts';
 import { formatIsoMicroseconds } from '../../../core/sets/positions.ts';
 import type { RestoreCheckResult } from '../../../features/restore/check.ts';
-import { describeMembers, OUTSIDE_MEMBERS_TITLE } from '../../../features/restore/plan/runbooks/wording.ts';
+import {
+  describeStepsForOutsideMembers,
+  OUTSIDE_MEMBERS_TITLE,
+} from '../../../features/restore/plan/runbooks/wording.ts';
 import { AFTER_FAILOVER } from './failover.ts';
-import { formatList } from './steps.ts';
+import { formatBulletSectionIfAny } from './steps.ts';
 
 export function formatRestoreCheck({ status, comparison, failover }: RestoreCheckResult): string[] {
   const { forks, open, compared, outside, waits } = comparison;
@@ -16,14 +19,14 @@ export function formatRestoreCheck({ status, comparison, failover }: RestoreChec
     verdicts[status],
     ...forks.map((each) => `  - ${each}`),
     ...open.map((each) => `  - ${each}`),
-    ...formatList(`${OUTSIDE_MEMBERS_TITLE}:`, describeMembers({ outside })),
+    ...formatBulletSectionIfAny(`${OUTSIDE_MEMBERS_TITLE}:`, describeStepsForOutsideMembers({ outside })),
     ...(waits.length === 0 ? [] : ['', 'To wait for:']),
     ...waits.flatMap(({ node, component, text, progress }) => [
       `  - ${node}/${component}: ${text}`,
       ...progress.map((each) => `    ${formatWaitProgress(each)}`),
     ]),
-    ...formatList('Do not start these before they are restored from a set:', failover?.ahead ?? []),
-    ...formatList(AFTER_FAILOVER, failover?.after ?? []),
+    ...formatBulletSectionIfAny('Do not start these before they are restored from a set:', failover?.ahead ?? []),
+    ...formatBulletSectionIfAny(AFTER_FAILOVER, failover?.after ?? []),
   ];
 }
 

@@ -1,54 +1,64 @@
-import { describeOldServer } from '../../../core/replication/failover.ts';
+import { describeNoWritesEvidence } from '../../../core/replication/failover.ts';
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import { formatIsoMicroseconds, type Reading } from '../../../core/sets/positions.ts';
 import type { FailoverResult } from '../../../features/restore/failover.ts';
 import {
-  describeMembers,
+  describeStepsForOutsideMembers,
   describeWait,
   OUTSIDE_MEMBERS_TITLE,
 } from '../../../features/restore/plan/runbooks/wording.ts';
 import { formatTable } from '../../../features/shared/format.ts';
-import { formatCommands, formatList } from './steps.ts';
+import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
-export function formatFailover({ plan, assessment, file, check, repair }: FailoverResult): string[] {
-  const { forks, open, compared } = assessment;
+export function formatFailoverPlan({ plan, assessment, file, check, repair }: FailoverResult): string[] {
+  const { forks, open, compared: comparedCount } = assessment;
   const lines = [
     `Failover of ${plan.network} to the standbys`,
     ...formatTable(
-      plan.moves.map(({ id, to, gone, reading }) => [`  ${id}`, to, formatPosition(reading), describeOldServer(gone)]),
+      plan.moves.map(({ id, to, gone, reading }) => [
+        `  ${id}`,
+        to,
+        formatPosition(reading),
+        describeNoWritesEvidence(gone),
+      ]),
     ),
-    ...formatList(
+    ...formatBulletSectionIfAny(
       'The network would fork:',
       forks.map(({ text }) => text),
     ),
-    ...formatList(
+    ...formatBulletSectionIfAny(
       'Not ready:',
       open.map(({ id, text, remedy }) => `${id}: ${text}. ${remedy}`),
     ),
   ];
   if (file !== null)
-    return [...lines, ...formatSteps(plan, compared, check), '', `Written to ${file}. Nothing has been changed.`];
+    return [
+      ...lines,
+      ...formatPromotionSteps(plan, comparedCount, check),
+      '',
+      `Written to ${file}. Nothing has been changed.`,
+    ];
   if (open.length > 0 || repair === undefined) return [...lines, '', 'Promote nothing yet. Nothing has been changed.'];
   return [
     ...lines,
     '',
     'Promote nothing yet. If the old servers can come back with their data, nothing is lost: wait for them.',
     'If another standby has more of what is missing, name it in the config, and run this again.',
-    ...formatCommands(
+    ...formatCommandSectionIfAny(
       'If neither is possible, promote only these, and write their addresses into the config:',
       plan.promote,
     ),
-    ...formatCheckStep(check),
-    ...formatList(`${OUTSIDE_MEMBERS_TITLE}:`, describeMembers(plan)),
+    ...formatRestoreCheckInstruction(check),
+    ...formatBulletSectionIfAny(`${OUTSIDE_MEMBERS_TITLE}:`, describeStepsForOutsideMembers(plan)),
     '',
     'Then restore what is ahead from a set that fits:',
     `  ${repair}`,
-    ...formatDuties(plan, check),
+    ...formatWaitsAndLostCommitNotes(plan, check),
   ];
 }
 
 /** `restore check` also records the undone events. Without that record a later plan could choose a set with them. */
-const formatCheckStep = (check: string | undefined): string[] =>
+const formatRestoreCheckInstruction = (check: string | undefined): string[] =>
   check === undefined
     ? []
     : ['', 'Then compare all positions again, and record in the vault which events are undone:', `  ${check}`];
@@ -56,30 +66,33 @@ const formatCheckStep = (check: string | undefined): string[] =>
 export const AFTER_FAILOVER = 'An asynchronous standby may lack the last commits:';
 
 /** The last steps: the waits, and what the lost commits mean for applications and users. */
-const formatDuties = ({ waits = [], after = [] }: FailoverPlan, check: string | undefined): string[] => [
-  ...formatList(
+const formatWaitsAndLostCommitNotes = (
+  { waits = [], after = [] }: FailoverPlan,
+  check: string | undefined,
+): string[] => [
+  ...formatBulletSectionIfAny(
     'Keep applications from submitting, or a command can be accepted twice, because its deduplication may be lost:',
     waits.map(describeWait),
   ),
   ...(waits.length === 0 || check === undefined
     ? []
     : ['This command exits when both waits are over:', `  ${check} --wait`]),
-  ...formatList(AFTER_FAILOVER, after),
+  ...formatBulletSectionIfAny(AFTER_FAILOVER, after),
 ];
 
-const formatSteps = (plan: FailoverPlan, compared: number, check: string | undefined): string[] => [
+const formatPromotionSteps = (plan: FailoverPlan, comparedCount: number, check: string | undefined): string[] => [
   '',
-  `No component would be ahead of what it reads from (${compared} compared).`,
-  ...formatList(
+  `No component would be ahead of what it reads from (${comparedCount} compared).`,
+  ...formatBulletSectionIfAny(
     'First, make sure that these are off, and stay off:',
     plan.moves.map(({ id, from }) => `${id}: ${from}`),
   ),
-  ...formatCommands('Then promote, in this order:', plan.promote),
-  ...formatCheckStep(check),
-  ...formatList(`${OUTSIDE_MEMBERS_TITLE}:`, describeMembers(plan)),
-  ...formatCommands('Then start, in this order:', plan.start),
-  ...formatDuties(plan, check),
-  ...formatList('And afterwards:', [
+  ...formatCommandSectionIfAny('Then promote, in this order:', plan.promote),
+  ...formatRestoreCheckInstruction(check),
+  ...formatBulletSectionIfAny(`${OUTSIDE_MEMBERS_TITLE}:`, describeStepsForOutsideMembers(plan)),
+  ...formatCommandSectionIfAny('Then start, in this order:', plan.start),
+  ...formatWaitsAndLostCommitNotes(plan, check),
+  ...formatBulletSectionIfAny('And afterwards:', [
     'Write the new addresses into the config, and run `ledgerhold backup` for each node that has moved.',
     'Give each new primary a standby. An old server may come back only as one, after pg_rewind or pg_basebackup.',
   ]),

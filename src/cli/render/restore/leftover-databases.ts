@@ -11,5 +11,5 @@ export const renderLeftoverRows = (
     return ['left over', `${database}${size}, may go ${when}${removable ? `: ${remove}` : ''}`];
   });
 
-export const renderRemoved = ({ databases }: RemoveResult): string[] =>
+export const formatRemovedDatabases = ({ databases }: RemoveResult): string[] =>
   databases.map(({ database, bytes }) => `${database} is removed${bytes === null ? '' : `: ${formatBytes(bytes)}`}.`);

@@ -1,21 +1,21 @@
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { NetworkPlanResult } from '../../../features/restore/plan/network/plan-folder.ts';
-import { listServerSteps } from '../../../features/restore/plan/runbooks/servers.ts';
+import { listServerRestoreSections } from '../../../features/restore/plan/runbooks/servers.ts';
 import {
   APPROVAL_TITLE,
   describeCaution,
+  describeCautionsAndWaits,
   describeChoice,
-  describeFollowUps,
-  describeMembers,
-  describeOtherNodes,
+  describeStepsForOutsideMembers,
   describeWait,
   formatPartId,
+  listOtherNodeCautionTexts,
   OTHER_NODES_TITLE,
   OUTSIDE_MEMBERS_TITLE,
   SERVER_TROUBLESHOOTING,
 } from '../../../features/restore/plan/runbooks/wording.ts';
-import { formatAge, formatTable } from '../../../features/shared/format.ts';
-import { formatCommands, formatList, formatPreflight } from './steps.ts';
+import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
+import { formatBulletSectionIfAny, formatCommandSectionIfAny, formatForeseenFixCommands } from './steps.ts';
 
 type PlannedPart = NetworkPlan['parts'][number];
 
@@ -28,56 +28,58 @@ export function formatNetworkPlan(plan: NetworkPlan, folder: string | null, now:
   return [
     `The network ${network} has lost ${lost.join(', ')}`,
     ...formatTable(parts.map((part) => [`  ${formatPartId(part)}`, describeChoice(part)])),
-    ...formatRejected(parts),
-    ...formatList(
+    ...formatRejectedChoices(parts),
+    ...formatBulletSectionIfAny(
       'No set fits for these. What remains:',
       repairs.map(({ how, ...part }) => `${formatPartId(part)}: ${how}`),
     ),
     ...(folder === null
       ? ['', 'Nothing was written. To restore the others all the same, add --with-repairs.']
       : [
-          ...formatList(OTHER_NODES_TITLE, describeOtherNodes(plan)),
-          ...formatCommands('First, stop the nodes that go back:', stop),
-          ...formatPreflight(foreseen, 'before'),
+          ...formatBulletSectionIfAny(OTHER_NODES_TITLE, listOtherNodeCautionTexts(plan)),
+          ...formatCommandSectionIfAny('First, stop the nodes that go back:', stop),
+          ...formatForeseenFixCommands(foreseen, 'before'),
           ...(approvals.length === 0 ? [] : ['', `${APPROVAL_TITLE}:`, ...approvals.map((run) => `  ${run}`)]),
-          ...formatCommands('Then restore each server into a new folder:', servers?.restore ?? []),
+          ...formatCommandSectionIfAny('Then restore each server into a new folder:', servers?.restore ?? []),
           ...(restores.length === 0
             ? []
             : ['', `Then restore${servers === undefined ? '' : ' the others'}, one after the other:`]),
           ...restores.flatMap(({ node, set, sealedAt, to, components, apply }) => [
-            `  # ${to === undefined ? `${set}, ${formatAge(sealedAt, now)}` : `${node} at ${to}, by its log`}: ${components.join(' ')}`,
+            `  # ${to === undefined ? `${set}, ${formatTimeAgo(sealedAt, now)}` : `${node} at ${to}, by its log`}: ${components.join(' ')}`,
             `  ${apply}`,
           ]),
-          ...formatPreflight(foreseen, 'after'),
+          ...formatForeseenFixCommands(foreseen, 'after'),
           '',
           'Before you start anything, compare all positions:',
           `  ${check}`,
-          ...formatList(`${OUTSIDE_MEMBERS_TITLE}:`, describeMembers(plan)),
-          ...formatCommands('Then let the servers archive again:', servers?.archive ?? []),
-          ...formatCommands('Then start them, in this order:', start),
-          ...formatCommands('When they run, make new base backups:', servers?.backup ?? []),
-          ...formatList('And afterwards:', describeFollowUps(plan)),
+          ...formatBulletSectionIfAny(`${OUTSIDE_MEMBERS_TITLE}:`, describeStepsForOutsideMembers(plan)),
+          ...formatCommandSectionIfAny('Then let the servers archive again:', servers?.archive ?? []),
+          ...formatCommandSectionIfAny('Then start them, in this order:', start),
+          ...formatCommandSectionIfAny('When they run, make new base backups:', servers?.backup ?? []),
+          ...formatBulletSectionIfAny('And afterwards:', describeCautionsAndWaits(plan)),
           ...(waits.length === 0 ? [] : ['`restore check` shows how far these waits are.']),
-          ...formatList('If something goes wrong:', servers === undefined ? [] : SERVER_TROUBLESHOOTING),
+          ...formatBulletSectionIfAny('If something goes wrong:', servers === undefined ? [] : SERVER_TROUBLESHOOTING),
           '',
           `Written to ${folder}, with a runbook.md that has all of it. Nothing has been changed.`,
         ]),
   ];
 }
 
-export const formatServersPlan = ({ plan, folder }: NetworkPlanResult): string[] => [
+export const formatPgBackRestRestorePlan = ({ plan, folder }: NetworkPlanResult): string[] => [
   `Restore of ${plan.network} by the logs that pgBackRest has archived`,
   ...formatTable(plan.parts.map((part) => [`  ${formatPartId(part)}`, describeChoice(part)])),
-  ...formatList('This is lost:', plan.loses),
-  ...formatList('Before you begin:', plan.cautions.map(describeCaution)),
-  ...listServerSteps(plan).flatMap(([title, steps], index) => formatCommands(`${index + 1}. ${title}:`, steps)),
-  ...formatList('And afterwards:', plan.waits.map(describeWait)),
-  ...formatList('If something goes wrong:', SERVER_TROUBLESHOOTING),
+  ...formatBulletSectionIfAny('This is lost:', plan.loses),
+  ...formatBulletSectionIfAny('Before you begin:', plan.cautions.map(describeCaution)),
+  ...listServerRestoreSections(plan).flatMap(([title, steps], index) =>
+    formatCommandSectionIfAny(`${index + 1}. ${title}:`, steps),
+  ),
+  ...formatBulletSectionIfAny('And afterwards:', plan.waits.map(describeWait)),
+  ...formatBulletSectionIfAny('If something goes wrong:', SERVER_TROUBLESHOOTING),
   '',
   `Written to ${folder}, with a runbook.md that has all of it. Nothing has been changed.`,
 ];
 
-function describeState(choice: PlannedPart['rejected'][number]['choice']): string {
+function describeRejectedRestorePoint(choice: PlannedPart['rejected'][number]['choice']): string {
   if (choice.kind === 'stay') return 'as it is';
   return choice.kind === 'time' ? `at ${choice.at}` : `from ${choice.set}`;
 }
@@ -85,13 +87,13 @@ function describeState(choice: PlannedPart['rejected'][number]['choice']): strin
 /** The maximum number of reasons shown for a part. The plan file has all of them. */
 const MAX_REASONS = 3;
 
-function formatRejected(parts: readonly PlannedPart[]): string[] {
+function formatRejectedChoices(parts: readonly PlannedPart[]): string[] {
   const lines = parts.flatMap((part) => {
     const reasons = part.rejected.map(({ choice, why }) => {
-      return `${formatPartId(part)} ${describeState(choice)}: ${why}`;
+      return `${formatPartId(part)} ${describeRejectedRestorePoint(choice)}: ${why}`;
     });
     const more = reasons.length - MAX_REASONS;
     return more > 0 ? [...reasons.slice(0, MAX_REASONS), `${formatPartId(part)}: ${more} more, in the plan`] : reasons;
   });
-  return formatList('Not chosen:', lines);
+  return formatBulletSectionIfAny('Not chosen:', lines);
 }

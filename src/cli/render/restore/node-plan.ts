@@ -8,12 +8,12 @@ import {
   formatForkWarning,
   OTHER_NODES_TITLE,
 } from '../../../features/restore/plan/runbooks/wording.ts';
-import { formatAge, formatMilliseconds, formatTable } from '../../../features/shared/format.ts';
+import { formatMilliseconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
-import { formatCommands, formatList, formatPreflight } from './steps.ts';
+import { formatBulletSectionIfAny, formatCommandSectionIfAny, formatForeseenFixCommands } from './steps.ts';
 
 /** Does the set hold dumps or snapshots? */
-const hasDatabases = ({ components }: RestorePlan): boolean =>
+const hasDatabaseDumpsOrSnapshots = ({ components }: RestorePlan): boolean =>
   components.some(
     ({ target: { kind }, artifact }) => (kind !== 'file' && kind !== 'node') || artifact.content.startsWith('pg_dump'),
   );
@@ -24,12 +24,12 @@ export function formatNodePlan(result: NodePlanResult): string[] {
   const { set, sealedAt, manifest, accepted, components, deployment, loses, returns = [], after } = plan;
   const applies = components.some(({ target }) => target.kind !== 'file');
   const hasVolumes = components.some(({ target }) => target.kind === 'volume');
-  const titles = TITLES[hasVolumes ? 'volumes' : hasDatabases(plan) ? 'stopped' : 'running'];
+  const titles = TITLES[hasVolumes ? 'volumes' : hasDatabaseDumpsOrSnapshots(plan) ? 'stopped' : 'running'];
   const at = findEarliestRestorePoint(plan);
   return [
     at === undefined
-      ? `Restore of ${plan.node} from ${set}, sealed ${sealedAt} (${formatAge(sealedAt, now)})`
-      : `Restore of ${plan.node} to ${at} (${formatAge(at, now)}), by transaction logs`,
+      ? `Restore of ${plan.node} from ${set}, sealed ${sealedAt} (${formatTimeAgo(sealedAt, now)})`
+      : `Restore of ${plan.node} to ${at} (${formatTimeAgo(at, now)}), by transaction logs`,
     ...formatTable([
       ['  vault', plan.vault],
       ...(at === undefined
@@ -37,7 +37,7 @@ export function formatNodePlan(result: NodePlanResult): string[] {
             ['  manifest', manifest],
             ['  bytes', describeByteCheck(full)],
           ]
-        : [['  settings', `of the databases: from ${set}, sealed ${sealedAt} (${formatAge(sealedAt, now)})`]]),
+        : [['  settings', `of the databases: from ${set}, sealed ${sealedAt} (${formatTimeAgo(sealedAt, now)})`]]),
       ['  usable until', until],
       ...(drill
         ? [['  takes', `${formatMilliseconds(drill.rtoMilliseconds)} in the drill of ${drill.set} at ${drill.endedAt}`]]
@@ -54,16 +54,16 @@ export function formatNodePlan(result: NodePlanResult): string[] {
       `  - ${component}: ${describeTarget(target, names.get(component))}`,
       ...notes.map((note) => `    ${note}`),
     ]),
-    ...formatList('Comes back by itself:', returns),
-    ...formatList('It loses:', loses),
-    ...formatList(formatForkWarning(plan), conflicts),
-    ...formatList(OTHER_NODES_TITLE, network?.aboutOthers ?? []),
-    ...formatPreflight(plan.foreseen ?? [], 'after'),
-    ...formatPreflight(plan.foreseen ?? [], 'before'),
-    ...formatCommands(titles.before, deployment.stop),
-    ...(applies ? [...formatApproval(approve), '', titles.apply, `  ${apply}`] : formatManualSteps(plan)),
-    ...formatCommands(titles.after, deployment.start),
-    ...formatList('And afterwards:', after),
+    ...formatBulletSectionIfAny('Comes back by itself:', returns),
+    ...formatBulletSectionIfAny('It loses:', loses),
+    ...formatBulletSectionIfAny(formatForkWarning(plan), conflicts),
+    ...formatBulletSectionIfAny(OTHER_NODES_TITLE, network?.aboutOthers ?? []),
+    ...formatForeseenFixCommands(plan.foreseen ?? [], 'after'),
+    ...formatForeseenFixCommands(plan.foreseen ?? [], 'before'),
+    ...formatCommandSectionIfAny(titles.before, deployment.stop),
+    ...(applies ? [...formatApprovalInstruction(approve), '', titles.apply, `  ${apply}`] : formatManualSteps(plan)),
+    ...formatCommandSectionIfAny(titles.after, deployment.start),
+    ...formatBulletSectionIfAny('And afterwards:', after),
     '',
     `Written to ${file}. Nothing has been changed.`,
     ...(applies ? [`${titles.preview}, now or later: ${preview}`] : []),
@@ -71,7 +71,7 @@ export function formatNodePlan(result: NodePlanResult): string[] {
   ];
 }
 
-const formatApproval = (approve: string | undefined): string[] =>
+const formatApprovalInstruction = (approve: string | undefined): string[] =>
   approve === undefined ? [] : ['', `${APPROVAL_TITLE}:`, `  ${approve}`];
 
 /** Databases are restored while the node is stopped; other components are restored into a running node. */
@@ -100,7 +100,7 @@ const TITLES = {
 function formatManualSteps(plan: RestorePlan): string[] {
   const { network, node, vault, protocol } = plan;
   const place = `  network: ${network}, the vault ${vault}, and ${node}`;
-  return hasDatabases(plan)
+  return hasDatabaseDumpsOrSnapshots(plan)
     ? [
         '',
         'Then get each file with the command above, and restore it as a superuser:',

@@ -1,7 +1,15 @@
 import { formatBytes } from '../../../core/format-bytes.ts';
 import type { ExtractResult } from '../../../features/restore/extract.ts';
 
-export const renderExtracted = ({ set, component, file, bytes, content, unpacked, steps }: ExtractResult): string[] => [
+export const formatExtractedComponent = ({
+  set,
+  component,
+  file,
+  bytes,
+  content,
+  unpacked,
+  steps,
+}: ExtractResult): string[] => [
   `${unpacked ? 'Unpacked' : 'Wrote'} ${component} of ${set} to ${file}: ${formatBytes(bytes)}, ${content}.`,
   ...(steps ?? ['It is no longer encrypted, and may contain private keys: keep it only where its node needs it.']),
 ];

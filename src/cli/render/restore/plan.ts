@@ -1,6 +1,6 @@
 import type { RestorePlanResult } from '../../../features/restore/plan.ts';
 import { formatChainPlan } from './chain.ts';
-import { formatNetworkPlan, formatServersPlan } from './network-plan.ts';
+import { formatNetworkPlan, formatPgBackRestRestorePlan } from './network-plan.ts';
 import { formatNodePlan } from './node-plan.ts';
 
 export function formatRestorePlan(result: RestorePlanResult): string[] {
@@ -12,13 +12,16 @@ export function formatRestorePlan(result: RestorePlanResult): string[] {
     case 'network':
       return formatNetworkPlan(result.plan, result.folder, result.now);
     case 'servers':
-      return formatServersPlan(result);
+      return formatPgBackRestRestorePlan(result);
     case 'nodes':
-      return [...result.plans.flatMap((each) => [...formatRestorePlan(each), '']), ...formatVerdict(result.conflicts)];
+      return [
+        ...result.plans.flatMap((each) => [...formatRestorePlan(each), '']),
+        ...formatConflictsOrRestoreAdvice(result.conflicts),
+      ];
   }
 }
 
-const formatVerdict = (conflicts: readonly string[]): string[] =>
+const formatConflictsOrRestoreAdvice = (conflicts: readonly string[]): string[] =>
   conflicts.length === 0
     ? ['Restore all of these before you start any. Then start them in this order.']
     : [

@@ -2,11 +2,11 @@ import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { Command } from '../../../core/restore/plan.ts';
 import { PREFLIGHT_TITLES } from '../../../features/restore/plan/runbooks/wording.ts';
 
-export const formatList = (title: string, lines: readonly string[]): string[] =>
+export const formatBulletSectionIfAny = (title: string, lines: readonly string[]): string[] =>
   lines.length === 0 ? [] : ['', title, ...lines.map((line) => `  - ${line}`)];
 
 /** Commands to paste, each below its purpose. A step without a command is one line. */
-export const formatCommands = (title: string, steps: readonly Command[]): string[] =>
+export const formatCommandSectionIfAny = (title: string, steps: readonly Command[]): string[] =>
   steps.length === 0
     ? []
     : [
@@ -14,16 +14,19 @@ export const formatCommands = (title: string, steps: readonly Command[]): string
         title,
         ...steps.flatMap(({ run, why }) =>
           run.startsWith('#')
-            ? [`  ${formatComment(`${run.slice(2)}: ${why}`)}`]
-            : [`  ${formatComment(why)}`, `  ${run}`],
+            ? [`  ${toShellSafeComment(`${run.slice(2)}: ${why}`)}`]
+            : [`  ${toShellSafeComment(why)}`, `  ${run}`],
         ),
       ];
 
 /** zsh runs a pasted comment as a command, so it must have no special characters. */
-const formatComment = (text: string): string => `# ${text.replaceAll(';', ',').replaceAll(/[`'"$&|<>()\\]/g, '')}`;
+const toShellSafeComment = (text: string): string => `# ${text.replaceAll(';', ',').replaceAll(/[`'"$&|<>()\\]/g, '')}`;
 
-export const formatPreflight = (foreseen: NonNullable<NetworkPlan['foreseen']>, when: 'before' | 'after'): string[] =>
-  formatCommands(
+export const formatForeseenFixCommands = (
+  foreseen: NonNullable<NetworkPlan['foreseen']>,
+  when: 'before' | 'after',
+): string[] =>
+  formatCommandSectionIfAny(
     PREFLIGHT_TITLES[when],
     foreseen
       .filter((each) => each.when === when)

@@ -5,7 +5,7 @@ import type { NodeBackup } from '../../../features/backup/back-up-node.ts';
 import type { SetBackup } from '../../../features/backup/sets/backup.ts';
 import { formatComparison, formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import { formatBackupHeading, formatChainBackup } from '../chain/backup.ts';
-import { buildIdentitiesRows } from './identities.ts';
+import { buildAbsentIdentitiesRows } from './identities.ts';
 
 export function formatNodeBackup(backup: NodeBackup): string[] {
   if (backup.kind === 'set') return formatSetBackup(backup.set);
@@ -25,7 +25,7 @@ export function formatSetBackup(backup: SetBackup): string[] {
       ...verdict.comparisons.map((comparison) => ['  position', formatComparison(comparison)]),
       ['  verdict', verdict.status],
       ...(verdict.status === 'unknown' ? verdict.reasons.map((reason) => ['  unproven', reason]) : []),
-      ...buildIdentitiesRows(manifest).map(([name, text]) => [`  ${name}`, text]),
+      ...buildAbsentIdentitiesRows(manifest).map(([name, text]) => [`  ${name}`, text]),
       ['  manifest', sha256],
     ]),
     ...(backup.status === 'SEALED_INCOMPLETE' ? backup.omitted : []),

@@ -2,7 +2,7 @@ import { getErrorMessage } from '../../../core/errors.ts';
 import { formatBytes } from '../../../core/format-bytes.ts';
 import { getComponentBytes } from '../../../core/sets/chunks.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
-import { isSnapshot } from '../../../core/snapshots/snapshots.ts';
+import { isRdsSnapshotArtifact } from '../../../core/snapshots/snapshots.ts';
 import type { CaptureObserver } from '../../../features/backup/sets/backup.ts';
 import { formatSeconds } from '../../../features/shared/format.ts';
 import type { ProgressView } from '../progress.ts';
@@ -24,10 +24,10 @@ export function createCaptureProgress(
           return view.update(
             component,
             event.progress,
-            computeRate(event.progress.bytes, getElapsedSeconds(component)),
+            computeRateAfterHalfSecond(event.progress.bytes, getElapsedSeconds(component)),
           );
         case 'ended':
-          return view.end(component, formatCaptured(event.captured, getElapsedSeconds(component)));
+          return view.end(component, formatCaptureSizeAndDuration(event.captured, getElapsedSeconds(component)));
         case 'failed':
           return view.fail(component, getErrorMessage(event.error));
       }
@@ -37,11 +37,11 @@ export function createCaptureProgress(
 }
 
 /** Average bytes per second. Undefined in the first half second, when the figure would be unreliable. */
-const computeRate = (bytes: number, seconds: number): number | undefined =>
+const computeRateAfterHalfSecond = (bytes: number, seconds: number): number | undefined =>
   seconds < 0.5 ? undefined : bytes / seconds;
 
-function formatCaptured(captured: Captured, seconds: number): string {
-  if (captured.artifacts.some(isSnapshot)) return `snapshot in RDS, after ${formatSeconds(seconds)}`;
+function formatCaptureSizeAndDuration(captured: Captured, seconds: number): string {
+  if (captured.artifacts.some(isRdsSnapshotArtifact)) return `snapshot in RDS, after ${formatSeconds(seconds)}`;
   const taken = captured.artifacts.reduce((sum, { plain }) => sum + plain.size, 0);
   return `${formatBytes(taken)} in ${formatSeconds(seconds)}, ${formatBytes(getComponentBytes(captured, 'bytesAdded'))} stored`;
 }

@@ -14,7 +14,7 @@ export function formatDumpsResult({ nodes, status, comparisons, findings }: Dump
         counters.map(({ name, value }) => `${name} ${value}`).join(', '),
       ]),
     ),
-    ...comparisons.filter(({ difference }) => BigInt(difference) <= 0n).map(formatLag),
+    ...comparisons.filter(({ difference }) => BigInt(difference) <= 0n).map(formatInOrderLagLine),
     ...findings.flatMap(({ level, code, text, remedy }, at) => [
       `${level} ${code}: ${text}`,
       // Consecutive findings with the same remedy show it once.
@@ -33,7 +33,7 @@ const VERDICTS = {
 /** `PAR::name::1220abcd…`: enough to recognise a node. */
 const shortenIdentity = (identity: string): string => identity.replace(/(::1220[0-9a-f]{8})[0-9a-f]+$/, '$1…');
 
-function formatLag({ lower, upper, difference, unit }: Comparison): string {
+function formatInOrderLagLine({ lower, upper, difference, unit }: Comparison): string {
   const behind = -BigInt(difference);
   const by = unit === 'microseconds' ? formatMicrosAsSeconds(behind) : `${behind} ${unit}s`;
   return `in order: ${lower.component} is ${by} behind ${upper.component}`;

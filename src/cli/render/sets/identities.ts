@@ -1,16 +1,20 @@
-import { describeAbsence, describeAbsenceLoss, findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
+import {
+  describeAbsentIdentities,
+  describeRestoreLossWithoutIdentities,
+  findIdentitiesAbsence,
+} from '../../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 
 type ManifestFacts = Pick<Manifest, 'components' | 'facts'>;
 
 /** Rows for a set without identities: the reason, the consequence and the remedy. */
-export function buildIdentitiesRows(manifest: ManifestFacts): [string, string][] {
+export function buildAbsentIdentitiesRows(manifest: ManifestFacts): [string, string][] {
   const absence = findIdentitiesAbsence(manifest);
   if (absence === undefined) return [];
   const { remedy } = absence;
   return [
-    ['identities', describeAbsence(absence)],
-    ['a restore loses', describeAbsenceLoss(absence)],
+    ['identities', describeAbsentIdentities(absence)],
+    ['a restore loses', describeRestoreLossWithoutIdentities(absence)],
     ...(remedy === undefined ? [] : ([['to have them', remedy]] as [string, string][])),
   ];
 }

@@ -43,16 +43,16 @@ function formatNodePlan({ prepared, everySeconds, calls, logs, keep, retention, 
     ]),
     ...formatTable([
       ['  every', `${every}: at most the changes of the last ${every} and of one run are in no set (RPO)`],
-      ...describeLogLoss(logs).map((loss) => ['  by log', `${loss}; \`status\` measures it`]),
+      ...describeLogRestoreDataLoss(logs).map((loss) => ['  by log', `${loss}; \`status\` measures it`]),
       ['  retention', `${formatRetention(keep) || 'keeps all sets'}; ${summarizeRetention(retention)}`],
-      ...(retention ?? []).slice(0, MAX_SHOWN_SETS).map((each) => [`    ${each.set}`, formatDecision(each)]),
+      ...(retention ?? []).slice(0, MAX_SHOWN_SETS).map((each) => [`    ${each.set}`, formatRetentionDecision(each)]),
       ...warnings.map((warning) => ['  warning', warning]),
     ]),
   ];
 }
 
 /** Describes what `restore plan --at latest` loses of the databases that have an archived transaction log. */
-function describeLogLoss({ rds, pgBackRest }: NodeBackupPlan['logs']): string[] {
+function describeLogRestoreDataLoss({ rds, pgBackRest }: NodeBackupPlan['logs']): string[] {
   const behind = formatSeconds(RDS_LOG_LAG_SECONDS);
   return [
     ...(rds.length === 0 ? [] : [`about ${behind} of ${rds.join(', ')}, if RDS keeps automated backups`]),
@@ -68,7 +68,7 @@ function summarizeRetention(retention: NodeBackupPlan['retention']): string {
   return `of ${formatCount(retention.length, 'set')} ${formatCount(kept, 'is', 'are')} kept, ${removed} would be removed`;
 }
 
-function formatDecision({ keep, reasons, snapshots }: RetentionDecision): string {
+function formatRetentionDecision({ keep, reasons, snapshots }: RetentionDecision): string {
   if (keep) return `kept: ${reasons.join('; ')}`;
   return `removed: ${reasons.join('; ')}${snapshots.length === 0 ? '' : `, and the snapshots ${snapshots.join(', ')}`}`;
 }

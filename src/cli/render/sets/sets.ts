@@ -3,7 +3,7 @@ import { formatCount } from '../../../core/format-count.ts';
 import { findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
 import { getSetBytes } from '../../../core/sets/chunks.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
-import { formatAge, formatTable } from '../../../features/shared/format.ts';
+import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { ListedSet, SetList } from '../../../features/status/sets/list.ts';
 
 const HEADER = ['SET', 'SLOT', 'SEALED', 'RECORDED', 'SIZE', 'REASON', 'SIGNATURE'];
@@ -11,7 +11,7 @@ const HEADER = ['SET', 'SLOT', 'SEALED', 'RECORDED', 'SIZE', 'REASON', 'SIGNATUR
 export function formatSetList(list: SetList, now: Date): string[] {
   const { vault, sets } = list;
   if (sets.length === 0) return [formatNoSets(list)];
-  const rows = [HEADER, ...sets.map((set) => buildRow(set, now))];
+  const rows = [HEADER, ...sets.map((set) => buildSetTableRow(set, now))];
   return [
     ...formatTable(list.areSignaturesChecked ? rows : rows.map((row) => row.slice(0, -1))),
     '',
@@ -25,14 +25,14 @@ const formatNoSets = ({ vault, chains }: SetList): string =>
     ? `No sets in ${vault} yet. Take the first with \`ledgerhold backup\`.`
     : `No sets in ${vault}. It has the history of ${chains.join(', ')}: \`ledgerhold history\` lists the files.`;
 
-function buildRow(set: ListedSet, now: Date): string[] {
+function buildSetTableRow(set: ListedSet, now: Date): string[] {
   if ('fault' in set) return [set.id, '-', '-', set.state, '-', '-', '-'];
   const { value } = set.manifest;
   return [
     set.id,
     value.slot,
-    formatAge(value.sealedAt, now),
-    set.state === 'expired' ? 'expired' : `${value.verdict.status}${formatIdentitiesNote(value)}`,
+    formatTimeAgo(value.sealedAt, now),
+    set.state === 'expired' ? 'expired' : `${value.verdict.status}${formatAbsentIdentitiesSuffix(value)}`,
     formatBytes(getSetBytes(value)),
     value.reason,
     set.signature ?? '',
@@ -40,7 +40,7 @@ function buildRow(set: ListedSet, now: Date): string[] {
 }
 
 /** A short note if the set has no identities. `show` gives the reason. */
-function formatIdentitiesNote(manifest: Manifest): string {
+function formatAbsentIdentitiesSuffix(manifest: Manifest): string {
   const absence = findIdentitiesAbsence(manifest);
   if (absence === undefined) return '';
   return absence.absent === 'missing' ? ', no identities' : ', identities elsewhere';

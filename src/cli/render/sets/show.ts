@@ -1,39 +1,46 @@
 import { formatBytes } from '../../../core/format-bytes.ts';
-import { findIdentitiesAbsence, isAbsence, isAbsenceField } from '../../../core/sets/absent-identities.ts';
+import {
+  findIdentitiesAbsence,
+  isAbsentIdentitiesArtifact,
+  isAbsentIdentitiesNoteName,
+} from '../../../core/sets/absent-identities.ts';
 import { getComponentBytes, isChunked } from '../../../core/sets/chunks.ts';
 import type { Verdict } from '../../../core/sets/positions.ts';
 import type { Artifact, EndReceipt } from '../../../core/sets/receipts.ts';
-import { formatAge, formatSeconds, formatTable } from '../../../features/shared/format.ts';
+import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { SetDetails } from '../../../features/status/sets/details.ts';
-import { buildIdentitiesRows } from './identities.ts';
+import { buildAbsentIdentitiesRows } from './identities.ts';
 
 export function formatSetDetails(set: SetDetails, now: Date): string[] {
   const { receipts, signature } = set;
   const { value, sha256 } = set.manifest;
-  const isAbsent = findIdentitiesAbsence(value) !== undefined;
+  const areIdentitiesAbsent = findIdentitiesAbsence(value) !== undefined;
   return [
     ...formatTable([
-      ['set', `${set.id}, sealed ${value.sealedAt} (${formatAge(value.sealedAt, now)})`],
+      ['set', `${set.id}, sealed ${value.sealedAt} (${formatTimeAgo(value.sealedAt, now)})`],
       ['slot', `${value.slot}, attempt ${value.fence}, reason ${value.reason}`],
       ['state', set.tombstone === undefined ? 'kept' : `expired: ${set.tombstone.value.reasons.join('; ')}`],
       ['order', value.waves.map((wave) => wave.join(' + ')).join(' → ')],
       ['spread', `${formatSeconds(value.spreadSeconds)} from the first capture’s start to the last one’s`],
       ['verdict', value.verdict.status],
-      ...buildIdentitiesRows(value),
+      ...buildAbsentIdentitiesRows(value),
       ['manifest', sha256],
       ['signer', `${value.signer}${signature === undefined ? '' : `, signature ${signature}`}`],
-      ...selectFacts(value.facts, isAbsent).map(([name, fact]) => [name, fact]),
+      ...listFactsWithoutAbsenceFields(value.facts, areIdentitiesAbsent).map(([name, fact]) => [name, fact]),
     ]),
     ...value.components.flatMap(({ component, role }) => formatComponent(component, role, receipts)),
-    ...formatVerdict(value.verdict),
+    ...formatComparisonsAndVerdictReasons(value.verdict),
     '',
     'This comes from the set itself, and is not verified: `ledgerhold verify` does that.',
   ];
 }
 
 /** Leaves out the facts about absent identities, because those have their own rows. */
-const selectFacts = (facts: Readonly<Record<string, string>>, isAbsent: boolean): [string, string][] =>
-  Object.entries(facts).filter(([name]) => !(isAbsent && isAbsenceField(name)));
+const listFactsWithoutAbsenceFields = (
+  facts: Readonly<Record<string, string>>,
+  areIdentitiesAbsent: boolean,
+): [string, string][] =>
+  Object.entries(facts).filter(([name]) => !(areIdentitiesAbsent && isAbsentIdentitiesNoteName(name)));
 
 function formatComponent(component: string, role: string, receipts: SetDetails['receipts']): string[] {
   const { start, end } = receipts.get(component) ?? {};
@@ -48,21 +55,23 @@ function formatComponent(component: string, role: string, receipts: SetDetails['
       ['  from', start === undefined ? 'its start receipt is missing' : start.value.source.at],
       ['  taken', `${startedAt} to ${endedAt} (${took})`],
       ['  after', predecessors.length === 0 ? 'nothing before it' : predecessors.join(', ')],
-      ...artifacts.map((artifact) => ['  file', formatArtifact(artifact, notes)]),
-      ...buildReadingRows(reading),
-      ...selectFacts({ ...versions, ...notes }, artifacts.some(isAbsence)).map(([name, text]) => [`  ${name}`, text]),
+      ...artifacts.map((artifact) => ['  file', formatArtifactKeyAndSizes(artifact, notes)]),
+      ...buildIdentityAndPositionRows(reading),
+      ...listFactsWithoutAbsenceFields({ ...versions, ...notes }, artifacts.some(isAbsentIdentitiesArtifact)).map(
+        ([name, text]) => [`  ${name}`, text],
+      ),
     ]),
   ];
 }
 
-const formatArtifact = (artifact: Artifact, notes: EndReceipt['notes']): string => {
+const formatArtifactKeyAndSizes = (artifact: Artifact, notes: EndReceipt['notes']): string => {
   const stored = isChunked(artifact)
     ? getComponentBytes({ artifacts: [artifact], notes }, 'bytesStored')
     : artifact.size;
   return `${artifact.key}, ${formatBytes(stored)} of ${formatBytes(artifact.plain.size)}`;
 };
 
-function buildReadingRows(reading: EndReceipt['reading']): string[][] {
+function buildIdentityAndPositionRows(reading: EndReceipt['reading']): string[][] {
   if (reading === undefined) return [];
   if (reading.status === 'unknown') return [['  position', `unknown: ${reading.reason}`]];
   return [
@@ -74,7 +83,7 @@ function buildReadingRows(reading: EndReceipt['reading']): string[][] {
   ];
 }
 
-function formatVerdict(verdict: Verdict): string[] {
+function formatComparisonsAndVerdictReasons(verdict: Verdict): string[] {
   const why = verdict.status === 'unknown' ? verdict.reasons : verdict.status === 'violated' ? verdict.violations : [];
   return [
     ...(verdict.comparisons.length === 0 ? [] : ['']),

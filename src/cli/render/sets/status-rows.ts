@@ -1,36 +1,36 @@
-import { type DrillRecord, findDecidingStep, listUnopenedComponents } from '../../../core/sets/drill.ts';
+import { type DrillRecord, findFirstWorstOrLastStep, listUnopenedComponents } from '../../../core/sets/drill.ts';
 import type { Lease } from '../../../core/sets/manifest.ts';
-import { formatAge, formatSeconds, formatTable } from '../../../features/shared/format.ts';
+import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { NodeStatus } from '../../../features/status/network/node-status.ts';
 
 /** A label and its text. A row without text is left out. */
 export type StatusRow = readonly (string | undefined)[];
 
-export const formatStatusRows = (rows: readonly StatusRow[]): string[] =>
+export const formatRowsThatHaveText = (rows: readonly StatusRow[]): string[] =>
   formatTable(rows.flatMap(([label, text]) => (text === undefined ? [] : [[`  ${label}`, text]])));
 
 export const formatSchedule = ({ enabled, everySeconds }: Pick<NodeStatus, 'enabled' | 'everySeconds'>): string =>
   enabled ? `every ${formatSeconds(everySeconds)}` : 'not enabled';
 
 /** `, OVERDUE: DiskTooFull`, or an empty string. */
-export function formatOverdue({ overdue, lastFailure }: Pick<NodeStatus, 'overdue' | 'lastFailure'>): string {
+export function formatOverdueSuffix({ overdue, lastFailure }: Pick<NodeStatus, 'overdue' | 'lastFailure'>): string {
   if (!overdue) return '';
   const cause = lastFailure?.error?.name;
   return cause === undefined ? ', OVERDUE' : `, OVERDUE: ${cause}`;
 }
 
 export const formatActiveRun = ({ slot, fence, at }: Lease, now: Date): string =>
-  `slot ${slot}, attempt ${fence}, last heartbeat ${formatAge(at, now)}`;
+  `slot ${slot}, attempt ${fence}, last heartbeat ${formatTimeAgo(at, now)}`;
 
 export const formatFailedRun = ({ slot, at, error }: Lease, now: Date): string =>
-  `slot ${slot}, ${formatAge(at, now)}: ${error?.name}: ${error?.message}`;
+  `slot ${slot}, ${formatTimeAgo(at, now)}: ${error?.name}: ${error?.message}`;
 
 /** Why a drill did not pass; or how long the recovery took, and which components were not opened. */
 export function formatDrill(drill: DrillRecord, now: Date): string {
   const { set, outcome, endedAt, rtoMilliseconds, steps } = drill;
-  const ended = `${outcome}, ${set}, ${formatAge(endedAt, now)}`;
+  const ended = `${outcome}, ${set}, ${formatTimeAgo(endedAt, now)}`;
   if (outcome !== 'passed') {
-    const { name = 'no step', text = '' } = findDecidingStep(steps) ?? {};
+    const { name = 'no step', text = '' } = findFirstWorstOrLastStep(steps) ?? {};
     return `${ended}: ${name}: ${text}`;
   }
   const took =

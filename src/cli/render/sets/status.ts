@@ -1,21 +1,21 @@
 import { describeRestoreEntry } from '../../../core/restore/restore-log.ts';
 import { getAgeWarning } from '../../../core/restore/set-age.ts';
 import { describeTakeover } from '../../../core/restore/takeover.ts';
-import { formatAge, formatSeconds } from '../../../features/shared/format.ts';
+import { formatSeconds, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { NodeStatus } from '../../../features/status/network/node-status.ts';
 import type { NetworkStatus } from '../../../features/status/network/status.ts';
 import type { Holder } from '../../../protocols/fence.ts';
 import { formatChainStatus } from '../chain/status.ts';
-import { formatMemberBrief, formatUnreadableMember } from '../members/members.ts';
+import { formatMemberDeliverySummary, formatUnreadableMember } from '../members/members.ts';
 import { renderLeftoverRows } from '../restore/leftover-databases.ts';
-import { buildIdentitiesRows } from './identities.ts';
+import { buildAbsentIdentitiesRows } from './identities.ts';
 import {
   formatActiveRun,
   formatDrill,
   formatFailedRun,
-  formatOverdue,
+  formatOverdueSuffix,
+  formatRowsThatHaveText,
   formatSchedule,
-  formatStatusRows,
   type StatusRow,
 } from './status-rows.ts';
 
@@ -24,7 +24,7 @@ export function formatNetworkStatus(result: NetworkStatus): string[] {
   const sections = [
     ...result.nodes.map((node) => formatNodeStatus(node, now)),
     ...result.chains.map((chain) => formatChainStatus(chain, now)),
-    ...result.members.map(({ status, isDisabled }) => formatMemberBrief(status, now, isDisabled)),
+    ...result.members.map(({ status, isDisabled }) => formatMemberDeliverySummary(status, now, isDisabled)),
     ...result.unreadableMembers.map((member) => formatUnreadableMember(member)),
     ...[...result.unknownProgress, ...result.warnings].map((warning) => [warning]),
   ];
@@ -33,40 +33,48 @@ export function formatNetworkStatus(result: NetworkStatus): string[] {
 
 export const formatNodeStatus = (node: NodeStatus, now: Date): string[] => [
   `${node.node}  ${formatSchedule(node)}`,
-  ...formatStatusRows([...buildLastSetRows(node, now), ...buildEventRows(node, now)]),
+  ...formatRowsThatHaveText([...buildLastSetRows(node, now), ...buildRunRestoreAndDrillRows(node, now)]),
 ];
 
 function buildLastSetRows(node: NodeStatus, now: Date): StatusRow[] {
   const { last, age, logLag } = node;
-  if (last === undefined) return [['last set', `none yet${formatOverdue(node)}`]];
+  if (last === undefined) return [['last set', `none yet${formatOverdueSuffix(node)}`]];
   return [
-    ['last set', `${node.node}/${last.value.seq}, ${formatAge(last.value.sealedAt, now)}${formatOverdue(node)}`],
+    [
+      'last set',
+      `${node.node}/${last.value.seq}, ${formatTimeAgo(last.value.sealedAt, now)}${formatOverdueSuffix(node)}`,
+    ],
     ['recorded', `order ${last.value.verdict.status}`],
     ['age', age && getAgeWarning(age)],
     ['upgraded', node.upgraded],
-    ...buildIdentitiesRows(last.value),
+    ...buildAbsentIdentitiesRows(last.value),
     ...Object.entries(node.rpoSeconds).map(([component, seconds]) => [
       `RPO ${component}`,
       formatRpo(seconds, logLag?.answer[component]),
     ]),
-    ['RPO by log', formatUnknown(logLag?.unasked)],
+    ['RPO by log', formatUnknownReasonIfAny(logLag?.unasked)],
     ['sets kept', String(node.kept)],
   ];
 }
 
-const formatRpo = (bySets: number, byLog: number | undefined): string =>
-  byLog === undefined ? formatSeconds(bySets) : `${formatSeconds(bySets)} by sets, ${formatSeconds(byLog)} by its log`;
+const formatRpo = (secondsBySets: number, secondsByLog: number | undefined): string =>
+  secondsByLog === undefined
+    ? formatSeconds(secondsBySets)
+    : `${formatSeconds(secondsBySets)} by sets, ${formatSeconds(secondsByLog)} by its log`;
 
-const formatUnknown = (error: string | undefined): string | undefined =>
+const formatUnknownReasonIfAny = (error: string | undefined): string | undefined =>
   error === undefined ? undefined : `unknown: ${error}`;
 
 const NO_DRILL = 'never; `ledgerhold drill` measures how long a restore takes';
 
-function buildEventRows(node: NodeStatus, now: Date): StatusRow[] {
+function buildRunRestoreAndDrillRows(node: NodeStatus, now: Date): StatusRow[] {
   const { failed, drill, laterDrill, inProgress, executionsError, leftDatabases, takeover, restored, holders } = node;
   return [
     ...node.damaged.map(({ level, text }) => [level === 'violation' ? 'DAMAGED' : 'unreadable', text]),
-    ['in progress', inProgress && `${inProgress.run}, since ${formatAge(inProgress.since, now)}: ${inProgress.step}`],
+    [
+      'in progress',
+      inProgress && `${inProgress.run}, since ${formatTimeAgo(inProgress.since, now)}: ${inProgress.step}`,
+    ],
     [
       'not queried',
       executionsError === undefined ? undefined : `${executionsError}; running work is known only from the vault`,
@@ -77,7 +85,7 @@ function buildEventRows(node: NodeStatus, now: Date): StatusRow[] {
     ['senders', holders && formatKeyHolders(holders)],
     ['restored', restored && describeRestoreEntry(restored)],
     ...renderLeftoverRows(leftDatabases.answer),
-    ['left over', formatUnknown(leftDatabases.unasked)],
+    ['left over', formatUnknownReasonIfAny(leftDatabases.unasked)],
     ['drill', drill === undefined ? NO_DRILL : formatDrill(drill, now)],
     ['later drill', laterDrill && formatDrill(laterDrill, now)],
   ];

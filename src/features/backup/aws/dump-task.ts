@@ -4,14 +4,14 @@ import { readSecretValue } from '../../../aws/read-secret.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { LockPolicy } from '../../../core/object-lock.ts';
 import type { Clock, Encryption } from '../../../core/ports.ts';
-import { assertBackupAllowed, buildBackupGuard } from '../../../core/restore/backup-guard.ts';
+import { assertBackupAllowed, deriveBackupRestrictions } from '../../../core/restore/backup-guard.ts';
 import { DumpOrder, DumpOrderUnusable, ORDER_VARIABLE } from '../../../core/sets/dump-task.ts';
 import { LEASE_SECONDS, StaleFence } from '../../../core/sets/slot.ts';
 import { type Vault, VaultUnavailable } from '../../../core/vault.ts';
-import { describeSource } from '../../../io/postgres/connection.ts';
+import { formatSourceWithoutCredentials } from '../../../io/postgres/connection.ts';
 import { getProtocol } from '../../../protocols/step-protocols.ts';
-import { getRunPrefix } from '../../../vault/layout.ts';
-import { assertLeaseHeld, type LeasePorts } from '../../../vault/leases.ts';
+import { getAttemptPrefix } from '../../../vault/layout.ts';
+import { assertAndRenewLease, type LeasePorts } from '../../../vault/leases.ts';
 import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { writeDumpResult, writeHeartbeat } from '../../../vault/sets/dump-records.ts';
 import type { Environment } from '../../shared/context.ts';
@@ -31,7 +31,7 @@ export interface DumpTaskDeps {
   log(line: Readonly<Record<string, unknown>>): void;
 }
 
-interface Task extends LeasePorts {
+interface DumpTask extends LeasePorts {
   readonly order: DumpOrder;
   readonly encryption: Encryption;
   readonly env: Environment;
@@ -43,50 +43,50 @@ const PRIVATE_VARIABLES = /^(AWS_|ECS_|LEDGERHOLD_|VAULT_|ENVELOPE_)/;
 /** Takes the dump that the environment describes, and writes the result into the vault. Never rejects. */
 export async function runDumpTask({ env, clock, signal, log }: DumpTaskDeps): Promise<DumpTaskResult> {
   try {
-    const task = parseTask(env, clock);
+    const task = openTaskFromEnvironment(env, clock);
     const { node, slot, fence, component } = task.order;
     log({ event: 'started', node, slot, fence, component });
-    await captureAndRecord(task, signal);
+    await dumpAndWriteResult(task, signal);
     log({ event: 'captured', node, slot, fence, component });
     return { status: 'captured' };
   } catch (error) {
-    log({ event: 'failed', ...toSafeError(error) });
+    log({ event: 'failed', ...toErrorWithoutSecrets(error) });
     return { status: 'failed', error };
   }
 }
 
-async function captureAndRecord(task: Task, signal: AbortSignal): Promise<void> {
+async function dumpAndWriteResult(task: DumpTask, signal: AbortSignal): Promise<void> {
   const { order, vault, clock } = task;
-  await assertLeaseHeld(task, order);
+  await assertAndRenewLease(task, order);
   await writeHeartbeat(vault, order, 1, clock.now(), 0);
   try {
-    const captured = await withHeartbeat(task, signal, (watch) => dumpSource(task, watch));
+    const captured = await withHeartbeat(task, signal, (watch) => dumpDatabaseIfAllowed(task, watch));
     // The lease is checked again, so that a superseded attempt stores no result.
-    await assertLeaseHeld(task, order);
+    await assertAndRenewLease(task, order);
     await writeDumpResult(vault, order, { status: 'captured', captured });
   } catch (error) {
     if (!(error instanceof StaleFence))
-      await writeDumpResult(vault, order, { status: 'failed', ...toSafeError(error) });
+      await writeDumpResult(vault, order, { status: 'failed', ...toErrorWithoutSecrets(error) });
     throw error;
   }
 }
 
-async function dumpSource(task: Task, { signal, progress }: CaptureControl) {
+async function dumpDatabaseIfAllowed(task: DumpTask, { signal, progress }: CaptureControl) {
   const { node, slot, fence, component, protocol, source } = task.order;
   const { urlSecretArn, participant, bytesPerSecond } = source;
   const url = urlSecretArn === undefined ? (source.url ?? '') : await readSecretValue(urlSecretArn);
   // Only this task can read the secret, so the workflow could not check this address.
-  const findAddress = (name: string) => (name === component ? describeSource({ url }) : undefined);
+  const findAddress = (name: string) => (name === component ? formatSourceWithoutCredentials({ url }) : undefined);
   // The guard is built without manifests: the task may not read them, and they matter only for RDS.
-  assertBackupAllowed(node, buildBackupGuard(await readRestoreLog(task.vault, node)), findAddress);
+  assertBackupAllowed(node, deriveBackupRestrictions(await readRestoreLog(task.vault, node)), findAddress);
   const database = { source: { url }, protocol: getProtocol(protocol), registered: participant, bytesPerSecond };
-  const order = { ...task.order, prefix: getRunPrefix(node, slot, fence) };
+  const order = { ...task.order, prefix: getAttemptPrefix(node, slot, fence) };
   return captureDatabase(database, order, task, { signal, progress });
 }
 
 /** Runs `work` while writing heartbeats. Aborts it when the task is stopped, or when another attempt takes the slot. */
 async function withHeartbeat<T>(
-  task: Task,
+  task: DumpTask,
   stopSignal: AbortSignal,
   work: (watch: CaptureControl) => Promise<T>,
 ): Promise<T> {
@@ -94,7 +94,7 @@ async function withHeartbeat<T>(
   const finished = new AbortController();
   const signal = AbortSignal.any([stopSignal, leaseLost.signal]);
   let bytes = 0;
-  const heartbeats = writeHeartbeats(task, finished.signal, () => bytes).catch((error: unknown) =>
+  const heartbeats = writeHeartbeatsUntilAborted(task, finished.signal, () => bytes).catch((error: unknown) =>
     leaseLost.abort(error),
   );
   const progress = (now: { readonly bytes: number }) => {
@@ -116,14 +116,14 @@ async function withHeartbeat<T>(
  * Writes heartbeats until the signal aborts. Rejects with `StaleFence`, or if the vault is unreachable for longer than
  * a lease lasts.
  */
-async function writeHeartbeats(task: Task, finished: AbortSignal, bytes: () => number): Promise<void> {
+async function writeHeartbeatsUntilAborted(task: DumpTask, finished: AbortSignal, bytes: () => number): Promise<void> {
   const { order, vault, clock } = task;
   let lastHeartbeatAt = clock.now().getTime();
   for (let n = 2; ; ) {
     await setTimeout(order.heartbeatSeconds * 1000, undefined, { signal: finished }).catch(() => {});
     if (finished.aborted) return;
     try {
-      await assertLeaseHeld(task, order);
+      await assertAndRenewLease(task, order);
       await writeHeartbeat(vault, order, n, clock.now(), bytes());
       lastHeartbeatAt = clock.now().getTime();
       n += 1;
@@ -135,11 +135,11 @@ async function writeHeartbeats(task: Task, finished: AbortSignal, bytes: () => n
   }
 }
 
-function parseTask(env: Environment, clock: Clock): Task {
+function openTaskFromEnvironment(env: Environment, clock: Clock): DumpTask {
   const requireVariable = (name: string): string => {
     const value = env[name];
     if (value !== undefined && value !== '') return value;
-    throw createUnusableError(`the environment variable ${name} is missing`);
+    throw createDumpOrderUnusableError(`the environment variable ${name} is missing`);
   };
   const order = parseDumpOrder(requireVariable(ORDER_VARIABLE));
   const vault: Vault = openS3Vault({
@@ -157,7 +157,7 @@ function parseLockPolicy(text: string): LockPolicy {
   try {
     return LockPolicy.parse(JSON.parse(text));
   } catch (cause) {
-    throw createUnusableError('VAULT_LOCK is not valid in this version', { cause });
+    throw createDumpOrderUnusableError('VAULT_LOCK is not valid in this version', { cause });
   }
 }
 
@@ -165,11 +165,11 @@ function parseDumpOrder(text: string): DumpOrder {
   try {
     return DumpOrder.parse(JSON.parse(text));
   } catch (cause) {
-    throw createUnusableError(`${ORDER_VARIABLE} does not describe a dump`, { cause });
+    throw createDumpOrderUnusableError(`${ORDER_VARIABLE} does not describe a dump`, { cause });
   }
 }
 
-const createUnusableError = (why: string, options?: ErrorOptions): DumpOrderUnusable =>
+const createDumpOrderUnusableError = (why: string, options?: ErrorOptions): DumpOrderUnusable =>
   new DumpOrderUnusable(
     `this task cannot work: ${why}`,
     'Deploy the stack again, and let the backup workflow start the task.',
@@ -177,7 +177,11 @@ const createUnusableError = (why: string, options?: ErrorOptions): DumpOrderUnus
   );
 
 /** Keeps only the name of an unknown error: its text may contain secrets. */
-function toSafeError(error: unknown): { readonly name: string; readonly message: string; readonly remedy: string } {
+function toErrorWithoutSecrets(error: unknown): {
+  readonly name: string;
+  readonly message: string;
+  readonly remedy: string;
+} {
   if (error instanceof Interrupted) {
     const remedy = 'Find out in the ECS console who stopped the task. Then run the backup again.';
     return { name: error.name, message: `the task was ${error.message}`, remedy };

@@ -1,6 +1,6 @@
 import { defineError } from '../../../core/errors.ts';
 import { NodeName } from '../../../core/names.ts';
-import { buildFollowedNotes, type Followed } from '../../../core/sets/following.ts';
+import { buildChainCoverageNotes, type ChainCoverage } from '../../../core/sets/following.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { readChainManifestsNewestFirst } from '../../../vault/chain/newest-history.ts';
 import type { LocalCapture } from './captures.ts';
@@ -19,13 +19,13 @@ export const withChainHeadNote = (chain: string, vault: Vault, capture: LocalCap
   ...capture,
   take: async (order, watch) => {
     // The head is read before the dump starts: blocks sealed later may have payloads that are missing from the dump.
-    const followed = await readSealedHead(vault, chain);
+    const followed = await requireNewestSealedBlock(vault, chain);
     const captured = await capture.take(order, watch);
-    return { ...captured, notes: { ...captured.notes, ...buildFollowedNotes(followed) } };
+    return { ...captured, notes: { ...captured.notes, ...buildChainCoverageNotes(followed) } };
   },
 });
 
-async function readSealedHead(vault: Vault, chain: string): Promise<Followed> {
+async function requireNewestSealedBlock(vault: Vault, chain: string): Promise<ChainCoverage> {
   for await (const { value, sha256 } of readChainManifestsNewestFirst(vault, chain)) {
     const { seq, head } = value;
     if (head !== null) {

@@ -42,7 +42,7 @@ export function createLocalCaptures(
 ): LocalCaptures {
   const jobs = new Map<string, Job>();
   const abort = new AbortController();
-  const getJob = (handle: string): Job => {
+  const requireCaptureJob = (handle: string): Job => {
     const job = jobs.get(handle);
     if (job === undefined) throw createUnknownHandleError(handle);
     return job;
@@ -53,16 +53,17 @@ export function createLocalCaptures(
     },
     source: ({ component }) => getCapture(component).source,
     start: async (order) => {
-      const handle = getHandle(order);
-      if (!jobs.has(handle)) jobs.set(handle, startJob(getCapture(order.component), order, abort.signal, onEvent));
+      const handle = formatCaptureHandle(order);
+      if (!jobs.has(handle))
+        jobs.set(handle, startCaptureJob(getCapture(order.component), order, abort.signal, onEvent));
       return handle;
     },
     poll: async (handle, waitSeconds) => {
-      const job = getJob(handle);
-      const ended = await waitForEnd(job.ended, waitSeconds);
+      const job = requireCaptureJob(handle);
+      const ended = await resolvesWithinSeconds(job.ended, waitSeconds);
       return { ended, progress: job.progress };
     },
-    finish: async (handle) => getJob(handle).ended,
+    finish: async (handle) => requireCaptureJob(handle).ended,
     // Nothing to confirm: local captures are stored in the vault, which was already checked.
     attest: async () => {},
     stop: async (reason) => {
@@ -72,9 +73,10 @@ export function createLocalCaptures(
   };
 }
 
-const getHandle = ({ node, slot, fence, component }: CaptureOrder): string => `${node}/${slot}/${fence}/${component}`;
+const formatCaptureHandle = ({ node, slot, fence, component }: CaptureOrder): string =>
+  `${node}/${slot}/${fence}/${component}`;
 
-function startJob(
+function startCaptureJob(
   capture: LocalCapture,
   order: CaptureOrder,
   signal: AbortSignal,
@@ -97,7 +99,7 @@ function startJob(
 }
 
 /** Waits up to `seconds`, and returns whether `ended` has resolved. Rejects if `ended` does. */
-async function waitForEnd(ended: Promise<unknown>, seconds: number): Promise<boolean> {
+async function resolvesWithinSeconds(ended: Promise<unknown>, seconds: number): Promise<boolean> {
   const timeUp = Promise.withResolvers<false>();
   const timer = setTimeout(() => timeUp.resolve(false), seconds * 1000);
   try {

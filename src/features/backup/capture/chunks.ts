@@ -4,16 +4,21 @@ import { CHUNK_LIST_SUFFIX, ChunkList, type ChunkSizes } from '../../../core/set
 import type { Artifact } from '../../../core/sets/receipts.ts';
 import { KeyTaken, type Vault } from '../../../core/vault.ts';
 import { sha256 } from '../../../io/digest.ts';
-import { withoutNewSpaceGrowth } from '../../../io/new-space.ts';
+import { withoutV8NewSpaceGrowth } from '../../../io/new-space.ts';
 import type { ArtifactChunk } from '../../../protocols/fetched.ts';
 import { storeArtifact } from '../../../vault/artifact.ts';
 import { mapConcurrent } from '../../../vault/concurrency.ts';
-import { parseDocument } from '../../../vault/documents.ts';
+import { parseCanonicalDocument } from '../../../vault/documents.ts';
 import { getChunkKey, getChunksPrefix } from '../../../vault/layout.ts';
 import { readTombstone } from '../../../vault/manifests.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
 import { readOrAddFinding } from '../../../vault/verify-log.ts';
-import { type ArtifactFormat, type CapturePorts, getStoreOptions, type StorageOrder } from './database-capture.ts';
+import {
+  type ArtifactFormat,
+  type CapturePorts,
+  getExtensionAndStoreOptions,
+  type StorageOrder,
+} from './database-capture.ts';
 
 type StoredChunk = ChunkList['pieces'][number];
 
@@ -33,9 +38,11 @@ export async function readReusableChunks(
   if (list?.recipients !== recipients) return new Map();
   const sizes = new Map<string, number>();
   for await (const { key, size } of vault.list(getChunksPrefix(node))) sizes.set(key, size);
-  const isStored = ({ key, size }: StoredChunk) => sizes.get(key) === size;
+  const isStoredWithSameSize = ({ key, size }: StoredChunk) => sizes.get(key) === size;
   return new Map(
-    list.pieces.flatMap((chunk) => (chunk.same !== undefined && isStored(chunk) ? [[chunk.same, chunk]] : [])),
+    list.pieces.flatMap((chunk) =>
+      chunk.same !== undefined && isStoredWithSameSize(chunk) ? [[chunk.same, chunk]] : [],
+    ),
   );
 }
 
@@ -49,7 +56,7 @@ async function readNewestChunkList(vault: Vault, node: string, component: string
       return undefined;
     return readOrAddFinding([], artifact.key, async () => {
       const bytes = await vault.get(artifact.key, artifact.size);
-      return bytes === undefined ? undefined : parseDocument(artifact.key, bytes, ChunkList);
+      return bytes === undefined ? undefined : parseCanonicalDocument(artifact.key, bytes, ChunkList);
     });
   }
   return undefined;
@@ -76,25 +83,31 @@ export async function storeChunks(
 ): Promise<Artifact> {
   let read = 0;
   let bytesAdded = 0;
-  const store = async ({ same, bytes }: ArtifactChunk, index: number, signal: AbortSignal): Promise<StoredChunk> => {
+  const storeOrReuseChunk = async (
+    { same, bytes }: ArtifactChunk,
+    index: number,
+    signal: AbortSignal,
+  ): Promise<StoredChunk> => {
     const known = same === undefined ? undefined : earlier.get(same);
     if (known !== undefined) {
       read += known.plain.size;
       return known;
     }
-    const { name, options } = getStoreOptions(ports, order, { ...form, signal });
+    const { name, options } = getExtensionAndStoreOptions(ports, order, { ...form, signal });
     const key = getChunkKey(order, `${order.component}-${String(index + 1).padStart(6, '0')}${name}`);
     let before = 0;
-    const count = (now: number) => {
+    const onChunkBytes = (now: number) => {
       read += now - before;
       before = now;
       onBytes?.(read);
     };
-    const chunk = await storeArtifact(ports.vault, key, bytes(), { ...options, onBytes: count });
+    const chunk = await storeArtifact(ports.vault, key, bytes(), { ...options, onBytes: onChunkBytes });
     bytesAdded += chunk.size;
     return { ...chunk, ...(same !== undefined && { same }) };
   };
-  const stored = await withoutNewSpaceGrowth(() => mapOrAbortAll([...chunks], store, form.signal));
+  const stored = await withoutV8NewSpaceGrowth(() =>
+    mapConcurrentAbortingOnFailure([...chunks], storeOrReuseChunk, form.signal),
+  );
   onStored?.({ bytesStored: stored.reduce((sum, chunk) => sum + chunk.size, 0), bytesAdded });
   const list = toCanonicalBytes(ChunkList.parse({ format: 'ledgerhold/pieces/1', recipients, pieces: stored }));
   const key = `${order.prefix}${order.component}${form.name}${CHUNK_LIST_SUFFIX}`;
@@ -107,7 +120,7 @@ export async function storeChunks(
  * Maps items concurrently. After a failure, aborts and awaits the other jobs before it rejects, because the caller then
  * restarts a service that writes to the files being read.
  */
-async function mapOrAbortAll<T, R>(
+async function mapConcurrentAbortingOnFailure<T, R>(
   items: readonly T[],
   work: (item: T, index: number, signal: AbortSignal) => Promise<R>,
   signal: AbortSignal = AbortSignal.any([]),

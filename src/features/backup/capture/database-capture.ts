@@ -2,14 +2,14 @@ import type { CaptureOrder, Clock, Encryption, QueryFacts } from '../../../core/
 import { buildEncryptionNote, buildKeyNotes } from '../../../core/rotation/node-keys.ts';
 import type { Artifact, Captured } from '../../../core/sets/receipts.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { describeSource, type PostgresSource } from '../../../io/postgres/connection.ts';
+import { formatSourceWithoutCredentials, type PostgresSource } from '../../../io/postgres/connection.ts';
 import { CUSTOM_DUMP, type DumpOptions, dumpDatabase, type OpenedSnapshot } from '../../../io/postgres/dumps/dump.ts';
-import { KEY_QUERIES, readNodeKeys } from '../../../protocols/canton/keys.ts';
+import { KEY_QUERIES, readPrivateAndKmsKeyIds } from '../../../protocols/canton/keys.ts';
 import type { Protocol } from '../../../protocols/protocol.ts';
 import { PositionUnclear } from '../../../protocols/tables.ts';
 import { type StoreOptions, storeArtifact } from '../../../vault/artifact.ts';
 import type { CaptureControl, LocalCapture } from './captures.ts';
-import { createPositionReader } from './positions.ts';
+import { createValidatingPositionReader } from './positions.ts';
 
 /** The ports that captures need. */
 export interface CapturePorts {
@@ -33,7 +33,7 @@ export interface Dumper {
 
 export const PG_DUMP: Dumper = {
   content: CUSTOM_DUMP,
-  describe: (source) => `pg_dump of ${describeSource(source)}`,
+  describe: (source) => `pg_dump of ${formatSourceWithoutCredentials(source)}`,
   dump: (_component, source, options) => dumpDatabase(source, options),
 };
 
@@ -63,7 +63,7 @@ export async function captureDatabase(
 ): Promise<Captured> {
   const { clock, env, dumper = PG_DUMP } = ports;
   const pace = bytesPerSecond === undefined ? {} : { bytesPerSecond };
-  const readPositions = createPositionReader(protocol, order, registered);
+  const readPositions = createValidatingPositionReader(protocol, order, registered);
   let keys: Readonly<Record<string, string>> = {};
   const captured = await dumper.dump(order.component, source, {
     environment: env,
@@ -73,10 +73,11 @@ export async function captureDatabase(
     ...(opened && { opened }),
     readPositions: async (query) => {
       const reading = await readPositions(query);
-      keys = await readKeyNotes(query);
+      keys = await readKeyNamesAsNotes(query);
       return reading;
     },
-    store: (dump) => storeCapture(ports, order, dump, { name: '.dump', content: dumper.content, ...pace, signal }),
+    store: (dump) =>
+      storeCaptureArtifact(ports, order, dump, { name: '.dump', content: dumper.content, ...pace, signal }),
   });
   return { ...captured, notes: { ...captured.notes, ...keys, ...buildEncryptionNote(ports.encryption) } };
 }
@@ -85,9 +86,9 @@ export async function captureDatabase(
  * Reads the names of a node's keys as receipt notes. Empty if the database has none or they cannot be parsed, which
  * must not fail a backup.
  */
-export async function readKeyNotes(query: QueryFacts): Promise<Record<string, string>> {
+export async function readKeyNamesAsNotes(query: QueryFacts): Promise<Record<string, string>> {
   try {
-    const keys = readNodeKeys(await query(KEY_QUERIES));
+    const keys = readPrivateAndKmsKeyIds(await query(KEY_QUERIES));
     return keys === undefined ? {} : buildKeyNotes(keys);
   } catch (error) {
     if (error instanceof PositionUnclear) return {};
@@ -102,18 +103,18 @@ export interface ArtifactFormat extends Partial<Pick<CaptureControl, 'signal'>> 
   readonly bytesPerSecond?: number;
 }
 
-export function storeCapture(
+export function storeCaptureArtifact(
   ports: CapturePorts,
   order: StorageOrder,
   bytes: AsyncIterable<Uint8Array>,
   form: ArtifactFormat,
 ): Promise<Artifact> {
-  const { name, options } = getStoreOptions(ports, order, form);
+  const { name, options } = getExtensionAndStoreOptions(ports, order, form);
   return storeArtifact(ports.vault, `${order.prefix}${order.component}${name}`, bytes, options);
 }
 
 /** Returns the options for storing a capture. `name` is the file extension, including those of the encodings. */
-export function getStoreOptions(
+export function getExtensionAndStoreOptions(
   { encryption }: CapturePorts,
   { network, node, slot, component }: StorageOrder,
   { name, ...form }: ArtifactFormat,

@@ -4,9 +4,9 @@ import * as z from 'zod';
 import { defineError, getErrorCode, getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
 import { Instant, NodeName, toInstant } from '../../../core/names.ts';
 import type { Clock } from '../../../core/ports.ts';
-import { replaceFile, syncFolder } from '../../../io/system/replace-file.ts';
+import { syncFolder, writeFileAtomically } from '../../../io/system/replace-file.ts';
 import { translateDiskErrors } from '../../../local/disk-errors.ts';
-import { createHolderId, isLocalHolderDead } from '../../../local/holder.ts';
+import { createLeaseHolderId, isHolderDeadOrMachineRebooted } from '../../../local/holder.ts';
 import type { ServicePorts, StoppableService } from '../../../protocols/fetched.ts';
 
 /** A file that records that a service is stopped for a capture, so that a later process can restart the service. */
@@ -47,7 +47,7 @@ export const LeftClosed = defineError('LeftClosed', 'external', (node: string, a
   'Run the command of `gate.open` by hand, now. The next `backup`, `serve` or `doctor` tries too.',
 ]);
 
-const createNotUndoneError = ({ component, node, at }: HaltNote, why?: string): LedgerholdError =>
+const createLeftStoppedOrClosedError = ({ component, node, at }: HaltNote, why?: string): LedgerholdError =>
   component === GATE ? new LeftClosed(node, at, why) : new LeftStopped(node, at, why);
 
 export interface HaltPorts {
@@ -66,7 +66,7 @@ const getNotePath = (folder: string, { node, component }: HaltTarget): string =>
 
 /**
  * Runs `work` while the service is stopped, and always restarts the service. If this process is killed, a note on disk
- * lets `restartHaltedServices` restart it. If the restart fails, rejects with `LeftStopped` and keeps the note.
+ * lets `restartAbandonedServices` restart it. If the restart fails, rejects with `LeftStopped` and keeps the note.
  */
 export async function withServiceStopped<T>(
   target: HaltTarget,
@@ -76,7 +76,7 @@ export async function withServiceStopped<T>(
   work: () => Promise<T>,
 ): Promise<{ readonly value: T; readonly milliseconds: number }> {
   signal.throwIfAborted();
-  const note = await writeNote(target, ports);
+  const note = await createHaltNoteExclusively(target, ports);
   const since = performance.now();
   const stopAndWork = async () => {
     await service.stop({ ...ports.service, signal });
@@ -85,7 +85,7 @@ export async function withServiceStopped<T>(
   };
   const result = await stopAndWork().catch((error: unknown) => ({ error }));
   const done = target.component === GATE ? 'the restore itself is done' : 'this run seals no set';
-  await restartService(
+  await startServiceAndRemoveNote(
     note,
     service,
     ports,
@@ -114,7 +114,7 @@ export const HaltForgotten = defineError('HaltForgotten', 'usage', (node: string
  * Restarts the services that killed processes left stopped. Call it before running or checking backups. `onStart` is
  * called before each start, which may take minutes.
  */
-export async function restartHaltedServices(
+export async function restartAbandonedServices(
   ports: HaltPorts,
   findService: (note: HaltNote) => StoppableService | undefined,
   onStart: (note: HaltNote) => void = () => {},
@@ -125,15 +125,15 @@ export async function restartHaltedServices(
   });
   const results: RestartResult[] = [];
   for (const name of names.filter((each) => each.endsWith('.json'))) {
-    const note = await readNote(join(ports.folder, name));
-    if (note === undefined || (note.holder !== null && !isLocalHolderDead(note.holder))) continue;
+    const note = await readHaltNote(join(ports.folder, name));
+    if (note === undefined || (note.holder !== null && !isHolderDeadOrMachineRebooted(note.holder))) continue;
     const { node, component, at } = note;
     const service = findService(note);
     if (service !== undefined) onStart(note);
     const error =
       service === undefined
         ? new HaltForgotten(node, at, join(ports.folder, name))
-        : await restartService(note, service, ports).then(() => undefined, requireLedgerholdError);
+        : await startServiceAndRemoveNote(note, service, ports).then(() => undefined, requireLedgerholdError);
     results.push({ node, component, at, ...(error !== undefined && { error }) });
   }
   return results;
@@ -148,7 +148,7 @@ function requireLedgerholdError(error: unknown): LedgerholdError {
  * Starts the service and removes its note. If the start fails, rejects with `LeftStopped` and keeps the note, so that
  * any process may retry. `detail` is added to that message, for what the error would otherwise hide.
  */
-async function restartService(
+async function startServiceAndRemoveNote(
   note: HaltNote,
   service: StoppableService,
   { folder, service: ports }: HaltPorts,
@@ -158,8 +158,8 @@ async function restartService(
   try {
     await service.start(ports);
   } catch (error) {
-    await replaceFile(file, serializeNote({ ...note, holder: null }), { shared: true });
-    throw createNotUndoneError(
+    await writeFileAtomically(file, serializeNote({ ...note, holder: null }), { shared: true });
+    throw createLeftStoppedOrClosedError(
       note,
       [requireLedgerholdError(error).message, detail].filter((part) => part !== undefined).join('; '),
     );
@@ -168,7 +168,7 @@ async function restartService(
 }
 
 /** Undefined if the file is missing or empty. */
-async function readNote(file: string): Promise<HaltNote | undefined> {
+async function readHaltNote(file: string): Promise<HaltNote | undefined> {
   const text = await readFile(file, 'utf8').catch((error: unknown) => {
     if (getErrorCode(error) === 'ENOENT') return '';
     throw error;
@@ -182,7 +182,7 @@ const serializeNote = (note: HaltNote): string => `${JSON.stringify(note)}\n`;
  * Writes the note durably, so that it survives a crash after the service stops. Rejects with `HaltedElsewhere` or
  * `LeftStopped` if a note exists already.
  */
-async function writeNote(target: HaltTarget, { folder, clock }: HaltPorts): Promise<HaltNote> {
+async function createHaltNoteExclusively(target: HaltTarget, { folder, clock }: HaltPorts): Promise<HaltNote> {
   const file = getNotePath(folder, target);
   const at = toInstant(clock.now());
   const note: HaltNote = {
@@ -190,7 +190,7 @@ async function writeNote(target: HaltTarget, { folder, clock }: HaltPorts): Prom
     node: target.node,
     component: target.component,
     at,
-    holder: createHolderId(),
+    holder: createLeaseHolderId(),
   };
   const unfinished = `${file}.${process.pid}`;
   await translateDiskErrors(folder, mkdir(folder, { recursive: true }));
@@ -199,9 +199,9 @@ async function writeNote(target: HaltTarget, { folder, clock }: HaltPorts): Prom
     // Unlike a rename, a link never replaces another run's note.
     await link(unfinished, file).catch(async (error: unknown) => {
       if (getErrorCode(error) !== 'EEXIST') throw error;
-      const other = await readNote(file);
+      const other = await readHaltNote(file);
       throw other?.holder === null
-        ? createNotUndoneError(other)
+        ? createLeftStoppedOrClosedError(other)
         : new HaltedElsewhere(target.node, other?.at ?? 'an unknown time', file);
     });
     await translateDiskErrors(folder, syncFolder(folder));

@@ -12,10 +12,10 @@ export const ForeignDatabase = defineCaptureFailure('ForeignDatabase', 'violatio
  * Creates a function that reads a database's positions, and rejects if the database cannot be the component's. For
  * roles that have an identity in the protocol, that identity must equal `registered`.
  */
-export function createPositionReader(
+export function createValidatingPositionReader(
   protocol: Protocol,
   { component, role }: { readonly component: string; readonly role: string },
-  registered: string | undefined,
+  registeredIdentity: string | undefined,
 ): ReadPositions {
   return async (query) => {
     const reading = protocol.positions.read(role, await query(protocol.positions.queries));
@@ -23,10 +23,10 @@ export function createPositionReader(
       const remedy = 'Name the database that the node really uses: its own settings say which one that is.';
       throw new WrongDatabase(`the database of ${component} is not that of a ${role}: ${reading.reason}`, remedy);
     }
-    if (reading.status === 'unknown' || registered === undefined || reading.identity === null) return reading;
-    if (!protocol.sameIdentity.flat().includes(role) || reading.identity === registered) return reading;
+    if (reading.status === 'unknown' || registeredIdentity === undefined || reading.identity === null) return reading;
+    if (!protocol.sameIdentity.flat().includes(role) || reading.identity === registeredIdentity) return reading;
     throw new ForeignDatabase(
-      `the database of ${component} is that of ${reading.identity}, and ${registered} is registered`,
+      `the database of ${component} is that of ${reading.identity}, and ${registeredIdentity} is registered`,
       'Name the database of the registered participant, or correct `participant` if the node was re-onboarded.',
     );
   };

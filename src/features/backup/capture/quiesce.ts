@@ -8,7 +8,7 @@ import type { OpenedSnapshot } from '../../../io/postgres/dumps/dump.ts';
 import { type DatabaseServer, withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
 import { openSnapshot } from '../../../io/postgres/sessions/snapshot.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
-import { readKeyNotes } from './database-capture.ts';
+import { readKeyNamesAsNotes } from './database-capture.ts';
 
 export interface QuietDatabase {
   readonly component: string;
@@ -62,16 +62,16 @@ const STATISTICS_DELAY_MS = 1_000;
  * moment. The databases are read in the given order, so even an undetected writer cannot put a reader ahead of its
  * source. Rejects with `NotQuiet`, and then leaves no snapshot open.
  */
-export async function captureQuiesced<Captured>(
+export async function snapshotWhileWritersStopped<Captured>(
   databases: readonly QuietDatabase[],
   { options, clock, signal, withWritersStopped, captureServers }: QuietPorts<Captured>,
 ): Promise<QuietMoment<Captured>> {
   const opened = new Map<string, Omit<OpenedSnapshot, 'notes'>>();
   const before = new Map<string, WriteActivity & QuietReading>();
-  const close = async () => {
+  const closeOpenSnapshots = async () => {
     for (const { snapshot } of opened.values()) await snapshot.close();
   };
-  const assertUnchanged = async (
+  const assertNoWritesSinceSnapshots = async (
     readActivity: (database: QuietDatabase, first: WriteActivity) => Promise<WriteActivity>,
   ) => {
     for (const each of databases) {
@@ -84,12 +84,12 @@ export async function captureQuiesced<Captured>(
       await waitForWritersToDisconnect(databases, options, signal);
       await sleep(STATISTICS_DELAY_MS, undefined, { signal });
       for (const each of databases) {
-        const seen = await readWriteActivity(each, options);
+        const seen = await readWritersAndChangedRowCount(each, options);
         const at = toInstant(clock.now());
         const snapshot = await openSnapshot(parseConnection(each.source), options);
         opened.set(each.component, { snapshot, at });
         const { serverVersion } = snapshot;
-        const notes = each.withServer === true ? await readKeyNotes(snapshot.queryFacts) : {};
+        const notes = each.withServer === true ? await readKeyNamesAsNotes(snapshot.queryFacts) : {};
         const reading = await each.readPositions(snapshot.queryFacts);
         before.set(each.component, { ...seen, at, serverVersion, notes, reading });
         if (each.withServer !== true) continue;
@@ -97,27 +97,33 @@ export async function captureQuiesced<Captured>(
         opened.delete(each.component);
       }
       const captured = await captureServers(() =>
-        assertUnchanged(async (each, { reading }) => ({ reading, ...(await readWriteActivity(each, options)) })),
+        assertNoWritesSinceSnapshots(async (each, { reading }) => ({
+          reading,
+          ...(await readWritersAndChangedRowCount(each, options)),
+        })),
       );
       await sleep(STATISTICS_DELAY_MS, undefined, { signal });
-      await assertUnchanged((each) => readDatabaseActivity(each, options));
+      await assertNoWritesSinceSnapshots((each) => readPositionsAndWriteActivity(each, options));
       return captured;
     });
     signal.throwIfAborted();
-    signal.addEventListener('abort', () => void close(), { once: true });
-    const buildNotes = (at: Instant): Notes => ({ quietAt: at, secondsStopped: (milliseconds / 1000).toFixed(1) });
+    signal.addEventListener('abort', () => void closeOpenSnapshots(), { once: true });
+    const buildDowntimeNotes = (at: Instant): Notes => ({
+      quietAt: at,
+      secondsStopped: (milliseconds / 1000).toFixed(1),
+    });
     const read = [...before].filter(([name]) => !opened.has(name));
     return {
-      opened: new Map([...opened].map(([name, each]) => [name, { ...each, notes: buildNotes(each.at) }])),
+      opened: new Map([...opened].map(([name, each]) => [name, { ...each, notes: buildDowntimeNotes(each.at) }])),
       read: new Map(
         read.map(([name, { at, reading, serverVersion, notes }]) => {
-          return [name, { at, reading, serverVersion, notes: { ...notes, ...buildNotes(at) } }];
+          return [name, { at, reading, serverVersion, notes: { ...notes, ...buildDowntimeNotes(at) } }];
         }),
       ),
       servers,
     };
   } catch (error) {
-    await close();
+    await closeOpenSnapshots();
     // After an abort, the error is only its consequence, so the abort reason is thrown.
     signal.throwIfAborted();
     throw error;
@@ -133,32 +139,35 @@ async function waitForWritersToDisconnect(
   const end = performance.now() + DISCONNECT_TIMEOUT_MS;
   for (const { source } of databases) {
     await withDatabaseServer(source, options, async (server) => {
-      while (performance.now() < end && (await listWriters(server, source)).length > 0) {
+      while (performance.now() < end && (await listClientsThatMayWrite(server, source)).length > 0) {
         await sleep(POLL_MS, undefined, { signal });
       }
     });
   }
 }
 
-async function readDatabaseActivity(database: QuietDatabase, options: ToolOptions): Promise<WriteActivity> {
+async function readPositionsAndWriteActivity(database: QuietDatabase, options: ToolOptions): Promise<WriteActivity> {
   const snapshot = await openSnapshot(parseConnection(database.source), options);
   try {
     return {
       reading: await database.readPositions(snapshot.queryFacts),
-      ...(await readWriteActivity(database, options)),
+      ...(await readWritersAndChangedRowCount(database, options)),
     };
   } finally {
     await snapshot.close();
   }
 }
 
-const readWriteActivity = ({ source }: QuietDatabase, options: ToolOptions): Promise<Omit<WriteActivity, 'reading'>> =>
+const readWritersAndChangedRowCount = (
+  { source }: QuietDatabase,
+  options: ToolOptions,
+): Promise<Omit<WriteActivity, 'reading'>> =>
   withDatabaseServer(source, options, async (server) => ({
-    writers: await listWriters(server, source),
+    writers: await listClientsThatMayWrite(server, source),
     rowsChanged: await server.countChangedRows(parseConnection(source).database),
   }));
 
-async function listWriters(server: DatabaseServer, source: PostgresSource): Promise<string[]> {
+async function listClientsThatMayWrite(server: DatabaseServer, source: PostgresSource): Promise<string[]> {
   const clients = await server.listClients(parseConnection(source).database);
   return clients.filter(({ mayWrite }) => mayWrite).map(({ text }) => text);
 }

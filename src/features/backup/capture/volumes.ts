@@ -3,7 +3,7 @@ import { buildEncryptionNote } from '../../../core/rotation/node-keys.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
 import type { PendingSnapshot, VolumeSnapshotContext } from '../../../core/sets/volumes.ts';
 import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
-import { openSession, queryValue } from '../../../io/postgres/sessions/session.ts';
+import { openSession, queryRequiredValue } from '../../../io/postgres/sessions/session.ts';
 import { extractVersion } from '../../../io/postgres/tool-folder.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { VolumeNotWhole } from '../../../io/volumes/errors.ts';
@@ -11,14 +11,14 @@ import { createKubectl } from '../../../io/volumes/kubectl.ts';
 import { beginVolumeSnapshot } from '../../../io/volumes/snapshot.ts';
 import type { ClaimedVolume } from '../../../protocols/volumes.ts';
 import type { CaptureControl } from './captures.ts';
-import { type CapturePorts, type StorageOrder, storeCapture } from './database-capture.ts';
+import { type CapturePorts, type StorageOrder, storeCaptureArtifact } from './database-capture.ts';
 import type { QuietReading } from './quiesce.ts';
 
 /** The longest time that the writers stay stopped while the storage takes a point-in-time snapshot of a volume. */
 const SNAPSHOT_TIMEOUT_SECONDS = 300;
 
 /** Requests a snapshot of a volume in Kubernetes. Rejects with `KubectlFailed`. */
-export async function startClaimSnapshot(
+export async function startKubernetesVolumeSnapshot(
   volume: ClaimedVolume,
   { attempt, environment, signal, onBegun }: VolumeSnapshotContext,
 ): ReturnType<typeof beginVolumeSnapshot> {
@@ -35,15 +35,15 @@ export async function startClaimSnapshot(
  * Takes a snapshot of each volume in Kubernetes, by component. Components on the same volume share one. Resolves when the
  * volumes may change again. Rejects with `KubectlFailed` or `VolumeNotCut`.
  */
-export async function snapshotClaims(
+export async function snapshotKubernetesVolumes(
   volumes: ReadonlyMap<string, ClaimedVolume>,
   snapshotContext: VolumeSnapshotContext,
 ): Promise<ReadonlyMap<string, PendingSnapshot>> {
-  const begun = new Map<string, Awaited<ReturnType<typeof startClaimSnapshot>>>();
+  const begun = new Map<string, Awaited<ReturnType<typeof startKubernetesVolumeSnapshot>>>();
   const getClaimKey = ({ context, namespace, claim }: ClaimedVolume) => JSON.stringify([context, namespace, claim]);
   for (const volume of volumes.values()) {
     if (begun.has(getClaimKey(volume))) continue;
-    begun.set(getClaimKey(volume), await startClaimSnapshot(volume, snapshotContext));
+    begun.set(getClaimKey(volume), await startKubernetesVolumeSnapshot(volume, snapshotContext));
   }
   for (const snapshot of begun.values()) await snapshot.waitUntilTaken(SNAPSHOT_TIMEOUT_SECONDS);
   return new Map(
@@ -55,7 +55,7 @@ export async function snapshotClaims(
 }
 
 /** Waits for a volume's snapshot, then stores the file that restores the volume, with the positions of its database. */
-export async function storeVolume(
+export async function awaitSnapshotAndStoreReference(
   snapshot: PendingSnapshot,
   { at, reading, serverVersion, notes }: QuietReading,
   order: StorageOrder,
@@ -66,7 +66,7 @@ export async function storeVolume(
   const form = { name: '.json', content: snapshot.content, signal };
   return {
     startedAt: at,
-    artifacts: [await storeCapture(ports, order, toByteStream(file.bytes), form)],
+    artifacts: [await storeCaptureArtifact(ports, order, toByteStream(file.bytes), form)],
     reading,
     endedAt: toInstant(ports.clock.now()),
     versions: { server: extractVersion(serverVersion) },
@@ -75,24 +75,24 @@ export async function storeVolume(
 }
 
 /** Rejects with `VolumeNotWhole` if a server started from a snapshot of its volume could lose data. */
-export async function assertCrashSafe(
+export async function assertPostgresSafeToSnapshot(
   component: string,
   source: PostgresSource,
   options: ToolOptions & { readonly signal: AbortSignal },
 ): Promise<void> {
   const session = await openSession(parseConnection(source), options);
   try {
-    if ((await queryValue(session, "SELECT current_setting('fsync')")) !== 'on') {
+    if ((await queryRequiredValue(session, "SELECT current_setting('fsync')")) !== 'on') {
       throw new VolumeNotWhole(component, 'its server runs with `fsync` off, so that files may be older than its log');
     }
-    if ((await queryValue(session, "SELECT current_setting('full_page_writes')")) !== 'on') {
+    if ((await queryRequiredValue(session, "SELECT current_setting('full_page_writes')")) !== 'on') {
       throw new VolumeNotWhole(
         component,
         'its server runs with `full_page_writes` off, so that a page may be half written',
       );
     }
     const elsewhere = "SELECT count(*) FROM pg_tablespace WHERE spcname NOT IN ('pg_default', 'pg_global')";
-    if ((await queryValue(session, elsewhere)) !== '0') {
+    if ((await queryRequiredValue(session, elsewhere)) !== '0') {
       throw new VolumeNotWhole(component, 'its server has tablespaces, which are stored outside its data folder');
     }
   } finally {

@@ -4,13 +4,13 @@ import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import { getCanonicalRecords, readHistory } from '../../../vault/chain/history.ts';
 import type { Context } from '../../shared/context.ts';
-import { listKeyWarnings } from '../../shared/signing-keys.ts';
+import { listSigningKeyWarnings } from '../../shared/signing-keys.ts';
 import { restartStoppedNodesOrWarn } from '../halted-nodes.ts';
 import type { BackupRequest } from '../run-backup.ts';
 import type { ChainProgress } from '../runtime/chain.ts';
-import { createWarn } from '../warn.ts';
-import { findChainDeployment, runChainOnAws } from './on-aws.ts';
-import { type ChainDeps, type ChainResult, runChain } from './run.ts';
+import { createWarningReporter } from '../warn.ts';
+import { getDeploymentIfChainRunsOnAws, runChainOnAws } from './on-aws.ts';
+import { type ChainDeps, type ChainResult, runChainBackupLocally } from './run.ts';
 import { type RunWarnings, readRunWarnings } from './run-warnings.ts';
 
 export interface ChainBackup extends ChainResult, RunWarnings {
@@ -24,19 +24,24 @@ export interface ChainBackup extends ChainResult, RunWarnings {
 
 /** Exports a chain's new blocks: on AWS if the chain is deployed there, otherwise on this machine. */
 export async function backUpChain(ctx: Context, node: EthereumNode, request: BackupRequest): Promise<ChainBackup> {
-  const deployment = findChainDeployment(ctx.config, node);
-  if (deployment !== undefined) return readChainBackup(ctx, await runChainOnAws(ctx, node, request, deployment), []);
+  const deployment = getDeploymentIfChainRunsOnAws(ctx.config, node);
+  if (deployment !== undefined)
+    return readBackupSummaryAndReportWarnings(ctx, await runChainOnAws(ctx, node, request, deployment), []);
   const { clock, signal } = ctx;
-  const warn = createWarn(ctx);
+  const warn = createWarningReporter(ctx);
   await restartStoppedNodesOrWarn(ctx, clock, warn);
-  const keyWarnings = await listKeyWarnings(ctx);
+  const keyWarnings = await listSigningKeyWarnings(ctx);
   for (const warning of keyWarnings) warn(warning);
-  const progress = createChainProgress({ note: (message) => ctx.report({ type: 'progress', message }) });
-  return readChainBackup(ctx, await runChain(ctx, node, request, { clock, signal, warn, ...progress }), keyWarnings);
+  const progress = createChainProgressCallbacks({ note: (message) => ctx.report({ type: 'progress', message }) });
+  return readBackupSummaryAndReportWarnings(
+    ctx,
+    await runChainBackupLocally(ctx, node, request, { clock, signal, warn, ...progress }),
+    keyWarnings,
+  );
 }
 
 /** Reads the files and warnings of a sealed run from the vault, and reports these warnings. */
-async function readChainBackup(
+async function readBackupSummaryAndReportWarnings(
   ctx: Context,
   result: ChainResult & Pick<ChainBackup, 'execution'>,
   earlierWarnings: readonly string[],
@@ -60,7 +65,7 @@ async function readChainBackup(
 const PROGRESS_INTERVAL_MS = 5_000;
 
 /** Creates the callbacks that turn the events of a chain's run into lines of progress. */
-export function createChainProgress({
+export function createChainProgressCallbacks({
   note,
 }: {
   readonly note: (line: string) => void;

@@ -1,23 +1,26 @@
 import type { EthereumNode, RpcNode, Secret } from '../../../config/nodes.ts';
 import type { Config } from '../../../config/schema.ts';
-import { ChainRun, hasReachedFileLimit } from '../../../core/chain/chain.ts';
+import { ChainRun, hasReachedFilesPerRunLimit } from '../../../core/chain/chain.ts';
 import { getChainMachineName } from '../../../core/deployed-names.ts';
 import type { Deployment } from '../../../core/executions.ts';
 import type { Context } from '../../shared/context.ts';
 import { openVault } from '../../shared/vaults.ts';
 import type { BackupRequest } from '../run-backup.ts';
-import { runExecution } from '../run-execution.ts';
-import { type ChainResult, ChainWorkflowOutput, readChainResult } from './run.ts';
+import { startExecutionAndAwaitOutput } from '../run-execution.ts';
+import { type ChainResult, ChainWorkflowOutput, readSealedChainResult } from './run.ts';
 
 /**
  * Returns the AWS account and Region of a chain's stack. Undefined if the config has no `aws`, or if a Lambda could not
  * read one of the chain's addresses or credentials: such a chain has no stack.
  */
-export function findChainDeployment({ aws }: Config, { monitor, validators }: EthereumNode): Deployment | undefined {
-  return [monitor, ...validators].flatMap(listConnectionValues).every(isReadableByLambda) ? aws : undefined;
+export function getDeploymentIfChainRunsOnAws(
+  { aws }: Config,
+  { monitor, validators }: EthereumNode,
+): Deployment | undefined {
+  return [monitor, ...validators].flatMap(listRpcUrlAndCredentials).every(isReadableByLambda) ? aws : undefined;
 }
 
-const listConnectionValues = ({ rpc, auth }: RpcNode): (string | Secret)[] => [rpc, ...Object.values(auth ?? {})];
+const listRpcUrlAndCredentials = ({ rpc, auth }: RpcNode): (string | Secret)[] => [rpc, ...Object.values(auth ?? {})];
 
 const isReadableByLambda = (value: string | Secret): boolean =>
   typeof value === 'string' || value.secretsManager?.startsWith('arn:') === true;
@@ -30,12 +33,12 @@ export async function runChainOnAws(
   deployment: Deployment,
 ): Promise<ChainResult & { readonly execution: string }> {
   const { network } = ctx.config;
-  const { openExecutions } = await import('../../../aws/executions.ts');
-  const executions = openExecutions(deployment, getChainMachineName(network, name));
+  const { createDeploymentExecutionsClient } = await import('../../../aws/executions.ts');
+  const executions = createDeploymentExecutionsClient(deployment, getChainMachineName(network, name));
   const run = ChainRun.parse({ network, node: name, protocol, slot, reason });
-  const { execution, output } = await runExecution(ctx, run, executions);
+  const { execution, output } = await startExecutionAndAwaitOutput(ctx, run, executions);
   const vault = await openVault(ctx.config.vault, ctx.path);
-  const result = await readChainResult(vault, run, ChainWorkflowOutput.parse(output));
+  const result = await readSealedChainResult(vault, run, ChainWorkflowOutput.parse(output));
   // Only the chain's nodes know its current height, and this machine may be unable to reach them.
-  return { ...result, left: hasReachedFileLimit(result.manifest.value) ? undefined : 0, execution };
+  return { ...result, left: hasReachedFilesPerRunLimit(result.manifest.value) ? undefined : 0, execution };
 }

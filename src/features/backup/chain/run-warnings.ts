@@ -1,8 +1,8 @@
-import { type ChainManifest, describeAnswer, type Evidence, hasBftBlocks } from '../../../core/chain/chain.ts';
+import { type ChainManifest, describeValidatorAnswer, type Evidence, hasBftBlocks } from '../../../core/chain/chain.ts';
 import {
   type Backlog,
   describeBacklog,
-  describeReplacement,
+  describeReplacedFinalBlocks,
   type Replacement,
   toReplacement,
 } from '../../../core/chain/observations.ts';
@@ -23,10 +23,14 @@ export async function readRunWarnings(vault: Vault, manifest: ChainManifest): Pr
   const evidence = (await readAgreement(vault, manifest))?.value.evidence;
   const isHeldBack = backlog !== undefined && backlog.causes.length > 0;
   const warnings = [
-    ...(replaced === undefined ? [] : [`${describeReplacement(replaced)}. See docs/runbooks/blocks-replaced.md`]),
+    ...(replaced === undefined
+      ? []
+      : [`${describeReplacedFinalBlocks(replaced)}. See docs/runbooks/blocks-replaced.md`]),
     ...(isHeldBack ? [describeBacklog(backlog, manifest.head?.number ?? -1)] : []),
-    ...(evidence === undefined ? [] : describeOutvoted(evidence)),
-    ...(evidence === undefined || backlog !== undefined ? [] : await describeStandstill(vault, manifest, evidence)),
+    ...(evidence === undefined ? [] : describeDissentingValidators(evidence)),
+    ...(evidence === undefined || backlog !== undefined
+      ? []
+      : await listStalledChainWarnings(vault, manifest, evidence)),
   ];
   return { warnings, backlog, replaced };
 }
@@ -38,7 +42,7 @@ const STANDSTILL_MS = 3_600_000;
  * Warns if a QBFT or IBFT chain has stopped growing. When all configured nodes are stuck at one block, the chain only
  * looks idle. These protocols can really be idle if their genesis delays empty blocks, so the run does not fail.
  */
-async function describeStandstill(vault: Vault, manifest: ChainManifest, evidence: Evidence): Promise<string[]> {
+async function listStalledChainWarnings(vault: Vault, manifest: ChainManifest, evidence: Evidence): Promise<string[]> {
   if (manifest.records.length > 0) return [];
   const last = getCanonicalRecords(await readHistory(vault, manifest.node, manifest.seq)).at(-1);
   const since = last?.evidence.answers[0]?.at;
@@ -52,7 +56,7 @@ async function describeStandstill(vault: Vault, manifest: ChainManifest, evidenc
 }
 
 /** Describes each validator that did not agree on the end block, which the `agreement` setting tolerated. */
-export const describeOutvoted = ({ answers, end }: Evidence): string[] =>
+export const describeDissentingValidators = ({ answers, end }: Evidence): string[] =>
   answers
     .filter(({ outcome }) => outcome !== 'agrees')
-    .map((answer) => `block ${end.number} was agreed without one validator: ${describeAnswer(answer)}`);
+    .map((answer) => `block ${end.number} was agreed without one validator: ${describeValidatorAnswer(answer)}`);

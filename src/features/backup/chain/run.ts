@@ -1,17 +1,17 @@
 import * as z from 'zod';
 import type { EthereumNode } from '../../../config/nodes.ts';
-import { type BlockRange, ChainManifest, ChainRun, hasReachedFileLimit } from '../../../core/chain/chain.ts';
+import { type BlockRange, ChainManifest, ChainRun, hasReachedFilesPerRunLimit } from '../../../core/chain/chain.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import type { Clock } from '../../../core/ports.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { createHolderId, isHolderDead } from '../../../local/holder.ts';
+import { createLeaseHolderId, isHolderProcessCertainlyDead } from '../../../local/holder.ts';
 import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source.ts';
 import { type Document, readDocument } from '../../../vault/documents.ts';
 import { getChainManifestKey } from '../../../vault/layout.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
-import { openVaultSigner } from '../../shared/signing-keys.ts';
+import { openSignerAndEndorseEarlierKeys } from '../../shared/signing-keys.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
-import { withSealCheck } from '../../verify/genesis.ts';
+import { addSealCheckIfGenesisConfigured } from '../../verify/genesis.ts';
 import { type BackupRequest, createSlotRunningError, readWorkflowDefinition } from '../run-backup.ts';
 import { type ChainProgress, type ChainState, createChainRuntime } from '../runtime/chain.ts';
 import { assertNoSlotCaseConflict } from '../slot-case.ts';
@@ -38,7 +38,7 @@ export interface ChainResult {
 /**
  * Runs the chain workflow once in this process. Rejects with the error that ended it; the history is then unchanged.
  */
-export async function runChain(
+export async function runChainBackupLocally(
   ctx: LoadedConfig,
   node: EthereumNode,
   { slot, reason }: BackupRequest,
@@ -48,22 +48,27 @@ export async function runChain(
   const run = ChainRun.parse({ network, node: node.name, protocol: node.protocol, slot, reason });
   const vault = await openWritableVault(ctx.config.vault, ctx.path);
   await assertNoSlotCaseConflict(vault, node.name, slot);
-  const source = await withSealCheck(await openConfiguredChain(ctx, node, { clock, warn }), ctx, node, {
-    signal,
-    report: ({ message }) => warn(message),
-  });
+  const source = await addSealCheckIfGenesisConfigured(
+    await openConfiguredChain(ctx, node, { clock, warn }),
+    ctx,
+    node,
+    {
+      signal,
+      report: ({ message }) => warn(message),
+    },
+  );
   const ports = {
     vault,
     clock,
-    isHolderGone: isHolderDead,
-    signer: await openVaultSigner(ctx, vault),
+    isHolderGone: isHolderProcessCertainlyDead,
+    signer: await openSignerAndEndorseEarlierKeys(ctx, vault),
     onBlocks,
     openChain: async () => source,
     blocksPerFile: () => node.blocksPerFile,
   };
   const workflow = createChainRuntime(await readWorkflowDefinition('chain'), ports, onStep);
-  const output = await workflow(run, { executionId: createHolderId(), signal });
-  const result = await readChainResult(vault, run, output);
+  const output = await workflow(run, { executionId: createLeaseHolderId(), signal });
+  const result = await readSealedChainResult(vault, run, output);
   return { ...result, left: await countRemainingBlocks(result.manifest.value, source, signal) };
 }
 
@@ -74,7 +79,7 @@ export const ChainWorkflowOutput = z.object({
 });
 
 /** Reads the manifest that a finished workflow names. Rejects with `SlotRunning`. */
-export async function readChainResult(
+export async function readSealedChainResult(
   vault: Vault,
   { node, slot }: ChainRun,
   { claimChainSlot, sealChain }: ChainState | z.infer<typeof ChainWorkflowOutput>,
@@ -88,7 +93,7 @@ export async function readChainResult(
 
 /** Returns undefined if the node does not answer, because the run is sealed and must not fail any more. */
 async function countRemainingBlocks(manifest: ChainManifest, source: ChainSource, signal: AbortSignal) {
-  if (!hasReachedFileLimit(manifest)) return 0;
+  if (!hasReachedFilesPerRunLimit(manifest)) return 0;
   try {
     return Math.max(0, (await source.fetchHeight(signal)) - (manifest.head?.number ?? -1));
   } catch (error) {

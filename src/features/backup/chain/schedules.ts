@@ -1,11 +1,11 @@
 import { hostname } from 'node:os';
-import { getInitialSettings } from '../../../config/every.ts';
+import { getInitialChainSettings } from '../../../config/every.ts';
 import type { EthereumNode } from '../../../config/nodes.ts';
 import { isChainNode } from '../../../config/order.ts';
 import type { ChainSettings } from '../../../core/chain/settings.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { readSettings, updateChainSettings } from '../../../vault/chain/settings.ts';
-import { claimVaultFormat } from '../../../vault/format.ts';
+import { readNewestStoredSettings, updateChainSettings } from '../../../vault/chain/settings.ts';
+import { initOrAssertVaultNetwork } from '../../../vault/format.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openVault, openWritableVault } from '../../shared/vaults.ts';
@@ -35,7 +35,9 @@ export interface ChainScheduleRequest {
 
 export async function listChainSchedules({ config, path }: Context): Promise<ChainSchedules> {
   const vault = await openVault(config.vault, path);
-  const nodes = await Promise.all(config.nodes.filter(isChainNode).map((node) => readChainSchedule(vault, node)));
+  const nodes = await Promise.all(
+    config.nodes.filter(isChainNode).map((node) => readStoredOrInitialSchedule(vault, node)),
+  );
   return { vault: vault.url, nodes };
 }
 
@@ -56,15 +58,15 @@ export async function setChainSchedule(ctx: Context, request: ChainScheduleReque
     throw new UsageError('no setting is given', 'Give --enable, --disable or --times-a-day.');
   }
   const vault = await openWritableVault(ctx.config.vault, ctx.path);
-  await claimVaultFormat(vault, network);
+  await initOrAssertVaultNetwork(vault, network);
   const ports = { vault, clock: ctx.clock, network, by: `${ctx.actor}@${hostname()}` };
-  await updateChainSettings(ports, node.name, getInitialSettings(node), { enabled, timesADay });
-  return readChainSchedule(vault, node);
+  await updateChainSettings(ports, node.name, getInitialChainSettings(node), { enabled, timesADay });
+  return readStoredOrInitialSchedule(vault, node);
 }
 
-async function readChainSchedule(vault: Vault, node: EthereumNode): Promise<ChainSchedule> {
-  const stored = (await readSettings(vault, node.name))?.value;
-  const { enabled, timesADay } = stored ?? getInitialSettings(node);
+async function readStoredOrInitialSchedule(vault: Vault, node: EthereumNode): Promise<ChainSchedule> {
+  const stored = (await readNewestStoredSettings(vault, node.name))?.value;
+  const { enabled, timesADay } = stored ?? getInitialChainSettings(node);
   return {
     node: node.name,
     enabled,

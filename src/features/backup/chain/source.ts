@@ -1,7 +1,7 @@
 import type { EthereumNode, RpcNode } from '../../../config/nodes.ts';
 import { readSecret } from '../../../config/secrets.ts';
 import type { Clock } from '../../../core/ports.ts';
-import { type RpcAddress, readAuth } from '../../../protocols/ethereum/nodes/address.ts';
+import { type RpcAddress, resolveAuthSecrets } from '../../../protocols/ethereum/nodes/address.ts';
 import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source.ts';
 import {
   type ChainAddresses,
@@ -17,25 +17,33 @@ export async function openConfiguredChain(
   node: EthereumNode,
   { clock, warn }: { readonly clock: Clock; readonly warn: (line: string) => void },
 ): Promise<ChainSource> {
-  return openChainSource(await readChainAddresses(ctx, node), clock, warn);
+  return openChainSource(await resolveChainRpcAddresses(ctx, node), clock, warn);
 }
 
 /** Opens a separate client for the chain's monitor and for each validator. */
-export const openConfiguredChainNodes = async (ctx: LoadedConfig, node: EthereumNode, warn: (line: string) => void) =>
-  openChainNodes(await readChainAddresses(ctx, node), warn);
+export const openMonitorAndValidatorClients = async (
+  ctx: LoadedConfig,
+  node: EthereumNode,
+  warn: (line: string) => void,
+) => openChainNodes(await resolveChainRpcAddresses(ctx, node), warn);
 
-async function readChainAddresses(ctx: LoadedConfig, node: EthereumNode): Promise<ChainAddresses> {
-  const monitor = await readRpcAddress(ctx, 'the monitor', node.monitor);
-  const validators = await Promise.all(node.validators.map((each) => readRpcAddress(ctx, each.name, each)));
+async function resolveChainRpcAddresses(ctx: LoadedConfig, node: EthereumNode): Promise<ChainAddresses> {
+  const monitor = await resolveRpcAddressSecrets(ctx, 'the monitor', node.monitor);
+  const validators = await Promise.all(node.validators.map((each) => resolveRpcAddressSecrets(ctx, each.name, each)));
   return { ...node, monitor, validators };
 }
 
 /** Resolves the secrets in the RPC address of a node. Rejects with `SecretMissing`. */
-export async function readRpcAddress(
+export async function resolveRpcAddressSecrets(
   { secrets }: LoadedConfig,
   name: string,
   { rpc, auth }: RpcNode,
 ): Promise<RpcAddress> {
-  const read = async (value: string | Secret) => (typeof value === 'string' ? value : await readSecret(value, secrets));
-  return { name, url: await read(rpc), ...(auth !== undefined && { auth: await readAuth(auth, read) }) };
+  const resolveLiteralOrSecret = async (value: string | Secret) =>
+    typeof value === 'string' ? value : await readSecret(value, secrets);
+  return {
+    name,
+    url: await resolveLiteralOrSecret(rpc),
+    ...(auth !== undefined && { auth: await resolveAuthSecrets(auth, resolveLiteralOrSecret) }),
+  };
 }

@@ -1,16 +1,16 @@
 import type { ChainManifest } from '../../../core/chain/chain.ts';
 import { HistoryDamaged } from '../../../core/chain/chain.ts';
-import { type Backlog, getRecoveryPoint, type Replacement } from '../../../core/chain/observations.ts';
+import { type Backlog, getRecoveryPointTime, type Replacement } from '../../../core/chain/observations.ts';
 import { createViolation, type Finding } from '../../../core/proof.ts';
 import { ChainDamaged, type Lease } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { getCanonicalRecords, type History, readHistory } from '../../../vault/chain/history.ts';
-import { readObservations, readReplacement } from '../../../vault/chain/observations.ts';
+import { readFinalBlockReplacement, readObservations } from '../../../vault/chain/observations.ts';
 import { mapConcurrent } from '../../../vault/concurrency.ts';
 import type { Document } from '../../../vault/documents.ts';
 import { getChainPrefix } from '../../../vault/layout.ts';
 import { readOrAddFinding } from '../../../vault/verify-log.ts';
-import { type NodeBackupStatus, readDrills, readNewestLeases } from '../node-status.ts';
+import { type NodeBackupStatus, readLeasesOfNewestSlots, readNewestDrillRecords } from '../node-status.ts';
 
 /** The state of a chain's backup, read from the vault. */
 export interface ChainBackupStatus extends Pick<NodeBackupStatus, 'drill' | 'laterDrill'> {
@@ -42,10 +42,10 @@ export async function readChainBackupStatus(vault: Vault, node: string, now: Dat
   const readOrRecordDamage = <T>(read: () => Promise<T>) => readOrAddFinding(damaged, getChainPrefix(node), read);
   const backlog = head && (await readOrRecordDamage(() => readObservations(vault, head.value)))?.backlog;
   const replaced = await mapConcurrent(reorganisations, (each) =>
-    readOrRecordDamage(() => readReplacement(vault, each)),
+    readOrRecordDamage(() => readFinalBlockReplacement(vault, each)),
   );
   const files = getCanonicalRecords({ entries });
-  const leases = await readNewestLeases(vault, node, damaged);
+  const leases = await readLeasesOfNewestSlots(vault, node, damaged);
   const [newest] = leases;
   const sealedAt = head === undefined ? Number.NEGATIVE_INFINITY : Date.parse(head.value.sealedAt);
   return {
@@ -54,9 +54,9 @@ export async function readChainBackupStatus(vault: Vault, node: string, now: Dat
     files: files.length,
     orphaned: entries.length - files.length,
     damaged,
-    ...(await readDrills(vault, node, damaged)),
+    ...(await readNewestDrillRecords(vault, node, damaged)),
     backlog,
-    recoveryPoint: head && getRecoveryPoint(head.value.sealedAt, backlog),
+    recoveryPoint: head && getRecoveryPointTime(head.value.sealedAt, backlog),
     replaced: replaced.filter((each) => each !== undefined),
     bytes: files.reduce((sum, { file }) => sum + file.size, 0),
     running: leases.filter(({ state, expiresAt }) => state === 'held' && Date.parse(expiresAt) > now.getTime()),

@@ -17,7 +17,7 @@ import {
 import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source.ts';
 import { storeArtifact } from '../../../vault/artifact.ts';
 import { openChainFile, type StoredDigest } from '../../../vault/chain/file.ts';
-import { type Document, putDocument, readDocument } from '../../../vault/documents.ts';
+import { type Document, putDocumentIfAbsent, readDocument } from '../../../vault/documents.ts';
 import { getChainFileKey, getRecordKey } from '../../../vault/layout.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import type { HistoryEntry } from './history-file.ts';
@@ -68,7 +68,7 @@ export async function importBlockFile(
     rules: found.range.rules,
     exportedAt: toInstant(ctx.clock.now()),
   });
-  await putDocument(vault, key, record);
+  await putDocumentIfAbsent(vault, key, record);
   const written = await readDocument(vault, key, ChainRecord);
   if (written === undefined) throw new Error(`${key} was written, but is missing`);
   const blocks = formatCount(end.block - start.block + 1, 'block');

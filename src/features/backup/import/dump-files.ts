@@ -5,15 +5,19 @@ import { type Instant, toInstant } from '../../../core/names.ts';
 import { parseUserTime } from '../../../core/parse-time.ts';
 import { evaluateInvariants, OrderViolated, type Reading } from '../../../core/sets/positions.ts';
 import { detectDumpFormat } from '../../../io/postgres/dumps/dump-file.ts';
-import { type GivenDump, importGivenDump, readGivenDump } from '../../../io/postgres/imports/given-dump.ts';
+import {
+  readAndVerifyDumpFile,
+  storeDumpFileAsCapture,
+  type VerifiedDumpFile,
+} from '../../../io/postgres/imports/given-dump.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
 import type { Context } from '../../shared/context.ts';
-import { type PreparedNode, prepareNode } from '../../shared/nodes.ts';
+import { type PreparedNode, prepareNodeDatabasesAndOrder } from '../../shared/nodes.ts';
 import { parseRequestTime } from '../../shared/request-time.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { DUMP_ORDER_REMEDY } from '../../verify/check-dumps.ts';
 import { type Dumper, PG_DUMP } from '../capture/database-capture.ts';
-import { createPositionReader } from '../capture/positions.ts';
+import { createValidatingPositionReader } from '../capture/positions.ts';
 
 export interface DumpFile {
   readonly component: string;
@@ -27,7 +31,7 @@ interface DumpTime {
   readonly isFileTime: boolean;
 }
 
-export interface DatedDump extends GivenDump, DumpTime {
+export interface DatedDump extends VerifiedDumpFile, DumpTime {
   readonly position: Reading;
 }
 
@@ -35,7 +39,7 @@ export interface DatedDump extends GivenDump, DumpTime {
  * Reads the time and positions of each dump. Rejects with `UsageError` if a file is missing or names no database, and
  * with `OrderViolated` if the dumps cannot be restored together. `dumpedAt` applies to dumps that record no time.
  */
-export async function readDumpFiles(
+export async function readAndValidateDumpFiles(
   ctx: Context,
   node: SetNode,
   dumpFiles: readonly DumpFile[],
@@ -47,7 +51,7 @@ export async function readDumpFiles(
   if (fallbackTime !== undefined && fallbackTime > ctx.clock.now()) {
     throw new UsageError(`--dumped-at ${dumpedAt} is in the future`, 'Give the time at which the first dump began.');
   }
-  const prepared = await prepareNode(ctx, node);
+  const prepared = await prepareNodeDatabasesAndOrder(ctx, node);
   const { protocol, components } = prepared;
   const options = { queries: protocol.positions.queries, environment: ctx.childEnv, signal: ctx.signal };
   const registered = getSetLedger(node.protocol).getIdentity?.(prepared.node);
@@ -58,15 +62,15 @@ export async function readDumpFiles(
     const file = files.get(component);
     if (file === undefined) continue;
     ctx.report({ type: 'progress', message: `reading ${file}` });
-    const dump = await readGivenDump(ctx.resolvePath(file), options);
-    const position = await createPositionReader(
+    const dump = await readAndVerifyDumpFile(ctx.resolvePath(file), options);
+    const position = await createValidatingPositionReader(
       protocol,
       { component, role },
       registered,
     )(async () => dump.reading.facts);
     dumps.set(component, { ...dump, ...(await findDumpTime(dump, fallbackTime, timeZone)), position });
   }
-  assertDumpOrder(prepared, dumps);
+  assertDumpPositionsConsistent(prepared, dumps);
   return dumps;
 }
 
@@ -74,7 +78,10 @@ export async function readDumpFiles(
  * Throws `OrderViolated` early. The backup would reject these dumps too, but only after storing them, and with an
  * alarm.
  */
-function assertDumpOrder({ protocol, components }: PreparedNode, dumps: ReadonlyMap<string, DatedDump>): void {
+function assertDumpPositionsConsistent(
+  { protocol, components }: PreparedNode,
+  dumps: ReadonlyMap<string, DatedDump>,
+): void {
   const readings = components.flatMap(({ component, role }) => {
     const reading = dumps.get(component)?.position;
     return reading === undefined ? [] : [{ component, role, reading }];
@@ -117,7 +124,7 @@ const TIME_IN_NAME = /\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:Z|[+-]\d\d:\d\d)?/;
  * Finds when a dump was made. A dump's header has the local time of its machine without a zone, so `timeZone` applies.
  */
 async function findDumpTime(
-  { file, createdAt }: GivenDump,
+  { file, createdAt }: VerifiedDumpFile,
   fallbackTime: Date | undefined,
   timeZone: string,
 ): Promise<DumpTime> {
@@ -138,6 +145,6 @@ export const createImportDumper = (dumps: ReadonlyMap<string, DatedDump>): Dumpe
   dump: (component, _source, options) => {
     const dump = dumps.get(component);
     if (dump === undefined) throw new TypeError(`no file was read for ${component}`);
-    return importGivenDump(dump, dump.at, options);
+    return storeDumpFileAsCapture(dump, dump.at, options);
   },
 });

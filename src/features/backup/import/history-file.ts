@@ -12,11 +12,13 @@ const FORMAT_REMEDY =
 /**
  * Reads the canonical files in block order, and the names of the others. Rejects with `UsageError` or `HistoryDamaged`.
  */
-export async function readHistoryFile(file: string): Promise<{ entries: readonly HistoryEntry[]; leftOut: string[] }> {
+export async function readCanonicalHistoryEntries(
+  file: string,
+): Promise<{ entries: readonly HistoryEntry[]; leftOut: string[] }> {
   const text = await readTextFile(file).catch((cause: unknown) => {
     throw new UsageError(`${file} cannot be read`, 'Give the JSON file of the other service.', { cause });
   });
-  const parsed = KaleidoHistory.safeParse(parseJson(file, text));
+  const parsed = KaleidoHistory.safeParse(parseJsonOrThrowUsageError(file, text));
   if (!parsed.success)
     throw new UsageError(`${file} is not a history: ${z.prettifyError(parsed.error)}`, FORMAT_REMEDY);
   const { history } = parsed.data;
@@ -27,7 +29,7 @@ export async function readHistoryFile(file: string): Promise<{ entries: readonly
   return { entries: ordered, leftOut: history.flatMap((each) => (each.canonical_chain ? [] : [each.file])) };
 }
 
-function parseJson(file: string, text: string): unknown {
+function parseJsonOrThrowUsageError(file: string, text: string): unknown {
   try {
     return JSON.parse(text);
   } catch (cause) {

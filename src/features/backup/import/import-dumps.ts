@@ -1,25 +1,25 @@
 import { runsOnAws } from '../../../config/from-aws.ts';
 import { isChainNode } from '../../../config/order.ts';
-import { getRestorePolicy } from '../../../config/restore-policy.ts';
+import { getRestoreAgeLimit } from '../../../config/restore-policy.ts';
 import { defineError } from '../../../core/errors.ts';
 import { classifySetAge, getAgeWarning } from '../../../core/restore/set-age.ts';
 import { toSlot } from '../../../core/schedule.ts';
 import type { Counter, Reading } from '../../../core/sets/positions.ts';
 import { EndReceipt } from '../../../core/sets/receipts.ts';
 import { readDocument } from '../../../vault/documents.ts';
-import { getNode } from '../../shared/config.ts';
+import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
 import { readNodeBackupStatus } from '../node-status.ts';
-import { type CaptureOptions, captureSet, type SetBackup } from '../sets/backup.ts';
-import { createWarn } from '../warn.ts';
+import { backUpSetNodeLocally, type CaptureOptions, type SetBackup } from '../sets/backup.ts';
+import { createWarningReporter } from '../warn.ts';
 import {
   createImportDumper,
   createNoDatabaseError,
   type DatedDump,
   type DumpFile,
-  readDumpFiles,
+  readAndValidateDumpFiles,
 } from './dump-files.ts';
 
 export interface ImportDumpsRequest extends Pick<CaptureOptions, 'observeCaptures'> {
@@ -39,7 +39,7 @@ export const NewerSetThere = defineError('NewerSetThere', 'refused', (node: stri
 
 /** Makes a set from existing `pg_dump` files. Rejects with `UsageError`, `OrderViolated` or `NewerSetThere`. */
 export async function importDumps(ctx: Context, request: ImportDumpsRequest): Promise<SetBackup> {
-  const node = getNode(ctx.config, request.node);
+  const node = requireNamedOrOnlyNode(ctx.config, request.node);
   if (runsOnAws(ctx.config, node)) {
     throw new UsageError(
       `${node.name} is backed up on AWS, but dumps can only be imported for self-hosted backups`,
@@ -47,19 +47,19 @@ export async function importDumps(ctx: Context, request: ImportDumpsRequest): Pr
     );
   }
   if (isChainNode(node)) throw createNoDatabaseError(node.name);
-  const dumps = await readDumpFiles(ctx, node, request.files, request.dumpedAt);
+  const dumps = await readAndValidateDumpFiles(ctx, node, request.files, request.dumpedAt);
   const oldestAt = [...dumps.values()].map(({ at }) => at).toSorted()[0] ?? '';
   await assertNoNewerSet(ctx, node.name, dumps, oldestAt);
-  const warn = createWarn(ctx);
+  const warn = createWarningReporter(ctx);
   for (const { file, at } of [...dumps.values()].filter(({ isFileTime }) => isFileTime)) {
     warn(
       `${file} does not say when it was made: its modification time, ${at}, is used. For a copied file, give --dumped-at`,
     );
   }
-  const ageWarning = getAgeWarning(classifySetAge(oldestAt, ctx.clock.now(), getRestorePolicy(node)));
+  const ageWarning = getAgeWarning(classifySetAge(oldestAt, ctx.clock.now(), getRestoreAgeLimit(node)));
   if (ageWarning !== undefined) warn(ageWarning);
   const run = { slot: toSlot(ctx.clock.now()), reason: 'manual' } as const;
-  return captureSet(ctx, node, run, { ...request, dumper: createImportDumper(dumps) });
+  return backUpSetNodeLocally(ctx, node, run, { ...request, dumper: createImportDumper(dumps) });
 }
 
 /** Compares only databases: identities are fetched during an import, so they are always newer than its dumps. */
@@ -82,13 +82,13 @@ async function assertNoNewerSet(
     const dump = dumps.get(component);
     if (dump?.isFileTime !== true || capturedAt[component] === undefined) continue;
     const stored = (await readDocument(vault, end.key, EndReceipt))?.value.reading;
-    const counter = findLaggingCounter(dump.position, stored);
+    const counter = findCounterLowerInDump(dump.position, stored);
     if (counter !== undefined) throw new NewerSetThere(node, `as the ${counter.name} of ${component} shows`, newestAt);
   }
 }
 
 /** Finds a counter that is lower in the dump than in the stored set. */
-function findLaggingCounter(dumped: Reading, stored: Reading | undefined): Counter | undefined {
+function findCounterLowerInDump(dumped: Reading, stored: Reading | undefined): Counter | undefined {
   if (dumped.status !== 'known' || stored?.status !== 'known') return undefined;
   return stored.counters.find(({ name, scope, value }) =>
     dumped.counters.some((each) => each.name === name && each.scope === scope && BigInt(each.value) < BigInt(value)),

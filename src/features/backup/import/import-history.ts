@@ -12,25 +12,25 @@ import { defineError } from '../../../core/errors.ts';
 import { Fence, Slot } from '../../../core/names.ts';
 import { toSlot } from '../../../core/schedule.ts';
 import { type Vault } from '../../../core/vault.ts';
-import { createHolderId, isHolderDead } from '../../../local/holder.ts';
+import { createLeaseHolderId, isHolderProcessCertainlyDead } from '../../../local/holder.ts';
 import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source.ts';
 import { HISTORY, readHistory } from '../../../vault/chain/history.ts';
 import { requireAgreement } from '../../../vault/chain/run-records.ts';
-import { sealHistory } from '../../../vault/chain/seal-history.ts';
-import { type Document, putDocument } from '../../../vault/documents.ts';
-import { claimVaultFormat } from '../../../vault/format.ts';
+import { sealNextChainManifest } from '../../../vault/chain/seal-history.ts';
+import { type Document, putDocumentIfAbsent } from '../../../vault/documents.ts';
+import { initOrAssertVaultNetwork } from '../../../vault/format.ts';
 import { getAgreementKey } from '../../../vault/layout.ts';
-import { assertLeaseHeld, claimSlotLease, endLease } from '../../../vault/leases.ts';
-import { getNode, openSigner } from '../../shared/config.ts';
+import { assertAndRenewLease, claimSlotLease, endLeaseIfHeld } from '../../../vault/leases.ts';
+import { openSigner, requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
-import { withSealCheck } from '../../verify/genesis.ts';
+import { addSealCheckIfGenesisConfigured } from '../../verify/genesis.ts';
 import { openConfiguredChain } from '../chain/source.ts';
 import { createSlotRunningError } from '../run-backup.ts';
-import { createWarn } from '../warn.ts';
+import { createWarningReporter } from '../warn.ts';
 import { importBlockFile } from './block-file.ts';
-import { type HistoryEntry, readHistoryFile } from './history-file.ts';
+import { type HistoryEntry, readCanonicalHistoryEntries } from './history-file.ts';
 
 /** The node already has a history, so no other one can be imported. */
 export const HistoryExists = defineError('HistoryExists', 'refused');
@@ -58,22 +58,22 @@ export interface ImportedHistory {
  * after all these checks. A repeated call resumes an interrupted import.
  */
 export async function importHistory(ctx: Context, request: ImportHistoryRequest): Promise<ImportedHistory> {
-  const node = getNode(ctx.config, request.node);
+  const node = requireNamedOrOnlyNode(ctx.config, request.node);
   if (!isChainNode(node)) throw new UsageError(`${node.name} is not a chain`, 'Name a node of protocol ethereum.');
   const vault = await openWritableVault(ctx.config.vault, ctx.path);
-  const { entries, leftOut } = await readHistoryFile(ctx.resolvePath(request.historyFile));
+  const { entries, leftOut } = await readCanonicalHistoryEntries(ctx.resolvePath(request.historyFile));
   const { network } = ctx.config;
-  await claimVaultFormat(vault, network);
+  await initOrAssertVaultNetwork(vault, network);
   const history = await readHistory(vault, node.name);
   if (history.head !== undefined) {
     const remedy = 'Import into a vault, or under a node name, that has no history yet.';
     throw new HistoryExists(`${node.name} has a history already, up to manifest ${history.head.value.seq}`, remedy);
   }
-  const warn = createWarn(ctx);
+  const warn = createWarningReporter(ctx);
   const deps = { ...ctx, warn };
-  const source = await withSealCheck(await openConfiguredChain(ctx, node, deps), ctx, node, deps);
-  const evidence = await confirmLastBlock(entries, source, ctx.signal);
-  const { manifest, records } = await storeHistory(ctx, {
+  const source = await addSealCheckIfGenesisConfigured(await openConfiguredChain(ctx, node, deps), ctx, node, deps);
+  const evidence = await confirmLastBlockWithValidators(entries, source, ctx.signal);
+  const { manifest, records } = await importFilesAndSealHistory(ctx, {
     node,
     vault,
     source,
@@ -96,15 +96,15 @@ interface ConfirmedHistory {
 }
 
 /** Verifies and stores the files while holding the lease of a new slot, then seals them as the first manifest. */
-async function storeHistory(
+async function importFilesAndSealHistory(
   ctx: Context,
   { node, vault, source, evidence, entries, folder }: ConfirmedHistory,
 ): Promise<Pick<ImportedHistory, 'manifest' | 'records'>> {
   const { network } = ctx.config;
   const slot = Slot.parse(`import-${toSlot(ctx.clock.now())}`);
-  const ports = { vault, clock: ctx.clock, isHolderGone: isHolderDead };
+  const ports = { vault, clock: ctx.clock, isHolderGone: isHolderProcessCertainlyDead };
   const run = ChainRun.parse({ network, node: node.name, protocol: node.protocol, slot, reason: 'manual' });
-  const claimed = await claimSlotLease(ports, HISTORY, createHolderId(), run);
+  const claimed = await claimSlotLease(ports, HISTORY, createLeaseHolderId(), run);
   if (claimed.outcome === 'running') throw createSlotRunningError(slot, claimed.lease.fence);
   if (claimed.outcome === 'sealed') throw new UsageError(`slot ${slot} is sealed already`, 'Try again in a second.');
   const fence = Fence.parse(claimed.fence);
@@ -121,26 +121,26 @@ async function storeHistory(
       orphaned: [],
       evidence,
     };
-    await putDocument(vault, getAgreementKey(attempt), value);
+    await putDocumentIfAbsent(vault, getAgreementKey(attempt), value);
     const agreement = await requireAgreement(vault, attempt);
     const records: Document<ChainRecord>[] = [];
     const target = { run, node, evidence, sealCheck: source.sealCheck, vault };
     for (const entry of entries) {
-      await assertLeaseHeld(ports, attempt);
+      await assertAndRenewLease(ports, attempt);
       records.push(await importBlockFile(ctx, entry, ctx.resolvePath(folder), target));
     }
-    const manifest = await sealHistory(run, agreement, records, { ...ports, signer: await openSigner(ctx) });
-    await endLease(ports, attempt, 'sealed');
+    const manifest = await sealNextChainManifest(run, agreement, records, { ...ports, signer: await openSigner(ctx) });
+    await endLeaseIfHeld(ports, attempt, 'sealed');
     return { manifest, records: records.map((record) => record.value) };
   } catch (error) {
     const { name, message } = error instanceof Error ? error : new Error(String(error));
-    await endLease(ports, attempt, 'failed', { name, message });
+    await endLeaseIfHeld(ports, attempt, 'failed', { name, message });
     throw error;
   }
 }
 
 /** Asks the validators to confirm the last block, because an imported history has no record of earlier agreement. */
-async function confirmLastBlock(
+async function confirmLastBlockWithValidators(
   entries: readonly HistoryEntry[],
   source: ChainSource,
   signal: AbortSignal,

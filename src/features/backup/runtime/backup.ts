@@ -20,7 +20,7 @@ import type { OutputsOf } from '../../../core/step.ts';
 import type { LocalCaptures } from '../capture/captures.ts';
 import { createGivenUpError } from './errors.ts';
 import type { RuntimeEvent } from './local-step.ts';
-import { createRuntime, defineLocalStep, type RunOptions } from './runtime.ts';
+import { createLocalWorkflowRuntime, defineLocalStep, type RunOptions } from './runtime.ts';
 
 /** The ports that the steps of a backup need. */
 export interface BackupPorts extends SealManifestPorts {
@@ -47,7 +47,11 @@ export function createBackupRuntime(
   ports: BackupPorts,
   onEvent?: (event: RuntimeEvent) => void,
 ): BackupRuntime {
-  const workflow = createRuntime({ definition, steps: createBackupSteps(ports), ...(onEvent && { onEvent }) });
+  const workflow = createLocalWorkflowRuntime({
+    definition,
+    steps: createBackupSteps(ports),
+    ...(onEvent && { onEvent }),
+  });
   return {
     backup: async (run, options) => {
       try {

@@ -13,7 +13,7 @@ import { run as runSealChain, type SealChainPorts } from '../../../../lambdas/se
 import type { ChainRun } from '../../../core/chain/chain.ts';
 import type { OutputOf, OutputsOf } from '../../../core/step.ts';
 import type { RuntimeEvent } from './local-step.ts';
-import { createRuntime, defineLocalStep, type RunOptions } from './runtime.ts';
+import { createLocalWorkflowRuntime, defineLocalStep, type RunOptions } from './runtime.ts';
 
 /** The ports that the steps of a chain's run need. */
 export type ChainRuntimePorts = Omit<SealChainPorts & ExportPorts & PlanRangesPorts, 'signal'>;
@@ -47,7 +47,7 @@ export function createChainRuntime(
     const progress = toChainProgress(event);
     if (progress !== undefined) onProgress(progress);
   };
-  const workflow = createRuntime({ definition, steps: createChainSteps(ports), onEvent });
+  const workflow = createLocalWorkflowRuntime({ definition, steps: createChainSteps(ports), onEvent });
   return async (run, options) => (await workflow.run({ run }, options)) as ChainState;
 }
 

@@ -57,7 +57,7 @@ function toEngineTask(
 }
 
 /** The state machine for one item of a Map: the Map's selector makes its input, then the Map's own states follow. */
-export function buildItemMachine({ ItemSelector, ItemProcessor }: Extract<State, { Type: 'Map' }>) {
+export function buildMapItemStateMachine({ ItemSelector, ItemProcessor }: Extract<State, { Type: 'Map' }>) {
   const select = 'select the item';
   const first = { Type: 'Pass', Parameters: ItemSelector, Next: ItemProcessor.StartAt };
   return { StartAt: select, States: { [select]: first, ...toEngineStates(ItemProcessor.States) } };

@@ -2,7 +2,7 @@ import { ExecutionError, StateMachine, type StateMachineDefinition } from 'aws-l
 import { type AllowedMachine, findReachableStates, type State, type States } from '../../../core/allowed-asl.ts';
 import { parseStepInput, parseStepOutput } from '../../../core/step.ts';
 import { pause, startAbortTimer } from '../../../local/timers.ts';
-import { buildItemMachine, type HandlerInput, toEngineStates } from './engine-form.ts';
+import { buildMapItemStateMachine, type HandlerInput, toEngineStates } from './engine-form.ts';
 import { createGivenUpError, RunTimedOut, StateTooLarge, StepTimedOut, TaskError } from './errors.ts';
 import type { LocalStep, RuntimeEvent } from './local-step.ts';
 
@@ -30,7 +30,14 @@ export async function executeWorkflow(execution: Execution, machine: AllowedMach
   try {
     const form = { StartAt, States: toEngineStates(States) };
     const signal = AbortSignal.any([stop, timeout.signal]);
-    return await runMachine(execution, form, States, roundTripWithinLimit('the input of the run', input), {}, signal);
+    return await runMachine(
+      execution,
+      form,
+      States,
+      cloneAsJsonWithinSizeLimit('the input of the run', input),
+      {},
+      signal,
+    );
   } catch (error) {
     throw unwrapEngineError(error, execution);
   } finally {
@@ -49,7 +56,7 @@ async function runMachine(
 ): Promise<unknown> {
   // The definition was validated before it was changed for the engine.
   const machine = new StateMachine(form as StateMachineDefinition, { validationOptions: { noValidate: true } });
-  const overrides = { taskResourceLocalHandlers: createHandlers(execution, states, signal) };
+  const overrides = { taskResourceLocalHandlers: createEngineStateHandlers(execution, states, signal) };
   try {
     return await machine.run(input as never, { overrides, context: { Execution: { Id: execution.id }, ...context } })
       .result;
@@ -58,26 +65,33 @@ async function runMachine(
   }
 }
 
-function createHandlers(execution: Execution, states: States, signal: AbortSignal) {
+function createEngineStateHandlers(execution: Execution, states: States, signal: AbortSignal) {
   const caught = Object.values(states).flatMap((state) => ('Catch' in state ? (state.Catch ?? []) : []));
   const cleanupStates = findReachableStates(
     states,
     caught.map(({ Next }) => Next),
   );
   // Steps behind a catcher run even after an abort.
-  const getStateSignal = (name: string) => (cleanupStates.has(name) ? new AbortController().signal : signal);
+  const getSignalUnlessCleanupState = (name: string) =>
+    cleanupStates.has(name) ? new AbortController().signal : signal;
   return Object.fromEntries(
     Object.entries(states).map(([name, state]) => [
       name,
       async (handlerInput: unknown) =>
-        withTaskErrors(execution, () =>
-          runState(execution, name, state, handlerInput as HandlerInput, getStateSignal(name)),
+        withErrorsWrappedForEngine(execution, () =>
+          runTaskMapOrWaitState(
+            execution,
+            name,
+            state,
+            handlerInput as HandlerInput,
+            getSignalUnlessCleanupState(name),
+          ),
         ),
     ]),
   ) as Record<string, (handlerInput: unknown) => Promise<never>>;
 }
 
-async function withTaskErrors(execution: Execution, runTask: () => Promise<unknown>): Promise<unknown> {
+async function withErrorsWrappedForEngine(execution: Execution, runTask: () => Promise<unknown>): Promise<unknown> {
   try {
     return await runTask();
   } catch (error) {
@@ -89,7 +103,7 @@ async function withTaskErrors(execution: Execution, runTask: () => Promise<unkno
   }
 }
 
-async function runState(
+async function runTaskMapOrWaitState(
   execution: Execution,
   name: string,
   state: State,
@@ -97,22 +111,28 @@ async function runState(
   signal: AbortSignal,
 ) {
   signal.throwIfAborted();
-  roundTripWithinLimit(`the state before "${name}"`, handlerInput.state);
-  if (state.Type === 'Map') return runItems(execution, state, handlerInput, signal);
+  cloneAsJsonWithinSizeLimit(`the state before "${name}"`, handlerInput.state);
+  if (state.Type === 'Map') return runMapItemsConcurrently(execution, state, handlerInput, signal);
   if (state.Type === 'Wait') return pause(Number(handlerInput.own), signal);
-  if (state.Type === 'Task') return callStep(execution, name, state, handlerInput.own, signal);
+  if (state.Type === 'Task') return runTaskStepWithTimeout(execution, name, state, handlerInput.own, signal);
   return undefined;
 }
 
-async function callStep(execution: Execution, name: string, state: TaskState, given: unknown, stop: AbortSignal) {
+async function runTaskStepWithTimeout(
+  execution: Execution,
+  name: string,
+  state: TaskState,
+  rawInput: unknown,
+  stop: AbortSignal,
+) {
   const step = getStepName(state);
   const { contract, run } = execution.steps[step] as LocalStep;
-  const input = parseStepInput(contract, roundTripWithinLimit(`the input of "${name}"`, given));
+  const input = parseStepInput(contract, cloneAsJsonWithinSizeLimit(`the input of "${name}"`, rawInput));
   execution.onEvent({ kind: 'started', state: name, step, input });
   const timeout = startAbortTimer(state.TimeoutSeconds, createStepTimeoutError(name, state.TimeoutSeconds));
   const signal = AbortSignal.any([stop, timeout.signal]);
   try {
-    const output = roundTripWithinLimit(
+    const output = cloneAsJsonWithinSizeLimit(
       `the output of "${name}"`,
       parseStepOutput(contract, await run(input as never, signal)),
     );
@@ -130,12 +150,17 @@ async function callStep(execution: Execution, name: string, state: TaskState, gi
 }
 
 /** Runs all items, `MaxConcurrency` at a time. After a failure, starts no more, and aborts and awaits the others. */
-async function runItems(execution: Execution, state: MapState, { state: input, own }: HandlerInput, stop: AbortSignal) {
+async function runMapItemsConcurrently(
+  execution: Execution,
+  state: MapState,
+  { state: input, own }: HandlerInput,
+  stop: AbortSignal,
+) {
   const items = own as readonly unknown[];
   const results: unknown[] = Array.from({ length: items.length });
   const sibling = new AbortController();
   const signal = AbortSignal.any([stop, sibling.signal]);
-  const form = buildItemMachine(state);
+  const form = buildMapItemStateMachine(state);
   const waiting = items.entries();
   const runTask = async () => {
     for (const [Index, Value] of waiting) {
@@ -145,12 +170,12 @@ async function runItems(execution: Execution, state: MapState, { state: input, o
     }
   };
   const failures: unknown[] = [];
-  const runWorker = () =>
+  const runItemsAndAbortOnFailure = () =>
     runTask().catch((error: unknown) => {
       failures.push(error);
       sibling.abort(createGivenUpError(unwrapEngineError(error, execution)));
     });
-  await Promise.all(Array.from({ length: Math.min(state.MaxConcurrency, items.length) }, runWorker));
+  await Promise.all(Array.from({ length: Math.min(state.MaxConcurrency, items.length) }, runItemsAndAbortOnFailure));
   if (failures.length > 0) throw failures[0];
   return results;
 }
@@ -165,7 +190,7 @@ function unwrapEngineError(error: unknown, { originals }: Execution): unknown {
 }
 
 /** The value after a round trip through JSON. Throws if it is too large for a state of Step Functions. */
-function roundTripWithinLimit(what: string, value: unknown): unknown {
+function cloneAsJsonWithinSizeLimit(what: string, value: unknown): unknown {
   // Like a Lambda, a step that returns nothing answers null.
   const text = JSON.stringify(value === undefined ? null : value);
   const size = Buffer.byteLength(text);

@@ -34,7 +34,7 @@ export interface Runtime {
 }
 
 /** Runs a workflow's definition in this process. Throws `DefinitionRefused` or `StepsDoNotFit`. */
-export function createRuntime({ definition, steps, onEvent = () => {} }: RuntimeProps): Runtime {
+export function createLocalWorkflowRuntime({ definition, steps, onEvent = () => {} }: RuntimeProps): Runtime {
   const machine = parseAllowedMachine(definition);
   assertStepsMatchTasks(machine, steps);
   return {

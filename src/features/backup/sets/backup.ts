@@ -5,13 +5,13 @@ import type { Reduced } from '../../../protocols/ledger.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
 import type { Context } from '../../shared/context.ts';
 import { createNodePorts } from '../../shared/ledger-ports.ts';
-import { type PreparedNode, prepareNode } from '../../shared/nodes.ts';
+import { type PreparedNode, prepareNodeDatabasesAndOrder } from '../../shared/nodes.ts';
 import type { CaptureEvent } from '../capture/captures.ts';
 import type { Dumper } from '../capture/database-capture.ts';
-import { findHaltError } from '../halted-nodes.ts';
-import { type BackupRequest, type BackupResult, runBackup } from '../run-backup.ts';
+import { findErrorIfNodeHalted } from '../halted-nodes.ts';
+import { type BackupRequest, type BackupResult, runSetBackupLocally } from '../run-backup.ts';
 import { assertLocalCaptureSupported } from '../snapshot-sources.ts';
-import { createWarn } from '../warn.ts';
+import { createWarningReporter } from '../warn.ts';
 import { listBackupWarnings } from '../warnings.ts';
 import { runBackupOnAws } from './on-aws.ts';
 
@@ -59,45 +59,45 @@ export async function backUpSetNode(
   request: BackupRequest,
   options: CaptureOptions,
 ): Promise<SetBackup> {
-  if (!runsOnAws(ctx.config, node)) return captureSet(ctx, node, request, options);
+  if (!runsOnAws(ctx.config, node)) return backUpSetNodeLocally(ctx, node, request, options);
   const result = await runBackupOnAws(ctx, node, request);
   const risks = listSetRisks(node, result);
   for (const risk of risks) ctx.report({ type: 'warning', message: risk });
   const warnings = [...listMissingFacts(node, result), ...risks];
-  return { ...result, status: getSetStatus(result, []), warnings, omitted: [] };
+  return { ...result, status: getSetBackupStatus(result, []), warnings, omitted: [] };
 }
 
 /** Makes a set of a node on this machine. */
-export async function captureSet(
+export async function backUpSetNodeLocally(
   ctx: Context,
   configured: SetNode,
   request: BackupRequest,
   options: CaptureOptions,
 ): Promise<SetBackup> {
-  const warn = createWarn(ctx);
+  const warn = createWarningReporter(ctx);
   const { node, omitted } = await omitUncapturable(ctx, configured);
-  const prepared = await prepareNode(ctx, node);
+  const prepared = await prepareNodeDatabasesAndOrder(ctx, node);
   assertLocalCaptureSupported(prepared, options.dumper !== undefined);
   const configWarnings = [...(await listBackupWarnings(ctx, prepared)), ...omitted];
   for (const warning of configWarnings) warn(warning);
-  const result = await runObservedBackup(ctx, prepared, request, options);
+  const result = await runBackupWithCaptureObserver(ctx, prepared, request, options);
   const missingFacts = result.outcome === 'sealed' ? listMissingFacts(node, result) : [];
   for (const fact of missingFacts) warn(`the set is sealed without some facts of the network: ${fact}`);
   const risks = listSetRisks(node, result);
   for (const risk of risks) warn(risk);
   const warnings = [...configWarnings, ...missingFacts, ...risks];
-  return { ...result, status: getSetStatus(result, omitted), warnings, omitted };
+  return { ...result, status: getSetBackupStatus(result, omitted), warnings, omitted };
 }
 
 /** Asks the node which components can be captured. A node that a run has stopped is not asked: it cannot answer. */
 async function omitUncapturable(ctx: Context, node: SetNode): Promise<Reduced<SetNode>> {
   const omit = getSetLedger(node.protocol).omitUncapturable;
-  if (omit === undefined || (await findHaltError(ctx, node.name)) !== undefined) return { node, omitted: [] };
+  if (omit === undefined || (await findErrorIfNodeHalted(ctx, node.name)) !== undefined) return { node, omitted: [] };
   const ports = createNodePorts(ctx, () => ctx.clock.now(), ctx.signal);
   return omit(node, ports);
 }
 
-async function runObservedBackup(
+async function runBackupWithCaptureObserver(
   ctx: Context,
   prepared: PreparedNode,
   request: BackupRequest,
@@ -105,12 +105,12 @@ async function runObservedBackup(
 ): Promise<BackupResult> {
   const observer = await observeCaptures?.(prepared.plan.waves.flat());
   try {
-    return await runBackup(ctx, prepared, request, {
+    return await runSetBackupLocally(ctx, prepared, request, {
       clock: ctx.clock,
       env: ctx.childEnv,
       signal: ctx.signal,
       onCapture: (component, event) => observer?.onEvent(component, event),
-      warn: createWarn(ctx),
+      warn: createWarningReporter(ctx),
       ...(dumper && { dumper }),
     });
   } finally {
@@ -119,7 +119,7 @@ async function runObservedBackup(
 }
 
 /** Returns the most serious status that applies. */
-function getSetStatus({ outcome, manifest }: BackupResult, omitted: readonly string[]): SetBackupStatus {
+function getSetBackupStatus({ outcome, manifest }: BackupResult, omitted: readonly string[]): SetBackupStatus {
   if (manifest.value.verdict.status !== 'proven') return 'SEALED_UNPROVEN';
   if (findIdentitiesAbsence(manifest.value)?.absent === 'missing') return 'SEALED_WITHOUT_IDENTITIES';
   if (outcome === 'already-sealed') return 'ALREADY_SEALED';

@@ -4,14 +4,14 @@ import type { Config } from '../../../config/schema.ts';
 import { ComponentName } from '../../../core/names.ts';
 import { assertBackupAllowed } from '../../../core/restore/backup-guard.ts';
 import type { Run } from '../../../core/sets/run.ts';
-import { readBackupGuard } from '../../../vault/sets/backup-guard.ts';
+import { buildBackupGuardFromRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import type { Context } from '../../shared/context.ts';
 import { openVault } from '../../shared/vaults.ts';
 import { queryWithFallback } from '../in-progress.ts';
-import { openNodeExecutions } from '../open-executions.ts';
-import { type BackupRequest, type BackupResult, BackupWorkflowOutput, readBackupResult } from '../run-backup.ts';
-import { runExecution } from '../run-execution.ts';
-import { findOutdatedDeployment, listDeployedAddresses } from '../source-addresses.ts';
+import { openExecutionsClientForNode } from '../open-executions.ts';
+import { type BackupRequest, type BackupResult, BackupWorkflowOutput, readSealedSetResult } from '../run-backup.ts';
+import { startExecutionAndAwaitOutput } from '../run-execution.ts';
+import { findSourceMismatchError, listDeployedSourceAddresses } from '../source-addresses.ts';
 
 /** Seconds between polls of a capture. Equals the value that a deployed node's schedule passes to the workflow. */
 const POLL_SECONDS = 30;
@@ -25,16 +25,20 @@ export async function runBackupOnAws(
   node: SetNode,
   request: BackupRequest,
 ): Promise<BackupResult & { readonly execution: string }> {
-  const executions = await openNodeExecutions(ctx.config, node.name);
+  const executions = await openExecutionsClientForNode(ctx.config, node.name);
   const vault = await openVault(ctx.config.vault, ctx.path);
   // The run checks the guard too, unless an earlier release deployed the stack.
-  const addresses = listDeployedAddresses(ctx.config, node);
-  const guard = await readOrWarn(ctx, 'the log of restores', () => readBackupGuard(vault, node.name));
+  const addresses = listDeployedSourceAddresses(ctx.config, node);
+  const guard = await readOrWarn(ctx, 'the log of restores', () => buildBackupGuardFromRestoreLog(vault, node.name));
   if (guard !== undefined) assertBackupAllowed(node.name, guard, (component) => addresses.get(component));
-  const { execution, output } = await runExecution(ctx, buildAwsRun(ctx.config, node, request), executions);
-  const result = await readBackupResult(vault, node.name, request.slot, BackupWorkflowOutput.parse(output));
+  const { execution, output } = await startExecutionAndAwaitOutput(
+    ctx,
+    buildAwsWorkflowRunInput(ctx.config, node, request),
+    executions,
+  );
+  const result = await readSealedSetResult(vault, node.name, request.slot, BackupWorkflowOutput.parse(output));
   if (result.outcome === 'sealed') {
-    const findOutdated = () => findOutdatedDeployment(vault, ctx.config, node, result.manifest.value);
+    const findOutdated = () => findSourceMismatchError(vault, ctx.config, node, result.manifest.value);
     const outdated = await readOrWarn(ctx, `the sources of ${result.set}`, findOutdated);
     if (outdated !== undefined) throw outdated;
   }
@@ -48,7 +52,7 @@ async function readOrWarn<T>(ctx: Context, subject: string, read: () => Promise<
   return answer;
 }
 
-function buildAwsRun({ network }: Config, node: SetNode, { slot, reason }: BackupRequest): Run {
+function buildAwsWorkflowRunInput({ network }: Config, node: SetNode, { slot, reason }: BackupRequest): Run {
   const components = getComponents(node, []).map(({ component, role }) => ({
     component: ComponentName.parse(component),
     role,

@@ -6,13 +6,17 @@ import { createKubectl } from '../../../io/volumes/kubectl.ts';
 import { fetchVolumeClaim } from '../../../io/volumes/snapshot.ts';
 import type { ClaimedVolume, ConfiguredEbs, Volume } from '../../../protocols/volumes.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
-import { assertCrashSafe, snapshotClaims, startClaimSnapshot } from '../capture/volumes.ts';
+import {
+  assertPostgresSafeToSnapshot,
+  snapshotKubernetesVolumes,
+  startKubernetesVolumeSnapshot,
+} from '../capture/volumes.ts';
 
 /** Opens the EBS client. The AWS SDK is loaded only when a config has an EBS volume. */
-export const openEbs = async () => (await import('../../../aws/volumes/open.ts')).openEbs();
+export const openEbs = async () => (await import('../../../aws/volumes/open.ts')).createEbsSnapshotOperations();
 
 /** Rejects if no snapshot of the volume can be taken. */
-export const inspectVolume = async (
+export const assertVolumeCanBeSnapshotted = async (
   volume: Volume,
   { environment, signal }: Pick<VolumeSnapshotContext, 'environment' | 'signal'>,
 ): Promise<unknown> =>
@@ -21,14 +25,14 @@ export const inspectVolume = async (
     : fetchVolumeClaim(volume.claim, createKubectl(volume, environment, signal));
 
 /** Rejects if a database's volume cannot be snapshotted, or if a server started from the snapshot could lose data. */
-export async function checkVolume(
+export async function assertDatabaseVolumeSafeToSnapshot(
   component: string,
   source: PostgresSource,
   volume: Volume,
   options: Pick<VolumeSnapshotContext, 'environment' | 'signal'>,
 ): Promise<void> {
-  await inspectVolume(volume, options);
-  await assertCrashSafe(component, source, options);
+  await assertVolumeCanBeSnapshotted(volume, options);
+  await assertPostgresSafeToSnapshot(component, source, options);
 }
 
 /** Takes a snapshot of each volume, by component. Resolves when the volumes may change again. */
@@ -44,12 +48,12 @@ export async function snapshotVolumes(
   }
   return new Map([
     ...(onEc2.size === 0 ? [] : await (await openEbs()).cut(onEc2, context)),
-    ...(await snapshotClaims(claimed, context)),
+    ...(await snapshotKubernetesVolumes(claimed, context)),
   ]);
 }
 
 /** Takes a snapshot of a volume, and waits until it is ready. */
-export async function snapshotVolume(
+export async function snapshotVolumeAndAwaitReady(
   volume: Volume,
   context: VolumeSnapshotContext,
   onProgress: (line: string) => void,
@@ -57,7 +61,7 @@ export async function snapshotVolume(
   const begun =
     'ebs' in volume
       ? (await snapshotVolumes(new Map([['', volume]]), context)).get('')
-      : await startClaimSnapshot(volume, context);
+      : await startKubernetesVolumeSnapshot(volume, context);
   if (begun === undefined) throw new TypeError('one volume has one snapshot');
   return { ...(await begun.waitUntilReady(undefined, onProgress)), content: begun.content };
 }
@@ -72,7 +76,7 @@ export async function removeFailedRunSnapshots(
 ): Promise<string[]> {
   if (taken.length === 0) return [];
   const warnings: string[] = [];
-  const warnNotDeleted = (id: string, error: unknown) =>
+  const addNotDeletedWarning = (id: string, error: unknown) =>
     warnings.push(
       `the volume snapshot ${id} of this run could not be deleted, and \`serve\` tries again after a day: ${getErrorMessage(error)}`,
     );
@@ -82,11 +86,11 @@ export async function removeFailedRunSnapshots(
       if (taken.some(({ id }) => Object.values(value.facts).includes(id))) return [];
     }
   } catch (error) {
-    for (const { id } of taken) warnNotDeleted(id, error);
+    for (const { id } of taken) addNotDeletedWarning(id, error);
     return warnings;
   }
   for (const snapshot of taken) {
-    await snapshot.remove().catch((error: unknown) => warnNotDeleted(snapshot.id, error));
+    await snapshot.remove().catch((error: unknown) => addNotDeletedWarning(snapshot.id, error));
   }
   return warnings;
 }

@@ -1,6 +1,6 @@
 import type { SetNode } from '../../../config/nodes.ts';
 import type { Context } from '../../shared/context.ts';
-import { type Check, collectFindings, type Finding, warn } from '../check.ts';
+import { type Check, catchErrorAsFinding, type Finding, toWarnFinding } from '../check.ts';
 
 /** The context of a check before the first deployment. The config need not name a vault yet. */
 export interface DeployContext extends Pick<Context, 'config'> {
@@ -16,12 +16,15 @@ export type DeployCheck = Pick<Check, 'id' | 'title'> & {
 /** AWS's names for a missing permission. Our error messages include them. */
 const DENIED = /AccessDenied|Forbidden|UnauthorizedOperation|HTTP 403/;
 
-/** Like `collectFindings`, but a call that AWS denies becomes a "not checked" warning instead of a failure. */
-export async function collectFindingsIfPermitted(find: () => Promise<readonly Finding[]>): Promise<readonly Finding[]> {
-  const findings = await collectFindings(find);
+/** Like `catchErrorAsFinding`, but a call that AWS denies becomes a "not checked" warning instead of a failure. */
+export async function catchAccessDeniedAsWarning(find: () => Promise<readonly Finding[]>): Promise<readonly Finding[]> {
+  const findings = await catchErrorAsFinding(find);
   return findings.map((finding) =>
     finding.level !== 'ok' && DENIED.test(finding.text)
-      ? warn(`not checked: ${finding.text}`, 'Run this again with credentials that may read everything in the account.')
+      ? toWarnFinding(
+          `not checked: ${finding.text}`,
+          'Run this again with credentials that may read everything in the account.',
+        )
       : finding,
   );
 }

@@ -1,5 +1,5 @@
 import type { LockPolicy } from '../../../core/object-lock.ts';
-import { type Finding, ok, warn } from '../check.ts';
+import { type Finding, toOkFinding, toWarnFinding } from '../check.ts';
 import type { DeployCheck } from './check.ts';
 
 /** How files of a retained vault are locked. */
@@ -18,7 +18,7 @@ export type LockInspector = (location: {
 }) => Promise<BucketLocks>;
 
 /** Warns if a retained vault locks files for longer, or more strictly, than the config says. */
-export const createLockCheck = (open: () => Promise<LockInspector>): DeployCheck => ({
+export const createRetainedObjectLockCheck = (open: () => Promise<LockInspector>): DeployCheck => ({
   id: 'lock',
   title: 'earlier vault’s Object Lock',
   run: async ({ config }) => {
@@ -31,12 +31,12 @@ export const createLockCheck = (open: () => Promise<LockInspector>): DeployCheck
     if (byDefault !== undefined) {
       const remedy = `Remove the default: \`aws s3api put-object-lock-configuration --bucket ${bucket} --object-lock-configuration ObjectLockEnabled=Enabled\`.`;
       const text = `${bucket} locks every new file in ${byDefault.toLowerCase()} mode, also those that retention must remove`;
-      findings.push(warn(text, remedy));
+      findings.push(toWarnFinding(text, remedy));
     }
     if (records === 'COMPLIANCE' && objectLock?.mode !== 'compliance') {
       const text = `the records in ${bucket} are locked in compliance mode, and new ones will be in governance mode`;
-      findings.push(warn(text, 'To keep compliance mode, set `aws.objectLock: { mode: compliance }`.'));
+      findings.push(toWarnFinding(text, 'To keep compliance mode, set `aws.objectLock: { mode: compliance }`.'));
     }
-    return findings.length > 0 ? findings : [ok(`${bucket} locks files as the config says`)];
+    return findings.length > 0 ? findings : [toOkFinding(`${bucket} locks files as the config says`)];
   },
 });

@@ -1,17 +1,17 @@
 import { getCaptureSources } from '../../../config/capture-sources.ts';
-import { getRegionForNames } from '../../../config/named-region.ts';
+import { getRegionIfUsedInNames } from '../../../config/named-region.ts';
 import type { Config } from '../../../config/schema.ts';
 import {
   getDashboardName,
   getDeliveryRoleName,
   getIdentitiesSecretName,
   getKeyAlias,
-  getSecondSnapshotsRoleName,
   getSecondVaultRoleName,
+  getSnapshotSharingRoleName,
 } from '../../../core/deployed-names.ts';
 import { getComponentSecretName } from '../../../core/sets/identities-secret.ts';
-import { type Finding, fail, ok } from '../check.ts';
-import { collectFindingsIfPermitted, type DeployCheck } from './check.ts';
+import { type Finding, toFailFinding, toOkFinding } from '../check.ts';
+import { catchAccessDeniedAsWarning, type DeployCheck } from './check.ts';
 
 /** Looks up names in an AWS account. Each function rejects with a `LedgerholdError` that names AWS's error. */
 export interface AccountNames {
@@ -26,7 +26,7 @@ export interface AccountNames {
 }
 
 /** Checks that the stack's fixed names for dashboards, roles and secrets are free: else CloudFormation would fail. */
-export const createNamesCheck = (open: (region?: string) => Promise<AccountNames>): DeployCheck => ({
+export const createNameAvailabilityCheck = (open: (region?: string) => Promise<AccountNames>): DeployCheck => ({
   id: 'names',
   title: 'names in the account',
   run: async ({ config }) => {
@@ -38,35 +38,37 @@ export const createNamesCheck = (open: (region?: string) => Promise<AccountNames
     const account = await open(aws.region);
     // The key alias and the state machine are deleted with the main stack, so either shows that it still exists.
     if ((await account.hasKey(getKeyAlias(network, 'Vault'))) || (await account.hasBackupMachine(network)))
-      return [ok(`${network} is deployed already, with its names`)];
+      return [toOkFinding(`${network} is deployed already, with its names`)];
     const findings: Finding[] = [];
-    const checkName = async (has: (name: string) => Promise<boolean>, kind: string, name: string) =>
+    const addFindingIfNameTaken = async (exists: (name: string) => Promise<boolean>, kind: string, name: string) =>
       findings.push(
-        ...(await collectFindingsIfPermitted(async () => ((await has(name)) ? [toNameTakenFinding(kind, name)] : []))),
+        ...(await catchAccessDeniedAsWarning(async () =>
+          (await exists(name)) ? [toNameTakenFinding(kind, name)] : [],
+        )),
       );
-    await checkName(account.hasDashboard, 'dashboard', dashboard);
-    for (const name of roles) await checkName(account.hasRole, 'role', name);
+    await addFindingIfNameTaken(account.hasDashboard, 'dashboard', dashboard);
+    for (const name of roles) await addFindingIfNameTaken(account.hasRole, 'role', name);
     for (const name of secrets) {
       findings.push(
-        ...(await collectFindingsIfPermitted(async () => checkSecretName(name, await account.secret(name)))),
+        ...(await catchAccessDeniedAsWarning(async () => checkSecretNameIsFree(name, await account.secret(name)))),
       );
     }
     const count = 1 + roles.length + secrets.length;
-    return findings.length > 0 ? findings : [ok(count === 1 ? '1 name is free' : `${count} names are free`)];
+    return findings.length > 0 ? findings : [toOkFinding(count === 1 ? '1 name is free' : `${count} names are free`)];
   },
 });
 
 export const getFixedDashboardName = (config: Config): string =>
-  getDashboardName(config.network, getRegionForNames(config));
+  getDashboardName(config.network, getRegionIfUsedInNames(config));
 
 /** The roles in the primary account that have fixed names, because other accounts refer to them. */
 export function listFixedRoleNames(config: Config): string[] {
   const { network, aws, secondVault, members = [] } = config;
-  const region = getRegionForNames(config);
+  const region = getRegionIfUsedInNames(config);
   const copies = aws !== undefined && secondVault?.s3 !== undefined && secondVault.s3.endpoint === undefined;
   return [
     ...(members.some((member) => 'account' in member) ? [getDeliveryRoleName(network, region)] : []),
-    ...(copies ? [getSecondVaultRoleName(network, region), getSecondSnapshotsRoleName(network, region)] : []),
+    ...(copies ? [getSecondVaultRoleName(network, region), getSnapshotSharingRoleName(network, region)] : []),
   ];
 }
 
@@ -83,18 +85,18 @@ export function listNewSecretNames(config: Config): string[] {
 }
 
 const toNameTakenFinding = (kind: string, name: string): Finding =>
-  fail(
+  toFailFinding(
     `the ${kind} ${name} exists: the network is deployed in another Region, or an earlier deployment has left the ${kind}`,
     `If it is deployed in another Region, write \`regionInNames: true\` under \`aws\`. If not, delete the ${kind} if nothing uses it.`,
   );
 
-function checkSecretName(name: string, state: Awaited<ReturnType<AccountNames['secret']>>): Finding[] {
+function checkSecretNameIsFree(name: string, state: Awaited<ReturnType<AccountNames['secret']>>): Finding[] {
   if (state === 'none') return [];
   const adoptRemedy = 'Run `ledgerhold init --retained` to adopt what that deployment has left.';
   if (state === 'exists') {
     const remedy = `${adoptRemedy} If its vault is gone, delete the secret: \`aws secretsmanager delete-secret --secret-id ${name} --force-delete-without-recovery\`.`;
-    return [fail(`the secret ${name} of an earlier deployment exists`, remedy)];
+    return [toFailFinding(`the secret ${name} of an earlier deployment exists`, remedy)];
   }
   const remedy = `First run \`aws secretsmanager restore-secret --secret-id ${name}\`. ${adoptRemedy}`;
-  return [fail(`the secret ${name} is being deleted, and its name is taken until then`, remedy)];
+  return [toFailFinding(`the secret ${name} is being deleted, and its name is taken until then`, remedy)];
 }

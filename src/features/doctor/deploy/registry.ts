@@ -2,20 +2,24 @@ import { drillsCheck } from '../drills.ts';
 import { rdsCheck } from '../rds.ts';
 import { snapshotQuotaCheck } from '../snapshot-quota.ts';
 import type { DeployCheck } from './check.ts';
-import { createLockCheck } from './lock.ts';
-import { createNamesCheck } from './names.ts';
+import { createRetainedObjectLockCheck } from './lock.ts';
+import { createNameAvailabilityCheck } from './names.ts';
 import { retainedCheck } from './retained.ts';
 import { secondBucketCheck } from './second-vault.ts';
-import { createSecretsCheck } from './secrets.ts';
+import { createReferencedSecretsExistCheck } from './secrets.ts';
 
 const importAccountModule = () => import('../../../aws/account-before-deploy.ts');
 const importDashboardsModule = () => import('../../../aws/dashboards.ts');
-const namesCheck = createNamesCheck(async (region) => ({
-  ...(await importAccountModule()).openAccountNames(region),
+const namesCheck = createNameAvailabilityCheck(async (region) => ({
+  ...(await importAccountModule()).createResourceExistenceChecks(region),
   hasDashboard: (await importDashboardsModule()).createDashboardExistsCheck(region),
 }));
-const secretsCheck = createSecretsCheck(async (region) => (await importAccountModule()).openAccountNames(region));
-const lockCheck = createLockCheck(async () => (await importAccountModule()).readBucketLocks);
+const secretsCheck = createReferencedSecretsExistCheck(async (region) =>
+  (await importAccountModule()).createResourceExistenceChecks(region),
+);
+const lockCheck = createRetainedObjectLockCheck(
+  async () => (await importAccountModule()).fetchDefaultAndFormatFileLockModes,
+);
 
 /** All checks before a network is deployed for the first time. */
 export const DEPLOY_CHECKS: readonly DeployCheck[] = [

@@ -1,10 +1,10 @@
 import type { RetainedSecrets } from '../../../aws/retained.ts';
 import type { Config, Retained } from '../../../config/schema.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { findNewerFormats, readVaultFormat } from '../../../vault/format.ts';
+import { findNewerFormatMarkers, readVaultFormat } from '../../../vault/format.ts';
 import { readMembers } from '../../../vault/members/members.ts';
 import { openVault } from '../../shared/vaults.ts';
-import { collectFindings, type Finding, fail, ok, warn } from '../check.ts';
+import { catchErrorAsFinding, type Finding, toFailFinding, toOkFinding, toWarnFinding } from '../check.ts';
 import type { DeployCheck } from './check.ts';
 
 interface RetainedQuery {
@@ -26,7 +26,7 @@ export interface RetainedPorts {
 }
 
 /** Checks that the config adopts the resources retained from an earlier deployment, and that they can be used. */
-export const createRetainedCheck = (ports: RetainedPorts): DeployCheck => ({
+export const createRetainedResourcesCheck = (ports: RetainedPorts): DeployCheck => ({
   id: 'left',
   title: 'earlier deployment',
   run: async ({ config }) => {
@@ -34,26 +34,26 @@ export const createRetainedCheck = (ports: RetainedPorts): DeployCheck => ({
     if (aws === undefined) return [];
     // While the network's stacks exist they own the resources, and the next deployment only updates them.
     if (await ports.isDeployed(network, aws.region))
-      return [ok(`${network} is deployed already. \`ledgerhold doctor\` checks it`)];
+      return [toOkFinding(`${network} is deployed already. \`ledgerhold doctor\` checks it`)];
     return aws.retained === undefined
-      ? checkUnadoptedVault(config, aws, ports)
+      ? checkForUnadoptedEarlierVault(config, aws, ports)
       : checkAdoptedResources(config, aws, aws.retained, ports);
   },
 });
 
-export const retainedCheck = createRetainedCheck({
+export const retainedCheck = createRetainedResourcesCheck({
   open: (s3) => openVault({ s3 }, (path) => path),
   isDeployed: async (network, region) => {
-    const { isDeployed, openNodeClients } = await import('../../../aws/retained.ts');
-    return isDeployed(openNodeClients(region), network);
+    const { isVaultStackDeployed, createKmsSecretsSfnClients } = await import('../../../aws/retained.ts');
+    return isVaultStackDeployed(createKmsSecretsSfnClients(region), network);
   },
   discoverResources: async ({ vault, region, ...known }) => {
-    const { discoverRetainedResources, openNodeClients } = await import('../../../aws/retained.ts');
-    return discoverRetainedResources(openNodeClients(region), vault, known);
+    const { discoverRetainedResources, createKmsSecretsSfnClients } = await import('../../../aws/retained.ts');
+    return discoverRetainedResources(createKmsSecretsSfnClients(region), vault, known);
   },
   findSecrets: async (network, region) => {
-    const { findRetainedSecrets, openNodeClients } = await import('../../../aws/retained.ts');
-    return findRetainedSecrets(openNodeClients(region), network);
+    const { findRetainedSecrets, createKmsSecretsSfnClients } = await import('../../../aws/retained.ts');
+    return findRetainedSecrets(createKmsSecretsSfnClients(region), network);
   },
 });
 
@@ -66,22 +66,24 @@ async function checkAdoptedResources(config: Config, aws: Aws, retained: Retaine
   const { bucket, keys, secrets } = retained;
   const { signing, backups } = keys;
   if (bucket === undefined || signing === undefined || backups === undefined) {
-    const secretFindings = await collectFindings(async () =>
-      compareSecrets(secrets, await ports.findSecrets(network, region)),
+    const secretFindings = await catchErrorAsFinding(async () =>
+      checkFoundSecretsAreListed(secrets, await ports.findSecrets(network, region)),
     );
-    return [...secretFindings, ...(await collectFindings(() => checkUnadoptedVault(config, aws, ports)))];
+    return [...secretFindings, ...(await catchErrorAsFinding(() => checkForUnadoptedEarlierVault(config, aws, ports)))];
   }
   const vault = { bucket, prefix: network, region, account };
-  const vaultFindings = await collectFindings(() => checkRetainedVault(vault, config, ports.open));
+  const vaultFindings = await catchErrorAsFinding(() => checkRetainedVault(vault, config, ports.open));
   const query = { network, region, vault, signing, backups };
   return [
     ...vaultFindings,
-    ...(await collectFindings(async () => compareSecrets(secrets, await ports.discoverResources(query)))),
+    ...(await catchErrorAsFinding(async () =>
+      checkFoundSecretsAreListed(secrets, await ports.discoverResources(query)),
+    )),
   ];
 }
 
 /** Fails if the config's vault is from an earlier deployment, but not in `aws.retained`: a stack would create another. */
-async function checkUnadoptedVault(
+async function checkForUnadoptedEarlierVault(
   { network, vault, signing, encryption }: Config,
   { region }: Aws,
   ports: RetainedPorts,
@@ -90,24 +92,26 @@ async function checkUnadoptedVault(
   const { s3 } = vault;
   if (s3 === undefined || signing.kms === undefined || backups === undefined) return [];
   if ((await readVaultFormat(await ports.open(s3)))?.network !== network) return [];
-  return collectFindings(async () => {
+  return catchErrorAsFinding(async () => {
     await ports.discoverResources({ network, region, vault: s3, signing: signing.kms, backups });
     return [toUnadoptedFinding(s3.bucket)];
   });
 }
 
 const toUnadoptedFinding = (bucket: string): Finding =>
-  fail(
+  toFailFinding(
     `the vault ${bucket} of an earlier deployment exists, and a new stack would create another one`,
     'Run `ledgerhold init --retained`, to keep its histories and members.',
   );
 
 const INIT_AGAIN_REMEDY = 'Run `ledgerhold init --retained` again.';
 
-function compareSecrets(named: readonly string[], found: Pick<RetainedSecrets, 'secrets'>): Finding[] {
-  const missed = found.secrets.filter((arn) => !named.includes(arn));
-  if (missed.length === 0) return [ok('the keys and secrets of the earlier deployment can be used')];
-  return [fail(`\`aws.retained\` lacks ${missed.join(', ')}, whose name a new stack cannot use`, INIT_AGAIN_REMEDY)];
+function checkFoundSecretsAreListed(listedArns: readonly string[], found: Pick<RetainedSecrets, 'secrets'>): Finding[] {
+  const missed = found.secrets.filter((arn) => !listedArns.includes(arn));
+  if (missed.length === 0) return [toOkFinding('the keys and secrets of the earlier deployment can be used')];
+  return [
+    toFailFinding(`\`aws.retained\` lacks ${missed.join(', ')}, whose name a new stack cannot use`, INIT_AGAIN_REMEDY),
+  ];
 }
 
 /** Checks that this network, with this version of Ledgerhold, can continue to use the retained vault. */
@@ -118,23 +122,26 @@ async function checkRetainedVault(
 ): Promise<readonly Finding[]> {
   const vault = await open(location);
   const format = await readVaultFormat(vault);
-  if (format === undefined) return [await describeWrongBucket(await open({ ...location, prefix: '' }), config.network)];
-  const newer = (await findNewerFormats(vault)).map(({ text }) => fail(text, 'Deploy with that version.'));
-  const problems = [...newer, ...(await checkMemberAccounts(vault, config))];
-  return problems.length > 0 ? problems : [ok(`${vault.url} belongs to ${config.network}`)];
+  if (format === undefined)
+    return [await inspectBucketWithoutVault(await open({ ...location, prefix: '' }), config.network)];
+  const newer = (await findNewerFormatMarkers(vault)).map(({ text }) =>
+    toFailFinding(text, 'Deploy with that version.'),
+  );
+  const problems = [...newer, ...(await checkMemberAccountsMatchConfig(vault, config))];
+  return problems.length > 0 ? problems : [toOkFinding(`${vault.url} belongs to ${config.network}`)];
 }
 
 /** Reports a bucket without this network's vault, and names the network whose folder it has instead. */
-async function describeWrongBucket(bucket: Vault, network: string): Promise<Finding> {
+async function inspectBucketWithoutVault(bucket: Vault, network: string): Promise<Finding> {
   const remedy = 'Correct `aws.retained.bucket`, or remove `aws.retained` if there is nothing to adopt.';
   for await (const { key } of bucket.list('')) {
-    return fail(`${bucket.url} has no vault of ${network}, but one of ${key.split('/')[0]}`, remedy);
+    return toFailFinding(`${bucket.url} has no vault of ${network}, but one of ${key.split('/')[0]}`, remedy);
   }
-  return fail(`${bucket.url} is empty`, remedy);
+  return toFailFinding(`${bucket.url} is empty`, remedy);
 }
 
 /** Reports registered members whose account differs from the config: deliveries only go to the config's accounts. */
-async function checkMemberAccounts(vault: Vault, { members = [] }: Config): Promise<Finding[]> {
+async function checkMemberAccountsMatchConfig(vault: Vault, { members = [] }: Config): Promise<Finding[]> {
   const accounts = new Map(members.map((member) => [member.id as string, 'account' in member ? member.account : '']));
   const { members: registered } = await readMembers(vault);
   return registered.flatMap(({ value: { member, state, destination } }) => {
@@ -143,9 +150,9 @@ async function checkMemberAccounts(vault: Vault, { members = [] }: Config): Prom
     if (account === destination.account) return [];
     if (account === undefined) {
       const text = `${member} of account ${destination.account} is a member in the vault, but not in the config, and gets nothing`;
-      return [warn(text, 'Add it to `members`, or remove it with `ledgerhold members remove`.')];
+      return [toWarnFinding(text, 'Add it to `members`, or remove it with `ledgerhold members remove`.')];
     }
     const text = `${member} has registered a bucket of account ${destination.account}, and the config says ${account || 'a folder'}: it gets nothing`;
-    return [fail(text, 'Correct `account` in the config, or let the member register again.')];
+    return [toFailFinding(text, 'Correct `account` in the config, or let the member register again.')];
   });
 }

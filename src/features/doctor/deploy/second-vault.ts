@@ -1,13 +1,13 @@
-import type { BucketState } from '../../../aws/bucket-state.ts';
+import type { BucketProtectionSettings } from '../../../aws/bucket-state.ts';
 import type { Config } from '../../../config/schema.ts';
 import { VaultUnavailable } from '../../../core/vault.ts';
-import { type Finding, fail, ok, warn } from '../check.ts';
+import { type Finding, toFailFinding, toOkFinding, toWarnFinding } from '../check.ts';
 import type { DeployCheck } from './check.ts';
 
-type BucketInspector = (address: NonNullable<Config['vault']['s3']>) => Promise<BucketState>;
+type BucketInspector = (address: NonNullable<Config['vault']['s3']>) => Promise<BucketProtectionSettings>;
 
 /** Checks that the name of the second vault's bucket is free. It is the only new bucket that the config names. */
-export const createSecondBucketCheck = (open: () => Promise<BucketInspector>): DeployCheck => ({
+export const createSecondBucketNameCheck = (open: () => Promise<BucketInspector>): DeployCheck => ({
   id: 'second-vault',
   title: 'second vault’s bucket',
   run: async ({ config }) => {
@@ -24,16 +24,17 @@ export const createSecondBucketCheck = (open: () => Promise<BucketInspector>): D
 });
 
 /** Loads the AWS SDK only for buckets. */
-export const secondBucketCheck = createSecondBucketCheck(
-  async () => (await import('../../../aws/open-bucket.ts')).inspectBucket,
+export const secondBucketCheck = createSecondBucketNameCheck(
+  async () => (await import('../../../aws/open-bucket.ts')).fetchProtectionSettingsByAddress,
 );
 
 const RENAME_REMEDY = 'Write another name into `secondVault.s3.bucket`: all AWS accounts share these names.';
 
-const toNameTakenFinding = (bucket: string): Finding => fail(`${bucket} belongs to somebody else`, RENAME_REMEDY);
+const toNameTakenFinding = (bucket: string): Finding =>
+  toFailFinding(`${bucket} belongs to somebody else`, RENAME_REMEDY);
 
 const toBucketExistsFinding = (bucket: string, account: string): Finding =>
-  warn(
+  toWarnFinding(
     `${bucket} exists in account ${account}. If no stack has it, the second vault cannot be deployed`,
     'Then delete the bucket if it is empty, or write another name into `secondVault.s3.bucket`.',
   );
@@ -42,9 +43,9 @@ const toBucketExistsFinding = (bucket: string, account: string): Finding =>
 function interpretHeadBucketError(bucket: string, error: unknown): Finding {
   if (!(error instanceof VaultUnavailable)) throw error;
   const { name } = error.cause as Error;
-  if (name === 'NoSuchBucket' || name === 'NotFound') return ok(`the name ${bucket} is free`);
+  if (name === 'NoSuchBucket' || name === 'NotFound') return toOkFinding(`the name ${bucket} is free`);
   if (!/HTTP 403/.test(error.message)) throw error;
-  return warn(
+  return toWarnFinding(
     `${bucket} exists, and these credentials may not look at it. If it is not yours, its name is taken`,
     RENAME_REMEDY,
   );

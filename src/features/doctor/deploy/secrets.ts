@@ -1,32 +1,34 @@
 import type { Config } from '../../../config/schema.ts';
-import { findSecrets } from '../../../config/secrets.ts';
-import { type Finding, fail, ok } from '../check.ts';
-import { collectFindingsIfPermitted, type DeployCheck } from './check.ts';
+import { findSecretReferences } from '../../../config/secrets.ts';
+import { type Finding, toFailFinding, toOkFinding } from '../check.ts';
+import { catchAccessDeniedAsWarning, type DeployCheck } from './check.ts';
 import type { AccountNames } from './names.ts';
 
 /** Checks that the secrets that nodes refer to exist where the steps on AWS can read them. Never reads a value. */
-export const createSecretsCheck = (open: (region?: string) => Promise<Pick<AccountNames, 'secret'>>): DeployCheck => ({
+export const createReferencedSecretsExistCheck = (
+  open: (region?: string) => Promise<Pick<AccountNames, 'secret'>>,
+): DeployCheck => ({
   id: 'secrets',
   title: 'secrets of the nodes',
   run: async ({ config }) => {
-    const named = listReferencedSecrets(config);
+    const named = mapSecretIdsToConfigPaths(config);
     if (named.size === 0) return [];
     const { secret } = await open(config.aws?.region);
     const findings: Finding[] = [];
     for (const [id, path] of named) {
-      const misplaced = checkSecretLocation(config, id, path);
+      const misplaced = checkSecretRegionAndAccount(config, id, path);
       findings.push(
-        ...(misplaced ?? (await collectFindingsIfPermitted(async () => checkSecretState(id, path, await secret(id))))),
+        ...(misplaced ?? (await catchAccessDeniedAsWarning(async () => checkSecretExists(id, path, await secret(id))))),
       );
     }
-    return findings.length > 0 ? findings : [ok(`all ${named.size} exist`)];
+    return findings.length > 0 ? findings : [toOkFinding(`all ${named.size} exist`)];
   },
 });
 
 /** Maps the ARN or name of each Secrets Manager secret to the first path in the config that refers to it. */
-function listReferencedSecrets({ nodes }: Config): ReadonlyMap<string, string> {
+function mapSecretIdsToConfigPaths({ nodes }: Config): ReadonlyMap<string, string> {
   const named = new Map<string, string>();
-  for (const { path, secret } of findSecrets(nodes, 'nodes')) {
+  for (const { path, secret } of findSecretReferences(nodes, 'nodes')) {
     const id = secret.secretsManager;
     if (id !== undefined && !named.has(id)) named.set(id, path);
   }
@@ -37,17 +39,17 @@ function listReferencedSecrets({ nodes }: Config): ReadonlyMap<string, string> {
  * Reports a secret in another Region or account: the steps call Secrets Manager in their own Region, and the AWS managed
  * key decrypts only for its own account.
  */
-function checkSecretLocation({ aws }: Config, id: string, path: string): Finding[] | undefined {
+function checkSecretRegionAndAccount({ aws }: Config, id: string, path: string): Finding[] | undefined {
   const [, , , region, account] = id.startsWith('arn:') ? id.split(':') : [];
   if (aws === undefined || region === undefined || account === undefined) return undefined;
   if (region === aws.region && account === aws.account) return undefined;
   const text = `${path}: the secret ${id} is in ${region} of account ${account}, and the steps run in ${aws.region} of ${aws.account}`;
-  return [fail(text, 'Store it there too, and name that secret in the config.')];
+  return [toFailFinding(text, 'Store it there too, and name that secret in the config.')];
 }
 
-function checkSecretState(id: string, path: string, state: Awaited<ReturnType<AccountNames['secret']>>): Finding[] {
+function checkSecretExists(id: string, path: string, state: Awaited<ReturnType<AccountNames['secret']>>): Finding[] {
   if (state === 'exists') return [];
-  if (state === 'none') return [fail(`${path}: there is no secret ${id}`, 'Create it, or correct its ARN.')];
+  if (state === 'none') return [toFailFinding(`${path}: there is no secret ${id}`, 'Create it, or correct its ARN.')];
   const remedy = `Run \`aws secretsmanager restore-secret --secret-id ${id}\`, or name another.`;
-  return [fail(`${path}: the secret ${id} is being deleted`, remedy)];
+  return [toFailFinding(`${path}: the secret ${id} is being deleted`, remedy)];
 }

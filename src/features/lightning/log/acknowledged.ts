@@ -15,23 +15,23 @@ export interface Acknowledged {
 }
 
 const SIZE = 14;
-const getMarkPath = (folder: string): string => join(folder, 'acknowledged');
+const getAcknowledgedFilePath = (folder: string): string => join(folder, 'acknowledged');
 
-export function readAcknowledged(folder: string): Acknowledged {
-  const file = getMarkPath(folder);
+export function readAcknowledgedPosition(folder: string): Acknowledged {
+  const file = getAcknowledgedFilePath(folder);
   const written = existsSync(file) ? readFileSync(file) : Buffer.alloc(0);
   const bytes = Buffer.concat([written, Buffer.alloc(SIZE)]);
   const number = bytes.readUInt32BE(0);
   return { number, position: bytes.readUIntBE(4, 6), version: number === 0 ? undefined : bytes.readUInt32BE(10) };
 }
 
-/** Writes the file that `readAcknowledged` reads. */
+/** Writes the file that `readAcknowledgedPosition` reads. */
 export class AcknowledgedMark {
   readonly #fd: number;
   readonly #bytes = Buffer.alloc(SIZE);
 
   constructor(folder: string) {
-    this.#fd = openSync(getMarkPath(folder), constants.O_WRONLY | constants.O_CREAT, 0o600);
+    this.#fd = openSync(getAcknowledgedFilePath(folder), constants.O_WRONLY | constants.O_CREAT, 0o600);
   }
 
   set(number: number, position: number, version: number): void {

@@ -54,7 +54,7 @@ export interface BatchesOfFile {
   readonly beyond: number | undefined;
 }
 
-export function readBatches(file: Buffer): BatchesOfFile {
+export function decodeConsecutiveBatches(file: Buffer): BatchesOfFile {
   const batches: Batch[] = [];
   let at = 0;
   for (let next = decodeBatch(file, 0); next !== undefined; next = decodeBatch(file, at)) {

@@ -1,7 +1,7 @@
 import { renameSync } from 'node:fs';
 import { syncFolderSync, UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
-import { getSnapshotPath, type LogFiles, listObsoleteFiles } from './files.ts';
-import { removeInSteps } from './in-steps.ts';
+import { getSnapshotPath, type LogFiles, listFilesBeforeNewestSnapshot } from './files.ts';
+import { unlinkAndTruncateGradually } from './in-steps.ts';
 import { rebuildDatabase } from './rebuild.ts';
 
 export interface Compaction {
@@ -13,11 +13,11 @@ export interface Compaction {
 }
 
 /** Compacts finished logs into a snapshot, and removes them once it is on stable storage. Resolves to its version. */
-export async function compactLogs({ folder, files, next }: Compaction): Promise<number> {
+export async function compactLogsIntoSnapshot({ folder, files, next }: Compaction): Promise<number> {
   const unfinished = `${getSnapshotPath(folder, { number: next, version: 0 })}${UNFINISHED_SUFFIX}`;
   const version = rebuildDatabase({ folder, files, to: unfinished, toCommitted: true });
   renameSync(unfinished, getSnapshotPath(folder, { number: next, version }));
   syncFolderSync(folder);
-  for (const file of listObsoleteFiles(folder)) await removeInSteps(file);
+  for (const file of listFilesBeforeNewestSnapshot(folder)) await unlinkAndTruncateGradually(file);
   return version;
 }

@@ -10,9 +10,9 @@ export function findDifferentTable(file: string, other: string): string | undefi
   using two = new DatabaseSync(other, { readOnly: true });
   const tables = listTables(one);
   const others = listTables(two);
-  const isSame = (table: string) =>
+  const isTableEqualInBothDatabases = (table: string) =>
     tables.has(table) && others.has(table) && haveSameRows(iterateRows(one, table), iterateRows(two, table));
-  return [...new Set([...tables, ...others])].find((table) => !isSame(table));
+  return [...new Set([...tables, ...others])].find((table) => !isTableEqualInBothDatabases(table));
 }
 
 /** Lists the names of a database's tables, except the statistics tables of ANALYZE. */

@@ -4,7 +4,7 @@ import { type LogRecord, RECORD } from './record.ts';
  * Yields the records that make up the newest state, in order. Of several writes with one version, the last counts.
  * `toCommitted` leaves out the newest write, because the node may still replace it.
  */
-export function* filterCurrentRecords(records: Iterable<LogRecord>, toCommitted = false): Generator<LogRecord> {
+export function* dropReplacedWrites(records: Iterable<LogRecord>, omitNewestWrite = false): Generator<LogRecord> {
   let write: LogRecord | undefined;
   let after: LogRecord[] = [];
   for (const record of records) {
@@ -17,6 +17,6 @@ export function* filterCurrentRecords(records: Iterable<LogRecord>, toCommitted 
     write = record;
     after = [];
   }
-  if (write !== undefined && !toCommitted) yield write;
+  if (write !== undefined && !omitNewestWrite) yield write;
   yield* after;
 }

@@ -6,7 +6,7 @@ import { LogDamaged } from './errors.ts';
 const MARKER_FILE = 'distrusted';
 
 /** Marks the log of every node in the folder, because it is unknown which nodes lost writes. */
-export function markLogsDistrusted(folder: string, reason: string): void {
+export function markAllNodeLogsDistrusted(folder: string, reason: string): void {
   for (const entry of readdirSync(folder, { withFileTypes: true }))
     if (entry.isDirectory()) writeFileSync(join(folder, entry.name, MARKER_FILE), reason, { flush: true });
 }

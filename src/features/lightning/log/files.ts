@@ -22,7 +22,7 @@ export const getLogPath = (folder: string, number: number): string => join(folde
 export const getSnapshotPath = (folder: string, { number, version }: Snapshot): string =>
   join(folder, `${number}-${version}.sqlite`);
 
-export function listLogFiles(folder: string): LogFiles {
+export function listNewestSnapshotAndLogs(folder: string): LogFiles {
   const files = listNumberedFiles(folder);
   const [snapshot] = files
     .flatMap(({ number, version }) => (version === undefined ? [] : { number, version }))
@@ -32,8 +32,8 @@ export function listLogFiles(folder: string): LogFiles {
 }
 
 /** Lists the files that the newest snapshot has superseded. */
-export function listObsoleteFiles(folder: string): string[] {
-  const { snapshot } = listLogFiles(folder);
+export function listFilesBeforeNewestSnapshot(folder: string): string[] {
+  const { snapshot } = listNewestSnapshotAndLogs(folder);
   return listNumberedFiles(folder)
     .filter(({ number }) => number < (snapshot?.number ?? 0))
     .map(({ name }) => join(folder, name));

@@ -13,7 +13,7 @@ const SYNC_STEP_BYTES = 4 * 1024 * 1024;
 const TRUNCATE_STEP = { bytes: 16 * 1024 * 1024, pause: 20 } as const;
 
 /** Copies to a new file, with a reflink if the file system supports it. */
-export function copyInSteps(from: string, to: string): void {
+export function copyFileWithPeriodicSync(from: string, to: string): void {
   try {
     copyFileSync(from, to, constants.COPYFILE_FICLONE_FORCE);
     return;
@@ -58,7 +58,7 @@ export function* withPeriodicSync<Chunk extends { readonly bytes: Uint8Array }>(
 }
 
 /** Unlinks the file, then truncates it gradually. A reader with an open handle must check that it is still linked. */
-export async function removeInSteps(file: string): Promise<void> {
+export async function unlinkAndTruncateGradually(file: string): Promise<void> {
   await using handle = await open(file, 'r+');
   await rm(file);
   for (let { size } = await handle.stat(); size > TRUNCATE_STEP.bytes; await sleep(TRUNCATE_STEP.pause)) {

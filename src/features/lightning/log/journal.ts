@@ -16,8 +16,8 @@ import { promisify } from 'node:util';
 import { getErrorMessage } from '../../../core/errors.ts';
 import { syncFolderSync } from '../../../io/system/replace-file.ts';
 import { TargetAway } from '../errors.ts';
-import { encodeBatch, type JournalEntry, readBatches } from './batch.ts';
-import { markLogsDistrusted } from './distrust.ts';
+import { decodeConsecutiveBatches, encodeBatch, type JournalEntry } from './batch.ts';
+import { markAllNodeLogsDistrusted } from './distrust.ts';
 
 const writeAsync = promisify(write);
 const syncData = promisify(fdatasync);
@@ -73,7 +73,7 @@ export class Journal {
   /** Replays the last process's entries into the logs in the subfolders. Call this before opening any log. */
   static open(folder: string, size: number = JOURNAL_FILE_BYTES): Journal {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
-    const epoch = replayJournal(folder) + 1;
+    const epoch = replayJournalIntoLogs(folder) + 1;
     const files = [0, 1].map((n) => openPreallocated(getJournalPath(folder, n), size)) as [number, number];
     syncFolderSync(folder);
     return new Journal(folder, size, files, epoch);
@@ -156,15 +156,15 @@ function openPreallocated(path: string, size: number): number {
 }
 
 /** Replays both journal files into the logs, and returns the newest epoch. */
-function replayJournal(folder: string): number {
+function replayJournalIntoLogs(folder: string): number {
   const files = [0, 1].map((n) => {
     const file = getJournalPath(folder, n);
-    return { file, ...readBatches(existsSync(file) ? readFileSync(file) : Buffer.alloc(0)) };
+    return { file, ...decodeConsecutiveBatches(existsSync(file) ? readFileSync(file) : Buffer.alloc(0)) };
   });
   const epochs = files.map(({ batches }) => batches[0]?.epoch ?? 0);
   const newest = Math.max(...epochs);
   const batches = files.flatMap((each) => each.batches).sort((a, b) => a.epoch - b.epoch || a.number - b.number);
-  applyEntries(
+  writeEntriesToLogFiles(
     folder,
     batches.flatMap(({ entries }) => entries),
   );
@@ -172,13 +172,13 @@ function replayJournal(folder: string): number {
     // A file without its first batch still has its earlier contents. Those are already in the logs, unless they are
     // newer than the other file.
     if (beyond === undefined || (batches.length === 0 && beyond < newest)) continue;
-    markLogsDistrusted(folder, `batch ${batches.length} of ${file} is incomplete`);
+    markAllNodeLogsDistrusted(folder, `batch ${batches.length} of ${file} is incomplete`);
     renameSync(file, `${file}.damaged`);
   }
   return newest;
 }
 
-function applyEntries(folder: string, entries: readonly JournalEntry[]): void {
+function writeEntriesToLogFiles(folder: string, entries: readonly JournalEntry[]): void {
   const logs = new Map<string, number>();
   for (const { file, position, bytes } of entries) {
     const path = join(folder, file);

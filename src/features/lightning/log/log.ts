@@ -4,16 +4,16 @@ import { promisify } from 'node:util';
 import { getErrorMessage } from '../../../core/errors.ts';
 import { syncFolder, syncFolderSync } from '../../../io/system/replace-file.ts';
 import { WriteRefused } from '../errors.ts';
-import { arePragmas } from '../statements.ts';
-import { type Acknowledged, AcknowledgedMark, readAcknowledged } from './acknowledged.ts';
+import { areAllStatementsPragmas } from '../statements.ts';
+import { type Acknowledged, AcknowledgedMark, readAcknowledgedPosition } from './acknowledged.ts';
 import type { Compaction } from './compact.ts';
 import { classifyWrite } from './decide.ts';
 import { assertLogTrusted } from './distrust.ts';
 import { LogDamaged } from './errors.ts';
-import { getLogPath, listLogFiles, listObsoleteFiles } from './files.ts';
+import { getLogPath, listFilesBeforeNewestSnapshot, listNewestSnapshotAndLogs } from './files.ts';
 import type { Journal } from './journal.ts';
 import { LogFile } from './log-file.ts';
-import { type LogEnd, readRecords } from './read.ts';
+import { type LogEnd, readRecordsUntilIncomplete } from './read.ts';
 import { encodeRecord, RECORD } from './record.ts';
 import { LogState } from './state.ts';
 
@@ -45,10 +45,10 @@ export class WriteLog {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     syncFolderSync(dirname(folder));
     assertLogTrusted(folder);
-    for (const file of listObsoleteFiles(folder)) rmSync(file);
-    const { snapshot, logs } = listLogFiles(folder);
+    for (const file of listFilesBeforeNewestSnapshot(folder)) rmSync(file);
+    const { snapshot, logs } = listNewestSnapshotAndLogs(folder);
     const state = new LogState(snapshot?.version);
-    const acknowledged = readAcknowledged(folder);
+    const acknowledged = readAcknowledgedPosition(folder);
     const first = snapshot?.number ?? 1;
     const last = Math.max(first, acknowledged.number, ...logs);
     if (last === 1 && logs.length === 0 && acknowledged.number === 0)
@@ -56,8 +56,8 @@ export class WriteLog {
     const mark = new AcknowledgedMark(folder);
     try {
       for (let number = first; number < last; number += 1)
-        closeSync(recoverLogFile(folder, number, { state, acknowledged }).fd);
-      const end = recoverLogFile(folder, last, { state, acknowledged, isLast: true });
+        closeSync(loadLogAndTruncateTornWrite(folder, number, { state, acknowledged }).fd);
+      const end = loadLogAndTruncateTornWrite(folder, last, { state, acknowledged, isLast: true });
       syncFolderSync(folder);
       if (state.newest !== undefined) mark.set(last, end.position, state.newest.version);
       return new WriteLog(folder, journal, state, mark, end);
@@ -86,14 +86,14 @@ export class WriteLog {
   /** Resolves when the write is on stable storage. Rejects as `Target.append` does. */
   append(version: number, packed: Buffer): Promise<void> {
     return this.#enqueue(async () => {
-      const isPragmaOnly = arePragmas(packed);
+      const isPragmaOnly = areAllStatementsPragmas(packed);
       const record = encodeRecord(isPragmaOnly ? RECORD.pragmas : RECORD.write, version, packed);
       const decision = classifyWrite(this.#state.newest, { version, digest: record.digest, isPragmaOnly });
       if (decision === 'repeat') return;
       if (decision === 'older') throw createOlderDatabaseError(version, this.newest);
       if (decision === 'gap') throw createMissingVersionsError(version, this.newest);
       await this.#appendThroughJournal(record.bytes);
-      this.#state.add(record);
+      this.#state.tryAddRecord(record);
     });
   }
 
@@ -103,11 +103,11 @@ export class WriteLog {
    */
   async rotate(): Promise<Compaction> {
     const { folder } = this;
-    const { snapshot, logs } = listLogFiles(folder);
+    const { snapshot, logs } = listNewestSnapshotAndLogs(folder);
     const next = this.#file.number + 1;
     // A failed attempt may have left the new log's file behind.
     const files = { snapshot, logs: logs.filter((number) => number < next) };
-    const fd = await createLog(folder, next);
+    const fd = await createEmptyLogFile(folder, next);
     return this.#enqueue(async () => {
       const finished = this.#file;
       await finished.flush();
@@ -163,15 +163,15 @@ interface Recovery {
 }
 
 /** Reads a log into the state, and opens it at its end. */
-function recoverLogFile(
+function loadLogAndTruncateTornWrite(
   folder: string,
   number: number,
   { state, acknowledged, isLast = false }: Recovery,
 ): LogPosition {
   const file = getLogPath(folder, number);
-  const fd = openLog(file);
+  const fd = openLogOrThrowDamaged(file);
   try {
-    const { position, size, following } = loadLogState(state, file, fd);
+    const { position, size, following } = addFileRecordsToState(state, file, fd);
     if (acknowledged.number === number && acknowledged.position > position)
       throw new LogDamaged(file, `it ends at byte ${position}`);
     if (position < size && (!isLast || following !== undefined))
@@ -187,13 +187,13 @@ function recoverLogFile(
 }
 
 /** Creates a log file asynchronously, so that the folder sync does not block other nodes. */
-async function createLog(folder: string, number: number): Promise<number> {
+async function createEmptyLogFile(folder: string, number: number): Promise<number> {
   const fd = await openAsync(getLogPath(folder, number), 'w', 0o600);
   await syncFolder(folder);
   return fd;
 }
 
-function openLog(file: string): number {
+function openLogOrThrowDamaged(file: string): number {
   try {
     return openSync(file, 'r+');
   } catch (error) {
@@ -201,12 +201,12 @@ function openLog(file: string): number {
   }
 }
 
-function loadLogState(state: LogState, file: string, fd: number): LogEnd {
-  const records = readRecords(fd);
+function addFileRecordsToState(state: LogState, file: string, fd: number): LogEnd {
+  const records = readRecordsUntilIncomplete(fd);
   for (let next = records.next(); ; next = records.next()) {
     if (next.done === true) return next.value;
     const { version } = next.value;
-    if (!state.add(next.value)) throw new LogDamaged(file, `writes before version ${version} are missing`);
+    if (!state.tryAddRecord(next.value)) throw new LogDamaged(file, `writes before version ${version} are missing`);
   }
 }
 

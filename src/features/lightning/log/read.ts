@@ -41,14 +41,14 @@ export interface LogEnd {
 }
 
 /** Yields the records of an open file in order, up to the first incomplete one. */
-export function* readRecords(fd: number): Generator<LogRecord, LogEnd> {
+export function* readRecordsUntilIncomplete(fd: number): Generator<LogRecord, LogEnd> {
   const file = new FileWindow(fd);
   let position = 0;
   for (let record = readRecord(file, 0); record !== undefined; record = readRecord(file, position)) {
     position += record.bytes.length;
     yield record;
   }
-  return { position, size: file.size, following: findNextRecord(file, position + 1) };
+  return { position, size: file.size, following: findNextValidRecordOffset(file, position + 1) };
 }
 
 function readRecord(file: FileWindow, position: number): LogRecord | undefined {
@@ -56,7 +56,7 @@ function readRecord(file: FileWindow, position: number): LogRecord | undefined {
   return length === undefined || position + length > file.size ? undefined : decodeRecord(file.read(position, length));
 }
 
-function findNextRecord(file: FileWindow, from: number): number | undefined {
+function findNextValidRecordOffset(file: FileWindow, from: number): number | undefined {
   for (let start = from; start < file.size; start += WINDOW_BYTES) {
     const chunk = file.read(start, WINDOW_BYTES + RECORD_MAGIC.length - 1);
     for (let at = chunk.indexOf(RECORD_MAGIC); at >= 0; at = chunk.indexOf(RECORD_MAGIC, at + 1))

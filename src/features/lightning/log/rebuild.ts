@@ -1,11 +1,11 @@
 import { closeSync, fsyncSync, openSync, rmSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { getErrorMessage } from '../../../core/errors.ts';
-import { filterCurrentRecords } from './current.ts';
+import { dropReplacedWrites } from './current.ts';
 import { LogDamaged } from './errors.ts';
 import { getLogPath, getSnapshotPath, type LogFiles } from './files.ts';
-import { copyInSteps, withPeriodicSync } from './in-steps.ts';
-import { readRecords } from './read.ts';
+import { copyFileWithPeriodicSync, withPeriodicSync } from './in-steps.ts';
+import { readRecordsUntilIncomplete } from './read.ts';
 import { decodeStatements, type LogRecord, RECORD } from './record.ts';
 
 export interface RebuildRequest {
@@ -24,10 +24,10 @@ export interface RebuildRequest {
 export function rebuildDatabase({ folder, files, to, toCommitted = false }: RebuildRequest): number {
   const { snapshot, logs } = files;
   rmSync(to, { force: true });
-  if (snapshot !== undefined) copyInSteps(getSnapshotPath(folder, snapshot), to);
+  if (snapshot !== undefined) copyFileWithPeriodicSync(getSnapshotPath(folder, snapshot), to);
   const version = replayRecords(
     to,
-    withPeriodicSync(filterCurrentRecords(readLogRecords(folder, logs), toCommitted), to),
+    withPeriodicSync(dropReplacedWrites(readLogRecords(folder, logs), toCommitted), to),
   );
   const fd = openSync(to, 'r');
   fsyncSync(fd);
@@ -40,7 +40,7 @@ function* readLogRecords(folder: string, logs: readonly number[]): Generator<Log
     const file = getLogPath(folder, number);
     const fd = openSync(file, 'r');
     try {
-      const { position, size, following } = yield* readRecords(fd);
+      const { position, size, following } = yield* readRecordsUntilIncomplete(fd);
       // Only the last log may end in a partial write, which is still being stored.
       if (following !== undefined || (position < size && number !== logs.at(-1)))
         throw new LogDamaged(file, `byte ${position} does not start a complete write`);
@@ -64,17 +64,17 @@ export function replayRecords(file: string, records: Iterable<LogRecord>): numbe
     const changes = database.prepare('SELECT changes() AS count');
     let newest: number | undefined;
     let isOpen = false;
-    const setTransactionOpen = (open: boolean) => {
+    const beginOrCommitTransaction = (open: boolean) => {
       if (open !== isOpen) database.exec(open ? 'BEGIN' : 'COMMIT');
       isOpen = open;
     };
     const applyRecord = (record: LogRecord) => {
       const isWrite = record.kind === RECORD.write;
-      setTransactionOpen(isWrite);
+      beginOrCommitTransaction(isWrite);
       for (const statement of decodeStatements(record)) database.exec(statement);
       if (isWrite) assertOneRowChanged(changes.get()?.['count']);
     };
-    const withDamageCheck = (task: () => void) => {
+    const withErrorsAsLogDamaged = (task: () => void) => {
       try {
         task();
       } catch (error) {
@@ -84,10 +84,10 @@ export function replayRecords(file: string, records: Iterable<LogRecord>): numbe
     };
     for (const record of records) {
       if (record.kind === RECORD.write) newest = record.version;
-      withDamageCheck(() => applyRecord(record));
+      withErrorsAsLogDamaged(() => applyRecord(record));
     }
-    withDamageCheck(() => setTransactionOpen(false));
-    const version = checkOpenDatabase(database, file);
+    withErrorsAsLogDamaged(() => beginOrCommitTransaction(false));
+    const version = checkOpenDatabaseAndReadVersion(database, file);
     if (newest !== undefined && newest !== version)
       throw new LogDamaged(file, `it has version ${version} after the write of version ${newest}`);
     return version;
@@ -101,16 +101,16 @@ const isDiskError = (error: unknown): boolean =>
   [10, 13].includes(Number((error as { readonly errcode?: number }).errcode) & 0xff);
 
 /** Checks a database of lightningd, and returns its version. Throws `LogDamaged`. */
-export function checkDatabase(file: string): number {
+export function checkIntegrityAndReadVersion(file: string): number {
   const database = new DatabaseSync(file, { readOnly: true });
   try {
-    return checkOpenDatabase(database, file);
+    return checkOpenDatabaseAndReadVersion(database, file);
   } finally {
     database.close();
   }
 }
 
-function checkOpenDatabase(database: DatabaseSync, file: string): number {
+function checkOpenDatabaseAndReadVersion(database: DatabaseSync, file: string): number {
   try {
     const result = database.prepare('PRAGMA integrity_check').get()?.['integrity_check'];
     if (result !== 'ok') throw new Error(String(result));

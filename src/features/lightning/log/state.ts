@@ -26,7 +26,7 @@ export class LogState {
   }
 
   /** Returns false if the record cannot follow the earlier ones because versions are missing. */
-  add(record: LogRecord): boolean {
+  tryAddRecord(record: LogRecord): boolean {
     const { kind, version, digest } = record;
     const isWrite = kind === RECORD.write;
     const ahead = getVersionDelta(this.#newest?.version ?? 0, version);

@@ -23,14 +23,14 @@ export interface Comparison {
  */
 export const WORKER = new URL(import.meta.url);
 
-async function runTask(task: LogTask | Comparison): Promise<number | string | undefined> {
+async function runLogMaintenanceTask(task: LogTask | Comparison): Promise<number | string | undefined> {
   if (task.do === 'compare') return (await import('./compare.ts')).findDifferentTable(task.file, task.other);
-  const [{ checkDatabase, rebuildDatabase }, { compactLogs }] = await Promise.all([
+  const [{ checkIntegrityAndReadVersion, rebuildDatabase }, { compactLogsIntoSnapshot }] = await Promise.all([
     import('./rebuild.ts'),
     import('./compact.ts'),
   ]);
-  if (task.do === 'check') return checkDatabase(task.file);
-  return task.do === 'compact' ? compactLogs(task) : rebuildDatabase(task);
+  if (task.do === 'check') return checkIntegrityAndReadVersion(task.file);
+  return task.do === 'compact' ? compactLogsIntoSnapshot(task) : rebuildDatabase(task);
 }
 
 const port = parentPort;
@@ -41,7 +41,7 @@ if (port !== null) {
   setPriority(constants.priority.PRIORITY_LOW);
   port.on('message', (task: LogTask | Comparison) => {
     const reply = (message: WorkerMessage<number | string | undefined>) => port.postMessage(message);
-    runTask(task).then(
+    runLogMaintenanceTask(task).then(
       (result) => reply({ result }),
       (error: unknown) => {
         const { name, message } = error instanceof Error ? error : new Error(String(error));

@@ -47,15 +47,15 @@ export async function readLightningdConfig({ args, home, cwd }: LightningdStart)
   const conf = getLastOptionValue(given, 'conf');
   if (conf !== undefined) {
     const file = resolve(cwd, conf);
-    const options = [...(await readConfigFile(file, true)), ...given];
+    const options = [...(await readOptionsWithIncludes(file, true)), ...given];
     const base = resolve(cwd, getLastOptionValue(options, 'lightning-dir') ?? join(home, '.lightning'));
     return { folder: join(base, getNetworkName(options)), file, options };
   }
   const base = resolve(cwd, getLastOptionValue(given, 'lightning-dir') ?? join(home, '.lightning'));
-  const general = await readConfigFile(join(base, 'config'), false);
+  const general = await readOptionsWithIncludes(join(base, 'config'), false);
   const folder = join(base, getNetworkName([...general, ...given]));
   const file = join(folder, 'config');
-  return { folder, file, options: [...general, ...(await readConfigFile(file, false)), ...given] };
+  return { folder, file, options: [...general, ...(await readOptionsWithIncludes(file, false)), ...given] };
 }
 
 /** If an option is repeated, lightningd uses the last value. */
@@ -73,7 +73,7 @@ const getNetworkName = (options: readonly LightningdOption[]): string => {
   return option === undefined ? 'bitcoin' : (NETWORKS.get(option.name) ?? option.value);
 };
 
-async function readConfigFile(file: string, mustExist: boolean, depth = 0): Promise<LightningdOption[]> {
+async function readOptionsWithIncludes(file: string, mustExist: boolean, depth = 0): Promise<LightningdOption[]> {
   if (depth > 100) throw new LightningdConfigUnreadable(file, 'its files include each other');
   let text: string;
   try {
@@ -87,7 +87,7 @@ async function readConfigFile(file: string, mustExist: boolean, depth = 0): Prom
     const [, included] = /^include (.*)/.exec(line) ?? [];
     if (included !== undefined) {
       const path = isAbsolute(included) ? included : join(dirname(file), included);
-      options.push(...(await readConfigFile(path, true, depth + 1)));
+      options.push(...(await readOptionsWithIncludes(path, true, depth + 1)));
     } else if (line !== '' && !line.startsWith('#')) options.push(parseOption(line, `${file}:${index + 1}`));
   }
   return options;

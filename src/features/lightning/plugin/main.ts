@@ -14,8 +14,13 @@ const COMPARED = 'compared';
  */
 export async function main([role, state]: readonly string[]): Promise<number> {
   if (role === WORKER) {
-    ignoreSignals();
-    const [{ runWorker }, { openReplica, readSpoolConfig }, { Spooling }, { readDatabaseVars }] = await Promise.all([
+    ignoreTerminationSignals();
+    const [
+      { serveDbWriteRequests },
+      { connectReplicaAndDrainSpool, readSpoolConfig },
+      { Spooling },
+      { tryReadVersionAndNodeId },
+    ] = await Promise.all([
       import('./worker.ts'),
       import('./open-replica.ts'),
       import('./spooling.ts'),
@@ -23,9 +28,9 @@ export async function main([role, state]: readonly string[]): Promise<number> {
     ]);
     const folder = process.cwd();
     const spooling = new Spooling(() => readSpoolConfig(folder), state === COMPARED);
-    const open = (report: NodeReport) => openReplica(folder, spooling, report);
-    const readNodeId = () => readDatabaseVars('lightningd.sqlite3')?.nodeId;
-    await runWorker({ input: process.stdin, output: process.stdout, open, readNodeId, pause, spooling });
+    const open = (report: NodeReport) => connectReplicaAndDrainSpool(folder, spooling, report);
+    const readNodeId = () => tryReadVersionAndNodeId('lightningd.sqlite3')?.nodeId;
+    await serveDbWriteRequests({ input: process.stdin, output: process.stdout, open, readNodeId, pause, spooling });
     return 0;
   }
   // A lightningd with `--developer` passes that on to its plugins.
@@ -35,14 +40,14 @@ export async function main([role, state]: readonly string[]): Promise<number> {
     );
     return 2;
   }
-  ignoreSignals();
+  ignoreTerminationSignals();
   const isLastPlugin = createLastPluginCheck();
   await superviseWorker({ input: process.stdin, output: process.stdout, startWorker, pause, isLastPlugin });
   return 0;
 }
 
 /** lightningd keeps committing for up to 30 s after its plugin exits, so both processes exit only when stdin ends. */
-function ignoreSignals(): void {
+function ignoreTerminationSignals(): void {
   for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => {});
 }
 

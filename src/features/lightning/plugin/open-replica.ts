@@ -9,21 +9,25 @@ import type { SpoolConfig, Spooling, SpoolReplica } from './spooling.ts';
  * Connects to the replica named in this folder's settings, and sends it the spooled writes. The settings are read at
  * each call, so that they can be changed while the node runs.
  */
-export async function openReplica(folder: string, spooling: Spooling, report: NodeReport): Promise<Connection> {
+export async function connectReplicaAndDrainSpool(
+  folder: string,
+  spooling: Spooling,
+  report: NodeReport,
+): Promise<Connection> {
   const { replica, node, key, lease } = await readSettings(folder);
   if (replica === undefined) throw createNoReplicaError(folder);
-  return performHandshake(await connectReplica({ ...replica, node, key, lease }), spooling, report);
+  return sendReportAndDrainSpool(await connectReplica({ ...replica, node, key, lease }), spooling, report);
 }
 
 /** Sends the report and drains the spool. Closes the connection if either fails. */
-export async function performHandshake(
+export async function sendReportAndDrainSpool(
   replica: SpoolReplica,
   spooling: Spooling,
   report: NodeReport,
 ): Promise<Connection> {
   try {
     await replica.report(report);
-    return await spooling.syncWithReplica(replica);
+    return await spooling.drainSpoolAndWrapConnection(replica);
   } catch (error) {
     await replica.close();
     throw error;

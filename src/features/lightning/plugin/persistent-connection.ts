@@ -55,7 +55,7 @@ export class PersistentConnection {
   }
 
   /** Retries until connected or closed. Gives up at a permanent error, which the next write then reports. */
-  async reconnect(): Promise<void> {
+  async retryUntilConnected(): Promise<void> {
     if (this.#isReconnecting) return;
     this.#isReconnecting = true;
     while (this.#connection === undefined && !this.#isClosed) {
@@ -77,7 +77,7 @@ export class PersistentConnection {
         void connection.ended.then(() => {
           if (this.#connection !== connection) return undefined;
           this.#connection = undefined;
-          return this.reconnect();
+          return this.retryUntilConnected();
         });
         return connection;
       })

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { getErrorMessage } from '../../../core/errors.ts';
 import { connectReplica, type Replica } from '../connect.ts';
-import { readDatabaseVars } from '../database-vars.ts';
+import { tryReadVersionAndNodeId } from '../database-vars.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
 import { getVersionDelta } from '../log/decide.ts';
 import {
@@ -11,9 +11,9 @@ import {
   type LightningdConfig,
   type LightningdOption,
 } from './lightningd-config.ts';
-import { type PluginStart, probePlugin } from './probe.ts';
+import { type PluginStart, startPluginAndFindProblem } from './probe.ts';
 import { type PluginSettings, readSettings } from './settings.ts';
-import { getSpoolFolder, inspectSpool, type SpoolInfo } from './spool.ts';
+import { getSpoolFolder, readSpoolSummary, type SpoolInfo } from './spool.ts';
 
 export interface PrecheckResult {
   /** Each is a reason not to start lightningd. */
@@ -28,15 +28,18 @@ const isLedgerholdPlugin = ({ value }: LightningdOption): boolean =>
   /^ledgerhold-lightning-plugin(\.js)?$/.test(basename(value));
 
 /** Checks that lightningd, started with this config and environment, has the newest database and replicates it. */
-export async function runPrecheck(config: LightningdConfig, env: PluginStart['env']): Promise<PrecheckResult> {
-  const problems = [...(await findPluginProblems(config, env)), ...findWalletProblems(config.options)];
+export async function checkPluginAndDatabaseBeforeStart(
+  config: LightningdConfig,
+  env: PluginStart['env'],
+): Promise<PrecheckResult> {
+  const problems = [...(await findPluginProblems(config, env)), ...listPostgresWalletProblems(config.options)];
   const compared = await readSettings(config.folder)
-    .then((settings) => compareWithReplica(settings, config))
+    .then((settings) => checkDatabaseAgainstReplica(settings, config))
     .catch((error: unknown): PrecheckResult => {
       const remedy = error instanceof WriteRefused ? `. ${error.remedy.replace(/\.$/, '')}` : '';
       return { problems: [getErrorMessage(error) + remedy], open: [] };
     });
-  const nodeId = readDatabaseVars(getDatabasePath(config))?.nodeId ?? compared.nodeId;
+  const nodeId = tryReadVersionAndNodeId(getDatabasePath(config))?.nodeId ?? compared.nodeId;
   return { problems: [...problems, ...compared.problems], open: compared.open, nodeId };
 }
 
@@ -48,9 +51,9 @@ const describeOptionSource = ({ location }: LightningdOption): string => locatio
  */
 function mayClearPlugin(options: readonly LightningdOption[], at: number): boolean {
   const isGiven = options[at]?.location === undefined;
-  const survivesClear = ({ name, location }: LightningdOption, own: number) =>
+  const isAddedAfterClearPlugins = ({ name, location }: LightningdOption, own: number) =>
     name === 'important-plugin' && own > at && (location === undefined) === isGiven;
-  return !options.some((option, own) => isLedgerholdPlugin(option) && survivesClear(option, own));
+  return !options.some((option, own) => isLedgerholdPlugin(option) && isAddedAfterClearPlugins(option, own));
 }
 
 async function findPluginProblems({ options, folder }: LightningdConfig, env: PluginStart['env']): Promise<string[]> {
@@ -73,17 +76,17 @@ async function findPluginProblems({ options, folder }: LightningdConfig, env: Pl
   }
   // Before the first `setup` there is no folder to start the plugin in. That problem is reported separately.
   if (!existsSync(folder)) return [];
-  const problem = await probePlugin(resolve(folder, important.value), { cwd: folder, env });
+  const problem = await startPluginAndFindProblem(resolve(folder, important.value), { cwd: folder, env });
   return problem === undefined ? [] : [problem];
 }
 
-function findWalletProblems(options: readonly LightningdOption[]): string[] {
+function listPostgresWalletProblems(options: readonly LightningdOption[]): string[] {
   return getLastOptionValue(options, 'wallet')?.startsWith('postgres') === true
     ? ['the database is in PostgreSQL, and lightningd does not say what it changes there: replicate it synchronously']
     : [];
 }
 
-async function compareWithReplica(
+async function checkDatabaseAgainstReplica(
   { replica, ...own }: PluginSettings,
   config: LightningdConfig,
 ): Promise<PrecheckResult> {
@@ -93,16 +96,16 @@ async function compareWithReplica(
     connection = await connectReplica({ ...replica, ...own, lease: 0, timeoutMs: 5000 });
     const { lease, nodeId } = await connection.status();
     const database = getDatabasePath(config);
-    const vars = existsSync(database) ? readDatabaseVars(database) : { version: 0, nodeId: undefined };
+    const vars = existsSync(database) ? tryReadVersionAndNodeId(database) : { version: 0, nodeId: undefined };
     await connection.report({ nodeId: vars?.nodeId });
     const spool = getSpoolFolder(config.folder, own.node);
     if (lease > own.lease)
-      return { problems: [await compareWithRestored(connection, own.lease, vars?.version, spool)], open: [] };
+      return { problems: [await diagnoseNodeRestoredElsewhere(connection, own.lease, vars?.version, spool)], open: [] };
     if (vars === undefined) {
       const later = `${database} was not closed, so only its version is compared, when lightningd has opened it. If the file was copied or moved, run \`ledgerhold lightning snapshot\` first: it compares every row`;
       return { problems: [], open: [later], nodeId };
     }
-    const problem = await compareVersions(connection, vars.version, spool);
+    const problem = await findAndReportVersionMismatch(connection, vars.version, spool);
     return { problems: problem === undefined ? [] : [problem], open: [] };
   } catch (error) {
     // Only an unreachable replica is tolerated: waiting would not fix a wrong pin, for example.
@@ -114,7 +117,7 @@ async function compareWithReplica(
 }
 
 /** Describes the problem of a node whose lease was taken over by a restore. */
-async function compareWithRestored(
+async function diagnoseNodeRestoredElsewhere(
   replica: Replica,
   ownLease: number,
   version: number | undefined,
@@ -135,7 +138,11 @@ async function compareWithRestored(
 }
 
 /** Resolves to the problem, if any. A killed node may be one write behind the replica or its spool. */
-async function compareVersions(replica: Replica, version: number, spool: string): Promise<string | undefined> {
+async function findAndReportVersionMismatch(
+  replica: Replica,
+  version: number,
+  spool: string,
+): Promise<string | undefined> {
   const spooled = readSpooledVersions(spool);
   const { version: stored, newerVersion } = await replica.status();
   if (newerVersion !== undefined && getVersionDelta(version, newerVersion) > 0)
@@ -159,7 +166,7 @@ async function compareVersions(replica: Replica, version: number, spool: string)
 /** Reads the spool's version range. Throws a plain `Error`, not `TargetAway`, so that a failure blocks the start. */
 function readSpooledVersions(spool: string): SpoolInfo['versions'] {
   try {
-    return inspectSpool(spool)?.versions;
+    return readSpoolSummary(spool)?.versions;
   } catch (cause) {
     throw new Error(getErrorMessage(cause), { cause });
   }

@@ -23,7 +23,7 @@ const PATH_HINT =
  * Starts the plugin as lightningd will, and requests its manifest, which needs no connection to the replica. Resolves
  * to the problem, or to undefined if there is none.
  */
-export function probePlugin(path: string, { cwd, env }: PluginStart): Promise<string | undefined> {
+export function startPluginAndFindProblem(path: string, { cwd, env }: PluginStart): Promise<string | undefined> {
   const { promise, resolve } = Promise.withResolvers<string | undefined>();
   const child = spawn(path, { cwd, env });
   // The timer of spawn's own `timeout` keeps running if the file cannot be started.
@@ -45,7 +45,7 @@ export function probePlugin(path: string, { cwd, env }: PluginStart): Promise<st
   child.once('error', (error) => resolve(`the plugin cannot be started: ${error.message}`));
   child.once('close', (code, signal) => {
     if (manifest === undefined)
-      resolve(`the plugin cannot be started: ${pickReason(stderr) ?? signal ?? `exit code ${code}`}. ${PATH_HINT}`);
+      resolve(`the plugin cannot be started: ${pickErrorLine(stderr) ?? signal ?? `exit code ${code}`}. ${PATH_HINT}`);
     else if (manifest.subscriptions?.includes('shutdown') === true) resolve(undefined);
     else
       resolve(
@@ -58,7 +58,7 @@ export function probePlugin(path: string, { cwd, env }: PluginStart): Promise<st
 }
 
 /** Picks the error line of a stack trace, or else the first line. */
-function pickReason(stderr: string): string | undefined {
+function pickErrorLine(stderr: string): string | undefined {
   const lines = stderr.split('\n').filter((line) => line.trim() !== '');
   return (lines.find((line) => /^\w*Error\b/.test(line)) ?? lines[0])?.replace(/\.$/, '');
 }

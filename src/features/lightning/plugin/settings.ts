@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import * as z from 'zod';
 import { defineError, getErrorCode, getErrorMessage, type LedgerholdError } from '../../../core/errors.ts';
-import { replaceFile } from '../../../io/system/replace-file.ts';
+import { writeFileAtomically } from '../../../io/system/replace-file.ts';
 import { readTextFile } from '../../../io/text-file.ts';
 
 /** Stored in the network folder where lightningd starts its plugins, such as `~/.lightning/bitcoin`. */
@@ -54,14 +54,14 @@ export const createNoReplicaError = (folder: string): LedgerholdError =>
 
 /** Rejects with `SettingsUnusable` if the settings are invalid or missing. */
 export async function readSettings(folder: string): Promise<PluginSettings> {
-  const settings = await findSettings(folder);
+  const settings = await readSettingsIfPresent(folder);
   if (settings === undefined)
     throw new SettingsUnusable(join(folder, SETTINGS_FILE), 'there is no such file', SETUP_REMEDY);
   return settings;
 }
 
 /** Resolves to undefined if the file is missing. Rejects with `SettingsUnusable` if it is invalid. */
-export async function findSettings(folder: string): Promise<PluginSettings | undefined> {
+export async function readSettingsIfPresent(folder: string): Promise<PluginSettings | undefined> {
   const file = join(folder, SETTINGS_FILE);
   try {
     return PluginSettings.parse(JSON.parse(await readTextFile(file)));
@@ -77,5 +77,5 @@ export async function findSettings(folder: string): Promise<PluginSettings | und
 
 /** Replaces the file atomically. Only its owner can read it. */
 export async function writeSettings(folder: string, settings: PluginSettings): Promise<void> {
-  await replaceFile(join(folder, SETTINGS_FILE), `${JSON.stringify(settings, undefined, 2)}\n`);
+  await writeFileAtomically(join(folder, SETTINGS_FILE), `${JSON.stringify(settings, undefined, 2)}\n`);
 }

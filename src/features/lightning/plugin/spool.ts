@@ -14,13 +14,13 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { getErrorMessage } from '../../../core/errors.ts';
-import { replaceFileSync, syncFolderSync } from '../../../io/system/replace-file.ts';
+import { syncFolderSync, writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
-import { AcknowledgedMark, readAcknowledged } from '../log/acknowledged.ts';
+import { AcknowledgedMark, readAcknowledgedPosition } from '../log/acknowledged.ts';
 import { classifyWrite } from '../log/decide.ts';
 import { LogDamaged } from '../log/errors.ts';
-import { getLogPath, listLogFiles } from '../log/files.ts';
-import { readRecords } from '../log/read.ts';
+import { getLogPath, listNewestSnapshotAndLogs } from '../log/files.ts';
+import { readRecordsUntilIncomplete } from '../log/read.ts';
 import {
   decodeRecord,
   encodeRecord,
@@ -31,7 +31,7 @@ import {
 } from '../log/record.ts';
 import { LogState } from '../log/state.ts';
 import type { Write } from '../ports.ts';
-import { arePragmas, packStatements } from '../statements.ts';
+import { areAllStatementsPragmas, packStatements } from '../statements.ts';
 
 /** In lightningd's network folder; may be a symlink to another disk. Has one subfolder per node, like a replica. */
 export const SPOOLS_FOLDER = 'ledgerhold-spool';
@@ -42,7 +42,7 @@ export const getSpoolFolder = (folder: string, node: string): string => join(fol
 const REPLICA_FILE = 'replica';
 
 /** Reads the pin of the replica that has recorded that it may be missing this spool's writes. */
-export function readSpoolReplica(folder: string): string | undefined {
+export function readSpoolReplicaPin(folder: string): string | undefined {
   const file = join(folder, REPLICA_FILE);
   return existsSync(file) ? readFileSync(file, 'utf8') : undefined;
 }
@@ -62,10 +62,10 @@ interface SpoolScan extends SpoolInfo {
 }
 
 /** Read-only, so safe while the plugin uses the spool. Undefined if there is no spool. Throws `TargetAway`. */
-export function inspectSpool(folder: string): SpoolInfo | undefined {
+export function readSpoolSummary(folder: string): SpoolInfo | undefined {
   try {
-    if (!existsSync(folder) || listLogFiles(folder).logs.length === 0) return undefined;
-    return scanSpool(folder);
+    if (!existsSync(folder) || listNewestSnapshotAndLogs(folder).logs.length === 0) return undefined;
+    return readAndValidateSpoolLog(folder);
   } catch (error) {
     throw createSpoolError(folder, error);
   }
@@ -75,7 +75,7 @@ export function inspectSpool(folder: string): SpoolInfo | undefined {
 export function readSpoolSize(folder: string): number {
   if (!existsSync(folder)) return 0;
   // The plugin may remove a log file meanwhile.
-  const sizes = listLogFiles(folder).logs.map(
+  const sizes = listNewestSnapshotAndLogs(folder).logs.map(
     (each) => statSync(getLogPath(folder, each), { throwIfNoEntry: false })?.size,
   );
   return sizes.reduce((sum: number, size = 0) => sum + size, 0);
@@ -83,9 +83,9 @@ export function readSpoolSize(folder: string): number {
 
 /** Yields the records of a spool in order. The spool must not be in use. */
 export function* readSpooledRecords(folder: string): Generator<LogRecord> {
-  const fd = openSync(getLogPath(folder, listLogFiles(folder).logs.at(-1) ?? 1), 'r');
+  const fd = openSync(getLogPath(folder, listNewestSnapshotAndLogs(folder).logs.at(-1) ?? 1), 'r');
   try {
-    yield* readRecords(fd);
+    yield* readRecordsUntilIncomplete(fd);
   } finally {
     closeSync(fd);
   }
@@ -122,8 +122,9 @@ export class Spool {
     try {
       mkdirSync(folder, { recursive: true, mode: 0o700 });
       for (const each of [dirname(dirname(folder)), dirname(folder)]) syncFolderSync(each);
-      if (readAcknowledged(folder).number === 0 && listLogFiles(folder).logs.length === 0) createLog(folder, 1);
-      const found = scanSpool(folder);
+      if (readAcknowledgedPosition(folder).number === 0 && listNewestSnapshotAndLogs(folder).logs.length === 0)
+        createEmptyLogFile(folder, 1);
+      const found = readAndValidateSpoolLog(folder);
       removeEarlierLogs(folder, found.number);
       return new Spool(folder, found);
     } catch (error) {
@@ -146,9 +147,9 @@ export class Spool {
    */
   add({ version, statements }: Write, maxBytes: number): void {
     const packed = packStatements(statements);
-    const isPragmaOnly = arePragmas(packed);
+    const isPragmaOnly = areAllStatementsPragmas(packed);
     const record = encodeRecord(isPragmaOnly ? RECORD.pragmas : RECORD.write, version, packed);
-    const state = this.#state ?? createInitialState(record);
+    const state = this.#state ?? createStateBeforeRecord(record);
     const decision = classifyWrite(state.newest, { version, digest: record.digest, isPragmaOnly });
     if (decision === 'repeat') return;
     if (decision === 'older' || decision === 'gap')
@@ -159,13 +160,13 @@ export class Spool {
     if (this.#size + record.bytes.length > maxBytes)
       throw new TargetAway(`${this.folder} is full`, 'Start the replica.');
     this.#appendAndSyncRecord(record);
-    state.add(record);
+    state.tryAddRecord(record);
     this.#state = state;
     this.#mark.set(this.#number, this.#size, state.newest?.version ?? version);
   }
 
   /** Yields each change in order, including those added meanwhile. Empties the spool after the last one. */
-  *drain(): Generator<LogRecord> {
+  *yieldRecordsThenClear(): Generator<LogRecord> {
     for (let at = 0; at < this.#size; ) {
       const record = this.#readRecord(at);
       at += record.bytes.length;
@@ -175,14 +176,14 @@ export class Spool {
   }
 
   /** Whether the replica with this pin has recorded that it may be missing spooled changes. */
-  isKnownReplica(pin: string): boolean {
-    return readSpoolReplica(this.folder) === pin;
+  hasReplicaPin(pin: string): boolean {
+    return readSpoolReplicaPin(this.folder) === pin;
   }
 
   /** Records which replica knows of this spool. Pass undefined if none does. */
-  setKnownReplica(pin: string | undefined): void {
+  saveOrClearReplicaPin(pin: string | undefined): void {
     if (pin === undefined) rmSync(this.#replicaPinFile, { force: true });
-    else if (!this.isKnownReplica(pin)) return replaceFileSync(this.#replicaPinFile, pin);
+    else if (!this.hasReplicaPin(pin)) return writeFileAtomicallySync(this.#replicaPinFile, pin);
     syncFolderSync(this.folder);
   }
 
@@ -224,7 +225,7 @@ export class Spool {
   /** Switches to a new file, so that the old file's acknowledged mark does not apply to it. */
   #clearByStartingNewLog(): void {
     if (this.#size === 0) return;
-    createLog(this.folder, this.#number + 1);
+    createEmptyLogFile(this.folder, this.#number + 1);
     closeSync(this.#fd);
     this.#number += 1;
     this.#fd = openSync(getLogPath(this.folder, this.#number), 'r+');
@@ -236,16 +237,16 @@ export class Spool {
 }
 
 /** Throws `LogDamaged` if an acknowledged change is missing. */
-function scanSpool(folder: string): SpoolScan {
-  const acknowledged = readAcknowledged(folder);
-  const number = Math.max(acknowledged.number, ...listLogFiles(folder).logs);
+function readAndValidateSpoolLog(folder: string): SpoolScan {
+  const acknowledged = readAcknowledgedPosition(folder);
+  const number = Math.max(acknowledged.number, ...listNewestSnapshotAndLogs(folder).logs);
   const file = getLogPath(folder, number);
   const fd = openSync(file, 'r');
   try {
     let state: LogState | undefined;
     let first: number | undefined;
     let changes = 0;
-    const records = readRecords(fd);
+    const records = readRecordsUntilIncomplete(fd);
     for (let next = records.next(); ; next = records.next()) {
       if (next.done === true) {
         const { position, following } = next.value;
@@ -255,10 +256,10 @@ function scanSpool(folder: string): SpoolScan {
         const versions = first === undefined || newest === undefined ? undefined : { first, newest };
         return { number, state, size: position, changes, versions };
       }
-      state ??= createInitialState(next.value);
+      state ??= createStateBeforeRecord(next.value);
       first ??= next.value.version;
       changes += 1;
-      if (!state.add(next.value))
+      if (!state.tryAddRecord(next.value))
         throw new LogDamaged(file, `changes before version ${next.value.version} are missing`);
     }
   } finally {
@@ -267,17 +268,17 @@ function scanSpool(folder: string): SpoolScan {
 }
 
 /** The state before a spool's first record, which may have any version. PRAGMAs carry the previous write's version. */
-const createInitialState = ({ kind, version }: LogRecord): LogState =>
+const createStateBeforeRecord = ({ kind, version }: LogRecord): LogState =>
   new LogState(kind === RECORD.write ? (version - 1) >>> 0 : version);
 
-function createLog(folder: string, number: number): void {
+function createEmptyLogFile(folder: string, number: number): void {
   closeSync(openSync(getLogPath(folder, number), 'w', 0o600));
   syncFolderSync(folder);
 }
 
 /** Logs before `number` have been sent to the replica completely. */
 function removeEarlierLogs(folder: string, number: number): void {
-  for (const each of listLogFiles(folder).logs) if (each < number) rmSync(getLogPath(folder, each));
+  for (const each of listNewestSnapshotAndLogs(folder).logs) if (each < number) rmSync(getLogPath(folder, each));
 }
 
 const createSpoolError = (folder: string, cause: unknown): TargetAway =>

@@ -55,7 +55,7 @@ export class Spooling {
   /** How long the node waits for its replica, in milliseconds. */
   get spoolAfterMs(): number {
     const { policy, replica = '' } = this.#currentConfig ?? {};
-    const isAllowed = this.#isCompared && this.#spool?.isKnownReplica(replica) === true;
+    const isAllowed = this.#isCompared && this.#spool?.hasReplicaPin(replica) === true;
     return policy === undefined || !isAllowed ? Number.POSITIVE_INFINITY : policy.afterMs;
   }
 
@@ -65,7 +65,7 @@ export class Spooling {
   }
 
   /** Opens the spool, which may have changes from an earlier worker. */
-  async begin(): Promise<void> {
+  async loadConfigAndOpenSpool(): Promise<void> {
     await this.#reloadConfigAndOpenSpool();
   }
 
@@ -77,15 +77,15 @@ export class Spooling {
   }
 
   /** Sends the spooled changes to the replica, and agrees with it on whether the node may spool from now on. */
-  async syncWithReplica(replica: SpoolReplica): Promise<Connection> {
+  async drainSpoolAndWrapConnection(replica: SpoolReplica): Promise<Connection> {
     const { policy, replica: pin } = await this.#reloadConfigAndOpenSpool();
     const spool = this.#spool;
-    if (spool !== undefined) await sendSpooledRecords(spool.drain(), replica);
+    if (spool !== undefined) await sendRecordsMissingFromReplica(spool.yieldRecordsThenClear(), replica);
     const { inVault, maySpool } = await replica.status();
     let isMarked = maySpool === true;
-    if (policy === undefined) spool?.setKnownReplica(undefined);
+    if (policy === undefined) spool?.saveOrClearReplicaPin(undefined);
     else if (!isMarked) await replica.allowSpool();
-    if (policy !== undefined) spool?.setKnownReplica(pin);
+    if (policy !== undefined) spool?.saveOrClearReplicaPin(pin);
     return {
       ended: replica.ended,
       newest: () => replica.newest(),
@@ -129,7 +129,7 @@ const createOlderThanVaultError = (version: number, inVault: number): WriteRefus
   );
 
 /** Sends the replica the records that it is missing, in order. Resending a record is harmless. */
-export async function sendSpooledRecords(
+export async function sendRecordsMissingFromReplica(
   records: Iterable<LogRecord>,
   replica: Pick<Replica, 'status' | 'report' | 'append'>,
 ): Promise<void> {

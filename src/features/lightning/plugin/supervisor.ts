@@ -80,14 +80,14 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
   let isStopping = false;
   let stopReported: PromiseWithResolvers<void> | undefined;
 
-  const end = (): void => {
+  const killWorkerAndFinish = (): void => {
     isFinished = true;
     worker?.kill();
     finished.resolve();
   };
-  const send = (text: string): void => void (isFinished || output.write(text));
+  const sendToLightningd = (text: string): void => void (isFinished || output.write(text));
 
-  const start = (): void => {
+  const startWorkerAndResendPending = (): void => {
     const started = startWorker(isCompared);
     worker = started;
     const splitMessages = createMessageSplitter();
@@ -101,23 +101,23 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
     // Writing to an exited worker fails. That can be ignored, because `ended` reports the exit.
     started.input.on('error', () => {});
     for (const { request } of pending) started.input.write(request);
-    void started.ended.then(restart);
+    void started.ended.then(restartWorkerWithBackoff);
   };
 
-  const restart = async (reason: string): Promise<void> => {
+  const restartWorkerWithBackoff = async (reason: string): Promise<void> => {
     worker = undefined;
     if (isFinished) return;
     const delay = failures === 0 ? 0 : Math.min(MAX_BACKOFF_MS, 100 * 2 ** failures);
     failures += 1;
     const resendNote = pending.length === 0 ? '' : '; the write that it had is sent again';
-    send(
+    sendToLightningd(
       serializeLogMessage(
         'warn',
         `the process that talks to the replica ended (${reason}) and is started again${resendNote}`,
       ),
     );
     await pause(delay);
-    if (!isFinished) start();
+    if (!isFinished) startWorkerAndResendPending();
   };
 
   /** Forwards the worker's notifications to lightningd, and exactly one response per request. */
@@ -131,11 +131,11 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
       failures = 0;
       isCompared = true;
     }
-    send(`${message.toString()}\n\n`);
+    sendToLightningd(`${message.toString()}\n\n`);
   };
 
   /** If the report fails, the replica does not know how the node stopped, and a restore says so. */
-  const reportStop = async (): Promise<void> => {
+  const askWorkerToReportStop = async (): Promise<void> => {
     if (pending.length > 0 || version === undefined || worker === undefined) return;
     stopReported ??= Promise.withResolvers();
     const timer = setTimeout(stopReported.resolve, STOP_REPORT_TIMEOUT_MS);
@@ -146,23 +146,23 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
   };
 
   /** lightningd waits up to 30 s for its plugins, and leaves its event loop as soon as the last one has exited. */
-  const endWhenLast = async (isLast: () => boolean): Promise<void> => {
+  const finishWhenLastPlugin = async (isLast: () => boolean): Promise<void> => {
     while (!isFinished) {
       const wasLast = isLast();
       // The pause also gives lightningd time to notice that the other plugins have exited.
       await pause(STOP_POLL_MS);
       if (!wasLast || pending.length > 0) continue;
       const reported = version;
-      await reportStop();
-      if (pending.length === 0 && version === reported) end();
+      await askWorkerToReportStop();
+      if (pending.length === 0 && version === reported) killWorkerAndFinish();
     }
   };
 
-  const onRequest = (request: Buffer): void => {
+  const onLightningdRequest = (request: Buffer): void => {
     // Checked before parsing: the request may exceed the maximum string length.
     if (request.length > maxRequestBytes) {
-      send(serializeLogMessage('error', describeOversizedChange(request.length)));
-      return end();
+      sendToLightningd(serializeLogMessage('error', describeOversizedChange(request.length)));
+      return killWorkerAndFinish();
     }
     const { id, method, params } = parseMessage(request);
     if (method === 'db_write') {
@@ -171,10 +171,10 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
       worker?.input.write(request);
     } else if (method === 'shutdown') {
       isStopping = true;
-      if (isLastPlugin !== undefined) void endWhenLast(isLastPlugin);
+      if (isLastPlugin !== undefined) void finishWhenLastPlugin(isLastPlugin);
     } else if (id !== undefined) {
       const error = { code: -32601, message: `this plugin has no ${method}` };
-      send(
+      sendToLightningd(
         serializeMessage({
           id,
           ...(method === 'getmanifest' ? { result: MANIFEST } : method === 'init' ? { result: {} } : { error }),
@@ -186,19 +186,22 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
   const splitMessages = createMessageSplitter();
   input.on('data', (chunk: Buffer) => {
     try {
-      for (const message of splitMessages(chunk)) onRequest(message);
+      for (const message of splitMessages(chunk)) onLightningdRequest(message);
     } catch (error) {
-      send(serializeLogMessage('error', `lightningd sent what this plugin cannot read: ${getErrorMessage(error)}`));
-      end();
+      sendToLightningd(
+        serializeLogMessage('error', `lightningd sent what this plugin cannot read: ${getErrorMessage(error)}`),
+      );
+      killWorkerAndFinish();
     }
   });
   // A closed input proves that lightningd has stopped only if `shutdown` came first.
-  const onClosed = (): void => (isStopping && !isFinished ? void reportStop().then(end) : end());
+  const onInputClosed = (): void =>
+    isStopping && !isFinished ? void askWorkerToReportStop().then(killWorkerAndFinish) : killWorkerAndFinish();
   const closed = Promise.withResolvers<void>();
   for (const gone of ['end', 'close', 'error']) input.on(gone, closed.resolve);
-  void closed.promise.then(onClosed);
-  output.on('error', end);
-  signal?.addEventListener('abort', end);
-  start();
+  void closed.promise.then(onInputClosed);
+  output.on('error', killWorkerAndFinish);
+  signal?.addEventListener('abort', killWorkerAndFinish);
+  startWorkerAndResendPending();
   await finished.promise;
 }

@@ -18,7 +18,7 @@ export interface WorkerOptions extends Omit<WriteForwarderPorts, 'log'> {
 }
 
 /** Answers each `db_write` once the write is on stable storage. Resolves when `input` ends. */
-export async function runWorker({ input, output, ...ports }: WorkerOptions): Promise<void> {
+export async function serveDbWriteRequests({ input, output, ...ports }: WorkerOptions): Promise<void> {
   const forwarder = new WriteForwarder({
     ...ports,
     log: (level, text) => void output.write(serializeLogMessage(level, text)),
@@ -33,7 +33,7 @@ export async function runWorker({ input, output, ...ports }: WorkerOptions): Pro
       return;
     }
     try {
-      await forwarder.store(parseWrite(params));
+      await forwarder.storeOnReplicaOrSpool(parseDbWriteParams(params));
       output.write(serializeMessage({ id, result: { result: 'continue' } }));
     } catch (error) {
       output.write(serializeLogMessage('error', formatErrorLine(error)));
@@ -52,7 +52,7 @@ export async function runWorker({ input, output, ...ports }: WorkerOptions): Pro
 }
 
 /** Throws `WriteRefused` for parameters that a lightningd with SQLite would not send. */
-function parseWrite(params: unknown): Write {
+function parseDbWriteParams(params: unknown): Write {
   const { data_version: version, writes } = (params ?? {}) as { data_version?: unknown; writes?: unknown };
   if (typeof version !== 'number' || version !== version >>> 0 || !isStringArray(writes)) {
     throw new WriteRefused('lightningd sends changes in a form that is not known here', 'Install a newer Ledgerhold.');

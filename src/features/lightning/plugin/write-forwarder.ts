@@ -49,13 +49,13 @@ export class WriteForwarder {
   }
 
   /** Resolves when the write is on stable storage, however long that takes. Rejects if it never can be. */
-  async store(write: Write): Promise<void> {
+  async storeOnReplicaOrSpool(write: Write): Promise<void> {
     const { spooling } = this.#ports;
     if (!this.#hasBegun) {
       this.#hasBegun = true;
       this.#nodeId = this.#ports.readNodeId?.();
       // An error here is reported later, during the handshake with the replica.
-      await spooling?.begin().catch(() => undefined);
+      await spooling?.loadConfigAndOpenSpool().catch(() => undefined);
     }
     // While the spool has entries, new writes join them, so that the replica gets all writes in order.
     const isSpooled =
@@ -123,7 +123,7 @@ export class WriteForwarder {
       if (isPermanentError(error)) throw error;
       return error;
     }
-    void this.#target.reconnect();
+    void this.#target.retryUntilConnected();
     const { spool } = spooling;
     if (spool === undefined || performance.now() - this.#reminded < REMIND_AFTER_MS) return undefined;
     this.#reminded = performance.now();

@@ -1,13 +1,13 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { replaceFileSync } from '../../../io/system/replace-file.ts';
+import { writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
 
 const getVaultVersionPath = (folder: string): string => join(folder, 'in-vault');
 
 /** Writes the vault's version to a file for the replica. No fsync: each start reads the version from the vault. */
 export function writeVaultVersion(folder: string, version: number): void {
   if (readVaultVersion(folder) === version) return;
-  replaceFileSync(getVaultVersionPath(folder), String(version), { durable: false });
+  writeFileAtomicallySync(getVaultVersionPath(folder), String(version), { durable: false });
 }
 
 /** Undefined if there is no vault, or the vault is still empty. */

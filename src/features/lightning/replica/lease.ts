@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { replaceFileSync } from '../../../io/system/replace-file.ts';
+import { writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
 
 /**
  * The fencing number that a plugin needs in order to write. A restore raises it, so that the restored node can write
@@ -21,7 +21,7 @@ export class Lease {
 
   /** Returns when the number is on stable storage. */
   raise(number: number): void {
-    replaceFileSync(this.#file, `${number}\n`);
+    writeFileAtomicallySync(this.#file, `${number}\n`);
     this.#number = number;
   }
 }

@@ -10,12 +10,12 @@ import { UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
 import { runInWorkerThreads } from '../../../io/worker-pool.ts';
 import { TargetAway } from '../errors.ts';
 import { LogDamaged } from '../log/errors.ts';
-import { listLogFiles } from '../log/files.ts';
-import { removeInSteps } from '../log/in-steps.ts';
+import { listNewestSnapshotAndLogs } from '../log/files.ts';
+import { unlinkAndTruncateGradually } from '../log/in-steps.ts';
 import type { WriteLog } from '../log/log.ts';
 import type { Comparison, LogTask } from '../log/worker.ts';
 import type { NewestState, VaultCheck } from '../ports.ts';
-import { readVaultCheck } from '../vault/report.ts';
+import { readLastVaultCheckResult } from '../vault/report.ts';
 import { RebuildFailed } from './errors.ts';
 
 export interface MaintenanceOptions {
@@ -52,7 +52,7 @@ export class LogMaintenance {
     this.#log = log;
     const verifyIfDue = () => {
       const last = Math.max(this.#tried, this.verifiedAt?.getTime() ?? 0);
-      if (Date.now() - last > options.verifyEvery) void this.verify();
+      if (Date.now() - last > options.verifyEvery) void this.verifyLogByRebuilding();
     };
     this.#pollTimer = setInterval(verifyIfDue, Math.min(POLL_INTERVAL_MS, options.verifyEvery)).unref();
   }
@@ -69,7 +69,7 @@ export class LogMaintenance {
 
   /** The result of the last check of the vault's entries. Undefined if nothing is shipped. */
   get vault(): VaultCheck | undefined {
-    return readVaultCheck(this.#folder);
+    return readLastVaultCheckResult(this.#folder);
   }
 
   compactIfLarge(): void {
@@ -86,18 +86,18 @@ export class LogMaintenance {
   }
 
   /** Reads everything again, and rebuilds the newest state. Never rejects. */
-  async verify(): Promise<void> {
+  async verifyLogByRebuilding(): Promise<void> {
     this.#tried = Date.now();
     await this.#runAndRecordFailure(async () => {
       if (this.#log().newest === undefined) return;
       const { file } = await this.#rebuildIntoTemporaryFile('verified');
-      await removeInSteps(file);
+      await unlinkAndTruncateGradually(file);
       writeFileSync(this.#verifiedFile, '');
     });
   }
 
   /** Rebuilds the newest state, and resolves to it as an open, unlinked file. */
-  async openNewestState(): Promise<{ readonly state: NewestState; readonly file: FileHandle }> {
+  async rebuildAndOpenDatabase(): Promise<{ readonly state: NewestState; readonly file: FileHandle }> {
     const { file, version } = await this.#rebuildIntoTemporaryFile(`asked-${performance.now()}`);
     const hash = createHash('sha256');
     await pipeline(createReadStream(file), hash);
@@ -108,7 +108,7 @@ export class LogMaintenance {
   }
 
   /** Checks a database's integrity, and resolves to its version. Rejects with `RebuildFailed`. */
-  check(file: string): Promise<number> {
+  checkDatabaseFileIntegrity(file: string): Promise<number> {
     return this.#runQueuedTaskInWorker(() => ({ do: 'check', file }));
   }
 
@@ -124,7 +124,7 @@ export class LogMaintenance {
     try {
       return await this.#runQueuedTaskInWorker<Comparison, string | undefined>(() => ({ do: 'compare', file, other }));
     } finally {
-      await removeInSteps(file);
+      await unlinkAndTruncateGradually(file);
     }
   }
 
@@ -146,7 +146,7 @@ export class LogMaintenance {
     const file = join(this.#folder, name + UNFINISHED_SUFFIX);
     const version = await this.#runQueuedTaskInWorker(async () => {
       await this.#log().flush();
-      return { do: 'rebuild', folder, files: listLogFiles(folder), to: file, toCommitted };
+      return { do: 'rebuild', folder, files: listNewestSnapshotAndLogs(folder), to: file, toCommitted };
     });
     return { file, version };
   }

@@ -1,25 +1,25 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { replaceFileSync } from '../../../io/system/replace-file.ts';
+import { writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
 import { getVersionDelta } from '../log/decide.ts';
 
 /** The file with the highest version the node is known to have reached. An older log may have revoked states. */
 const NAME = 'newer-version';
 
 /** The version that is recorded in a node's folder, if it is ahead of `newest`. */
-export function readNewerVersion(folder: string, newest: number): number | undefined {
+export function readReachedVersionIfAhead(folder: string, newestInLog: number): number | undefined {
   const file = join(folder, NAME);
-  const version = existsSync(file) ? Number(readFileSync(file, 'utf8')) : newest;
-  return getVersionDelta(newest, version) > 0 ? version : undefined;
+  const version = existsSync(file) ? Number(readFileSync(file, 'utf8')) : newestInLog;
+  return getVersionDelta(newestInLog, version) > 0 ? version : undefined;
 }
 
 /** Durably records `version` if it is ahead of both `newest` and the recorded version. Returns whether it did. */
-export function recordNewerVersion(folder: string, newest: number, version: number): boolean {
-  if (getVersionDelta(readNewerVersion(folder, newest) ?? newest, version) <= 0) return false;
+export function recordReachedVersionIfAhead(folder: string, newestInLog: number, version: number): boolean {
+  if (getVersionDelta(readReachedVersionIfAhead(folder, newestInLog) ?? newestInLog, version) <= 0) return false;
   // `ship` also writes this file, from its own process.
-  replaceFileSync(join(folder, NAME), `${version}\n`, { shared: true });
+  writeFileAtomicallySync(join(folder, NAME), `${version}\n`, { shared: true });
   return true;
 }
 
 /** Removes the recorded version. Call only after a snapshot has reached that version. */
-export const clearNewerVersion = (folder: string): void => rmSync(join(folder, NAME), { force: true });
+export const clearReachedVersion = (folder: string): void => rmSync(join(folder, NAME), { force: true });

@@ -3,24 +3,24 @@ import type { FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
-import { findNodeId, readDatabaseVars } from '../database-vars.ts';
+import { findInsertedNodeId, tryReadVersionAndNodeId } from '../database-vars.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
 import { getVersionDelta } from '../log/decide.ts';
-import { getLogPath, getSnapshotPath, listLogFiles, removeUnfinishedFiles } from '../log/files.ts';
-import { removeInSteps } from '../log/in-steps.ts';
+import { getLogPath, getSnapshotPath, listNewestSnapshotAndLogs, removeUnfinishedFiles } from '../log/files.ts';
+import { unlinkAndTruncateGradually } from '../log/in-steps.ts';
 import type { Journal } from '../log/journal.ts';
 import { WriteLog } from '../log/log.ts';
-import { resetLog } from '../log/reset.ts';
+import { startNewLogFromDatabase } from '../log/reset.ts';
 import type { NewestState, NodeReport, ReplicaStatus } from '../ports.ts';
-import { arePragmas } from '../statements.ts';
+import { areAllStatementsPragmas } from '../statements.ts';
 import { RebuildFailed } from './errors.ts';
 import { FileFlag } from './file-flag.ts';
 import { readVaultVersion } from './in-vault.ts';
 import { LastChange } from './last-change.ts';
 import { Lease } from './lease.ts';
 import { LogMaintenance, type MaintenanceOptions } from './maintenance.ts';
-import { clearNewerVersion, readNewerVersion, recordNewerVersion } from './newer-version.ts';
-import { assertSameNode, readOwner } from './owner.ts';
+import { clearReachedVersion, readReachedVersionIfAhead, recordReachedVersionIfAhead } from './newer-version.ts';
+import { assertSameNode, readStoredNodeId } from './owner.ts';
 import { readRestoredVersion, writeRestoredVersion } from './restored-version.ts';
 import { Timings } from './timings.ts';
 
@@ -53,8 +53,8 @@ export class ReplicatedNode {
     this.#stopMark = new FileFlag(folder, 'stopped');
     this.#warn = (line) => options.warn(line);
     this.#changed = new LastChange(folder);
-    this.#log = openLog(folder, journal);
-    this.#owner = readOwner(folder);
+    this.#log = openLogOrReturnError(folder, journal);
+    this.#owner = readStoredNodeId(folder);
     if (this.#log instanceof LedgerholdError) options.warn(this.#log.message);
     this.maintenance = new LogMaintenance(name, folder, options, () => this.#requireLog());
   }
@@ -70,11 +70,11 @@ export class ReplicatedNode {
   /** A version that the node has reached but the log misses. Blocks restores and appends until the gap is filled. */
   get newerVersion(): number | undefined {
     const newest = this.#log instanceof WriteLog ? this.#log.newest : undefined;
-    return newest === undefined ? undefined : readNewerVersion(this.#folder, newest);
+    return newest === undefined ? undefined : readReachedVersionIfAhead(this.#folder, newest);
   }
 
   /** Throws `WriteRefused` if a restore has taken a higher lease. */
-  assertLease(lease: number): void {
+  assertLeaseNotSuperseded(lease: number): void {
     if (lease < this.#lease.number)
       throw new WriteRefused(
         `${this.name} was restored on another machine, so this node must not continue`,
@@ -83,8 +83,8 @@ export class ReplicatedNode {
   }
 
   /** Throws `WriteRefused` for an outdated lease, and stores a higher one. Must be called before any change. */
-  acceptLease(lease: number): void {
-    this.assertLease(lease);
+  validateAndAdoptLease(lease: number): void {
+    this.assertLeaseNotSuperseded(lease);
     // This is how a replacement replica learns the lease that the lost one had.
     if (lease > this.#lease.number) this.#lease.raise(lease);
   }
@@ -92,23 +92,23 @@ export class ReplicatedNode {
   /** Stores a change. `isSpooled`: the change comes from the node's spool, so its database is not outdated. */
   async append(lease: number, version: number, packed: Buffer, isSpooled = false): Promise<void> {
     const start = performance.now();
-    this.acceptLease(lease);
+    this.validateAndAdoptLease(lease);
     this.#stopMark.remove();
     // PRAGMAs have the version of the change before them.
-    const committed = arePragmas(packed) ? version : (version - 1) >>> 0;
+    const committed = areAllStatementsPragmas(packed) ? version : (version - 1) >>> 0;
     await this.recordReachedVersion(committed);
     if (!isSpooled) this.#assertNotOlderThanReachedVersion(committed);
     await this.#requireLog().append(version, packed);
-    this.#owner = findNodeId(packed) ?? this.#owner;
+    this.#owner = findInsertedNodeId(packed) ?? this.#owner;
     this.#changed.touch();
     this.#timings.add(performance.now() - start);
     this.maintenance.compactIfLarge();
   }
 
   /** Rejects with `WriteRefused` for another node, or one that was restored elsewhere. `lease` is 0 for a reader. */
-  async report(lease: number, { nodeId, version, isStopped }: NodeReport): Promise<void> {
+  async applyNodeReport(lease: number, { nodeId, version, isStopped }: NodeReport): Promise<void> {
     if (nodeId !== undefined) assertSameNode(this.name, this.#owner, nodeId);
-    if (lease > 0) this.assertLease(lease);
+    if (lease > 0) this.assertLeaseNotSuperseded(lease);
     if (version === undefined) return;
     await this.recordReachedVersion(version);
     if (isStopped === true && lease > 0 && version === this.newest) this.#stopMark.set();
@@ -118,7 +118,7 @@ export class ReplicatedNode {
   async recordReachedVersion(version: number): Promise<void> {
     // An empty or damaged log needs no such record, because nothing can be restored from that log.
     const newest = this.#log instanceof WriteLog ? this.#log.newest : undefined;
-    if (newest !== undefined && recordNewerVersion(this.#folder, newest, version))
+    if (newest !== undefined && recordReachedVersionIfAhead(this.#folder, newest, version))
       this.#warn(`ALARM: ${this.#describeLag()}. ${SNAPSHOT_REMEDY}`);
   }
 
@@ -126,7 +126,7 @@ export class ReplicatedNode {
    * Raises the lease, and resolves to it once no write with an older lease is in progress. `knowsSpool`: the restoring
    * client takes the node's spool into account.
    */
-  async takeOver(knowsSpool: boolean): Promise<number> {
+  async raiseLeaseForRestore(knowsSpool: boolean): Promise<number> {
     if (this.maySpool && !knowsSpool)
       throw new WriteRefused(
         `${this.name} could continue without this replica, so only its spool has its newest changes`,
@@ -148,22 +148,22 @@ export class ReplicatedNode {
   }
 
   /** Durably records that the node may be ahead of this replica. */
-  allowSpool(lease: number): void {
-    this.acceptLease(lease);
+  setSpoolFlag(lease: number): void {
+    this.validateAndAdoptLease(lease);
     this.#spoolMark.set();
   }
 
   /** Records that the node has stopped spooling. Ignored unless `version` is the replica's newest. */
-  endSpool(lease: number, version: number): void {
-    this.acceptLease(lease);
+  clearSpoolFlagIfCaughtUp(lease: number, version: number): void {
+    this.validateAndAdoptLease(lease);
     if (version === this.newest) this.#spoolMark.remove();
   }
 
-  async openNewestState(): Promise<{ readonly state: NewestState; readonly file: FileHandle }> {
+  async rebuildAndOpenDatabase(): Promise<{ readonly state: NewestState; readonly file: FileHandle }> {
     if (this.newest === undefined)
       throw new TargetAway(`the replica has no writes of ${this.name}`, 'Start the node with the plugin first.');
     this.#assertLogNotBehindNode();
-    return this.maintenance.openNewestState();
+    return this.maintenance.rebuildAndOpenDatabase();
   }
 
   /** Where an uploaded database is written before `resetFromUpload` uses it. */
@@ -176,25 +176,25 @@ export class ReplicatedNode {
    * `WriteRefused` if it is another node's, is older than a known version, or differs from the replica's own database
    * at this version.
    */
-  async resetFromUpload(): Promise<number> {
+  async resetLogFromUploadedDatabase(): Promise<number> {
     try {
-      const version = await this.maintenance.check(this.uploadPath);
-      assertSameNode(this.name, this.#owner, readDatabaseVars(this.uploadPath)?.nodeId);
+      const version = await this.maintenance.checkDatabaseFileIntegrity(this.uploadPath);
+      assertSameNode(this.name, this.#owner, tryReadVersionAndNodeId(this.uploadPath)?.nodeId);
       this.#assertNotOlderThanReachedVersion(version);
       const found = await this.#compareUploadWithLog(version);
       // If the upload is one write behind, keep the log: only the node knows whether that write was committed.
       if (found !== 'behind') await this.#resetLog(version, found === 'damaged');
-      clearNewerVersion(this.#folder);
+      clearReachedVersion(this.#folder);
       this.#stopMark.set();
       return version;
     } finally {
       // Always remove the upload: it is as large as the node's database.
-      if (existsSync(this.uploadPath)) await removeInSteps(this.uploadPath);
+      if (existsSync(this.uploadPath)) await unlinkAndTruncateGradually(this.uploadPath);
     }
   }
 
   status(connected: boolean): ReplicaStatus {
-    const { snapshot, logs } = listLogFiles(this.#folder);
+    const { snapshot, logs } = listNewestSnapshotAndLogs(this.#folder);
     // A compaction may remove a file meanwhile.
     const statFile = (file: string) => statSync(file, { throwIfNoEntry: false });
     const snapshotAt = snapshot === undefined ? undefined : statFile(getSnapshotPath(this.#folder, snapshot));
@@ -249,10 +249,10 @@ export class ReplicatedNode {
   async #resetLog(version: number, isDamaged: boolean): Promise<void> {
     if (this.#log instanceof WriteLog) await this.#log.close();
     try {
-      resetLog(this.#folder, this.uploadPath, version, isDamaged);
+      startNewLogFromDatabase(this.#folder, this.uploadPath, version, isDamaged);
     } finally {
-      this.#log = openLog(this.#folder, this.#journal);
-      this.#owner = readOwner(this.#folder);
+      this.#log = openLogOrReturnError(this.#folder, this.#journal);
+      this.#owner = readStoredNodeId(this.#folder);
     }
   }
 
@@ -293,7 +293,7 @@ const createRowMismatchError = (version: number, table: string): WriteRefused =>
   );
 
 /** Returns the error of a damaged log instead of throwing it, so that the other nodes are still served. */
-function openLog(folder: string, journal: Journal): WriteLog | LedgerholdError {
+function openLogOrReturnError(folder: string, journal: Journal): WriteLog | LedgerholdError {
   try {
     return WriteLog.open(folder, journal);
   } catch (error) {

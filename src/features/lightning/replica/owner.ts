@@ -1,25 +1,26 @@
 import { closeSync, openSync } from 'node:fs';
-import { findNodeId, readDatabaseVars } from '../database-vars.ts';
+import { findInsertedNodeId, tryReadVersionAndNodeId } from '../database-vars.ts';
 import { WriteRefused } from '../errors.ts';
-import { getLogPath, getSnapshotPath, listLogFiles } from '../log/files.ts';
-import { readRecords } from '../log/read.ts';
+import { getLogPath, getSnapshotPath, listNewestSnapshotAndLogs } from '../log/files.ts';
+import { readRecordsUntilIncomplete } from '../log/read.ts';
 import { RECORD_HEADER_BYTES } from '../log/record.ts';
 
 /** lightningd writes its id within its first ten changes. */
 const MAX_RECORDS = 1000;
 
 /** Reads the id of the node whose database is stored in this folder. Undefined if the database has no id yet. */
-export function readOwner(folder: string): string | undefined {
-  const { snapshot, logs } = listLogFiles(folder);
-  const stored = snapshot === undefined ? undefined : readDatabaseVars(getSnapshotPath(folder, snapshot))?.nodeId;
+export function readStoredNodeId(folder: string): string | undefined {
+  const { snapshot, logs } = listNewestSnapshotAndLogs(folder);
+  const stored =
+    snapshot === undefined ? undefined : tryReadVersionAndNodeId(getSnapshotPath(folder, snapshot))?.nodeId;
   const [first] = logs;
   if (stored !== undefined || first === undefined) return stored;
   const fd = openSync(getLogPath(folder, first), 'r');
   try {
     let owner: string | undefined;
     let count = 0;
-    for (const { bytes } of readRecords(fd)) {
-      owner = findNodeId(bytes.subarray(RECORD_HEADER_BYTES)) ?? owner;
+    for (const { bytes } of readRecordsUntilIncomplete(fd)) {
+      owner = findInsertedNodeId(bytes.subarray(RECORD_HEADER_BYTES)) ?? owner;
       count += 1;
       if (count === MAX_RECORDS) break;
     }
@@ -30,10 +31,10 @@ export function readOwner(folder: string): string | undefined {
 }
 
 /** Throws `WriteRefused` unless a database with the node id `offered` may replace the one stored as `name`. */
-export function assertSameNode(name: string, owner: string | undefined, offered: string | undefined): void {
-  if (owner === undefined || owner === offered) return;
+export function assertSameNode(name: string, owner: string | undefined, offeredNodeId: string | undefined): void {
+  if (owner === undefined || owner === offeredNodeId) return;
   throw new WriteRefused(
-    `the replica keeps the node ${owner} as ${name}, and this database belongs to ${offered ?? 'no node yet'}`,
+    `the replica keeps the node ${owner} as ${name}, and this database belongs to ${offeredNodeId ?? 'no node yet'}`,
     'Give this node a name of its own with `ledgerhold lightning setup --node NAME`, and start the replica with that name, too.',
   );
 }

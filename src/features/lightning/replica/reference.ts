@@ -35,14 +35,18 @@ const LEASE = 1;
  * Serves one node to the reference plugin. The protocol has no authentication or encryption, so listen only on
  * loopback, at the end of an SSH tunnel.
  */
-export const createReferenceServer = (node: ReplicatedNode, writers: Writers, warn: (line: string) => void): Server =>
+export const createReferencePluginServer = (
+  node: ReplicatedNode,
+  writers: Writers,
+  warn: (line: string) => void,
+): Server =>
   createServer((socket) => {
     const writer = { isAlive: async () => !socket.destroyed, end: () => void socket.destroy() };
     const session = new ReferenceSession(socket, node);
     socket.setNoDelay(true).on('error', () => socket.destroy());
     // The protocol cannot carry an error reason: a rejected client is disconnected, and its node halts.
     void writers
-      .admit(writer, node)
+      .registerAsOnlyWriter(writer, node)
       .then(() => session.serve())
       .catch((error: unknown) => warn(`the reference plugin of ${node.name} was cut off: ${getErrorMessage(error)}`))
       .then(() => {
@@ -83,7 +87,7 @@ class ReferenceSession {
   async end(): Promise<void> {
     this.#socket.end();
     const timer = setTimeout(() => this.#socket.destroy(), DRAIN_TIMEOUT_MS);
-    await this.#incoming.discard().catch(() => undefined);
+    await this.#incoming.discardUntilClosed().catch(() => undefined);
     clearTimeout(timer);
   }
 
@@ -123,12 +127,12 @@ class ReferenceSession {
     const text = inflateSync(await this.#incoming.read(length - 4), { maxOutputLength: MAX_FRAME_BYTES }).toString();
     await this.#node.append(LEASE, version, packStatements(text.split('\0')));
     // The reference plugin never spools.
-    if (this.#node.maySpool) this.#node.endSpool(LEASE, version);
+    if (this.#node.maySpool) this.#node.clearSpoolFlagIfCaughtUp(LEASE, version);
     return version;
   }
 
   async #receiveSnapshotAndResetLog(length: number): Promise<number> {
-    this.#node.acceptLease(LEASE);
+    this.#node.validateAndAdoptLease(LEASE);
     const version = (await this.#incoming.read(4)).readUInt32BE();
     try {
       const file = await open(this.#node.uploadPath, 'w', 0o600);
@@ -139,13 +143,13 @@ class ReferenceSession {
       await this.#node.recordReachedVersion(version);
       throw error;
     }
-    return this.#node.resetFromUpload();
+    return this.#node.resetLogFromUploadedDatabase();
   }
 
   /** Sends the newest state as one snapshot. */
   async #sendNewestDatabase(): Promise<void> {
     if (this.#node.maySpool) throw new RangeError('only the spool of the node has its newest changes');
-    const { state, file } = await this.#node.openNewestState();
+    const { state, file } = await this.#node.rebuildAndOpenDatabase();
     const chunks = await Array.fromAsync(file.createReadStream().pipe(createDeflate({ level: 1 })));
     this.#sendPacket(PACKET.snapshot, encodeUint32(state.version), ...chunks);
     this.#sendPacket(PACKET.done);

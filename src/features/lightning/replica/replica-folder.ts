@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
-import { replaceFileSync } from '../../../io/system/replace-file.ts';
+import { writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
 import { generatePrivateKey } from '../identity.ts';
 import { FolderInUse } from './errors.ts';
 
@@ -9,7 +9,7 @@ import { FolderInUse } from './errors.ts';
  * Locks the folder until the result is closed or this process exits for any reason. Two replicas in one folder would
  * overwrite each other's files. Rejects with `FolderInUse`.
  */
-export async function reserveFolder(folder: string): Promise<Server> {
+export async function lockFolderWithSocket(folder: string): Promise<Server> {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const { dev, ino } = statSync(folder);
   const reservation = createServer((socket) => socket.destroy()).unref();
@@ -25,6 +25,6 @@ export async function reserveFolder(folder: string): Promise<Server> {
 export function loadOrCreateKey(folder: string): string {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const file = join(folder, 'key.pem');
-  if (!existsSync(file)) replaceFileSync(file, generatePrivateKey());
+  if (!existsSync(file)) writeFileAtomicallySync(file, generatePrivateKey());
   return readFileSync(file, 'utf8');
 }

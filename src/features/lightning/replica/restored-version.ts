@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { replaceFileSync } from '../../../io/system/replace-file.ts';
+import { writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
 
 /**
  * The file with the version at the last restore. An old node that returns with a higher version has kept running
@@ -15,5 +15,5 @@ export function readRestoredVersion(folder: string): number | undefined {
 }
 
 export function writeRestoredVersion(folder: string, version: number | undefined): void {
-  replaceFileSync(join(folder, NAME), String(version ?? ''));
+  writeFileAtomicallySync(join(folder, NAME), String(version ?? ''));
 }

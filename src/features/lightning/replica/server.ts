@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import { createServer } from 'node:tls';
 import { getErrorMessage } from '../../../core/errors.ts';
 import { WriteRefused } from '../errors.ts';
-import { createTlsCredentials } from '../identity.ts';
+import { createSelfSignedTlsCredentials } from '../identity.ts';
 import { Journal } from '../log/journal.ts';
 import { AddressUnusable } from './errors.ts';
 import type { MaintenanceOptions } from './maintenance.ts';
 import { ReplicatedNode } from './node.ts';
-import { createReferenceServer } from './reference.ts';
-import { reserveFolder } from './replica-folder.ts';
+import { createReferencePluginServer } from './reference.ts';
+import { lockFolderWithSocket } from './replica-folder.ts';
 import { Session } from './session.ts';
 import { Writers } from './writers.ts';
 
@@ -40,7 +40,7 @@ export interface ReplicaServer {
 /** Starts a replica that stores the writes of several nodes. Resolves when plugins can connect. */
 export async function serveReplica(options: ReplicaServerOptions): Promise<ReplicaServer> {
   const { folder, key, nodes, host, port, reference = new Map<string, number>() } = options;
-  const reservation = await reserveFolder(folder);
+  const reservation = await lockFolderWithSocket(folder);
   const journal = Journal.open(folder, options.journalSize);
   const openLocalNode = async (name: string) => new ReplicatedNode(name, join(folder, name), journal, options);
   const { openNode = openLocalNode } = options;
@@ -66,7 +66,7 @@ export async function serveReplica(options: ReplicaServerOptions): Promise<Repli
     for (const name of new Set([...nodes.keys(), ...reference.keys()]))
       replicatedNodes.set(name, await openNode(name, journal));
     const tls = {
-      ...createTlsCredentials(key),
+      ...createSelfSignedTlsCredentials(key),
       requestCert: true,
       rejectUnauthorized: false,
       handshakeTimeout: 10_000,
@@ -81,7 +81,7 @@ export async function serveReplica(options: ReplicaServerOptions): Promise<Repli
       if (referencePort !== undefined)
         servers.push(
           await startListening(
-            createReferenceServer(node, writers, (line) => options.warn(line)),
+            createReferencePluginServer(node, writers, (line) => options.warn(line)),
             referencePort,
             '127.0.0.1',
           ),

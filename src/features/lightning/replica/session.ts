@@ -110,26 +110,26 @@ export class Session implements Writer {
         return encodeFrame(KIND.document, Buffer.from(JSON.stringify(status)));
       }
       case KIND.takeOver:
-        return encodeFrame(KIND.number, encodeUint32(await this.#node.takeOver(body.length > 0)));
+        return encodeFrame(KIND.number, encodeUint32(await this.#node.raiseLeaseForRestore(body.length > 0)));
       case KIND.allowSpool:
-        this.#node.allowSpool(this.#lease);
+        this.#node.setSpoolFlag(this.#lease);
         return DONE;
       case KIND.endSpool:
-        this.#node.endSpool(this.#lease, body.readUInt32BE());
+        this.#node.clearSpoolFlagIfCaughtUp(this.#lease, body.readUInt32BE());
         return DONE;
       case KIND.report: {
         const report = JSON.parse(body.toString()) as NodeReport;
-        await this.#node.report(this.#lease, report);
+        await this.#node.applyNodeReport(this.#lease, report);
         this.#isDraining = report.isDraining === true;
         return DONE;
       }
       case KIND.rebuild:
-        return this.#transfer.rebuild();
+        return this.#transfer.rebuildDatabaseForDownload();
       case KIND.read:
-        return this.#transfer.read(Number(body.readBigUInt64BE()));
+        return this.#transfer.readDownloadChunkFrame(Number(body.readBigUInt64BE()));
       case KIND.upload:
-        this.#node.acceptLease(this.#lease);
-        return this.#transfer.receiveChunk(body);
+        this.#node.validateAndAdoptLease(this.#lease);
+        return this.#transfer.storeChunkOrFinishUpload(body);
       default:
         throw new TargetAway(`this replica does not know requests of kind ${kind}`, 'Update it.');
     }
@@ -144,8 +144,8 @@ export class Session implements Writer {
     const node = this.#ports.authorizeNode(body.toString('utf8', 5), getPeerPin(this.#socket));
     const lease = body.readUInt32BE(1);
     if (lease > 0) {
-      node.assertLease(lease);
-      await this.#ports.writers.admit(this, node);
+      node.assertLeaseNotSuperseded(lease);
+      await this.#ports.writers.registerAsOnlyWriter(this, node);
     }
     this.#lease = lease;
     this.#node = node;

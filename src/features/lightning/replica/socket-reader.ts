@@ -15,7 +15,7 @@ export class SocketReader {
   }
 
   /** Reads and drops everything until the peer closes the connection. */
-  async discard(): Promise<void> {
+  async discardUntilClosed(): Promise<void> {
     while ((await this.#chunks.next()).done !== true);
   }
 

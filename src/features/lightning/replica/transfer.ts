@@ -17,23 +17,23 @@ export class Transfer {
   }
 
   /** Rebuilds the newest state and describes it. */
-  async rebuild(): Promise<Buffer> {
+  async rebuildDatabaseForDownload(): Promise<Buffer> {
     await this.#outgoing?.close();
     this.#outgoing = undefined;
-    const { state, file } = await this.#node.openNewestState();
+    const { state, file } = await this.#node.rebuildAndOpenDatabase();
     this.#outgoing = file;
     return encodeFrame(KIND.document, Buffer.from(JSON.stringify(state)));
   }
 
   /** Returns a frame with a chunk of the rebuilt database. The chunk is empty past the end. */
-  async read(position: number): Promise<Buffer> {
+  async readDownloadChunkFrame(position: number): Promise<Buffer> {
     const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
     const read = await this.#outgoing?.read(chunk, 0, CHUNK_BYTES, position);
     return encodeFrame(KIND.chunk, chunk.subarray(0, read?.bytesRead ?? 0));
   }
 
   /** Stores a chunk of an upload. An empty chunk ends the upload, and resets the node's log to that database. */
-  async receiveChunk(chunk: Buffer): Promise<Buffer> {
+  async storeChunkOrFinishUpload(chunk: Buffer): Promise<Buffer> {
     this.#incoming ??= await open(this.#node.uploadPath, 'w', 0o600);
     if (chunk.length > 0) {
       await this.#incoming.writeFile(chunk);
@@ -42,7 +42,7 @@ export class Transfer {
     await this.#incoming.sync();
     await this.#incoming.close();
     this.#incoming = undefined;
-    return encodeFrame(KIND.number, encodeUint32(await this.#node.resetFromUpload()));
+    return encodeFrame(KIND.number, encodeUint32(await this.#node.resetLogFromUploadedDatabase()));
   }
 
   async close(): Promise<void> {

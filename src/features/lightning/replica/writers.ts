@@ -15,7 +15,7 @@ export class Writers {
   readonly #admissionQueues = new Map<ReplicatedNode, Promise<void>>();
 
   /** Resolves when this is the node's only writer. Rejects with `WriteRefused` while another one is alive. */
-  admit(writer: Writer, node: ReplicatedNode): Promise<void> {
+  registerAsOnlyWriter(writer: Writer, node: ReplicatedNode): Promise<void> {
     const admission = (this.#admissionQueues.get(node) ?? Promise.resolve()).then(async () => {
       const present = this.#present.get(node);
       if (present !== undefined && (await present.isAlive()))

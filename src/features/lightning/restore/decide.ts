@@ -23,7 +23,10 @@ export type RestoreDecision =
  * Decides whether the replica's state may be restored. `lost` lists the sources that the operator has declared lost. A
  * spool is reported only if the node may have used it, so a lost spool means that the newest state is unknown.
  */
-export function decideRestore(reports: readonly SourceReport[], lost: readonly RestoreSourceName[]): RestoreDecision {
+export function decideIfNewestStateRestorable(
+  reports: readonly SourceReport[],
+  lost: readonly RestoreSourceName[],
+): RestoreDecision {
   const unavailable = reports.flatMap((each) => ('away' in each && !lost.includes(each.place) ? [each] : []));
   if (unavailable.length > 0) {
     const why = unavailable.map((each) => `the ${each.place} is unavailable: ${each.away}`).join('; ');

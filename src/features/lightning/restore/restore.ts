@@ -3,10 +3,15 @@ import { dirname, join } from 'node:path';
 import { defineError, getErrorCode, LedgerholdError } from '../../../core/errors.ts';
 import type { Replica } from '../connect.ts';
 import { getVersionDelta } from '../log/decide.ts';
-import { inspectSpool, readSpooledRecords, SPOOLS_FOLDER } from '../plugin/spool.ts';
-import { sendSpooledRecords } from '../plugin/spooling.ts';
+import { readSpooledRecords, readSpoolSummary, SPOOLS_FOLDER } from '../plugin/spool.ts';
+import { sendRecordsMissingFromReplica } from '../plugin/spooling.ts';
 import type { NewestState } from '../ports.ts';
-import { decideRestore, type RestoreDecision, type RestoreSourceName, type SourceReport } from './decide.ts';
+import {
+  decideIfNewestStateRestorable,
+  type RestoreDecision,
+  type RestoreSourceName,
+  type SourceReport,
+} from './decide.ts';
 
 /** A store of the node's writes that can report its newest version. */
 export interface RestoreSource {
@@ -43,7 +48,7 @@ export interface Restored extends NewestState {
  * lease first: the old node then cannot write, and all its earlier writes are in the file. If the newest state is
  * uncertain, restores nothing and resolves to the reason.
  */
-export async function restoreNewest({
+export async function takeOverAndRestoreNewestDatabase({
   connect,
   others,
   lost,
@@ -52,12 +57,15 @@ export async function restoreNewest({
   saveLease,
 }: RestoreOptions): Promise<Restored | Exclude<RestoreDecision, { kind: 'newest' }>> {
   await assertNoDatabaseFiles(to);
-  const replica = lost.includes('replica') ? undefined : await connect().catch(catchUnavailable);
+  const replica = lost.includes('replica') ? undefined : await connect().catch(toUnavailableOrRethrow);
   try {
-    const spool = await querySpool(replica, spools);
+    const spool = await readSpoolVersionReport(replica, spools);
     // Query the replica last: if the node is still running, the replica then has whatever the other sources had.
-    const reports = await Promise.all(others.map(querySource));
-    const decision = decideRestore([await queryReplica(replica), ...reports, ...spool.reports], lost);
+    const reports = await Promise.all(others.map(querySourceNewestVersion));
+    const decision = decideIfNewestStateRestorable(
+      [await queryReplicaNewestVersion(replica), ...reports, ...spool.reports],
+      lost,
+    );
     if (replica === undefined || 'away' in replica) {
       if (decision.kind === 'newest') throw new TypeError('a replica that is away has no newest write');
       return decision;
@@ -67,7 +75,7 @@ export async function restoreNewest({
     if (decision.kind !== 'newest') return decision;
     const lease = await replica.takeOver();
     await saveLease(lease);
-    if (spool.hasChanges) await sendSpool(spool.folder, await connect(lease));
+    if (spool.hasChanges) await sendSpoolAndCloseReplica(spool.folder, await connect(lease));
     // The old node may have written until the lease was taken.
     const newest = (await replica.newest()) ?? decision.version;
     const minVersion = getVersionDelta(newest, decision.version) > 0 ? decision.version : newest;
@@ -82,16 +90,18 @@ interface Unavailable {
   readonly away: LedgerholdError;
 }
 
-function catchUnavailable(error: unknown): Unavailable {
+function toUnavailableOrRethrow(error: unknown): Unavailable {
   if (error instanceof LedgerholdError && error.kind === 'external') return { away: error };
   throw error;
 }
 
 /** A replica that failed to rebuild the database counts as unavailable, so that the old node keeps its lease. */
-async function queryReplica(replica: Pick<Replica, 'status'> | Unavailable | undefined): Promise<SourceReport> {
+async function queryReplicaNewestVersion(
+  replica: Pick<Replica, 'status'> | Unavailable | undefined,
+): Promise<SourceReport> {
   const place = 'replica';
   if (replica === undefined) return { place, newest: undefined };
-  const status = 'away' in replica ? replica : await replica.status().catch(catchUnavailable);
+  const status = 'away' in replica ? replica : await replica.status().catch(toUnavailableOrRethrow);
   if ('away' in status) return { place, away: status.away.message };
   const { version, newerVersion, failure } = status;
   if (failure !== undefined && newerVersion === undefined) return { place, away: failure };
@@ -105,7 +115,7 @@ interface SpoolReport {
   readonly reports: readonly SourceReport[];
 }
 
-async function querySpool(
+async function readSpoolVersionReport(
   replica: Pick<Replica, 'status'> | Unavailable | undefined,
   spools: string,
 ): Promise<SpoolReport> {
@@ -118,7 +128,7 @@ async function querySpool(
     reports: [{ place: 'spool', away: why }],
   });
   try {
-    const found = inspectSpool(folder);
+    const found = readSpoolSummary(folder);
     if (found !== undefined) {
       const { first, newest } = found.versions ?? { first: undefined, newest: undefined };
       return { folder, hasChanges: newest !== undefined, reports: [{ place: 'spool', first, newest }] };
@@ -128,27 +138,27 @@ async function querySpool(
       `the old node could continue without the replica. Bring its folder ${SPOOLS_FOLDER}, as it is now, and name it with --spool`,
     );
   } catch (error) {
-    return toUnavailableReport(catchUnavailable(error).away.message);
+    return toUnavailableReport(toUnavailableOrRethrow(error).away.message);
   }
 }
 
 /** Sends the replica the changes that only the spool has, without changing the spool. Closes the connection. */
-async function sendSpool(
+async function sendSpoolAndCloseReplica(
   folder: string,
   replica: Pick<Replica, 'status' | 'report' | 'append' | 'close'>,
 ): Promise<void> {
   try {
-    await sendSpooledRecords(readSpooledRecords(folder), replica);
+    await sendRecordsMissingFromReplica(readSpooledRecords(folder), replica);
   } finally {
     await replica.close();
   }
 }
 
-async function querySource({ place, newest }: RestoreSource): Promise<SourceReport> {
+async function querySourceNewestVersion({ place, newest }: RestoreSource): Promise<SourceReport> {
   try {
     return { place, newest: await newest() };
   } catch (error) {
-    return { place, away: catchUnavailable(error).away.message };
+    return { place, away: toUnavailableOrRethrow(error).away.message };
   }
 }
 

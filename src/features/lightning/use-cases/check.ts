@@ -1,10 +1,10 @@
 import type { BaseContext } from '../../shared/context.ts';
 import type { LightningdConfig } from '../plugin/lightningd-config.ts';
-import { type PrecheckResult, runPrecheck } from '../plugin/precheck.ts';
-import { findSettings } from '../plugin/settings.ts';
-import { compareRows } from './compare-rows.ts';
-import { loadLightningdConfig, type NodeRequest, openLocalNode } from './local-node.ts';
-import { compareSecret, formatSecretStep } from './secret.ts';
+import { checkPluginAndDatabaseBeforeStart, type PrecheckResult } from '../plugin/precheck.ts';
+import { readSettingsIfPresent } from '../plugin/settings.ts';
+import { compareLocalRowsWithReplica } from './compare-rows.ts';
+import { loadLightningdConfig, loadLocalNodeAndSettings, type NodeRequest } from './local-node.ts';
+import { compareHsmSecretWithNodeId, formatSecretRecoveryInstruction } from './secret.ts';
 
 export interface StartCheckRequest extends NodeRequest {
   /** Also compares every row with the replica's newest database, which can take minutes. */
@@ -26,25 +26,26 @@ export interface StartCheck {
 /** Checks, before lightningd starts, that every change to its database will be replicated. */
 export async function checkBeforeStart(ctx: BaseContext, { args, rows }: StartCheckRequest): Promise<StartCheck> {
   const config = await loadLightningdConfig(ctx, args);
-  const precheck = await runPrecheck(config, ctx.childEnv);
+  const precheck = await checkPluginAndDatabaseBeforeStart(config, ctx.childEnv);
   const isInSync = precheck.problems.length + precheck.open.length === 0;
-  const database = rows === true && isInSync ? await compareRows(await openLocalNode(ctx, args)) : precheck;
-  const secret = checkSecret(config, precheck.nodeId);
+  const database =
+    rows === true && isInSync ? await compareLocalRowsWithReplica(await loadLocalNodeAndSettings(ctx, args)) : precheck;
+  const secret = checkHsmSecretMatchesNode(config, precheck.nodeId);
   const problems = [...database.problems, ...secret.problems];
   return {
     status: problems.length === 0 ? 'GUARDED' : 'UNGUARDED',
     folder: config.folder,
     problems,
     open: [...database.open, ...secret.open],
-    hasSpool: (await findSettings(config.folder))?.spool !== undefined,
+    hasSpool: (await readSettingsIfPresent(config.folder))?.spool !== undefined,
   };
 }
 
-function checkSecret(config: LightningdConfig, nodeId: string | undefined): PrecheckResult {
+function checkHsmSecretMatchesNode(config: LightningdConfig, nodeId: string | undefined): PrecheckResult {
   // A new node accepts any secret, or creates one.
   if (nodeId === undefined) return { problems: [], open: [] };
-  const secret = compareSecret(config, nodeId);
+  const secret = compareHsmSecretWithNodeId(config, nodeId);
   if (secret.kind === 'unchecked') return { problems: [], open: [secret.why] };
-  const step = formatSecretStep(secret, config.folder);
+  const step = formatSecretRecoveryInstruction(secret, config.folder);
   return { problems: step === undefined ? [] : [step], open: [] };
 }

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { findDifferentRow } from '../different-row.ts';
-import { checkDatabase } from '../log/rebuild.ts';
+import { describeFirstDifferingRow } from '../different-row.ts';
+import { checkIntegrityAndReadVersion } from '../log/rebuild.ts';
 import type { PrecheckResult } from '../plugin/precheck.ts';
 import { withLockedDatabase } from '../restore/locked-database.ts';
 import type { LocalNode } from './local-node.ts';
@@ -11,7 +11,7 @@ import type { LocalNode } from './local-node.ts';
  * Compares every row of the stopped node's database with the newest one of the replica, which rebuilds it. Rejects with
  * `NodeRuns` if lightningd is running, because reading its database could crash it.
  */
-export async function compareRows({ folder, database, connect }: LocalNode): Promise<PrecheckResult> {
+export async function compareLocalRowsWithReplica({ folder, database, connect }: LocalNode): Promise<PrecheckResult> {
   if (!existsSync(database)) return { problems: [], open: [] };
   return withLockedDatabase(folder, database, async () => {
     // A file of this size may not fit in the folder for temporary files.
@@ -20,11 +20,11 @@ export async function compareRows({ folder, database, connect }: LocalNode): Pro
     try {
       const newest = join(tempFolder, 'newest');
       const { version } = await replica.download(newest);
-      if (checkDatabase(database) !== version) {
+      if (checkIntegrityAndReadVersion(database) !== version) {
         const reason = `lightningd was killed before it had version ${version}, so no rows were compared: \`ledgerhold lightning snapshot\` does it`;
         return { problems: [], open: [reason] };
       }
-      const row = findDifferentRow(database, newest);
+      const row = describeFirstDifferingRow(database, newest);
       if (row === undefined) return { problems: [], open: [] };
       const problem = `the database has version ${version}, but differs from the replica's in ${row}. It may be an old file with the journal of a newer one: move it away, and run \`ledgerhold lightning restore\``;
       return { problems: [problem], open: [] };

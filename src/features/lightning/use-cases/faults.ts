@@ -3,7 +3,7 @@ import { formatBytes } from '../../../core/format-bytes.ts';
 import { connectReplica, type ReplicaOptions } from '../connect.ts';
 import { TargetAway } from '../errors.ts';
 import { isNodeRunning } from '../node-running.ts';
-import { findSettings } from '../plugin/settings.ts';
+import { readSettingsIfPresent } from '../plugin/settings.ts';
 import { getSpoolFolder, readSpoolSize } from '../plugin/spool.ts';
 import type { ReplicaStatus } from '../ports.ts';
 
@@ -44,9 +44,9 @@ export function findStatusFault({
  * Checks the replica of the node whose plugin settings are in this folder. Undefined if there is no fault, or the node
  * has no replica.
  */
-export async function findReplicaFault(folder: string): Promise<ReplicaFault | undefined> {
+export async function findSpoolOrReplicaFault(folder: string): Promise<ReplicaFault | undefined> {
   try {
-    const settings = await findSettings(folder);
+    const settings = await readSettingsIfPresent(folder);
     if (settings?.replica === undefined) return undefined;
     const { replica, node, key, spool } = settings;
     const spoolFolder = getSpoolFolder(folder, node);
@@ -63,7 +63,7 @@ export async function findReplicaFault(folder: string): Promise<ReplicaFault | u
 
 const UNREACHABLE_CODE = 'TARGET_AWAY';
 
-const createDisconnectedFault = (node: string): ReplicaFault => ({
+const createNodeDisconnectedFault = (node: string): ReplicaFault => ({
   code: 'NODE_AWAY',
   what: `lightningd runs, and ${node} is not connected to its replica: it may run without the plugin`,
   remedy: 'Stop the node. Run `ledgerhold lightning check` with the arguments of lightningd, and do what it says.',
@@ -81,7 +81,7 @@ async function queryReplicaFault(
       const status = await replica.status();
       // A disconnected node is fine while it is stopped.
       return !status.connected && (await isNodeRunning(folder))
-        ? createDisconnectedFault(status.node)
+        ? createNodeDisconnectedFault(status.node)
         : findStatusFault(status);
     } finally {
       await replica.close();

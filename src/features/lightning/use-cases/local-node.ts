@@ -10,7 +10,7 @@ import {
   readLightningdConfig,
 } from '../plugin/lightningd-config.ts';
 import { createNoReplicaError, type PluginSettings, readSettings } from '../plugin/settings.ts';
-import { getSpoolFolder, inspectSpool } from '../plugin/spool.ts';
+import { getSpoolFolder, readSpoolSummary } from '../plugin/spool.ts';
 
 export interface NodeRequest {
   /** The arguments that lightningd is started with. They determine its folder. */
@@ -18,7 +18,7 @@ export interface NodeRequest {
 }
 
 /** The suffix for a printed command that makes it find the same lightningd folder. */
-export const formatLightningdArgs = (args: readonly string[]): string =>
+export const formatLightningdArgsSuffix = (args: readonly string[]): string =>
   args.length === 0 ? '' : ` -- ${args.map(quoteShellArg).join(' ')}`;
 
 /** The Lightning node on this machine. */
@@ -42,7 +42,7 @@ export function loadLightningdConfig(ctx: BaseContext, args: readonly string[]):
 }
 
 /** Reads lightningd's config and the plugin's settings. Rejects with `SettingsUnusable`. */
-export async function openLocalNode(ctx: BaseContext, args: readonly string[]): Promise<LocalNode> {
+export async function loadLocalNodeAndSettings(ctx: BaseContext, args: readonly string[]): Promise<LocalNode> {
   const config = await loadLightningdConfig(ctx, args);
   const { folder, options } = config;
   const settings = await readSettings(folder);
@@ -52,15 +52,15 @@ export async function openLocalNode(ctx: BaseContext, args: readonly string[]): 
     try {
       return await connectReplica({ ...replica, key, node, lease });
     } catch (error) {
-      throw error instanceof TargetAway ? addSpoolAlarm(error, getSpoolFolder(folder, node)) : error;
+      throw error instanceof TargetAway ? addAlarmIfSpoolHasChanges(error, getSpoolFolder(folder, node)) : error;
     }
   };
   return { folder, options, settings, database: getDatabasePath(config), connect };
 }
 
 /** Adds an alarm to the error if the node has spooled changes while its replica is unreachable. */
-function addSpoolAlarm(error: TargetAway, folder: string): TargetAway {
-  const { size = 0 } = inspectSpool(folder) ?? {};
+function addAlarmIfSpoolHasChanges(error: TargetAway, folder: string): TargetAway {
+  const { size = 0 } = readSpoolSummary(folder) ?? {};
   if (size === 0) return error;
   const alarm = `ALARM: only ${folder} has the newest changes of this node (${formatBytes(size)})`;
   return new TargetAway(`${error.message}. ${alarm}`, error.remedy, { cause: error });

@@ -31,7 +31,7 @@ export interface ExportedRecords {
 }
 
 /** Rebuilds a node's database from the vault for inspection. Renames its tables, so that lightningd cannot use it. */
-export async function exportRecords(
+export async function exportDatabaseForInspection(
   ctx: BaseContext,
   { node, identity, ...request }: RecordsRequest,
 ): Promise<ExportedRecords> {
@@ -43,21 +43,21 @@ export async function exportRecords(
   const to = ctx.resolvePath(request.to);
   // A private folder, because the database and its parts are decrypted here.
   const folder = `${to}.unfinished`;
-  await mkdir(folder, { mode: 0o700 }).catch(onWriteError(to));
+  await mkdir(folder, { mode: 0o700 }).catch(createWriteErrorThrower(to));
   try {
     const database = join(folder, 'database');
     const version = await rebuildFromVault({ vault, node, decrypt, newest, to: database });
     const tables = renameTablesForInspection(database);
     await chmod(database, 0o600);
     // Unlike a rename, this never replaces a file.
-    await link(database, to).catch(onWriteError(to));
+    await link(database, to).catch(createWriteErrorThrower(to));
     return { node, file: to, version, at: newest.header.at, tables };
   } finally {
     await rm(folder, { recursive: true });
   }
 }
 
-const onWriteError = (file: string) => (cause: unknown) => {
+const createWriteErrorThrower = (file: string) => (cause: unknown) => {
   if (getErrorCode(cause) === 'EEXIST') throw new FileExists(`${file} exists already`, 'Give another name.');
   throw new FileNotWritten(`${file} cannot be written`, `Check ${dirname(file)}.`, { cause });
 };

@@ -7,7 +7,7 @@ import type { BaseContext } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openWritableVault, parseVaultLocation } from '../../shared/vaults.ts';
-import { computePin } from '../identity.ts';
+import { computePublicKeyPin } from '../identity.ts';
 import { loadOrCreateKey } from '../replica/replica-folder.ts';
 import { serveReplica } from '../replica/server.ts';
 import { serveVaultReplica } from '../vault/serve.ts';
@@ -56,7 +56,7 @@ export async function runReplica(ctx: BaseContext, request: ReplicaRequest): Pro
   const host = listen.host ?? hostname();
   const address = `${host.includes(':') ? `[${host}]` : host}:${server.port}`;
   const names = new Set([...nodes.keys(), ...reference.keys()]);
-  ctx.report({ type: 'progress', message: `This replica is ${address}=${computePin(key)}` });
+  ctx.report({ type: 'progress', message: `This replica is ${address}=${computePublicKeyPin(key)}` });
   ctx.report({ type: 'progress', message: `It keeps ${[...names].join(', ')} in ${folder}` });
   if (!ctx.signal.aborted) await once(ctx.signal, 'abort');
   await server.close();

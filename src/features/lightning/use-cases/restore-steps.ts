@@ -1,18 +1,24 @@
-import { formatLightningdArgs } from './local-node.ts';
-import { formatRestoreCommand, formatSecretStep, type SecretStatus } from './secret.ts';
+import { formatLightningdArgsSuffix } from './local-node.ts';
+import { formatRestoreCommand, formatSecretRecoveryInstruction, type SecretStatus } from './secret.ts';
 
 /** The runbook for a lost newest state: the peers close the channels. `folder` is the new node's network folder. */
-export function listCloseOnlyDirections(node: string, why: string, folder: string, args: readonly string[]): string[] {
-  const formatLine = (component: string, name: string) => `       ${formatRestoreCommand(component, folder, name)}`;
+export function listChannelClosingInstructions(
+  node: string,
+  why: string,
+  folder: string,
+  args: readonly string[],
+): string[] {
+  const formatIndentedRestoreCommand = (component: string, name: string) =>
+    `       ${formatRestoreCommand(component, folder, name)}`;
   return [
     `The channels of ${node} cannot go on: ${why}.`,
     'An older database would lose their funds, so nothing was restored. Their peers can still close them:',
     '  1. See that the old node never starts again. If its disk can be read, stop here: its own database is the newest.',
-    `     Move it here, with its -journal file if it has one, and with hsm_secret. Then run \`ledgerhold lightning snapshot${formatLightningdArgs(args)}\`.`,
+    `     Move it here, with its -journal file if it has one, and with hsm_secret. Then run \`ledgerhold lightning snapshot${formatLightningdArgsSuffix(args)}\`.`,
     '     If that says that the node was restored on another machine, move its ledgerhold-lightning.json here, too.',
     '  2. Get the secret and the recovery file from the newest set, into a folder without any database. Move files of these names away first:',
-    formatLine('hsm-secret', 'hsm_secret'),
-    formatLine('emergency-recover', 'emergency.recover'),
+    formatIndentedRestoreCommand('hsm-secret', 'hsm_secret'),
+    formatIndentedRestoreCommand('emergency-recover', 'emergency.recover'),
     '  3. Start lightningd without the line `important-plugin=`, and run `lightning-cli emergencyrecover`.',
     '  4. Ask the operator of each peer to close the channel: a peer that answers need not do so by itself.',
     '  5. Keep the node running until every channel is closed, and `lightning-cli listfunds` shows the funds.',
@@ -32,9 +38,9 @@ const WAIT_FOR_PEERS_STEP =
   'Hear every peer before any close: wait until `lightning-cli listpeerchannels` shows `"reestablished": true` for the channel. If it shows `"lost_state": true`, or the peer stays away, never close that channel yourself: ask the peer’s operator to close it.';
 
 /** The steps between a restore of the database and the start of lightningd. */
-export function listStartSteps(secret: SecretStatus, folder: string, args: readonly string[]): string[] {
-  const argv = formatLightningdArgs(args);
-  const secretStep = formatSecretStep(secret, folder);
+export function listStepsAfterRestore(secret: SecretStatus, folder: string, args: readonly string[]): string[] {
+  const argv = formatLightningdArgsSuffix(args);
+  const secretStep = formatSecretRecoveryInstruction(secret, folder);
   return [
     'Did the old node ever run without the plugin after this version? Then this is an old state: do not start it.',
     'See that the old node never starts again. The replica refuses its changes from now on.',

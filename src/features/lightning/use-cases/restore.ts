@@ -3,16 +3,16 @@ import { dirname, join } from 'node:path';
 import type { BaseContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openVault, parseVaultLocation } from '../../shared/vaults.ts';
-import { readDatabaseVars } from '../database-vars.ts';
+import { tryReadVersionAndNodeId } from '../database-vars.ts';
 import { TargetAway } from '../errors.ts';
 import { writeSettings } from '../plugin/settings.ts';
-import { readSpoolReplica, SPOOLS_FOLDER } from '../plugin/spool.ts';
+import { readSpoolReplicaPin, SPOOLS_FOLDER } from '../plugin/spool.ts';
 import type { RestoreSourceName } from '../restore/decide.ts';
-import { type Restored, type RestoreSource, restoreNewest } from '../restore/restore.ts';
+import { type Restored, type RestoreSource, takeOverAndRestoreNewestDatabase } from '../restore/restore.ts';
 import { readNewestEntry } from '../vault/log.ts';
-import { type LocalNode, type NodeRequest, openLocalNode } from './local-node.ts';
-import { listCloseOnlyDirections, listStartSteps, UNCLEAN_STOP_WARNING } from './restore-steps.ts';
-import { compareSecret } from './secret.ts';
+import { type LocalNode, loadLocalNodeAndSettings, type NodeRequest } from './local-node.ts';
+import { listChannelClosingInstructions, listStepsAfterRestore, UNCLEAN_STOP_WARNING } from './restore-steps.ts';
+import { compareHsmSecretWithNodeId } from './secret.ts';
 
 export interface DatabaseRestoreRequest extends NodeRequest {
   /** The path or URL of the vault that the replica ships to. If given, it is checked for newer changes. */
@@ -43,11 +43,11 @@ export type DatabaseRestore =
 /** Restores the node's newest database, or nothing: an older one would lose the funds of its channels. */
 export async function restoreDatabase(ctx: BaseContext, request: DatabaseRestoreRequest): Promise<DatabaseRestore> {
   const { args, vault, lost = [] } = request;
-  const local = await openLocalNode(ctx, args);
+  const local = await loadLocalNodeAndSettings(ctx, args);
   const { folder, settings, database: to } = local;
   const spools = resolveSpoolsFolder(ctx, request.spool, settings.node);
-  if (!lost.includes('replica')) assertOwnSpool(spools ?? join(dirname(to), SPOOLS_FOLDER), local);
-  const result = await restoreNewest({
+  if (!lost.includes('replica')) assertSpoolMatchesReplicaPin(spools ?? join(dirname(to), SPOOLS_FOLDER), local);
+  const result = await takeOverAndRestoreNewestDatabase({
     connect: local.connect,
     others: vault === undefined ? [] : [await openVaultSource(ctx, vault, local)],
     lost,
@@ -58,7 +58,7 @@ export async function restoreDatabase(ctx: BaseContext, request: DatabaseRestore
   if (result.kind === 'restored') return toRestoredDatabase(local, result, args);
   const { why } = result;
   if (result.kind === 'unknown') return { status: 'PLACE_AWAY', why, places: result.places };
-  return { status: 'CLOSE_ONLY', why, directions: listCloseOnlyDirections(settings.node, why, folder, args) };
+  return { status: 'CLOSE_ONLY', why, directions: listChannelClosingInstructions(settings.node, why, folder, args) };
 }
 
 function resolveSpoolsFolder(ctx: BaseContext, spool: string | undefined, node: string): string | undefined {
@@ -69,9 +69,9 @@ function resolveSpoolsFolder(ctx: BaseContext, spool: string | undefined, node: 
 }
 
 /** Another node's spool would hide that this node's is missing, or permanently mark the replica as behind. */
-function assertOwnSpool(spools: string, { settings }: LocalNode): void {
+function assertSpoolMatchesReplicaPin(spools: string, { settings }: LocalNode): void {
   const folder = join(spools, settings.node);
-  const pin = readSpoolReplica(folder);
+  const pin = readSpoolReplicaPin(folder);
   if (pin === undefined || settings.replica === undefined || pin === settings.replica.pin) return;
   throw new UsageError(
     `${folder} is the spool of a node whose replica has the pin ${pin}, not ${settings.replica.pin}`,
@@ -82,19 +82,19 @@ function assertOwnSpool(spools: string, { settings }: LocalNode): void {
 async function openVaultSource(ctx: BaseContext, url: string, { settings }: LocalNode): Promise<RestoreSource> {
   const vault = await openVault(parseVaultLocation(url, ctx.resolvePath('.')), ctx.resolvePath);
   const location = { vault, node: settings.node, signedBy: settings.replica?.pin ?? '' };
-  const newest = async () => {
+  const readNewestVaultVersion = async () => {
     const entry = await readNewestEntry(location);
     // The user expects entries here, so an empty vault is the wrong vault.
     if (entry === undefined)
       throw new TargetAway(`${vault.url} has no change of ${settings.node}`, 'Check its address.');
     return entry.header.version ?? undefined;
   };
-  return { place: 'vault', newest };
+  return { place: 'vault', newest: readNewestVaultVersion };
 }
 
 function toRestoredDatabase(local: LocalNode, restored: Restored, args: readonly string[]): RestoredDatabase {
   const { version, size, sha256, lease, isStopped } = restored;
-  const nodeId = readDatabaseVars(local.database)?.nodeId;
+  const nodeId = tryReadVersionAndNodeId(local.database)?.nodeId;
   return {
     status: 'RESTORED',
     node: local.settings.node,
@@ -106,6 +106,6 @@ function toRestoredDatabase(local: LocalNode, restored: Restored, args: readonly
     lease,
     isStopped,
     warnings: isStopped ? [] : [UNCLEAN_STOP_WARNING],
-    steps: listStartSteps(compareSecret(local, nodeId), local.folder, args),
+    steps: listStepsAfterRestore(compareHsmSecretWithNodeId(local, nodeId), local.folder, args),
   };
 }

@@ -13,7 +13,7 @@ export type SecretStatus =
   | { readonly kind: 'unchecked'; readonly why: string };
 
 /** Compares the `hsm_secret` in the folder of lightningd's network with the node that a database belongs to. */
-export function compareSecret(
+export function compareHsmSecretWithNodeId(
   { folder, options }: { readonly folder: string; readonly options: readonly LightningdOption[] },
   nodeId: string | undefined,
 ): SecretStatus {
@@ -45,7 +45,7 @@ export const formatRestoreCommand = (component: string, folder: string, name: st
   `ledgerhold restore --only ${component} --to ${quoteShellArg(join(folder, name))} --vault URL --public-key public-key.pem --identity identity.txt`;
 
 /** The instruction for getting the node's own secret into the folder. Undefined if it is there already. */
-export function formatSecretStep(secret: SecretStatus, folder: string): string | undefined {
+export function formatSecretRecoveryInstruction(secret: SecretStatus, folder: string): string | undefined {
   const restore = `\`${formatRestoreCommand('hsm-secret', folder, 'hsm_secret')}\``;
   switch (secret.kind) {
     case 'matches':

@@ -3,9 +3,9 @@ import { dirname, join } from 'node:path';
 import { quoteShellArg } from '../../../core/shell-quote.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { PACKAGE_ROOT } from '../../shared/package-root.ts';
-import { computePin, generatePrivateKey } from '../identity.ts';
-import { findSettings, type PluginSettings, SETTINGS_FILE, writeSettings } from '../plugin/settings.ts';
-import { formatLightningdArgs, loadLightningdConfig, type NodeRequest } from './local-node.ts';
+import { computePublicKeyPin, generatePrivateKey } from '../identity.ts';
+import { type PluginSettings, readSettingsIfPresent, SETTINGS_FILE, writeSettings } from '../plugin/settings.ts';
+import { formatLightningdArgsSuffix, loadLightningdConfig, type NodeRequest } from './local-node.ts';
 
 const PLUGIN_LINE = `important-plugin=${join(PACKAGE_ROOT, 'dist/ledgerhold-lightning-plugin.js')}`;
 
@@ -34,17 +34,20 @@ export interface PluginSetup {
 }
 
 /** Writes the plugin's settings. Generates the node's key the first time, and keeps it afterwards. */
-export async function setUpPlugin(ctx: BaseContext, request: PluginSetupRequest): Promise<PluginSetup> {
+export async function writePluginSettingsAndListSteps(
+  ctx: BaseContext,
+  request: PluginSetupRequest,
+): Promise<PluginSetup> {
   const { folder, file: configFile } = await loadLightningdConfig(ctx, request.args);
   // The mode that lightningd gives the folder at its first start.
   await mkdir(folder, { recursive: true, mode: 0o700 });
-  const present = (await findSettings(folder)) ?? { node: 'lightning', key: generatePrivateKey(), lease: 1 };
+  const present = (await readSettingsIfPresent(folder)) ?? { node: 'lightning', key: generatePrivateKey(), lease: 1 };
   const settings = mergeSettings(present, request);
   await writeSettings(folder, settings);
   return {
     file: join(folder, SETTINGS_FILE),
     node: settings.node,
-    pin: computePin(settings.key),
+    pin: computePublicKeyPin(settings.key),
     replica: settings.replica,
     line: PLUGIN_LINE,
     steps: listSetupSteps(present, settings, configFile, request.args),
@@ -68,7 +71,7 @@ function listSetupSteps(
   configFile: string,
   args: readonly string[],
 ): string[][] {
-  const argv = formatLightningdArgs(args);
+  const argv = formatLightningdArgsSuffix(args);
   const { replica: before } = present;
   const isReplaced = before !== undefined && (before.pin !== settings.replica?.pin || present.node !== settings.node);
   return [
@@ -82,7 +85,7 @@ function listSetupSteps(
       : []),
     [
       'On the machine of the replica, start it with this option. It prints its address and pin:',
-      `ledgerhold lightning replica --node ${quoteShellArg(settings.node)}=${computePin(settings.key)}`,
+      `ledgerhold lightning replica --node ${quoteShellArg(settings.node)}=${computePublicKeyPin(settings.key)}`,
     ],
     ...(settings.replica === undefined
       ? [['Here, name it:', `ledgerhold lightning setup --replica HOST:PORT=PIN${argv}`]]

@@ -7,11 +7,11 @@ import { createKeyFileSigner } from '../../../local/key-file-signer.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openWritableVault, parseVaultLocation } from '../../shared/vaults.ts';
-import { readAcknowledged } from '../log/acknowledged.ts';
-import { readNewerVersion } from '../replica/newer-version.ts';
+import { readAcknowledgedPosition } from '../log/acknowledged.ts';
+import { readReachedVersionIfAhead } from '../replica/newer-version.ts';
 import type { Link } from '../vault/entry.ts';
-import { maintainVault } from '../vault/maintain.ts';
-import { findResumePoint } from '../vault/resume.ts';
+import { shipWritesAndVerifyVault } from '../vault/maintain.ts';
+import { findShippingResumePoint } from '../vault/resume.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -78,8 +78,12 @@ export async function shipToVault(
   };
   for (let newest: Link | undefined; ; ) {
     try {
-      newest = await maintainVault(maintenance, newest ?? (await findResumePoint(maintenance, signedBy)));
-      if (once === true) return findReplicaLag(node, maintenance.folder) ?? toShippedResult(node, vault.url, newest);
+      newest = await shipWritesAndVerifyVault(
+        maintenance,
+        newest ?? (await findShippingResumePoint(maintenance, signedBy)),
+      );
+      if (once === true)
+        return findNotRestorableResultIfBehind(node, maintenance.folder) ?? toShippedResult(node, vault.url, newest);
     } catch (error) {
       if (once === true || !(error instanceof LedgerholdError) || error.kind !== 'external') throw error;
       warn(`${error.message}. The replica continues, and shipping is retried in ${every} s.`);
@@ -90,10 +94,10 @@ export async function shipToVault(
   }
 }
 
-function findReplicaLag(node: string, folder: string): ShipResult | undefined {
-  const { version } = readAcknowledged(folder);
+function findNotRestorableResultIfBehind(node: string, folder: string): ShipResult | undefined {
+  const { version } = readAcknowledgedPosition(folder);
   if (version === undefined) return undefined;
-  const newerVersion = readNewerVersion(folder, version);
+  const newerVersion = readReachedVersionIfAhead(folder, version);
   return newerVersion === undefined ? undefined : { status: 'NOT_RESTORABLE', node, version, newerVersion };
 }
 

@@ -1,6 +1,6 @@
 import type { VaultCheck } from '../ports.ts';
 import { EntryDamaged, type Link } from './entry.ts';
-import { type LogLocation, readEntry } from './log.ts';
+import { type LogLocation, readVerifiedEntry } from './log.ts';
 
 /** Each check re-reads a share of the older entries, so that this many checks cover them all. */
 const CHECKS_PER_FULL_PASS = 30;
@@ -17,7 +17,13 @@ export interface EntriesToCheck extends LogLocation {
 }
 
 /** Reads the entries added since the last check, and some older ones. Rejects if the vault cannot be read. */
-export async function checkVault({ newest, before, now, signal, ...location }: EntriesToCheck): Promise<VaultCheck> {
+export async function verifyNewAndSomeOlderEntries({
+  newest,
+  before,
+  now,
+  signal,
+  ...location
+}: EntriesToCheck): Promise<VaultCheck> {
   const { base, n: last } = newest.header;
   const { url } = location.vault;
   const known = before !== undefined && before.newest >= base && before.newest <= last ? before : undefined;
@@ -38,7 +44,7 @@ const createRange = (from: number, to: number): number[] => Array.from({ length:
 
 async function findEntryDamage(location: LogLocation, n: number): Promise<string[]> {
   try {
-    return (await readEntry(location, n)) === undefined ? [`entry ${n} is missing`] : [];
+    return (await readVerifiedEntry(location, n)) === undefined ? [`entry ${n} is missing`] : [];
   } catch (error) {
     if (error instanceof EntryDamaged) return [error.message];
     throw error;

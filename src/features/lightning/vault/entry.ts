@@ -52,7 +52,7 @@ export const EntryDamaged = defineError('EntryDamaged', 'violation', (key: strin
   'Do not restore from this vault. Find out who can write to it.',
 ]);
 
-export async function encodeEntry(
+export async function encodeAndSignEntry(
   fields: Omit<Header, 'format' | 'payload' | 'key'>,
   payload: Uint8Array,
   signer: Signer,
@@ -66,14 +66,18 @@ export async function encodeEntry(
 }
 
 /** Throws `EntryDamaged` unless the entry is intact and signed, by the key with the fingerprint `signedBy` if given. */
-export function decodeEntry(name: string, bytes: Uint8Array, signedBy?: string): Entry {
-  const { header, payload } = decodeHeader(name, bytes, signedBy);
+export function decodeAndVerifyEntry(name: string, bytes: Uint8Array, signedBy?: string): Entry {
+  const { header, payload } = decodeAndVerifyHeader(name, bytes, signedBy);
   if (sha256(payload) !== header.payload) throw new EntryDamaged(name, 'its payload has changed');
   return { header, payload, bytes, sha256: sha256(bytes) };
 }
 
 /** Throws `EntryDamaged` unless the header is intact and signed. Does not verify the payload. */
-export function decodeHeader(name: string, bytes: Uint8Array, signedBy?: string): Pick<Entry, 'header' | 'payload'> {
+export function decodeAndVerifyHeader(
+  name: string,
+  bytes: Uint8Array,
+  signedBy?: string,
+): Pick<Entry, 'header' | 'payload'> {
   const all = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const first = all.indexOf('\n');
   const second = all.indexOf('\n', first + 1);
@@ -83,12 +87,12 @@ export function decodeHeader(name: string, bytes: Uint8Array, signedBy?: string)
   const written = all.toString('latin1', first + 1, second);
   const signature = Buffer.from(written, 'base64');
   // Accept only canonical Base64: several encodings decode to the same bytes.
-  if (signature.toString('base64') !== written || !isSigned(header.key, line, signature, signedBy))
+  if (signature.toString('base64') !== written || !isSignatureValid(header.key, line, signature, signedBy))
     throw new EntryDamaged(name, 'its signature is wrong');
   return { header, payload: all.subarray(second + 1) };
 }
 
-function isSigned(key: string, line: Buffer, signature: Buffer, signedBy: string | undefined): boolean {
+function isSignatureValid(key: string, line: Buffer, signature: Buffer, signedBy: string | undefined): boolean {
   try {
     return (signedBy === undefined || computeKeyFingerprint(key) === signedBy) && verifySignature(key, line, signature);
   } catch (error) {

@@ -2,10 +2,10 @@ import { buffer } from 'node:stream/consumers';
 import { toInstant } from '../../../core/names.ts';
 import type { ByteFilter, Clock, Encryption, Signer } from '../../../core/ports.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { compressSmall, createCompressor, createDecompressor } from '../../../vault/compression.ts';
+import { compressZstdSync, createCompressor, createDecompressor } from '../../../vault/compression.ts';
 import { getLightningKey, getLightningPrefix } from '../../../vault/layout.ts';
 import { findNewestNumber } from '../../../vault/numbered.ts';
-import { decodeEntry, type Entry, EntryDamaged, encodeEntry, type Header, type Link } from './entry.ts';
+import { decodeAndVerifyEntry, type Entry, EntryDamaged, encodeAndSignEntry, type Header, type Link } from './entry.ts';
 
 /** The largest write, plus headroom. */
 export const MAX_ENTRY_BYTES = 512 * 1024 * 1024;
@@ -21,11 +21,11 @@ export interface LogLocation {
 }
 
 /** Resolves to undefined if entry `n` does not exist. Rejects with `EntryDamaged`. */
-export async function readEntry({ vault, node, signedBy }: LogLocation, n: number): Promise<Entry | undefined> {
+export async function readVerifiedEntry({ vault, node, signedBy }: LogLocation, n: number): Promise<Entry | undefined> {
   const key = getLightningKey(node, n);
   const bytes = await vault.get(key, MAX_ENTRY_BYTES);
   if (bytes === undefined) return undefined;
-  const entry = decodeEntry(key, bytes, signedBy);
+  const entry = decodeAndVerifyEntry(key, bytes, signedBy);
   if (entry.header.node !== node || entry.header.n !== n) throw new EntryDamaged(key, 'it is a copy of another entry');
   return entry;
 }
@@ -33,7 +33,7 @@ export async function readEntry({ vault, node, signedBy }: LogLocation, n: numbe
 /** Resolves to undefined if the vault has no entry of this node. */
 export async function readNewestEntry(location: LogLocation): Promise<Entry | undefined> {
   const n = await findNewestEntryNumber(location);
-  return n === 0 ? undefined : readEntry(location, n);
+  return n === 0 ? undefined : readVerifiedEntry(location, n);
 }
 
 /** Resolves to 0 if the vault has no entry of this node. */
@@ -47,16 +47,16 @@ export interface LogWriter extends Omit<LogLocation, 'signedBy'> {
 }
 
 /** The content of a new entry. `beginsState`: it starts a full state, so earlier entries are not needed to restore. */
-export interface Addition extends Pick<Header, 'kind' | 'version' | 'replica'> {
+export interface NewEntryContent extends Pick<Header, 'kind' | 'version' | 'replica'> {
   readonly payload: Uint8Array;
   readonly beginsState: boolean;
 }
 
 /** Builds the compressed, encrypted and signed entry that follows `newest`. */
-export async function buildNextEntry(
+export async function buildNextEncryptedEntry(
   { node, signer, encryption, clock }: LogWriter,
   newest: Link | undefined,
-  { payload, beginsState, ...fields }: Addition,
+  { payload, beginsState, ...fields }: NewEntryContent,
 ): Promise<Entry> {
   const n = (newest?.header.n ?? 0) + 1;
   const header = {
@@ -70,20 +70,20 @@ export async function buildNextEntry(
   const compressed =
     payload.length > SMALL_PAYLOAD_BYTES
       ? createCompressor('zstd')(toByteStream(payload))
-      : toByteStream(compressSmall(payload));
+      : toByteStream(compressZstdSync(payload));
   const sealed = await buffer(encryption.filter({ node })(compressed));
-  return encodeEntry(header, sealed, signer);
+  return encodeAndSignEntry(header, sealed, signer);
 }
 
 /**
  * Resolves to true when the entry is on stable storage, and to false if its number is taken: nothing in a vault is ever
  * replaced, so that versions cannot go back.
  */
-export const putEntry = ({ vault }: Pick<LogLocation, 'vault'>, { header, bytes }: Entry): Promise<boolean> =>
+export const putEntryIfAbsent = ({ vault }: Pick<LogLocation, 'vault'>, { header, bytes }: Entry): Promise<boolean> =>
   vault.putOnce(getLightningKey(header.node, header.n), bytes);
 
-/** Returns the original payload that was passed to `buildNextEntry`. Rejects as `decrypt` does. */
-export async function decryptPayload({ header, payload }: Entry, decrypt: ByteFilter): Promise<Buffer> {
+/** Returns the original payload that was passed to `buildNextEncryptedEntry`. Rejects as `decrypt` does. */
+export async function decryptAndDecompressPayload({ header, payload }: Entry, decrypt: ByteFilter): Promise<Buffer> {
   const key = getLightningKey(header.node, header.n);
   const toDamageError = (cause: unknown) => new EntryDamaged(key, String(cause));
   return await buffer(createDecompressor('zstd', toDamageError)(decrypt(toByteStream(payload))));

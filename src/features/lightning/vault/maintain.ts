@@ -1,9 +1,9 @@
 import type { VaultCheck, VaultDamage } from '../ports.ts';
-import { checkVault } from './check.ts';
+import { verifyNewAndSomeOlderEntries } from './check.ts';
 import type { Link } from './entry.ts';
 import type { LogWriter } from './log.ts';
-import { readVaultCheck, writeVaultCheck } from './report.ts';
-import { shipNext } from './ship.ts';
+import { readLastVaultCheckResult, saveVaultCheckResult } from './report.ts';
+import { uploadNextEntry } from './ship.ts';
 
 export interface VaultMaintenanceOptions {
   /** The node's folder on the replica. */
@@ -21,20 +21,28 @@ export interface VaultMaintenanceOptions {
  * Ships all acknowledged writes to the vault, and periodically checks the stored entries. If one is damaged or missing,
  * ships the entire state again. Resolves to the newest entry.
  */
-export async function maintainVault(
+export async function shipWritesAndVerifyVault(
   options: VaultMaintenanceOptions,
   newest: Link | undefined,
 ): Promise<Link | undefined> {
-  const end = await shipAll(options, await repairDamage(options, newest));
-  if (end === undefined || !isCheckDue(options)) return end;
+  const end = await shipAllPendingEntries(options, await restartShippingIfDamaged(options, newest));
+  if (end === undefined || !isVaultCheckDue(options)) return end;
   const { folder, signedBy, signal } = options;
   const { vault, node, clock } = options.writer;
-  const before = readVaultCheck(folder, vault.url);
-  const found = await checkVault({ vault, node, signedBy, newest: end, before, now: clock.now(), signal });
-  writeVaultCheck(folder, found);
+  const before = readLastVaultCheckResult(folder, vault.url);
+  const found = await verifyNewAndSomeOlderEntries({
+    vault,
+    node,
+    signedBy,
+    newest: end,
+    before,
+    now: clock.now(),
+    signal,
+  });
+  saveVaultCheckResult(folder, found);
   if (!hasUnrepairedDamage(found)) return end;
   warnAboutDamage(found.damage, options);
-  return maintainVault(options, end);
+  return shipWritesAndVerifyVault(options, end);
 }
 
 export function warnAboutDamage({ entries }: VaultDamage, { writer, warn }: VaultMaintenanceOptions): void {
@@ -43,24 +51,27 @@ export function warnAboutDamage({ entries }: VaultDamage, { writer, warn }: Vaul
 }
 
 /** If damage was found, starts shipping the entire state again. Resolves to the newest entry. */
-async function repairDamage(
+async function restartShippingIfDamaged(
   { folder, writer }: VaultMaintenanceOptions,
   newest: Link | undefined,
 ): Promise<Link | undefined> {
-  const check = readVaultCheck(folder, writer.vault.url);
+  const check = readLastVaultCheckResult(folder, writer.vault.url);
   if (!hasUnrepairedDamage(check)) return newest;
-  const first = await shipNext(folder, writer, newest, true);
-  writeVaultCheck(folder, { ...check, damage: { ...check.damage, mendedAt: writer.clock.now().toISOString() } });
+  const first = await uploadNextEntry(folder, writer, newest, true);
+  saveVaultCheckResult(folder, { ...check, damage: { ...check.damage, mendedAt: writer.clock.now().toISOString() } });
   return first ?? newest;
 }
 
-async function shipAll(options: VaultMaintenanceOptions, newest: Link | undefined): Promise<Link | undefined> {
-  const next = await shipNext(options.folder, options.writer, newest);
-  return next === undefined ? newest : shipAll(options, next);
+async function shipAllPendingEntries(
+  options: VaultMaintenanceOptions,
+  newest: Link | undefined,
+): Promise<Link | undefined> {
+  const next = await uploadNextEntry(options.folder, options.writer, newest);
+  return next === undefined ? newest : shipAllPendingEntries(options, next);
 }
 
-function isCheckDue({ folder, writer, checkEvery }: VaultMaintenanceOptions): boolean {
-  const last = readVaultCheck(folder, writer.vault.url);
+function isVaultCheckDue({ folder, writer, checkEvery }: VaultMaintenanceOptions): boolean {
+  const last = readLastVaultCheckResult(folder, writer.vault.url);
   return last === undefined || Math.abs(writer.clock.now().getTime() - Date.parse(last.checkedAt)) >= checkEvery;
 }
 

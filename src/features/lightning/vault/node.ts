@@ -4,19 +4,19 @@ import { getErrorMessage } from '../../../core/errors.ts';
 import { computeKeyFingerprint } from '../../../io/signatures.ts';
 import { WriteRefused } from '../errors.ts';
 import { getVersionDelta } from '../log/decide.ts';
-import { removeInSteps } from '../log/in-steps.ts';
+import { unlinkAndTruncateGradually } from '../log/in-steps.ts';
 import type { Journal } from '../log/journal.ts';
 import { encodeRecord, RECORD } from '../log/record.ts';
 import type { ReplicaStatus } from '../ports.ts';
 import type { MaintenanceOptions } from '../replica/maintenance.ts';
 import { ReplicatedNode } from '../replica/node.ts';
 import { Timings } from '../replica/timings.ts';
-import { arePragmas } from '../statements.ts';
+import { areAllStatementsPragmas } from '../statements.ts';
 import type { Link } from './entry.ts';
 import type { LogWriter } from './log.ts';
-import { maintainVault, type VaultMaintenanceOptions } from './maintain.ts';
-import { findResumePoint } from './resume.ts';
-import { shipNext } from './ship.ts';
+import { shipWritesAndVerifyVault, type VaultMaintenanceOptions } from './maintain.ts';
+import { findShippingResumePoint } from './resume.ts';
+import { uploadNextEntry } from './ship.ts';
 import { VaultWrites } from './writes.ts';
 
 export interface VaultNodeOptions extends MaintenanceOptions, Omit<VaultMaintenanceOptions, 'folder' | 'writer'> {
@@ -40,7 +40,7 @@ export class VaultNode extends ReplicatedNode {
   }
 
   /** Resolves when new writes can follow those in the vault. Rejects with `WriteRefused` if they never can. */
-  open(): Promise<VaultWrites> {
+  openVaultWriteStream(): Promise<VaultWrites> {
     this.#writes ??= this.#openWriteStreamAndShipLog().catch((error: unknown) => {
       this.#writes = undefined;
       throw error;
@@ -49,7 +49,7 @@ export class VaultNode extends ReplicatedNode {
   }
 
   /** Ships the new part of the log to the vault. Never rejects: single writes do not depend on it. */
-  async ship(): Promise<void> {
+  async shipLogOrWarn(): Promise<void> {
     await this.#storeReachedVersionMarker()
       .then(() => this.#shipLogToVault())
       .catch((error: unknown) => this.#options.warn(getErrorMessage(error)));
@@ -57,10 +57,10 @@ export class VaultNode extends ReplicatedNode {
 
   override async append(lease: number, version: number, packed: Buffer): Promise<void> {
     const start = performance.now();
-    this.acceptLease(lease);
-    const writes = await this.open();
+    this.validateAndAdoptLease(lease);
+    const writes = await this.openVaultWriteStream();
     await super.append(lease, version, packed);
-    await writes.store(encodeRecord(arePragmas(packed) ? RECORD.pragmas : RECORD.write, version, packed));
+    await writes.store(encodeRecord(areAllStatementsPragmas(packed) ? RECORD.pragmas : RECORD.write, version, packed));
     this.#timings.add(performance.now() - start);
   }
 
@@ -71,7 +71,7 @@ export class VaultNode extends ReplicatedNode {
   }
 
   /** Always throws: the spool flag would be lost with this machine, and a restore from the vault would miss writes. */
-  override allowSpool(): void {
+  override setSpoolFlag(): void {
     throw new WriteRefused(
       `${this.name} waits for a vault, so it cannot continue alone`,
       'Run `ledgerhold lightning setup --alone-after 0` on the node, then start it again.',
@@ -79,19 +79,19 @@ export class VaultNode extends ReplicatedNode {
   }
 
   /** Re-reads the vault first: if another machine now serves the node, nothing may be restored from this one. */
-  override async takeOver(knowsSpool: boolean): Promise<number> {
-    await (await this.open()).waitForIdle();
+  override async raiseLeaseForRestore(knowsSpool: boolean): Promise<number> {
+    await (await this.openVaultWriteStream()).waitForIdle();
     this.#writes = undefined;
-    await this.open();
-    const lease = await super.takeOver(knowsSpool);
-    await (await this.open()).waitForIdle();
+    await this.openVaultWriteStream();
+    const lease = await super.raiseLeaseForRestore(knowsSpool);
+    await (await this.openVaultWriteStream()).waitForIdle();
     return lease;
   }
 
-  override async resetFromUpload(): Promise<number> {
+  override async resetLogFromUploadedDatabase(): Promise<number> {
     const writes = await VaultWrites.open(this.#options.writer);
     await this.#assertUploadNotOlder(writes);
-    const version = await super.resetFromUpload();
+    const version = await super.resetLogFromUploadedDatabase();
     // A restore must find this database before the writes that follow it.
     await this.#shipLogToVault();
     await writes.store({ version, bytes: Buffer.alloc(0) });
@@ -112,14 +112,14 @@ export class VaultNode extends ReplicatedNode {
   async #storeReachedVersionMarker(): Promise<void> {
     const version = this.newerVersion;
     if (version === undefined) return;
-    const writes = await this.open();
+    const writes = await this.openVaultWriteStream();
     if (writes.version !== version) await writes.store({ version, bytes: Buffer.alloc(0) });
   }
 
   async #openWriteStreamAndShipLog(): Promise<VaultWrites> {
     const { writer } = this.#options;
     const writes = await VaultWrites.open(writer);
-    const shipped = await findResumePoint(this.#options);
+    const shipped = await findShippingResumePoint(this.#options);
     for (const version of [writes.version, shipped?.header.version ?? undefined])
       if (version !== undefined && getVersionDelta(this.newerVersion ?? this.newest ?? 0, version) > 0)
         throw createRolledBackError(this.name, version);
@@ -129,21 +129,25 @@ export class VaultNode extends ReplicatedNode {
 
   /** The vault may be one write ahead of the upload: a killed node never committed its newest write. */
   async #assertUploadNotOlder({ version }: VaultWrites): Promise<void> {
-    if (version === undefined || getVersionDelta(await this.maintenance.check(this.uploadPath), version) <= 1) return;
-    await removeInSteps(this.uploadPath);
+    if (
+      version === undefined ||
+      getVersionDelta(await this.maintenance.checkDatabaseFileIntegrity(this.uploadPath), version) <= 1
+    )
+      return;
+    await unlinkAndTruncateGradually(this.uploadPath);
     throw createRolledBackError(this.name, version);
   }
 
   #shipLogToVault(): Promise<void> {
     return this.#enqueueShipment(async () => {
       const { folder, writer, signedBy } = this.#options;
-      const newest = this.#shipped ?? (await findResumePoint(this.#options));
+      const newest = this.#shipped ?? (await findShippingResumePoint(this.#options));
       // Cleared so that the vault is re-read after an error: an entry may have been stored without a response.
       this.#shipped = undefined;
       const isOurs = newest === undefined || computeKeyFingerprint(newest.header.key) === signedBy;
-      this.#shipped = await maintainVault(
+      this.#shipped = await shipWritesAndVerifyVault(
         this.#options,
-        isOurs ? newest : await shipNext(folder, writer, newest, true),
+        isOurs ? newest : await uploadNextEntry(folder, writer, newest, true),
       );
     });
   }

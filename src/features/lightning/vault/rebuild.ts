@@ -3,7 +3,7 @@ import type { ByteFilter } from '../../../core/ports.ts';
 import { getLogPath, getSnapshotPath, type LogFiles } from '../log/files.ts';
 import { rebuildDatabase } from '../log/rebuild.ts';
 import { type Entry, EntryDamaged } from './entry.ts';
-import { decryptPayload, type LogLocation, readEntry } from './log.ts';
+import { decryptAndDecompressPayload, type LogLocation, readVerifiedEntry } from './log.ts';
 
 export interface VaultRebuild extends LogLocation {
   readonly decrypt: ByteFilter;
@@ -38,14 +38,14 @@ export async function downloadLogFiles(
   let version: number | undefined;
   let previous: Entry | undefined;
   for (let n = newest.header.base; n <= newest.header.n; n += 1) {
-    const entry = n === newest.header.n ? newest : await readEntry(location, n);
+    const entry = n === newest.header.n ? newest : await readVerifiedEntry(location, n);
     const name = `${location.vault.url}, entry ${n} of ${location.node}`;
     if (entry === undefined) throw new EntryDamaged(name, 'it is missing');
     if (previous !== undefined && entry.header.previous !== previous.sha256)
       throw new EntryDamaged(name, 'it does not follow the one before it');
     previous = entry;
     const { kind } = entry.header;
-    await appendFile(kind === 'database' ? database : log, await decryptPayload(entry, decrypt));
+    await appendFile(kind === 'database' ? database : log, await decryptAndDecompressPayload(entry, decrypt));
     if (kind === 'database') version = entry.header.version ?? 0;
   }
   if (version === undefined) return { snapshot: undefined, logs: [1] };

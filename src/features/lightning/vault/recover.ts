@@ -5,12 +5,18 @@ import type { ByteFilter } from '../../../core/ports.ts';
 import { UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
 import { getVersionDelta } from '../log/decide.ts';
 import { getLogPath, getSnapshotPath, type LogFiles } from '../log/files.ts';
-import { readRecords } from '../log/read.ts';
-import { checkDatabase, rebuildDatabase } from '../log/rebuild.ts';
+import { readRecordsUntilIncomplete } from '../log/read.ts';
+import { checkIntegrityAndReadVersion, rebuildDatabase } from '../log/rebuild.ts';
 import { decodeRecord, RECORD } from '../log/record.ts';
-import { resetLog } from '../log/reset.ts';
+import { startNewLogFromDatabase } from '../log/reset.ts';
 import { type Entry, EntryDamaged } from './entry.ts';
-import { decryptPayload, type LogLocation, type LogWriter, readEntry, readNewestEntry } from './log.ts';
+import {
+  decryptAndDecompressPayload,
+  type LogLocation,
+  type LogWriter,
+  readNewestEntry,
+  readVerifiedEntry,
+} from './log.ts';
 import { downloadLogFiles } from './rebuild.ts';
 import { claimWriteStream, getWritesStreamName } from './writes.ts';
 
@@ -40,7 +46,7 @@ export const VaultBehind = defineError(
  * Starts a node's log on a new machine from the newest state in the vault, and locks the old machine out of adding
  * writes. If it fails before that, the vault is unchanged. Resolves to the version.
  */
-export async function recoverFromVault({ folder, writer, decrypt }: Recovery): Promise<number> {
+export async function recoverLogAndClaimWriteStream({ folder, writer, decrypt }: Recovery): Promise<number> {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const to = join(folder, `recovered${UNFINISHED_SUFFIX}`);
   const location = { vault: writer.vault, node: writer.node };
@@ -48,15 +54,15 @@ export async function recoverFromVault({ folder, writer, decrypt }: Recovery): P
     const last = await readNewestEntry({ ...location, node: getWritesStreamName(location.node) });
     if (last === undefined)
       throw new NothingToRecover(location.node, location.vault.url, 'the node never waited for this vault');
-    const version = await rebuildNewest(location, last, { decrypt, to });
+    const version = await rebuildFromLogAndSingleWrites(location, last, { decrypt, to });
     if (!(await claimWriteStream({ ...writer, node: last.header.node }, last, version))) continue;
-    resetLog(folder, to, version);
+    startNewLogFromDatabase(folder, to, version);
     return version;
   }
 }
 
 /** Rebuilds the database from the shipped log and the single writes after it. */
-async function rebuildNewest(
+async function rebuildFromLogAndSingleWrites(
   location: LogLocation,
   last: Entry,
   { decrypt, to }: { readonly decrypt: ByteFilter; readonly to: string },
@@ -64,10 +70,10 @@ async function rebuildNewest(
   const folder = `${to}.parts`;
   try {
     const files = await downloadNewestCompleteState(folder, decrypt, location);
-    await addWrites(folder, files, { location, last, decrypt });
+    await appendUnshippedWritesToLog(folder, files, { location, last, decrypt });
     const version = rebuildDatabase({ folder, files, to });
     const ahead = getVersionDelta(last.header.version ?? 0, version);
-    if (ahead < 0 && (await decryptPayload(last, decrypt)).length === 0)
+    if (ahead < 0 && (await decryptAndDecompressPayload(last, decrypt)).length === 0)
       throw new VaultBehind(location.node, location.vault.url, last.header.version ?? 0, version);
     if (ahead < 0)
       throw new EntryDamaged(location.vault.url, `it leads to version ${version} of ${location.node} only`);
@@ -93,7 +99,7 @@ async function downloadNewestCompleteState(
     if (newest === undefined) break;
     const files = await downloadLogFiles(folder, decrypt, newest, location);
     if (files.snapshot === undefined || isCompleteDatabase(getSnapshotPath(folder, files.snapshot))) return files;
-    newest = newest.header.base === 1 ? undefined : await readEntry(location, newest.header.base - 1);
+    newest = newest.header.base === 1 ? undefined : await readVerifiedEntry(location, newest.header.base - 1);
   }
   appendFileSync(getLogPath(folder, 1), '');
   return { snapshot: undefined, logs: [1] };
@@ -115,10 +121,14 @@ interface SingleWrites {
   readonly decrypt: ByteFilter;
 }
 
-async function addWrites(folder: string, files: LogFiles, { location, last, decrypt }: SingleWrites): Promise<void> {
+async function appendUnshippedWritesToLog(
+  folder: string,
+  files: LogFiles,
+  { location, last, decrypt }: SingleWrites,
+): Promise<void> {
   const log = getLogPath(folder, 1);
   const written = readLastWriteVersion(log);
-  const base = files.snapshot === undefined ? 0 : checkDatabase(getSnapshotPath(folder, files.snapshot));
+  const base = files.snapshot === undefined ? 0 : checkIntegrityAndReadVersion(getSnapshotPath(folder, files.snapshot));
   const version = written ?? base;
   const entries: Entry[] = [];
   // After a reset, the log can be one version behind the preceding write.
@@ -126,7 +136,7 @@ async function addWrites(folder: string, files: LogFiles, { location, last, decr
     entries.push(entry);
     const { node, n } = entry.header;
     if (n === 1) break;
-    const before = await readEntry({ ...location, node }, n - 1);
+    const before = await readVerifiedEntry({ ...location, node }, n - 1);
     if (before === undefined)
       throw new EntryDamaged(`${location.vault.url}, entry ${n - 1} of ${node}`, 'it is missing');
     if (before.sha256 !== entry.header.previous)
@@ -134,7 +144,7 @@ async function addWrites(folder: string, files: LogFiles, { location, last, decr
     entry = before;
   }
   for (const entry of entries.reverse()) {
-    const record = decodeRecord(await decryptPayload(entry, decrypt));
+    const record = decodeRecord(await decryptAndDecompressPayload(entry, decrypt));
     if (record === undefined) continue;
     // Writes in the snapshot must not be replayed. Repeating the log's last write is harmless: it replaces itself.
     const ahead = getVersionDelta(version, record.version);
@@ -148,7 +158,7 @@ function readLastWriteVersion(log: string): number | undefined {
   const fd = openSync(log, 'r');
   try {
     let version: number | undefined;
-    for (const record of readRecords(fd)) if (record.kind === RECORD.write) version = record.version;
+    for (const record of readRecordsUntilIncomplete(fd)) if (record.kind === RECORD.write) version = record.version;
     return version;
   } finally {
     closeSync(fd);

@@ -1,13 +1,13 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { replaceFileSync } from '../../../io/system/replace-file.ts';
+import { writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
 import type { VaultCheck } from '../ports.ts';
 
 /** The file in the node's folder with the last vault check. `ship` writes it, and the replica reports its content. */
 const NAME = 'vault.json';
 
 /** Undefined if the file is missing, corrupt, or about another vault than `url`. The next check starts over. */
-export function readVaultCheck(folder: string, url?: string): VaultCheck | undefined {
+export function readLastVaultCheckResult(folder: string, url?: string): VaultCheck | undefined {
   const file = join(folder, NAME);
   if (!existsSync(file)) return undefined;
   try {
@@ -18,6 +18,6 @@ export function readVaultCheck(folder: string, url?: string): VaultCheck | undef
   }
 }
 
-export function writeVaultCheck(folder: string, check: VaultCheck): void {
-  replaceFileSync(join(folder, NAME), `${JSON.stringify(check)}\n`);
+export function saveVaultCheckResult(folder: string, check: VaultCheck): void {
+  writeFileAtomicallySync(join(folder, NAME), `${JSON.stringify(check)}\n`);
 }

@@ -1,27 +1,30 @@
 import { sha256 } from '../../../io/digest.ts';
 import { getLightningKey } from '../../../vault/layout.ts';
 import type { VaultCheck } from '../ports.ts';
-import { decodeHeader, EntryDamaged, type Link } from './entry.ts';
-import { findNewestEntryNumber, type LogLocation, MAX_ENTRY_BYTES, readEntry } from './log.ts';
+import { decodeAndVerifyHeader, EntryDamaged, type Link } from './entry.ts';
+import { findNewestEntryNumber, type LogLocation, MAX_ENTRY_BYTES, readVerifiedEntry } from './log.ts';
 import { hasUnrepairedDamage, type VaultMaintenanceOptions, warnAboutDamage } from './maintain.ts';
-import { readVaultCheck, writeVaultCheck } from './report.ts';
+import { readLastVaultCheckResult, saveVaultCheckResult } from './report.ts';
 import { OtherShipper } from './ship.ts';
 
 /**
- * Finds the newest entry in the vault, where `maintainVault` continues. If it is damaged, records that, so that the
+ * Finds the newest entry in the vault, where `shipWritesAndVerifyVault` continues. If it is damaged, records that, so that the
  * entire state is shipped again. With `signedBy`, rejects with `OtherShipper` if another key has signed the entry.
  */
-export async function findResumePoint(options: VaultMaintenanceOptions, signedBy?: string): Promise<Link | undefined> {
+export async function findShippingResumePoint(
+  options: VaultMaintenanceOptions,
+  signedBy?: string,
+): Promise<Link | undefined> {
   const { vault, node, signer } = options.writer;
   const location: LogLocation = { vault, node, signedBy };
   const n = await findNewestEntryNumber(location);
   if (n === 0) return undefined;
   try {
-    return await readEntry(location, n);
+    return await readVerifiedEntry(location, n);
   } catch (error) {
     if (!(error instanceof EntryDamaged)) throw error;
     if (signedBy !== undefined && (await isEntryValid({ vault, node }, n))) throw new OtherShipper(node);
-    recordDamage(options, n, error.message);
+    recordAndWarnAboutDamage(options, n, error.message);
   }
   const damaged = await vault.get(getLightningKey(node, n), MAX_ENTRY_BYTES);
   const unknown = { kind: 'writes', version: null, replica: { log: 1, position: 0 } } as const;
@@ -31,7 +34,7 @@ export async function findResumePoint(options: VaultMaintenanceOptions, signedBy
 
 async function isEntryValid(location: LogLocation, n: number): Promise<boolean> {
   try {
-    return (await readEntry(location, n)) !== undefined;
+    return (await readVerifiedEntry(location, n)) !== undefined;
   } catch (error) {
     if (error instanceof EntryDamaged) return false;
     throw error;
@@ -46,7 +49,11 @@ async function findNewestValidHeader(
   for (let at = n; at > 0; at -= 1) {
     const key = getLightningKey(node, at);
     try {
-      const { header } = decodeHeader(key, (await vault.get(key, MAX_ENTRY_BYTES)) ?? Buffer.alloc(0), signedBy);
+      const { header } = decodeAndVerifyHeader(
+        key,
+        (await vault.get(key, MAX_ENTRY_BYTES)) ?? Buffer.alloc(0),
+        signedBy,
+      );
       if (header.node === node && header.n === at) return header;
     } catch (error) {
       if (!(error instanceof EntryDamaged)) throw error;
@@ -55,14 +62,14 @@ async function findNewestValidHeader(
   return undefined;
 }
 
-function recordDamage(options: VaultMaintenanceOptions, n: number, message: string): void {
+function recordAndWarnAboutDamage(options: VaultMaintenanceOptions, n: number, message: string): void {
   const { folder, writer } = options;
   const { url } = writer.vault;
-  const before = readVaultCheck(folder, url);
+  const before = readLastVaultCheckResult(folder, url);
   if (hasUnrepairedDamage(before)) return;
   const now = writer.clock.now().toISOString();
   const check: VaultCheck = before ?? { url, checkedAt: now, newest: n, next: n };
   const damage = { entries: [message], foundAt: now };
-  writeVaultCheck(folder, { ...check, damage });
+  saveVaultCheckResult(folder, { ...check, damage });
   warnAboutDamage(damage, options);
 }

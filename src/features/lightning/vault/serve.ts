@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { getErrorMessage } from '../../../core/errors.ts';
 import type { ByteFilter } from '../../../core/ports.ts';
 import { WriteRefused } from '../errors.ts';
-import { getLogPath, listLogFiles } from '../log/files.ts';
+import { getLogPath, listNewestSnapshotAndLogs } from '../log/files.ts';
 import type { Journal } from '../log/journal.ts';
 import { type ReplicaServer, type ReplicaServerOptions, serveReplica } from '../replica/server.ts';
 import { VaultNode, type VaultNodeOptions } from './node.ts';
-import { recoverFromVault } from './recover.ts';
+import { recoverLogAndClaimWriteStream } from './recover.ts';
 
 export interface VaultServerOptions
   extends Omit<ReplicaServerOptions, 'reference' | 'openNode' | keyof VaultNodeOptions>,
@@ -25,12 +25,12 @@ export interface VaultServerOptions
 export async function serveVaultReplica(options: VaultServerOptions): Promise<ReplicaServer> {
   const vaultNodes: VaultNode[] = [];
   const openAndTrackNode = async (name: string, journal: Journal) => {
-    const node = await openVaultNode(name, journal, options);
+    const node = await openOrRecoverVaultNode(name, journal, options);
     vaultNodes.push(node);
     return node;
   };
   const server = await serveReplica({ ...options, openNode: openAndTrackNode });
-  const shipping = setInterval(() => vaultNodes.forEach((node) => void node.ship()), options.shipEvery);
+  const shipping = setInterval(() => vaultNodes.forEach((node) => void node.shipLogOrWarn()), options.shipEvery);
   return {
     port: server.port,
     close: () => {
@@ -40,14 +40,14 @@ export async function serveVaultReplica(options: VaultServerOptions): Promise<Re
   };
 }
 
-async function openVaultNode(name: string, journal: Journal, options: VaultServerOptions): Promise<VaultNode> {
+async function openOrRecoverVaultNode(name: string, journal: Journal, options: VaultServerOptions): Promise<VaultNode> {
   const { folder, decrypt, writer, warn } = options;
   const nodeFolder = join(folder, name);
-  if (decrypt !== undefined && isEmpty(nodeFolder))
-    await recoverFromVault({ folder: nodeFolder, writer: { ...writer, node: name }, decrypt });
+  if (decrypt !== undefined && createFolderAndCheckEmpty(nodeFolder))
+    await recoverLogAndClaimWriteStream({ folder: nodeFolder, writer: { ...writer, node: name }, decrypt });
   const node = new VaultNode(name, folder, journal, options);
   try {
-    await node.open();
+    await node.openVaultWriteStream();
   } catch (error) {
     if (error instanceof WriteRefused) {
       await node.close();
@@ -60,8 +60,8 @@ async function openVaultNode(name: string, journal: Journal, options: VaultServe
 }
 
 /** Whether a node's folder has no write and no database. */
-function isEmpty(folder: string): boolean {
+function createFolderAndCheckEmpty(folder: string): boolean {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
-  const { snapshot, logs } = listLogFiles(folder);
+  const { snapshot, logs } = listNewestSnapshotAndLogs(folder);
   return snapshot === undefined && logs.every((number) => statSync(getLogPath(folder, number)).size === 0);
 }

@@ -1,24 +1,28 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { defineError, getErrorCode } from '../../../core/errors.ts';
 import { TargetAway } from '../errors.ts';
-import { readAcknowledged } from '../log/acknowledged.ts';
+import { readAcknowledgedPosition } from '../log/acknowledged.ts';
 import { getVersionDelta } from '../log/decide.ts';
 import { LogDamaged } from '../log/errors.ts';
-import { getLogPath, getSnapshotPath, listLogFiles } from '../log/files.ts';
+import { getLogPath, getSnapshotPath, listNewestSnapshotAndLogs } from '../log/files.ts';
 import { decodeRecord, RECORD, RECORD_HEADER_BYTES, readRecordLength } from '../log/record.ts';
 import { writeVaultVersion } from '../replica/in-vault.ts';
-import { readNewerVersion, recordNewerVersion } from '../replica/newer-version.ts';
+import { readReachedVersionIfAhead, recordReachedVersionIfAhead } from '../replica/newer-version.ts';
 import type { Entry, Link } from './entry.ts';
-import { type Addition, buildNextEntry, type LogWriter, putEntry } from './log.ts';
+import { buildNextEncryptedEntry, type LogWriter, type NewEntryContent, putEntryIfAbsent } from './log.ts';
 
 /** Target size of an entry before compression. A single write can be larger. */
 const ENTRY_PAYLOAD_BYTES = 8 * 1024 * 1024;
 
 /** The replica's disk was rolled back to an older copy. */
-export const ReplicaSetBack = defineError('ReplicaSetBack', 'refused', (node: string, has: number, had: number) => [
-  `the replica of ${node} has version ${has}, but the vault has ${had} already: its disk was rolled back`,
-  'Stop the node, give the replica the whole database with `ledgerhold lightning snapshot`, and start the node again.',
-]);
+export const ReplicaSetBack = defineError(
+  'ReplicaSetBack',
+  'refused',
+  (node: string, replicaVersion: number, vaultVersion: number) => [
+    `the replica of ${node} has version ${replicaVersion}, but the vault has ${vaultVersion} already: its disk was rolled back`,
+    'Stop the node, give the replica the whole database with `ledgerhold lightning snapshot`, and start the node again.',
+  ],
+);
 
 export const OtherShipper = defineError('OtherShipper', 'refused', (node: string) => [
   `another process writes the changes of ${node} into the same vault`,
@@ -30,25 +34,36 @@ export const OtherShipper = defineError('OtherShipper', 'refused', (node: string
  * or to undefined if the vault has everything that was acknowledged. `again` starts over with the entire state, for
  * when earlier entries are unusable.
  */
-export async function shipNext(
+export async function uploadNextEntry(
   folder: string,
   writer: LogWriter,
   newest: Link | undefined,
-  again = false,
+  restartFromFullState = false,
 ): Promise<Entry | undefined> {
-  const had = newest?.header.version ?? null;
-  const { version: has, position } = readAcknowledged(folder);
-  if (had !== null) writeVaultVersion(folder, had);
+  const vaultVersion = newest?.header.version ?? null;
+  const { version: replicaVersion, position } = readAcknowledgedPosition(folder);
+  if (vaultVersion !== null) writeVaultVersion(folder, vaultVersion);
   // A log that was just reset to a snapshot may be missing the newest write, which was never committed.
-  if (had !== null && has !== undefined) recordNewerVersion(folder, has, position === 0 ? (had - 1) >>> 0 : had);
-  const addition = (await readNextAddition(folder, newest, again)) ?? buildNewerVersionMarker(folder, newest, has);
+  if (vaultVersion !== null && replicaVersion !== undefined)
+    recordReachedVersionIfAhead(folder, replicaVersion, position === 0 ? (vaultVersion - 1) >>> 0 : vaultVersion);
+  const addition =
+    (await readNextSnapshotOrLogChunk(folder, newest, restartFromFullState)) ??
+    buildNewerVersionMarker(folder, newest, replicaVersion);
   if (addition === undefined) return undefined;
   // An uploaded database may be missing the newest write, which its node then sends again.
   const allowedLag = addition.kind === 'database' ? 1 : 0;
-  if (had !== null && has !== undefined && addition.payload.length > 0 && getVersionDelta(has, had) > allowedLag)
-    throw new ReplicaSetBack(writer.node, has, had);
-  const entry = await buildNextEntry(writer, newest, { ...addition, version: getNewerVersion(had, addition.version) });
-  if (!(await putEntry(writer, entry))) throw new OtherShipper(writer.node);
+  if (
+    vaultVersion !== null &&
+    replicaVersion !== undefined &&
+    addition.payload.length > 0 &&
+    getVersionDelta(replicaVersion, vaultVersion) > allowedLag
+  )
+    throw new ReplicaSetBack(writer.node, replicaVersion, vaultVersion);
+  const entry = await buildNextEncryptedEntry(writer, newest, {
+    ...addition,
+    version: getNewerVersion(vaultVersion, addition.version),
+  });
+  if (!(await putEntryIfAbsent(writer, entry))) throw new OtherShipper(writer.node);
   return entry;
 }
 
@@ -59,27 +74,27 @@ const getNewerVersion = (one: number | null, other: number | null): number | nul
 function buildNewerVersionMarker(
   folder: string,
   newest: Link | undefined,
-  has: number | undefined,
-): Addition | undefined {
-  const version = has === undefined ? undefined : readNewerVersion(folder, has);
+  replicaVersion: number | undefined,
+): NewEntryContent | undefined {
+  const version = replicaVersion === undefined ? undefined : readReachedVersionIfAhead(folder, replicaVersion);
   if (version === undefined || newest === undefined) return undefined;
-  const { kind, replica, version: had } = newest.header;
-  if (getNewerVersion(had, version) === had) return undefined;
+  const { kind, replica, version: vaultVersion } = newest.header;
+  if (getNewerVersion(vaultVersion, version) === vaultVersion) return undefined;
   const position = kind === 'writes' ? replica.position : 0;
   return { kind: 'writes', beginsState: false, payload: Buffer.alloc(0), version, replica: { ...replica, position } };
 }
 
-async function readNextAddition(
+async function readNextSnapshotOrLogChunk(
   folder: string,
   newest: Link | undefined,
-  again: boolean,
-): Promise<Addition | undefined> {
-  const { snapshot } = listLogFiles(folder);
+  restartFromFullState: boolean,
+): Promise<NewEntryContent | undefined> {
+  const { snapshot } = listNewestSnapshotAndLogs(folder);
   const shipped = newest?.header.replica;
-  const isNew = again || shipped === undefined || shipped.log < (snapshot?.number ?? 1);
+  const isNew = restartFromFullState || shipped === undefined || shipped.log < (snapshot?.number ?? 1);
   const from = isNew ? { log: snapshot?.number ?? 1, position: 0 } : shipped;
   if (snapshot?.number === from.log && (isNew || newest?.header.kind === 'database')) {
-    const { size, payload } = await withLinkedFile(getSnapshotPath(folder, snapshot), async (file) => {
+    const { size, payload } = await readFileUnlessUnlinkedMeanwhile(getSnapshotPath(folder, snapshot), async (file) => {
       const { size } = await file.stat();
       return {
         size,
@@ -98,7 +113,7 @@ async function readNextAddition(
       };
   }
   const position = newest?.header.kind === 'writes' && !isNew ? from.position : 0;
-  return readNextWrites(folder, { log: from.log, position }, isNew);
+  return readNextAcknowledgedWrites(folder, { log: from.log, position }, isNew);
 }
 
 interface Position {
@@ -106,27 +121,32 @@ interface Position {
   readonly position: number;
 }
 
-async function readNextWrites(
+async function readNextAcknowledgedWrites(
   folder: string,
   { log, position }: Position,
   beginsState: boolean,
-): Promise<Addition | undefined> {
-  const last = readAcknowledged(folder);
+): Promise<NewEntryContent | undefined> {
+  const last = readAcknowledgedPosition(folder);
   if (log > last.number) return undefined;
   const name = getLogPath(folder, log);
-  const records = await withLinkedFile(name, async (file) => {
+  const records = await readFileUnlessUnlinkedMeanwhile(name, async (file) => {
     const end = log === last.number ? last.position : (await file.stat()).size;
     return position < end ? readCompleteRecords(file, name, position, end) : undefined;
   });
   if (records === undefined)
-    return log === last.number ? undefined : readNextWrites(folder, { log: log + 1, position: 0 }, beginsState);
+    return log === last.number
+      ? undefined
+      : readNextAcknowledgedWrites(folder, { log: log + 1, position: 0 }, beginsState);
   const { payload, version } = records;
   const replica = { log, position: position + payload.length };
   return { kind: 'writes', beginsState, payload, version: version ?? null, replica };
 }
 
 /** Rejects with `TargetAway` if compaction removes the file meanwhile, because the data read may be truncated. */
-async function withLinkedFile<Result>(path: string, read: (file: FileHandle) => Promise<Result>): Promise<Result> {
+async function readFileUnlessUnlinkedMeanwhile<Result>(
+  path: string,
+  read: (file: FileHandle) => Promise<Result>,
+): Promise<Result> {
   try {
     await using file = await open(path);
     const result = read(file);

@@ -5,7 +5,7 @@ import { getLightningKey } from '../../../vault/layout.ts';
 import { WriteRefused } from '../errors.ts';
 import type { LogRecord } from '../log/record.ts';
 import type { Entry } from './entry.ts';
-import { buildNextEntry, type LogWriter, MAX_ENTRY_BYTES, putEntry, readNewestEntry } from './log.ts';
+import { buildNextEncryptedEntry, type LogWriter, MAX_ENTRY_BYTES, putEntryIfAbsent, readNewestEntry } from './log.ts';
 
 /** The name under which a node's single writes are stored in the vault. It is never a valid node name. */
 export const getWritesStreamName = (node: string): string => `${node}~writes`;
@@ -31,7 +31,7 @@ export class VaultWrites {
     const own = { ...writer, node: getWritesStreamName(writer.node) };
     const newest = await readNewestEntry({ vault: writer.vault, node: own.node });
     if (newest !== undefined && computeKeyFingerprint(newest.header.key) !== (await writer.signer.fingerprint()))
-      throw createOtherMachineError(writer.node);
+      throw createNodeTakenOverError(writer.node);
     return new VaultWrites(own, newest);
   }
 
@@ -55,9 +55,9 @@ export class VaultWrites {
 
   async #putEntryUnlessTakenOver(entry: Entry): Promise<void> {
     this.#unconfirmedEntry = entry;
-    if (!(await putEntry(this.#writer, entry))) {
+    if (!(await putEntryIfAbsent(this.#writer, entry))) {
       const stored = await this.#writer.vault.get(getLightningKey(entry.header.node, entry.header.n), MAX_ENTRY_BYTES);
-      if (stored === undefined || sha256(stored) !== entry.sha256) throw createOtherMachineError(this.#writer.node);
+      if (stored === undefined || sha256(stored) !== entry.sha256) throw createNodeTakenOverError(this.#writer.node);
     }
     this.#newest = entry;
     this.#unconfirmedEntry = undefined;
@@ -66,7 +66,7 @@ export class VaultWrites {
 
 /** Claims the next entry number for this machine with an empty entry. Resolves to false if another machine won. */
 export async function claimWriteStream(writer: LogWriter, newest: Entry, version: number): Promise<boolean> {
-  return putEntry(writer, await buildWriteEntry(writer, newest, { version, bytes: Buffer.alloc(0) }));
+  return putEntryIfAbsent(writer, await buildWriteEntry(writer, newest, { version, bytes: Buffer.alloc(0) }));
 }
 
 const buildWriteEntry = (
@@ -74,7 +74,7 @@ const buildWriteEntry = (
   newest: Entry | undefined,
   { version, bytes }: Pick<LogRecord, 'version' | 'bytes'>,
 ) =>
-  buildNextEntry(writer, newest, {
+  buildNextEncryptedEntry(writer, newest, {
     kind: 'writes',
     version,
     payload: bytes,
@@ -83,7 +83,7 @@ const buildWriteEntry = (
     replica: { log: 1, position: 0 },
   });
 
-const createOtherMachineError = (node: string): WriteRefused =>
+const createNodeTakenOverError = (node: string): WriteRefused =>
   new WriteRefused(
     `another machine has taken over ${node}: it was restored from the vault`,
     'Never start this node again: its database is old, and would lose the funds of its channels.',

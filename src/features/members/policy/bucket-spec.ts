@@ -1,13 +1,13 @@
-import { getRegionForNames } from '../../../config/named-region.ts';
+import { getRegionIfUsedInNames } from '../../../config/named-region.ts';
 import type { Config } from '../../../config/schema.ts';
 import {
   type AwsLocation,
   MemberBucketSpec,
   parseAccountRegionalName,
-  parseKeyLocation,
+  parseKeyAccountAndRegion,
 } from '../../../core/members/template.ts';
 import { UsageError } from '../../shared/usage-error.ts';
-import { getOperatorAccount } from '../open-destination.ts';
+import { getOperatorAwsAccount } from '../open-destination.ts';
 import type { TemplateKind } from './templates.ts';
 
 export interface BucketOptions {
@@ -25,7 +25,7 @@ export function buildBucketSpec(
   bucket: string | undefined,
   options: BucketOptions,
 ): MemberBucketSpec {
-  const operatorAccount = getOperatorAccount(config);
+  const operatorAccount = getOperatorAwsAccount(config);
   if (operatorAccount === undefined) {
     const remedy = 'Write it as `account` under `aws`, or under `vault.s3` if the vault is a bucket on AWS.';
     throw new UsageError('the configuration does not have your AWS account', remedy);
@@ -35,7 +35,7 @@ export function buildBucketSpec(
     network: config.network,
     member,
     operatorAccount,
-    operatorRegion: getRegionForNames(config),
+    operatorRegion: getRegionIfUsedInNames(config),
     bucket: options.bucket ?? bucket,
     key: options.kms === true ? 'new' : options.kms,
     lock: days === undefined ? undefined : { mode: 'GOVERNANCE', days },
@@ -57,12 +57,12 @@ const OPTION_BY_FIELD: Readonly<Record<string, string>> = {
 };
 
 /** Throws `UsageError` for a template that would fail at the member, or grant permissions to a wrong account. */
-export function assertUsableSpec(
+export function assertSpecFitsLocationAndTemplate(
   { bucket, key, lock }: MemberBucketSpec,
   location: AwsLocation | undefined,
   kind: TemplateKind,
 ): void {
-  const keyLocation = key === undefined ? undefined : parseKeyLocation(key);
+  const keyLocation = key === undefined ? undefined : parseKeyAccountAndRegion(key);
   const bucketLocation = bucket === undefined ? undefined : parseAccountRegionalName(bucket);
   const locations = [location, bucketLocation, keyLocation].filter((each) => each !== undefined);
   for (const { account, region } of locations) {

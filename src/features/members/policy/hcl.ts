@@ -11,11 +11,11 @@ export const toExpression = (text: string): HclValue => ({ expression: text });
 /** JSON as an HCL expression, in the format of `terraform fmt`. */
 export function toJsonencodeCall(value: unknown): HclValue {
   const json = JSON.stringify(value, undefined, 2).replaceAll(/^( *"[^"]*"):/gm, '$1 :');
-  return toExpression(`jsonencode(${unquoteExpressions(json)})`);
+  return toExpression(`jsonencode(${unwrapSingleInterpolations(json)})`);
 }
 
 /** Unwraps strings that consist of one interpolation, because Terraform warns about them. */
-const unquoteExpressions = (text: string): string => text.replaceAll(/"\$\{([a-z_.]+)\}"/g, '$1');
+const unwrapSingleInterpolations = (text: string): string => text.replaceAll(/"\$\{([a-z_.]+)\}"/g, '$1');
 
 /** The lines of a block, in the format of `terraform fmt`. */
 export function formatBlock(head: readonly string[], body: HclBody): string[] {
@@ -28,19 +28,22 @@ export function formatBlock(head: readonly string[], body: HclBody): string[] {
 function formatBody(body: HclBody): string[] {
   const entries = Object.entries(body);
   const attributes = entries.flatMap(([name, value]) =>
-    isAttribute(value) ? [{ name, text: formatValue(value) }] : [],
+    isAttributeValue(value) ? [{ name, text: formatValue(value) }] : [],
   );
   const blocks = entries.flatMap(([name, value]) =>
-    value === undefined || isAttribute(value) ? [] : [formatBlock([name], value)],
+    value === undefined || isAttributeValue(value) ? [] : [formatBlock([name], value)],
   );
   const lines = attributes.flatMap(({ name, text }, n) =>
-    `${name.padEnd(getNameWidth(attributes, n))} = ${text}`.split('\n'),
+    `${name.padEnd(getAlignedNameColumnWidth(attributes, n))} = ${text}`.split('\n'),
   );
   return [...lines, ...blocks.flatMap((each, n) => (n > 0 || lines.length > 0 ? ['', ...each] : each))];
 }
 
 /** The column width for an attribute's name. Adjacent attributes are aligned; a multi-line value ends the group. */
-function getNameWidth(attributes: readonly { readonly name: string; readonly text: string }[], at: number): number {
+function getAlignedNameColumnWidth(
+  attributes: readonly { readonly name: string; readonly text: string }[],
+  at: number,
+): number {
   const isMultiline = ({ text }: { readonly text: string }) => text.includes('\n');
   const start = attributes.slice(0, at).findLastIndex(isMultiline) + 1;
   const end = attributes.findIndex((each, n) => n >= at && isMultiline(each));
@@ -48,8 +51,8 @@ function getNameWidth(attributes: readonly { readonly name: string; readonly tex
   return Math.max(...column.map(({ name }) => name.length));
 }
 
-const isAttribute = (value: HclValue | HclBody | undefined): value is HclValue =>
+const isAttributeValue = (value: HclValue | HclBody | undefined): value is HclValue =>
   value !== undefined && (typeof value !== 'object' || typeof value['expression'] === 'string');
 
 const formatValue = (value: HclValue): string =>
-  typeof value === 'object' ? value.expression : unquoteExpressions(JSON.stringify(value));
+  typeof value === 'object' ? value.expression : unwrapSingleInterpolations(JSON.stringify(value));

@@ -12,15 +12,15 @@ import {
   getMemberBucketName,
   type MemberBucketSpec,
   parseAccountRegionalName,
-  parseKeyLocation,
+  parseKeyAccountAndRegion,
 } from '../../../core/members/template.ts';
 import { getMemberPrefix } from '../../../core/names.ts';
 import { readMember } from '../../../vault/members/members.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { getOperatorPartition } from '../open-destination.ts';
-import { assertUsableSpec, type BucketOptions, buildBucketSpec } from './bucket-spec.ts';
-import { formatJsonLines, formatMemberTemplate, type TemplateKind } from './templates.ts';
+import { assertSpecFitsLocationAndTemplate, type BucketOptions, buildBucketSpec } from './bucket-spec.ts';
+import { formatMemberTemplate, formatPrettyJsonAsLines, type TemplateKind } from './templates.ts';
 
 export interface PolicyRequest extends BucketOptions {
   readonly kind: TemplateKind;
@@ -48,15 +48,15 @@ export interface MemberPolicy {
  * Builds the template or policy for a member's bucket. Changes nothing. Reads the vault only if it is outside AWS,
  * because its registry may have the member's bucket on another S3 server.
  */
-export async function buildMemberPolicy(ctx: Context, request: PolicyRequest): Promise<MemberPolicy> {
+export async function buildMemberBucketTemplateOrPolicy(ctx: Context, request: PolicyRequest): Promise<MemberPolicy> {
   const { config } = ctx;
-  const { id, bucket, account, region } = selectMember(config, request.member);
+  const { id, bucket, account, region } = selectNamedOrOnlyMember(config, request.member);
   const nonAws = await findNonAwsBucket(ctx, id, request);
   if (nonAws !== undefined) return buildNonAwsPolicy(ctx, id, nonAws.bucket, request);
   if (config.members?.some((each) => each.id === id) !== true) warn(ctx, `the configuration has no member ${id} yet`);
   const spec = buildBucketSpec(config, id, bucket, request);
-  const location = account === undefined ? undefined : findLocation(account, region, spec);
-  assertUsableSpec(spec, location, request.kind);
+  const location = account === undefined ? undefined : findMemberAccountAndRegion(account, region, spec);
+  assertSpecFitsLocationAndTemplate(spec, location, request.kind);
   const partition = getOperatorPartition(config);
   // An account-regional name contains the account and the Region.
   const stackLocation = location ?? parseAccountRegionalName(spec.bucket ?? '');
@@ -110,7 +110,7 @@ function buildNonAwsPolicy(
   warn(ctx, 'Attach it to the user whose keys the deliveries use. It works on servers with the same policies as AWS.');
   warn(ctx, `It cannot prevent overwriting: turn on versioning in ${bucket}, so that old versions are kept.`);
   const prefix = getMemberPrefix(network, member);
-  return { network, member, bucket, prefix, role: undefined, kind, template: formatJsonLines(policy) };
+  return { network, member, bucket, prefix, role: undefined, kind, template: formatPrettyJsonAsLines(policy) };
 }
 
 interface SelectedMember {
@@ -122,7 +122,7 @@ interface SelectedMember {
   readonly region?: string | undefined;
 }
 
-function selectMember({ members = [] }: Config, wanted: string | undefined): SelectedMember {
+function selectNamedOrOnlyMember({ members = [] }: Config, wanted: string | undefined): SelectedMember {
   const ids = members.map(({ id }) => id);
   const [only, ...others] = ids;
   const id = wanted ?? (others.length === 0 ? only : undefined);
@@ -143,14 +143,18 @@ function selectMember({ members = [] }: Config, wanted: string | undefined): Sel
 }
 
 /** The member's account and Region. If the config has no Region, it may be in the name of the bucket or key. */
-function findLocation(account: string, given: string | undefined, { bucket = '', key = '' }: MemberBucketSpec) {
-  const region = given ?? (parseAccountRegionalName(bucket) ?? parseKeyLocation(key))?.region;
+function findMemberAccountAndRegion(
+  account: string,
+  configuredRegion: string | undefined,
+  { bucket = '', key = '' }: MemberBucketSpec,
+) {
+  const region = configuredRegion ?? (parseAccountRegionalName(bucket) ?? parseKeyAccountAndRegion(key))?.region;
   return region === undefined ? undefined : { account, region };
 }
 
 /** Builds the statement that the member must add to an existing KMS key, whose policy a template cannot change. */
 function buildExistingKeyStatement(spec: MemberBucketSpec, location: AwsLocation | undefined, partition: string) {
-  const at = spec.key === undefined ? undefined : parseKeyLocation(spec.key);
+  const at = spec.key === undefined ? undefined : parseKeyAccountAndRegion(spec.key);
   if (at === undefined) return undefined;
   const access: MemberAccess = { ...spec, bucket: getMemberBucketName(spec, location ?? at), partition };
   return buildMemberKeyStatement(access, at.region);

@@ -25,21 +25,25 @@ export function formatMemberTemplate(
     case 'cdk':
       return formatCdkApp(spec, location);
     case 'cloudformation':
-      return formatJsonLines(buildMemberCloudFormation(spec));
+      return formatPrettyJsonAsLines(buildMemberCloudFormation(spec));
     case 'terraform':
       return formatTerraformModule(spec);
     case 'json':
       // Bucket name and key ARN are known, so the template has no placeholders.
-      return formatJsonLines(buildMemberBucketPolicy(toMemberAccess(spec, { account: '', region: '', partition }, '')));
+      return formatPrettyJsonAsLines(
+        buildMemberBucketPolicy(toMemberAccess(spec, { account: '', region: '', partition }, '')),
+      );
   }
 }
 
-export const formatJsonLines = (value: unknown): string[] => JSON.stringify(value, undefined, 2).split('\n');
+export const formatPrettyJsonAsLines = (value: unknown): string[] => JSON.stringify(value, undefined, 2).split('\n');
 
 function formatCdkApp(spec: MemberBucketSpec, location: AwsLocation | undefined): string[] {
   const region = spec.operatorRegion === undefined ? '' : `-${spec.operatorRegion}`;
   const env =
-    location === undefined ? '' : `, { env: ${formatLiteral({ account: location.account, region: location.region })} }`;
+    location === undefined
+      ? ''
+      : `, { env: ${formatTypeScriptLiteral({ account: location.account, region: location.region })} }`;
   return [
     "import { App, CfnOutput, Stack } from 'aws-cdk-lib';",
     "import { MemberBucket } from 'ledgerhold/cdk';",
@@ -49,16 +53,16 @@ function formatCdkApp(spec: MemberBucketSpec, location: AwsLocation | undefined)
     `const stack = new Stack(app, 'LedgerholdMember-${spec.network}${region}'${env});`,
     "const { bucket } = new MemberBucket(stack, 'Destination', {",
     ...Object.entries(spec).flatMap(([name, value]) =>
-      value === undefined ? [] : [`  ${name}: ${formatLiteral(value)},`],
+      value === undefined ? [] : [`  ${name}: ${formatTypeScriptLiteral(value)},`],
     ),
     '});',
     "new CfnOutput(stack, 'BucketName', { value: bucket.bucketName });",
   ];
 }
 
-function formatLiteral(value: unknown): string {
+function formatTypeScriptLiteral(value: unknown): string {
   if (typeof value === 'string') return `'${value}'`;
   if (typeof value !== 'object' || value === null) return String(value);
-  const parts = Object.entries(value).map(([name, each]) => `${name}: ${formatLiteral(each)}`);
+  const parts = Object.entries(value).map(([name, each]) => `${name}: ${formatTypeScriptLiteral(each)}`);
   return `{ ${parts.join(', ')} }`;
 }

@@ -1,7 +1,7 @@
 import { buildMemberBucketPolicy, buildMemberKeyPolicy } from '../../../core/members/policy.ts';
 import {
   ABORT_UPLOADS_AFTER_DAYS,
-  describeKey,
+  buildKmsKeyDescription,
   getAccountRegionalPrefix,
   getMemberBucketName,
   type MemberBucketSpec,
@@ -28,20 +28,20 @@ export function formatTerraformModule(spec: MemberBucketSpec): string[] {
   const resources = {
     ...(spec.key === 'new' && {
       aws_kms_key: {
-        description: describeKey(spec),
+        description: buildKmsKeyDescription(spec),
         enable_key_rotation: true,
         policy: toJsonencodeCall(buildMemberKeyPolicy(access, CURRENT_LOCATION)),
         lifecycle: PREVENT_DESTROY,
       },
     }),
     ...buildBucketResources(spec, access.keyArn),
-    aws_s3_bucket_policy: withBucket({
+    aws_s3_bucket_policy: addBucketIdAttribute({
       policy: toJsonencodeCall(buildMemberBucketPolicy(access)),
       depends_on: toExpression('[aws_s3_bucket_public_access_block.ledgerhold]'),
     }),
   } satisfies Record<string, HclBody>;
   const blocks = [
-    formatBlock(['terraform'], { required_providers: { aws: toExpression(formatObject(PROVIDER)) } }),
+    formatBlock(['terraform'], { required_providers: { aws: toExpression(formatHclObject(PROVIDER)) } }),
     formatBlock(['data', 'aws_caller_identity', 'current'], {}),
     formatBlock(['data', 'aws_partition', 'current'], {}),
     formatBlock(['data', 'aws_region', 'current'], {}),
@@ -54,13 +54,16 @@ export function formatTerraformModule(spec: MemberBucketSpec): string[] {
   return [title, ...blocks.flatMap((lines) => ['', ...lines])];
 }
 
-const formatObject = (values: Readonly<Record<string, string>>): string => {
+const formatHclObject = (values: Readonly<Record<string, string>>): string => {
   const width = Math.max(...Object.keys(values).map((name) => name.length));
   const lines = Object.entries(values).map(([name, value]) => `  ${name.padEnd(width)} = ${JSON.stringify(value)}`);
   return ['{', ...lines, '}'].join('\n');
 };
 
-const withBucket = (body: HclBody): HclBody => ({ bucket: toExpression('aws_s3_bucket.ledgerhold.id'), ...body });
+const addBucketIdAttribute = (body: HclBody): HclBody => ({
+  bucket: toExpression('aws_s3_bucket.ledgerhold.id'),
+  ...body,
+});
 
 function buildBucketResources(spec: MemberBucketSpec, keyArn: string | undefined): Readonly<Record<string, HclBody>> {
   const { lock } = spec;
@@ -79,20 +82,20 @@ function buildBucketResources(spec: MemberBucketSpec, keyArn: string | undefined
       object_lock_enabled: lock && true,
       lifecycle: PREVENT_DESTROY,
     },
-    aws_s3_bucket_public_access_block: withBucket(blockPublicAccess),
-    aws_s3_bucket_ownership_controls: withBucket({ rule: { object_ownership: 'BucketOwnerEnforced' } }),
-    aws_s3_bucket_versioning: withBucket({ versioning_configuration: { status: 'Enabled' } }),
-    aws_s3_bucket_server_side_encryption_configuration: withBucket({
+    aws_s3_bucket_public_access_block: addBucketIdAttribute(blockPublicAccess),
+    aws_s3_bucket_ownership_controls: addBucketIdAttribute({ rule: { object_ownership: 'BucketOwnerEnforced' } }),
+    aws_s3_bucket_versioning: addBucketIdAttribute({ versioning_configuration: { status: 'Enabled' } }),
+    aws_s3_bucket_server_side_encryption_configuration: addBucketIdAttribute({
       rule: {
         bucket_key_enabled: keyArn === undefined ? undefined : true,
         apply_server_side_encryption_by_default: keyArn === undefined ? { sse_algorithm: 'AES256' } : kms,
       },
     }),
-    aws_s3_bucket_lifecycle_configuration: withBucket({
+    aws_s3_bucket_lifecycle_configuration: addBucketIdAttribute({
       rule: { id: 'abort-unfinished-uploads', status: 'Enabled', filter: {}, ...abort },
     }),
     ...(lock && {
-      aws_s3_bucket_object_lock_configuration: withBucket({
+      aws_s3_bucket_object_lock_configuration: addBucketIdAttribute({
         rule: { default_retention: { mode: lock.mode, days: lock.days } },
         depends_on: toExpression('[aws_s3_bucket_versioning.ledgerhold]'),
       }),

@@ -1,10 +1,10 @@
-import { checkAgeLimit, NoSafeSet } from '../../../core/restore/choose-set.ts';
+import { findTooOldObjection, NoSafeSet } from '../../../core/restore/choose-set.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
 import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
 
 /** When the first capture of a set started. ISO 8601, UTC. */
-export function getCaptureStart({ manifest, proof }: Pick<VerifiedSet, 'manifest' | 'proof'>): string {
+export function getEarliestCaptureStart({ manifest, proof }: Pick<VerifiedSet, 'manifest' | 'proof'>): string {
   const starts = [...proof.receipts.values()].flatMap(({ start, end }) => [
     ...(start === undefined ? [] : [start.value.startedAt]),
     // An imported dump is older than its import.
@@ -19,7 +19,11 @@ export function assertNotTooOld(plan: RestorePlan, set: VerifiedSet, now: Date):
   const { accepted } = plan;
   const { protocol } = set.proof;
   if (protocol === undefined || accepted.some(({ hazard }) => hazard === 'old')) return;
-  const hazard = checkAgeLimit(findEarliestRestorePoint(plan) ?? getCaptureStart(set), now, protocol.restore);
+  const hazard = findTooOldObjection(
+    findEarliestRestorePoint(plan) ?? getEarliestCaptureStart(set),
+    now,
+    protocol.restore,
+  );
   if (hazard === undefined) return;
   const nearest = { id: set.report.set, accept: ['old' as const] };
   throw new NoSafeSet({ ok: false, hazards: [hazard], passedOver: [], nearest });

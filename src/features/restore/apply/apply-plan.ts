@@ -10,20 +10,24 @@ import { queryDatabaseFacts } from '../../../io/postgres/restore.ts';
 import { listUndumpedObjects } from '../../../io/postgres/restores/preflight.ts';
 import type { Renaming } from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
-import { openArtifact } from '../../../vault/artifact.ts';
+import { openDecodedArtifactStream } from '../../../vault/artifact.ts';
 import { NotADocument } from '../../../vault/documents.ts';
 import { listManifestSeqs, readManifest, toRecordedPosition } from '../../../vault/manifests.ts';
-import { type VerifiedSet, type VerifySetOptions, verifySingleSet } from '../../../vault/verify/verified-set.ts';
+import {
+  type VerifiedSet,
+  type VerifySetOptions,
+  verifySetStructureAndLoad,
+} from '../../../vault/verify/verified-set.ts';
 import { assertNotTooOld } from './age.ts';
 import {
   assertNoClients,
   assertOwnership,
+  copyPropertiesAndMarkChecked,
   type Destination,
   findLastMarkTime,
-  markChecked,
-  planSwitch,
-  readOmissions,
-  requireUsableState,
+  planSwapRenames,
+  queryNextStepOrThrow,
+  readOmissionsFromMark,
   restoreStagingDatabase,
   type StagingOptions,
   type UsableState,
@@ -31,10 +35,15 @@ import {
 import { type Destinations, openDestinations } from './destinations.ts';
 import { FenceMissing, PlanOutdated } from './errors.ts';
 import { type WatchOptions, type WriterWatch, watchWriters } from './fence/watch.ts';
-import { assertSameNode } from './other-node.ts';
-import { checkReadiness, listPendingRestores } from './readiness.ts';
-import { checkReadings, type RestoredReading, type RestoreProtocol, requireReading } from './reading.ts';
-import { requireSetProtocol } from './valid-set.ts';
+import { assertTargetNotForeignDatabase } from './other-node.ts';
+import { listPendingRestores, requireRestoreReadiness } from './readiness.ts';
+import {
+  assertReadingsMatchCaptureAndInvariants,
+  parseReadingOrThrow,
+  type RestoredReading,
+  type RestoreProtocol,
+} from './reading.ts';
+import { requireValidSetAndGetProtocol } from './valid-set.ts';
 
 export interface ApplyOptions extends VerifySetOptions, ToolOptions {
   /** Absent if nothing is encrypted. */
@@ -72,7 +81,7 @@ export interface RestoredDatabase {
   readonly lost: readonly string[];
   /** What differs from the captured database, and the statement that corrects it. */
   readonly leftOut: readonly LeftOut[];
-  /** When an earlier call of `applyPlan` put the database in place. Absent if this call did. */
+  /** When an earlier call of `restoreAndSwapDatabases` put the database in place. Absent if this call did. */
   readonly inPlaceSince?: string;
 }
 
@@ -81,7 +90,7 @@ export interface RestoredDatabase {
  * only if all of them do. After an interruption, call it again: it continues from the databases' names and comments.
  * Rejects with a class of `errors.ts`, `NoSafeSet`, `ArtifactDamaged`, `IdentityNeeded`, or an error of the databases.
  */
-export async function applyPlan(plan: RestorePlan, options: ApplyOptions): Promise<RestoredDatabase[]> {
+export async function restoreAndSwapDatabases(plan: RestorePlan, options: ApplyOptions): Promise<RestoredDatabase[]> {
   const set = await verifyPlannedSet(plan, options);
   await assertNoNewerSet(plan, options);
   const { fencedBy, ...rest } = options;
@@ -92,21 +101,24 @@ export async function applyPlan(plan: RestorePlan, options: ApplyOptions): Promi
     const open = await listUnfinishedTargets(destinations);
     for (const [destination, { names }] of open) {
       await assertOwnership(destination);
-      await assertSameNode(destination, set);
+      await assertTargetNotForeignDatabase(destination, set);
       await assertNoClients(destination, names);
     }
-    for (const [component, { doubts: warnings }] of await checkReadiness(listPendingRestores(open, set), options)) {
+    for (const [component, { doubts: warnings }] of await requireRestoreReadiness(
+      listPendingRestores(open, set),
+      options,
+    )) {
       for (const warning of warnings) options.onWarning?.(component, warning);
     }
     // If everything is in place the node may run already, so its databases may have changed.
-    if (open.length === 0) return await switchDatabases(destinations, { ...rest, fencedBy });
+    if (open.length === 0) return await swapInRestoredDatabases(destinations, { ...rest, fencedBy });
     assertNotTooOld(plan, set, options.clock.now());
     await options.assertNoFork?.();
     await options.onBegin?.();
     const watch = await watchWriters(destinations.all, options);
     try {
-      await restoreAndCheckDatabases(destinations, set, { ...rest, fencedBy });
-      const applied = await switchDatabases(destinations, { ...rest, fencedBy }, watch);
+      await restoreAndCheckStagingDatabases(destinations, set, { ...rest, fencedBy });
+      const applied = await swapInRestoredDatabases(destinations, { ...rest, fencedBy }, watch);
       await watch.poll();
       return applied;
     } finally {
@@ -119,7 +131,7 @@ export async function applyPlan(plan: RestorePlan, options: ApplyOptions): Promi
 
 async function listUnfinishedTargets({ all }: Destinations): Promise<[Destination, UsableState][]> {
   const states: [Destination, UsableState][] = [];
-  for (const destination of all) states.push([destination, await requireUsableState(destination)]);
+  for (const destination of all) states.push([destination, await queryNextStepOrThrow(destination)]);
   return states.filter(([, { next }]) => next !== 'nothing');
 }
 
@@ -130,9 +142,9 @@ export async function verifyPlannedSet(
   plan: RestorePlan,
   options: VerifySetOptions,
 ): Promise<VerifiedSet & { meaning: RestoreProtocol }> {
-  const set = await verifySingleSet(plan.node, plan.seq, options);
+  const set = await verifySetStructureAndLoad(plan.node, plan.seq, options);
   if (set.manifest.sha256 !== plan.manifest) throw new PlanOutdated(`${plan.set} has changed`);
-  const meaning = requireSetProtocol(set, acceptsUnproven(plan));
+  const meaning = requireValidSetAndGetProtocol(set, acceptsUnproven(plan));
   for (const { component, artifact } of plan.components) {
     const cited = set.proof.artifacts.find((each) => each.component === component)?.artifact;
     if (!isDeepStrictEqual(cited, artifact)) throw new PlanOutdated(`${component} of ${plan.set} has changed`);
@@ -167,7 +179,7 @@ async function readSealTime(vault: Vault, node: string, seq: number): Promise<st
 }
 
 /** Restores and checks the databases that are missing. Does not touch the databases in use. */
-async function restoreAndCheckDatabases(
+async function restoreAndCheckStagingDatabases(
   destinations: Destinations,
   set: VerifiedSet & { meaning: RestoreProtocol },
   options: FencedOptions,
@@ -187,33 +199,36 @@ async function restoreAndCheckDatabases(
       continue;
     }
     const absent = listUndumpedObjects(set.proof.receipts.get(component)?.end?.value.notes);
-    const dump = openArtifact(options.vault, artifact, options.decrypt);
-    const { next, names } = await restoreDatabase(destination, dump, { ...options, absent });
+    const dump = openDecodedArtifactStream(options.vault, artifact, options.decrypt);
+    const { next, names } = await restoreToStagingIfNeeded(destination, dump, { ...options, absent });
     const where = next === 'nothing' ? names.database : names.beside;
     const facts = await queryDatabaseFacts(destination.source, where, set.meaning.positions.queries, options);
-    const reading = requireReading(component, role, facts, set.meaning);
+    const reading = parseReadingOrThrow(component, role, facts, set.meaning);
     if (next === 'nothing' && !isDeepStrictEqual(reading, captured)) {
       throw new PlanOutdated(`an earlier attempt put ${component} in place, and it was changed since`);
     }
     restored.push({ component, role, attested: captured, reading });
   }
-  checkReadings(
+  assertReadingsMatchCaptureAndInvariants(
     destinations.plan.set,
-    [...restored, ...listUnplannedReadings(destinations.plan, set)],
+    [...restored, ...listReadingsOfOmittedComponents(destinations.plan, set)],
     set.meaning,
     acceptsUnproven(destinations.plan),
   );
   for (const destination of destinations.all) {
-    const { next, names } = await requireUsableState(destination);
+    const { next, names } = await queryNextStepOrThrow(destination);
     // Only a database that this call has restored is still marked as unfinished.
     if (next !== 'restore') continue;
-    await markChecked(destination, names, options);
+    await copyPropertiesAndMarkChecked(destination, names, options);
     options.onStep?.({ kind: 'checked', component: destination.component.component });
   }
 }
 
 /** The set's components that the plan omits, with their captured readings: the invariants may need them. */
-const listUnplannedReadings = ({ components }: RestorePlan, { manifest, proof }: VerifiedSet): RestoredReading[] =>
+const listReadingsOfOmittedComponents = (
+  { components }: RestorePlan,
+  { manifest, proof }: VerifiedSet,
+): RestoredReading[] =>
   manifest.value.components
     .filter(({ component }) => !components.some((planned) => planned.component === component))
     .map((part) => {
@@ -223,12 +238,12 @@ const listUnplannedReadings = ({ components }: RestorePlan, { manifest, proof }:
 
 type RestoreDatabaseOptions = FencedOptions & Pick<StagingOptions, 'absent'>;
 
-async function restoreDatabase(
+async function restoreToStagingIfNeeded(
   destination: Destination,
   dump: AsyncIterable<Uint8Array>,
   options: RestoreDatabaseOptions,
 ) {
-  const state = await requireUsableState(destination);
+  const state = await queryNextStepOrThrow(destination);
   const { component } = destination.component;
   if (state.next === 'restore')
     await restoreStagingDatabase(destination, state, dump, createStagingOptions(destination, options));
@@ -245,7 +260,7 @@ function createStagingOptions(
 }
 
 /** Puts the restored databases in place, with one transaction for all renames on a server. */
-async function switchDatabases(
+async function swapInRestoredDatabases(
   destinations: Destinations,
   options: FencedOptions,
   watch?: WriterWatch,
@@ -257,28 +272,28 @@ async function switchDatabases(
     const renamings: Renaming[] = [];
     const earlier: Destination[] = [];
     for (const destination of onServer) {
-      const state = await requireUsableState(destination);
+      const state = await queryNextStepOrThrow(destination);
       const { component } = destination.component;
       if (state.next === 'restore') throw new TypeError(`${component} was not checked before it is put in place`);
-      if (state.next === 'switch') renamings.push(...(await planSwitch(destination, state, options)));
+      if (state.next === 'switch') renamings.push(...(await planSwapRenames(destination, state, options)));
       else earlier.push(destination);
     }
     if (renamings.length > 0) await server.rename(renamings);
     for (const destination of onServer) {
       options.onStep?.({ kind: 'in-place', component: destination.component.component });
-      applied.push(await readRestoredDatabase(destination, earlier.includes(destination)));
+      applied.push(await queryRestoreOutcome(destination, earlier.includes(destination)));
     }
   }
   return applied;
 }
 
 /** Reads the result from the server, so that a second run reports the same. `earlier`: an earlier run put it in place. */
-async function readRestoredDatabase(destination: Destination, earlier: boolean): Promise<RestoredDatabase> {
+async function queryRestoreOutcome(destination: Destination, earlier: boolean): Promise<RestoredDatabase> {
   const { component, target, server } = destination;
-  const state = await requireUsableState(destination);
+  const state = await queryNextStepOrThrow(destination);
   const keptAs = state.next === 'nothing' && state.old ? state.names.keptAs : null;
   const lost = keptAs === null ? [] : await server.listLostSettings(keptAs, target.database);
-  const leftOut = await readOmissions(destination, keptAs ?? target.database);
+  const leftOut = await readOmissionsFromMark(destination, keptAs ?? target.database);
   const applied = { component: component.component, database: target.database, keptAs, lost, leftOut };
   const since = earlier ? await findLastMarkTime(destination, ['replaced', 'in-place']) : undefined;
   return since === undefined ? applied : { ...applied, inPlaceSince: since };

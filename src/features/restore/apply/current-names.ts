@@ -1,8 +1,8 @@
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
-import { queryTargetState } from './destination.ts';
+import { queryNextRestoreStep } from './destination.ts';
 import { type DestinationOptions, openDestinations } from './destinations.ts';
-import { assertSameNode } from './other-node.ts';
+import { assertTargetNotForeignDatabase } from './other-node.ts';
 
 /** The names that a restore would use now. `keptAs` is null if there is no old database. */
 export interface CurrentNames {
@@ -11,7 +11,7 @@ export interface CurrentNames {
 }
 
 /** The names for each component. Rejects like `openDestinations`, and with `ForeignDatabase`. */
-export async function queryCurrentNames(
+export async function queryStagingAndKeptNames(
   plan: RestorePlan,
   set: VerifiedSet,
   options: DestinationOptions,
@@ -20,8 +20,8 @@ export async function queryCurrentNames(
   try {
     const all = new Map<string, CurrentNames>();
     for (const destination of destinations.all) {
-      await assertSameNode(destination, set);
-      const { beside, keptAs, database } = (await queryTargetState(destination)).names;
+      await assertTargetNotForeignDatabase(destination, set);
+      const { beside, keptAs, database } = (await queryNextRestoreStep(destination)).names;
       const isOld = (await destination.server.queryOwnership(database)) !== undefined;
       all.set(destination.component.component, { beside, keptAs: isOld ? keptAs : null });
     }

@@ -1,9 +1,9 @@
 import { toInstant } from '../../../core/names.ts';
 import type { Clock } from '../../../core/ports.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
-import { type RestorePlan, type Target, toPlannedRestore } from '../../../core/restore/plan.ts';
+import { getRestoreMarkIdentity, type RestorePlan, type Target } from '../../../core/restore/plan.ts';
 import {
-  getTargetState,
+  decideNextDatabaseRestoreStep,
   isMarkFromPlan,
   MARK_FORMAT,
   parseRestoreMark,
@@ -12,7 +12,12 @@ import {
   type TargetState,
 } from '../../../core/restore/state.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
-import { isDatabaseEmpty, type OpenedDump, openDump, restoreOpenedDump } from '../../../io/postgres/restore.ts';
+import {
+  isDatabaseEmpty,
+  type OpenedDump,
+  openDumpForRestore,
+  restoreOpenedDump,
+} from '../../../io/postgres/restore.ts';
 import { replaceDatabaseName } from '../../../io/postgres/servers/database-options.ts';
 import {
   createTargetInUseError,
@@ -36,7 +41,7 @@ export interface Destination {
 }
 
 /** What is left to do for a database. */
-export async function queryTargetState({
+export async function queryNextRestoreStep({
   plan,
   component,
   target,
@@ -47,7 +52,7 @@ export async function queryTargetState({
   const databases = await server.listDatabases();
   const used = new Set<string>();
   for (;;) {
-    const state = getTargetState(target, toPlannedRestore(plan, component), databases, used);
+    const state = decideNextDatabaseRestoreStep(target, getRestoreMarkIdentity(plan, component), databases, used);
     if (state.next !== 'restore' || state.beside !== 'unmarked') return state;
     // After an interruption there may be an empty database without a mark.
     if (await isDatabaseEmpty(source, state.names.beside, tools)) return state;
@@ -57,9 +62,9 @@ export async function queryTargetState({
 
 export type UsableState = Exclude<TargetState, { next: 'stop' }>;
 
-/** Like `queryTargetState`, but rejects with `DatabaseNameTaken` if no name is free. */
-export async function requireUsableState(destination: Destination): Promise<UsableState> {
-  const state = await queryTargetState(destination);
+/** Like `queryNextRestoreStep`, but rejects with `DatabaseNameTaken` if no name is free. */
+export async function queryNextStepOrThrow(destination: Destination): Promise<UsableState> {
+  const state = await queryNextRestoreStep(destination);
   if (state.next === 'stop') throw new DatabaseNameTaken(state.taken, state.why);
   return state;
 }
@@ -107,12 +112,17 @@ export async function restoreStagingDatabase(
 ): Promise<void> {
   const { component, source, server } = destination;
   if (found !== 'free') await server.drop(beside);
-  const opened = await openDump(component.artifact.content, dump, options);
+  const opened = await openDumpForRestore(component.artifact.content, dump, options);
   try {
     const changed = await server.create(beside, database, opened.database);
     await server.comment(beside, formatMark(destination, 'restoring', options));
     const leftOut = await restoreOpenedDump(source, beside, opened, { ...options, as: database });
-    const all = [...changed, ...leftOut, ...options.absent, ...(await listOmittedComment(destination, opened))];
+    const all = [
+      ...changed,
+      ...leftOut,
+      ...options.absent,
+      ...(await listCommentOmissionIfOverwritten(destination, opened)),
+    ];
     await server.comment(beside, formatMark(destination, 'restoring', options, { leftOut: all }));
   } finally {
     await opened.close();
@@ -120,7 +130,10 @@ export async function restoreStagingDatabase(
 }
 
 /** Without an old database, the mark of the restore replaces the comment of the restored one. */
-async function listOmittedComment({ server, target }: Destination, { database }: OpenedDump): Promise<LeftOut[]> {
+async function listCommentOmissionIfOverwritten(
+  { server, target }: Destination,
+  { database }: OpenedDump,
+): Promise<LeftOut[]> {
   if (database?.comment === undefined || (await server.queryOwnership(target.database)) !== undefined) return [];
   // The captured database was itself restored earlier. Its old mark would hide the mark of the current restore.
   if (database.comment.includes(MARK_FORMAT)) return [];
@@ -129,9 +142,13 @@ async function listOmittedComment({ server, target }: Destination, { database }:
 }
 
 /** Copies the old database's permissions and settings to the restored one, and marks it as checked. */
-export async function markChecked(destination: Destination, { database, beside }: TargetNames, options: MarkOptions) {
+export async function copyPropertiesAndMarkChecked(
+  destination: Destination,
+  { database, beside }: TargetNames,
+  options: MarkOptions,
+) {
   await destination.server.copyProperties(database, beside);
-  const leftOut = await readOmissions(destination, beside);
+  const leftOut = await readOmissionsFromMark(destination, beside);
   await destination.server.comment(beside, formatMark(destination, 'checked', options, { leftOut }));
 }
 
@@ -139,7 +156,7 @@ export async function markChecked(destination: Destination, { database, beside }
  * The renames that put the restored database in place. It gets the old database's comment; the old one gets the mark.
  * Rejects with `TargetInUse`.
  */
-export async function planSwitch(
+export async function planSwapRenames(
   destination: Destination,
   { names }: Extract<TargetState, { next: 'switch' }>,
   options: MarkOptions,
@@ -164,7 +181,7 @@ export async function planSwitch(
 }
 
 /** The renamings that undo a restore. The restored database is kept, because the node may have written to it. */
-export async function planSwitchBack(
+export async function planUndoRenames(
   destination: Destination,
   { old, names: { database, beside, keptAs } }: Extract<TargetState, { next: 'nothing' }>,
   options: MarkOptions,
@@ -177,8 +194,11 @@ export async function planSwitchBack(
 }
 
 /** What a restore has left out, from the mark in a database's comment. */
-export async function readOmissions({ server }: Destination, marked: string): Promise<readonly LeftOut[]> {
-  const found = (await server.listDatabases()).find(({ name }) => name === marked);
+export async function readOmissionsFromMark(
+  { server }: Destination,
+  markedDatabase: string,
+): Promise<readonly LeftOut[]> {
+  const found = (await server.listDatabases()).find(({ name }) => name === markedDatabase);
   return parseRestoreMark(found?.comment)?.leftOut ?? [];
 }
 
@@ -189,7 +209,7 @@ export async function findLastMarkTime(
 ): Promise<string | undefined> {
   const marks = (await server.listDatabases()).flatMap(({ comment }) => parseRestoreMark(comment) ?? []);
   const ours = marks.filter(
-    (mark) => states.includes(mark.state) && isMarkFromPlan(mark, toPlannedRestore(plan, component)),
+    (mark) => states.includes(mark.state) && isMarkFromPlan(mark, getRestoreMarkIdentity(plan, component)),
   );
   return ours
     .map(({ at }) => at)
@@ -203,7 +223,7 @@ function formatMark(
   { clock, fencedBy }: MarkOptions,
   { leftOut = [], ...of }: Partial<Pick<RestoreMark, 'by' | 'was'>> & { readonly leftOut?: readonly LeftOut[] } = {},
 ): string {
-  const { plan: id } = toPlannedRestore(plan, component);
+  const { plan: id } = getRestoreMarkIdentity(plan, component);
   const mark: RestoreMark = {
     format: MARK_FORMAT,
     set: plan.set,

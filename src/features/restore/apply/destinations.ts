@@ -32,7 +32,7 @@ export async function openDestinations(plan: RestorePlan, options: DestinationOp
       if (target.kind !== 'database') continue;
       const source = options.source(component.component);
       assertSameDatabase(component.component, target, source);
-      const key = getServerKey(source);
+      const key = getConnectionKey(source);
       const server = servers.get(key) ?? (await openDatabaseServer(source, options));
       servers.set(key, server);
       all.push({ plan, component, target, source, server, tools: options });
@@ -59,13 +59,13 @@ export async function openDestinations(plan: RestorePlan, options: DestinationOp
 }
 
 /** Identifies a connection. Includes the user, because a transaction runs as one user. */
-export function getServerKey(source: PostgresSource): string {
+export function getConnectionKey(source: PostgresSource): string {
   const { host, port, user, via } = parseConnection(source);
   return JSON.stringify([host, port, user, via]);
 }
 
 /** The address of a server, for people and plans: without user and password. */
-export function formatServerName(source: PostgresSource): string {
+export function formatServerAddress(source: PostgresSource): string {
   const { host, port, via } = parseConnection(source);
   const at = host === '' ? `port ${port}` : `${host}:${port}`;
   return via.length === 0 ? at : `${at} behind ${via.join(' ')}`;
@@ -76,7 +76,7 @@ function assertSameDatabase(
   target: { server: string; database: string },
   source: PostgresSource,
 ): void {
-  const now = { server: formatServerName(source), database: parseConnection(source).database };
+  const now = { server: formatServerAddress(source), database: parseConnection(source).database };
   if (now.server === target.server && now.database === target.database) return;
   throw new PlanOutdated(
     `${component} is now database ${now.database} on ${now.server}, but was ${target.database} on ${target.server}`,

@@ -1,15 +1,15 @@
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { parseRestoreMark } from '../../../core/restore/state.ts';
-import { queryTargetState } from './destination.ts';
+import { queryNextRestoreStep } from './destination.ts';
 import { type DestinationOptions, openDestinations } from './destinations.ts';
 
 /**
  * Looks for an earlier plan that put all databases in place except that of `only`, and returns `plan` with its id. So
  * `apply` continues from there, and refuses the plan if those databases have changed since. Undefined: there is none.
  */
-export async function findPlanToContinue(
+export async function findEarlierPlanMissingOnlyComponent(
   plan: RestorePlan,
-  only: string,
+  missingComponent: string,
   options: DestinationOptions,
 ): Promise<RestorePlan | undefined> {
   const destinations = await openDestinations(plan, options);
@@ -24,10 +24,10 @@ export async function findPlanToContinue(
     for (const id of ids) {
       const missing: string[] = [];
       for (const destination of destinations.all) {
-        const { next } = await queryTargetState({ ...destination, plan: { ...plan, id } });
+        const { next } = await queryNextRestoreStep({ ...destination, plan: { ...plan, id } });
         if (next !== 'nothing') missing.push(destination.component.component);
       }
-      if (missing.join() === only) return { ...plan, id };
+      if (missing.join() === missingComponent) return { ...plan, id };
     }
     return undefined;
   } finally {

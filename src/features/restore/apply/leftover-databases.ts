@@ -1,8 +1,8 @@
 import type { LedgerholdError } from '../../../core/errors.ts';
 import {
-  areFromSameRestore,
   findLeftoverDatabases,
   type LeftoverDatabase,
+  wereReplacedBySameRestore,
 } from '../../../core/restore/leftover-databases.ts';
 import { type ListedDatabase, parseRestoreMark } from '../../../core/restore/state.ts';
 import type { Vault } from '../../../core/vault.ts';
@@ -15,7 +15,7 @@ import {
 } from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { getManifestKey } from '../../../vault/layout.ts';
-import { formatServerName, getServerKey } from './destinations.ts';
+import { formatServerAddress, getConnectionKey } from './destinations.ts';
 import { ForeignSubscription, NotLeftOver, NotTheOwner } from './errors.ts';
 
 /** A database that a restore has left. `bytes`: null if this user may not read its size. */
@@ -36,10 +36,12 @@ export async function listLeftoverDatabases(
   options: LeftoverOptions,
 ): Promise<FoundDatabase[]> {
   const found = new Map<string, FoundDatabase>();
-  await forEachServer(sources, options, async (server, at) => {
-    const open = sources.filter((each) => formatServerName(each) === at).map((each) => parseConnection(each).database);
+  await forEachServerConnection(sources, options, async (server, at) => {
+    const open = sources
+      .filter((each) => formatServerAddress(each) === at)
+      .map((each) => parseConnection(each).database);
     const databases = await server.listDatabases();
-    const manifests = await readManifestDigests(node, databases, options.vault);
+    const manifests = await readManifestDigestsOfMarkedSets(node, databases, options.vault);
     for (const leftover of findLeftoverDatabases({ node, open, manifests }, databases, sha256)) {
       const key = `${at} ${leftover.database}`;
       if (!found.has(key))
@@ -50,7 +52,7 @@ export async function listLeftoverDatabases(
 }
 
 /** The SHA-256 digests of the vault's manifests for the sets that the databases' marks name. */
-async function readManifestDigests(
+async function readManifestDigestsOfMarkedSets(
   node: string,
   databases: readonly ListedDatabase[],
   vault: Vault,
@@ -84,25 +86,26 @@ export async function dropLeftoverDatabases(
   }
   const removed = all.filter(({ database }) => names.includes(database));
   const errors = new Map<FoundDatabase, LedgerholdError | undefined>();
-  await forEachServer(sources, options, async (server, at) => {
+  await forEachServerConnection(sources, options, async (server, at) => {
     for (const each of removed.filter((one) => one.server === at)) {
       // The config may have several users for a server. One user who may drop the database is enough.
-      if (!errors.has(each) || errors.get(each) !== undefined) errors.set(each, await findDropError(server, each));
+      if (!errors.has(each) || errors.get(each) !== undefined)
+        errors.set(each, await findReasonDropIsRefused(server, each));
     }
   });
   for (const error of errors.values()) if (error !== undefined) throw error;
-  await forEachServer(sources, options, async (server, at) => {
+  await forEachServerConnection(sources, options, async (server, at) => {
     for (const each of removed.filter((one) => one.server === at)) {
       const isThere = (await server.queryOwnership(each.database)) !== undefined;
-      if (isThere && (await findDropError(server, each)) === undefined) await server.drop(each.database);
+      if (isThere && (await findReasonDropIsRefused(server, each)) === undefined) await server.drop(each.database);
     }
   });
-  const isOrphan = (each: FoundDatabase) => removed.some((one) => areFromSameRestore(one, each));
+  const isOrphan = (each: FoundDatabase) => removed.some((one) => wereReplacedBySameRestore(one, each));
   return { removed, orphans: all.filter((each) => !removed.includes(each) && isOrphan(each)) };
 }
 
 /** Why this server's user cannot drop a database. */
-async function findDropError(
+async function findReasonDropIsRefused(
   server: DatabaseServer,
   { database }: FoundDatabase,
 ): Promise<LedgerholdError | undefined> {
@@ -114,13 +117,13 @@ async function findDropError(
   return foreign === undefined ? undefined : new ForeignSubscription(database, foreign);
 }
 
-async function forEachServer(
+async function forEachServerConnection(
   sources: readonly PostgresSource[],
   options: ToolOptions,
   work: (server: DatabaseServer, at: string) => Promise<void>,
 ): Promise<void> {
-  for (const [source] of Map.groupBy(sources, getServerKey).values()) {
+  for (const [source] of Map.groupBy(sources, getConnectionKey).values()) {
     if (source === undefined) continue;
-    await withDatabaseServer(source, options, (server) => work(server, formatServerName(source)));
+    await withDatabaseServer(source, options, (server) => work(server, formatServerAddress(source)));
   }
 }

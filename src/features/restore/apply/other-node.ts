@@ -1,4 +1,4 @@
-import { toKnownReading } from '../../../core/sets/positions.ts';
+import { getReadingIfKnown } from '../../../core/sets/positions.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import { queryDatabaseFacts } from '../../../io/postgres/restore.ts';
 import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
@@ -9,7 +9,7 @@ import type { Destination } from './destination.ts';
  * Rejects with `ForeignDatabase` if the database to replace certainly belongs to another node or component than the captured
  * one. A missing, empty or damaged database may be replaced.
  */
-export async function assertSameNode(destination: Destination, { proof }: VerifiedSet): Promise<void> {
+export async function assertTargetNotForeignDatabase(destination: Destination, { proof }: VerifiedSet): Promise<void> {
   const { component, target, source, server, tools } = destination;
   const { protocol, receipts } = proof;
   if (protocol === undefined || (await server.queryOwnership(target.database)) === undefined) return;
@@ -29,7 +29,7 @@ export async function assertSameNode(destination: Destination, { proof }: Verifi
     throw new ForeignDatabase(why, remedy);
   }
   const sources = now.status === 'known' ? now.readsFrom : undefined;
-  const capturedSources = toKnownReading(captured)?.readsFrom;
+  const capturedSources = getReadingIfKnown(captured)?.readsFrom;
   if (sources !== undefined && capturedSources?.every((id) => !sources.includes(id)) === true) {
     const why = `database ${target.database} belongs to ${sources.join(' or ')}, but the captured ${component.component} to ${capturedSources.join(' or ')}`;
     throw new ForeignDatabase(why, remedy);

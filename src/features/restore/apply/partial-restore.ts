@@ -1,5 +1,5 @@
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { queryTargetState } from './destination.ts';
+import { queryNextRestoreStep } from './destination.ts';
 import { type DestinationOptions, openDestinations } from './destinations.ts';
 
 /** A database that an unfinished restore has left. */
@@ -11,13 +11,16 @@ export interface PartialDatabase {
 }
 
 /** Lists what an unfinished restore of this plan has left. Rejects like `openDestinations`. */
-export async function listPartialDatabases(plan: RestorePlan, options: DestinationOptions): Promise<PartialDatabase[]> {
+export async function listDatabasesOfUnfinishedRestore(
+  plan: RestorePlan,
+  options: DestinationOptions,
+): Promise<PartialDatabase[]> {
   const destinations = await openDestinations(plan, options);
   try {
     const found: PartialDatabase[] = [];
     for (const destination of destinations.all) {
       const { component } = destination.component;
-      const { names, ...state } = await queryTargetState(destination);
+      const { names, ...state } = await queryNextRestoreStep(destination);
       if (state.next === 'nothing') found.push({ component, database: names.database, state: 'in-place' });
       if (state.next === 'switch') found.push({ component, database: names.beside, state: 'complete' });
       if (state.next === 'restore' && state.beside === 'leftover') {

@@ -4,10 +4,10 @@ import type { TargetState } from '../../../core/restore/state.ts';
 import { listUndumpedObjects } from '../../../io/postgres/restores/preflight.ts';
 import { assertNotTooOld } from './age.ts';
 import { type ApplyOptions, assertNoNewerSet, verifyPlannedSet } from './apply-plan.ts';
-import { assertOwnership, type Destination, queryTargetState } from './destination.ts';
+import { assertOwnership, type Destination, queryNextRestoreStep } from './destination.ts';
 import { openDestinations } from './destinations.ts';
-import { assertSameNode } from './other-node.ts';
-import { checkReadiness, listPendingRestores } from './readiness.ts';
+import { assertTargetNotForeignDatabase } from './other-node.ts';
+import { listPendingRestores, requireRestoreReadiness } from './readiness.ts';
 
 /** The state of a database of a plan, and its connections. */
 export interface DatabasePreview {
@@ -22,8 +22,8 @@ export interface DatabasePreview {
   readonly doubts: readonly LeftOut[];
 }
 
-/** Does all checks of `applyPlan`, and changes nothing. */
-export async function previewPlan(plan: RestorePlan, options: ApplyOptions): Promise<DatabasePreview[]> {
+/** Does all checks of `restoreAndSwapDatabases`, and changes nothing. */
+export async function previewDatabaseRestores(plan: RestorePlan, options: ApplyOptions): Promise<DatabasePreview[]> {
   const set = await verifyPlannedSet(plan, options);
   assertNotTooOld(plan, set, options.clock.now());
   await assertNoNewerSet(plan, options);
@@ -32,10 +32,10 @@ export async function previewPlan(plan: RestorePlan, options: ApplyOptions): Pro
     const states = new Map<Destination, TargetState>();
     for (const destination of destinations.all) {
       await assertOwnership(destination);
-      await assertSameNode(destination, set);
-      states.set(destination, await queryTargetState(destination));
+      await assertTargetNotForeignDatabase(destination, set);
+      states.set(destination, await queryNextRestoreStep(destination));
     }
-    const ready = await checkReadiness(listPendingRestores(states, set), options);
+    const ready = await requireRestoreReadiness(listPendingRestores(states, set), options);
     const previews: DatabasePreview[] = [];
     for (const [destination, state] of states) {
       const { component } = destination.component;

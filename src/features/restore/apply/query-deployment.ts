@@ -15,7 +15,7 @@ async function tryRunProgram(environment: Environment, ...argv: readonly string[
 }
 
 /** Reads the variables of a `docker compose` folder, and the image tag of its containers. */
-export async function inspectCompose(
+export async function readComposeVariablesAndImageTag(
   dir: string,
   env: Environment,
 ): Promise<{ readonly variables: Environment; readonly imageTag?: string }> {
@@ -24,19 +24,19 @@ export async function inspectCompose(
   const images = await tryRunProgram(env, 'docker', 'ps', '--all', '--filter', from, '--format', '{{.Image}}');
   // `start.sh` of Splice takes the version from its bundle, two folders up.
   const bundle = (await tryReadText(resolve(dir, '../../VERSION')))?.trim();
-  const tag = parseImageTag(images ?? '') ?? env['IMAGE_TAG'] ?? variables['IMAGE_TAG'] ?? bundle;
+  const tag = parseSpliceImageTag(images ?? '') ?? env['IMAGE_TAG'] ?? variables['IMAGE_TAG'] ?? bundle;
   return { variables, ...(tag === undefined || tag === '' ? {} : { imageTag: tag }) };
 }
 
 /** The version of the node's own images, not of PostgreSQL or the web server. */
-const parseImageTag = (images: string): string | undefined =>
+const parseSpliceImageTag = (images: string): string | undefined =>
   /\/(?:canton-participant|validator-app):([\w][\w.-]*)/.exec(images)?.[1];
 
 /** Undefined if the file cannot be read. */
 const tryReadText = (path: string): Promise<string | undefined> => readFile(path, 'utf8').catch(() => undefined);
 
 /** The systemd unit of `ledgerhold serve`, if this machine has it under the name in `examples/systemd`. */
-export async function findBackupService(env: Environment): Promise<{ readonly service: string } | undefined> {
+export async function findLedgerholdSystemdUnit(env: Environment): Promise<{ readonly service: string } | undefined> {
   const service = 'ledgerhold';
   const enabled = await tryRunProgram(env, 'systemctl', 'is-enabled', service);
   const active = enabled === undefined ? await tryRunProgram(env, 'systemctl', 'is-active', service) : enabled;

@@ -6,14 +6,14 @@ import type { EndReceipt } from '../../../core/sets/receipts.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
 import { LoginRefused, NoSuchDatabase, WrongPassword } from '../../../io/postgres/errors.ts';
-import { openDump } from '../../../io/postgres/restore.ts';
+import { openDumpForRestore } from '../../../io/postgres/restore.ts';
 import { predictOmissions } from '../../../io/postgres/restores/expected.ts';
-import { findMissingPermissions } from '../../../io/postgres/restores/preflight.ts';
+import { listMissingCreateDbPermission } from '../../../io/postgres/restores/preflight.ts';
 import { filterSupportedOptions } from '../../../io/postgres/servers/database-options.ts';
 import type { ServerFacts } from '../../../io/postgres/servers/facts.ts';
 import { openSession } from '../../../io/postgres/sessions/session.ts';
 import { parseMajorVersion } from '../../../io/postgres/tool-folder.ts';
-import { IdentityNeeded, openArtifact } from '../../../vault/artifact.ts';
+import { IdentityNeeded, openDecodedArtifactStream } from '../../../vault/artifact.ts';
 import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
 import type { Destination } from './destination.ts';
 import { NotReadyToRestore } from './errors.ts';
@@ -68,7 +68,7 @@ interface ReadinessOptions {
  * Resolves to the readiness of each component. Rejects with `NotReadyToRestore` if something is missing that a restore of
  * these databases needs.
  */
-export async function checkReadiness(
+export async function requireRestoreReadiness(
   all: readonly PendingRestore[],
   options: ReadinessOptions,
 ): Promise<ReadonlyMap<string, Readiness>> {
@@ -92,11 +92,18 @@ async function inspectReadiness(
   const { artifact } = component;
   const facts = await server.queryFacts();
   const space = await checkDiskSpace(pending, all);
-  const bytes = await estimateBytes(pending);
-  const missing = [...findMissingPermissions(facts), ...(await checkLogin(destination, beside)), ...space.missing];
-  const doubts = [...listVersionWarnings(receipt?.versions['server'], facts), ...space.doubts];
+  const bytes = await estimateRestoredDatabaseBytes(pending);
+  const missing = [
+    ...listMissingCreateDbPermission(facts),
+    ...(await findMissingLoginPermission(destination, beside)),
+    ...space.missing,
+  ];
+  const doubts = [...listWarningsIfServerOlder(receipt?.versions['server'], facts), ...space.doubts];
   try {
-    const dump = await openDump(artifact.content, openArtifact(options.vault, artifact, options.decrypt));
+    const dump = await openDumpForRestore(
+      artifact.content,
+      openDecodedArtifactStream(options.vault, artifact, options.decrypt),
+    );
     await dump.close();
     const owner = (await server.queryOwnership(target.database))?.owner;
     const form = filterSupportedOptions(dump.database?.form ?? new Map(), facts, target.database);
@@ -110,7 +117,7 @@ async function inspectReadiness(
 }
 
 /** Tries to log in to the staging database. The server applies `pg_hba.conf` before it checks that a database exists. */
-async function checkLogin({ source, tools }: Destination, database: string): Promise<LeftOut[]> {
+async function findMissingLoginPermission({ source, tools }: Destination, database: string): Promise<LeftOut[]> {
   const connection = { ...parseConnection(source), database };
   try {
     const session = await openSession(connection, tools);
@@ -126,7 +133,7 @@ async function checkLogin({ source, tools }: Destination, database: string): Pro
 }
 
 /** Warns if the server is older than the captured one: it rejects newer features, which the data may need. */
-export function listVersionWarnings(
+export function listWarningsIfServerOlder(
   captured: string | undefined,
   { version }: Pick<ServerFacts, 'version'>,
 ): LeftOut[] {
@@ -147,7 +154,7 @@ export async function checkDiskSpace(
   let least = 0;
   let usual = 0;
   for (const one of onServer) {
-    const bytes = await estimateBytes(one);
+    const bytes = await estimateRestoredDatabaseBytes(one);
     // A database can have had free space in its files. A dump has two digits for each byte of binary data.
     least += Math.min(bytes, one.destination.component.artifact.plain.size / 2);
     usual += bytes;
@@ -161,7 +168,10 @@ export async function checkDiskSpace(
 }
 
 /** The captured database's size on disk. Older receipts omit it: then uses the current size, or half the dump's. */
-async function estimateBytes({ destination: { component, target, server }, receipt }: PendingRestore): Promise<number> {
+async function estimateRestoredDatabaseBytes({
+  destination: { component, target, server },
+  receipt,
+}: PendingRestore): Promise<number> {
   const noted = receipt?.notes['bytes'];
   if (noted !== undefined) return Number(noted);
   return (await server.querySize(target.database)) ?? component.artifact.plain.size / 2;

@@ -1,8 +1,8 @@
 import type { Facts } from '../../../core/sets/facts.ts';
 import {
-  areReadingsConsistent,
   type ComponentReading,
   evaluateInvariants,
+  matchesRecordedReading,
   type Reading,
 } from '../../../core/sets/positions.ts';
 import type { SetVerification } from '../../../vault/sets/verify-set.ts';
@@ -20,7 +20,12 @@ export interface RestoredReading extends ComponentReading {
 }
 
 /** The reading of a restored database. Throws `RestoredDiffers` if it is certainly not a database of that role. */
-export function requireReading(component: string, role: string, facts: Facts, { positions }: RestoreProtocol): Reading {
+export function parseReadingOrThrow(
+  component: string,
+  role: string,
+  facts: Facts,
+  { positions }: RestoreProtocol,
+): Reading {
   const reading = positions.read(role, facts);
   if (reading.status === 'refused') throw new RestoredDiffers(component, reading.reason);
   return reading;
@@ -30,14 +35,14 @@ export function requireReading(component: string, role: string, facts: Facts, { 
  * Compares the readings with those at the capture, and checks the ledger's invariants again. Throws `RestoredDiffers`,
  * or `SetNotProven` if the verdict is unknown and that is not accepted.
  */
-export function checkReadings(
+export function assertReadingsMatchCaptureAndInvariants(
   set: string,
   restored: readonly RestoredReading[],
   { laws, sameIdentity }: RestoreProtocol,
   acceptsUnproven: boolean,
 ): void {
   for (const { component, attested, reading } of restored) {
-    if (attested === undefined || (reading !== undefined && areReadingsConsistent(attested, reading))) continue;
+    if (attested === undefined || (reading !== undefined && matchesRecordedReading(attested, reading))) continue;
     throw new RestoredDiffers(
       component,
       `it says ${formatReading(reading)}, and said ${formatReading(attested)} when it was captured`,

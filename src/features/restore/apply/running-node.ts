@@ -4,7 +4,7 @@ import type { Finding } from '../../../core/proof.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { FenceEvidence, OldNode, Statement, Takeover } from '../../../core/restore/takeover.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { openArtifact } from '../../../vault/artifact.ts';
+import { openDecodedArtifactStream } from '../../../vault/artifact.ts';
 import { getTakeoversPrefix } from '../../../vault/layout.ts';
 import { readTakeoversNewestFirst } from '../../../vault/takeovers.ts';
 import type { VerifiedSet, VerifySetOptions } from '../../../vault/verify/verified-set.ts';
@@ -41,7 +41,7 @@ export interface NodeImport {
   readonly result: Readonly<Record<string, string>>;
 }
 
-export const isIncomplete = (imports: readonly NodeImport[]): boolean =>
+export const hasImportWithMissingItems = (imports: readonly NodeImport[]): boolean =>
   imports.some(({ result }) => 'missing' in result);
 
 export type VerifyNodePlanOptions = Pick<RunningNodeOptions, 'clock' | 'fence'> & VerifySetOptions;
@@ -51,8 +51,11 @@ interface VerifiedNodePlan {
   readonly old: OldNode | undefined;
 }
 
-/** Verifies that a plan is still valid, and inspects the old node. Rejects like `applyPlan`. */
-export async function verifyNodePlan(plan: RestorePlan, options: VerifyNodePlanOptions): Promise<VerifiedNodePlan> {
+/** Verifies that a plan is still valid, and inspects the old node. Rejects like `restoreAndSwapDatabases`. */
+export async function verifyPlanAndInspectOldNode(
+  plan: RestorePlan,
+  options: VerifyNodePlanOptions,
+): Promise<VerifiedNodePlan> {
   const set = await verifyPlannedSet(plan, options);
   await assertNoNewerSet(plan, options);
   assertNotTooOld(plan, set, options.clock.now());
@@ -60,17 +63,20 @@ export async function verifyNodePlan(plan: RestorePlan, options: VerifyNodePlanO
   if (captured === undefined) return { old: undefined, evidence: UNPROVED };
   const damaged: Finding[] = [];
   const heir = await readOrAddFinding(damaged, getTakeoversPrefix(plan.node), () =>
-    findKeyRecipient(plan, captured, options.vault),
+    findOtherKeyRecipientSinceCapture(plan, captured, options.vault),
   );
   const old: OldNode = { ...captured.old, ...(heir !== undefined && { heir }) };
   const evidence = (await options.fence?.inspect(old)) ?? UNPROVED;
-  return { old, evidence: damaged.length === 0 ? evidence : addDamageFindings(evidence, damaged) };
+  return { old, evidence: damaged.length === 0 ? evidence : downgradeEvidenceForDamage(evidence, damaged) };
 }
 
 const UNPROVED: FenceEvidence = { state: 'unproved', seen: [], missing: [] };
 
 /** With damaged takeover records, it is unknown which node has received the keys since the capture. */
-const addDamageFindings = ({ state, seen, missing }: FenceEvidence, damaged: readonly Finding[]): FenceEvidence => ({
+const downgradeEvidenceForDamage = (
+  { state, seen, missing }: FenceEvidence,
+  damaged: readonly Finding[],
+): FenceEvidence => ({
   state: state === 'active' ? state : 'unproved',
   seen,
   missing: [...missing, ...damaged.map(({ text }) => text)],
@@ -84,7 +90,7 @@ interface CapturedNode {
 }
 
 /** The address of the last node, other than the new one, that has received the keys since the capture. */
-async function findKeyRecipient(
+async function findOtherKeyRecipientSinceCapture(
   { node }: RestorePlan,
   { endedAt, to }: CapturedNode,
   vault: Vault,
@@ -111,22 +117,22 @@ function findCapturedNode({ components }: RestorePlan, { proof }: VerifiedSet): 
 
 /**
  * Restores a set into a running node. A component is read and verified completely before any of it is sent. After an
- * interruption, call it again to continue. Rejects like `applyPlan`, with `OldNodeActive`, or with the node's error.
+ * interruption, call it again to continue. Rejects like `restoreAndSwapDatabases`, with `OldNodeActive`, or with the node's error.
  */
 export async function restoreIntoNode(
   plan: RestorePlan,
   options: RunningNodeOptions,
 ): Promise<{ readonly imports: readonly NodeImport[]; readonly fence: FenceEvidence }> {
-  const { evidence: fence, old } = await verifyNodePlan(plan, options);
+  const { evidence: fence, old } = await verifyPlanAndInspectOldNode(plan, options);
   const refusal = findFenceError(plan.node, fence, options.statement);
   if (refusal !== undefined) {
     if (old !== undefined) await options.fence?.pauseNewNode(old);
     throw refusal;
   }
   const imports: NodeImport[] = [];
-  await forEachComponent(plan, options, async (component, at, bytes) => {
+  await forEachDecryptedNodeComponent(plan, options, async (component, at, bytes) => {
     await options.preflight(component, bytes);
-    if (imports.length === 0) await options.record(createTakeover(plan, at, fence, options));
+    if (imports.length === 0) await options.record(buildTakeoverRecord(plan, at, fence, options));
     imports.push({ component, at, result: await options.importComponent(component, bytes) });
   });
   return { imports, fence };
@@ -135,25 +141,25 @@ export async function restoreIntoNode(
 const ENCRYPTIONS = new Set(['age', 'kms-envelope-v1']);
 
 /** For a dry run: rejects as `restoreIntoNode` would. Resolves to false if the components cannot be decrypted here. */
-export async function preflightPlan(
+export async function preflightComponentsIfDecryptable(
   plan: RestorePlan,
   options: Pick<RunningNodeOptions, 'vault' | 'decrypt' | 'preflight'>,
 ): Promise<boolean> {
   const isEncrypted = plan.components.some(({ artifact }) => artifact.encodings.some((each) => ENCRYPTIONS.has(each)));
   if (isEncrypted && options.decrypt === undefined) return false;
-  await forEachComponent(plan, options, (component, _at, bytes) => options.preflight(component, bytes));
+  await forEachDecryptedNodeComponent(plan, options, (component, _at, bytes) => options.preflight(component, bytes));
   return true;
 }
 
 /** Opens each component that goes into the node at `at`. */
-async function forEachComponent(
+async function forEachDecryptedNodeComponent(
   { components }: RestorePlan,
   { vault, decrypt }: Pick<RunningNodeOptions, 'vault' | 'decrypt'>,
   use: (component: string, at: string, bytes: Uint8Array) => Promise<void>,
 ): Promise<void> {
   for (const { component, artifact, target } of components) {
     if (target.kind !== 'node') continue;
-    const bytes = Buffer.concat(await Array.fromAsync(openArtifact(vault, artifact, decrypt)));
+    const bytes = Buffer.concat(await Array.fromAsync(openDecodedArtifactStream(vault, artifact, decrypt)));
     try {
       await use(component, target.at, bytes);
     } finally {
@@ -168,7 +174,7 @@ function findFenceError(node: string, { state, seen, missing }: FenceEvidence, s
   return state === 'unproved' && statement === undefined ? new FenceMissing(node, missing) : undefined;
 }
 
-const createTakeover = (
+const buildTakeoverRecord = (
   { node, seq }: RestorePlan,
   to: string,
   { seen }: FenceEvidence,

@@ -8,13 +8,13 @@ import {
   type CopyStep,
   type Endpoint,
   type FoundCopy,
-  getNextCopyStep,
-  hasSnapshotTags,
+  getNextRdsRestoreStep,
+  matchesSnapshotReferenceTags,
   type RdsTarget,
 } from '../../../core/restore/rds.ts';
 import {
-  listDroppedSettings,
-  listRequestedSettings,
+  describeRequestedStorageAndLogExports,
+  describeSettingsNotRestored,
   REFUSED_SETTINGS_TAG,
 } from '../../../core/restore/rds-settings.ts';
 import type { Facts } from '../../../core/sets/facts.ts';
@@ -23,7 +23,12 @@ import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import { assertNotTooOld } from './age.ts';
 import { assertNoNewerSet, verifyPlannedSet } from './apply-plan.ts';
 import { CopyFailed, FenceMissing, InstanceNameTaken, RestoreTooSlow, SnapshotGone } from './errors.ts';
-import { checkReadings, type RestoredReading, type RestoreProtocol, requireReading } from './reading.ts';
+import {
+  assertReadingsMatchCaptureAndInvariants,
+  parseReadingOrThrow,
+  type RestoredReading,
+  type RestoreProtocol,
+} from './reading.ts';
 
 export interface SnapshotRestoreOptions extends VerifySetOptions {
   readonly copies: SnapshotCopies;
@@ -85,18 +90,18 @@ export async function restoreSnapshots(plan: RestorePlan, options: SnapshotResto
   await assertNoNewerSet(plan, options);
   assertNotTooOld(plan, set, options.clock.now());
   if (options.fencedBy === undefined) throw new FenceMissing(plan.node);
-  const targets = listNewInstances(plan);
+  const targets = listDistinctRdsTargets(plan);
   // All targets are checked before the first one is created.
   for (const [, target] of targets) await assertSourceAvailable(target, options);
-  for (const [component, target] of targets) await queryNextStep(plan, component, target, options);
+  for (const [component, target] of targets) await queryNextCopyStepOrThrow(plan, component, target, options);
   await options.onBegin?.();
-  const endpoints = await waitUntilAvailable(plan, targets, options);
+  const endpoints = await createInstancesAndAwaitEndpoints(plan, targets, options);
   const dropped: string[] = [];
   for (const [, target] of targets) {
     const found = await options.copies.find(target);
-    dropped.push(...listDroppedSettings(target.snapshot), ...listRefusedSettings(target, found));
+    dropped.push(...describeSettingsNotRestored(target.snapshot), ...describeSettingsRefusedByRds(target, found));
     // Keep a storage limit that somebody has set meanwhile.
-    if (found?.maxStorageGibibytes === undefined) dropped.push(...(await restoreAutoscaling(target, options)));
+    if (found?.maxStorageGibibytes === undefined) dropped.push(...(await tryEnableStorageAutoscaling(target, options)));
   }
   const copies = listRdsTargets(plan).flatMap(([component, { snapshot, log, beside }]) => {
     const endpoint = endpoints.get(beside);
@@ -107,7 +112,7 @@ export async function restoreSnapshots(plan: RestorePlan, options: SnapshotResto
 }
 
 /** The state of each copy. Does all checks of a restore, and changes nothing. */
-export async function previewSnapshots(
+export async function previewSnapshotRestores(
   plan: RestorePlan,
   options: Omit<SnapshotRestoreOptions, 'pause' | 'queryPositions'>,
 ): Promise<CopyPreview[]> {
@@ -117,7 +122,7 @@ export async function previewSnapshots(
   const previews: CopyPreview[] = [];
   for (const [component, target] of listRdsTargets(plan)) {
     await assertSourceAvailable(target, options);
-    const step = await queryNextStep(plan, component, target, options);
+    const step = await queryNextCopyStepOrThrow(plan, component, target, options);
     previews.push({ component, identifier: target.beside, step });
   }
   return previews;
@@ -133,18 +138,18 @@ export function listRdsTargets({ components }: RestorePlan): [component: string,
 }
 
 /** The instances and clusters that a plan creates, each with its first component. */
-const listNewInstances = (plan: RestorePlan): [component: string, RdsTarget][] =>
+const listDistinctRdsTargets = (plan: RestorePlan): [component: string, RdsTarget][] =>
   listRdsTargets(plan).filter(([, target], index, all) => all.findIndex(([, other]) => other === target) === index);
 
-function listRefusedSettings({ beside, snapshot }: RdsTarget, found: FoundCopy | undefined): string[] {
+function describeSettingsRefusedByRds({ beside, snapshot }: RdsTarget, found: FoundCopy | undefined): string[] {
   const code = found?.tags[REFUSED_SETTINGS_TAG];
   if (code === undefined) return [];
-  const refused = listRequestedSettings(snapshot).join('; ');
+  const refused = describeRequestedStorageAndLogExports(snapshot).join('; ');
   return [`${beside} has the defaults of RDS, which refused these settings (${code}), so set them by hand: ${refused}`];
 }
 
 /** Resolves to a message for the user if RDS refuses the limit. */
-async function restoreAutoscaling(target: RdsTarget, { copies }: SnapshotRestoreOptions): Promise<string[]> {
+async function tryEnableStorageAutoscaling(target: RdsTarget, { copies }: SnapshotRestoreOptions): Promise<string[]> {
   const limit = target.snapshot.settings.maxStorageGibibytes;
   if (limit === undefined) return [];
   const refusal = await copies.enableAutoscaling(target);
@@ -160,17 +165,18 @@ type Sources = Pick<SnapshotRestoreOptions, 'copies' | 'readLogWindow'>;
 async function assertSourceAvailable(target: RdsTarget, { copies, readLogWindow }: Sources): Promise<void> {
   if (target.log !== undefined) {
     // A restore that has begun no longer needs the log.
-    if ((await copies.find(target)) === undefined) await assertWithinLog(target, target.log, readLogWindow);
+    if ((await copies.find(target)) === undefined) await assertTimeWithinLogWindow(target, target.log, readLogWindow);
     return;
   }
   const { id } = target.snapshot;
   const found = await copies.snapshot(target);
   if (found === undefined) throw new SnapshotGone(id, 'RDS does not have it');
   if (found.status !== 'available') throw new SnapshotGone(id, `its status is ${found.status}`);
-  if (!hasSnapshotTags(target, found.tags)) throw new SnapshotGone(id, 'its tags have changed since it was sealed');
+  if (!matchesSnapshotReferenceTags(target, found.tags))
+    throw new SnapshotGone(id, 'its tags have changed since it was sealed');
 }
 
-async function assertWithinLog(
+async function assertTimeWithinLogWindow(
   { snapshot: { kind, arn } }: RdsTarget,
   { source, to }: NonNullable<RdsTarget['log']>,
   readLogWindow: ReadLogWindow,
@@ -184,20 +190,20 @@ async function assertWithinLog(
   );
 }
 
-async function queryNextStep(
+async function queryNextCopyStepOrThrow(
   plan: RestorePlan,
   component: string,
   target: RdsTarget,
   { copies }: Pick<SnapshotRestoreOptions, 'copies'>,
 ): Promise<CopyStep> {
-  const step = getNextCopyStep(target, buildRestoreTags(plan, target), await copies.find(target));
+  const step = getNextRdsRestoreStep(target, buildRestoreTags(plan, target), await copies.find(target));
   if (step.next === 'taken') throw new InstanceNameTaken(target.beside);
   if (step.next === 'failed') throw new CopyFailed(component, target.beside, step.status);
   return step;
 }
 
 /** Resolves to the endpoints, by the names of the new instances. */
-async function waitUntilAvailable(
+async function createInstancesAndAwaitEndpoints(
   plan: RestorePlan,
   targets: readonly [string, RdsTarget][],
   options: SnapshotRestoreOptions,
@@ -207,8 +213,8 @@ async function waitUntilAvailable(
     const done = new Map<string, Endpoint>();
     for (const [component, target] of targets) {
       options.signal?.throwIfAborted();
-      const step = await queryNextStep(plan, component, target, options);
-      const endpoint = await runStep(plan, component, target, step, options);
+      const step = await queryNextCopyStepOrThrow(plan, component, target, options);
+      const endpoint = await runCopyStep(plan, component, target, step, options);
       if (endpoint !== undefined) done.set(target.beside, endpoint);
     }
     if (done.size === targets.length) return done;
@@ -223,7 +229,7 @@ async function waitUntilAvailable(
   }
 }
 
-async function runStep(
+async function runCopyStep(
   plan: RestorePlan,
   component: string,
   target: RdsTarget,
@@ -234,7 +240,7 @@ async function runStep(
   switch (step.next) {
     case 'restore':
       await copies.restore(target, tags);
-      onStep?.(component, `restoring ${describeSource(target)} as ${target.beside}`);
+      onStep?.(component, `restoring ${describeSnapshotOrLogSource(target)} as ${target.beside}`);
       return undefined;
     case 'add-instance':
       await copies.addInstance(target, tags);
@@ -249,7 +255,7 @@ async function runStep(
   }
 }
 
-const describeSource = ({ snapshot, log }: RdsTarget): string =>
+const describeSnapshotOrLogSource = ({ snapshot, log }: RdsTarget): string =>
   log === undefined ? snapshot.id : `${log.source} to ${log.to}`;
 
 /** Checks the readings of the restored databases against the ledger's invariants. Returns the components without a reading. */
@@ -269,11 +275,11 @@ async function checkRestoredPositions(
     const copy = copies.find((each) => each.component === component);
     const facts = copy && (await queryPositions(component, copy.endpoint, meaning.positions.queries));
     if (copy !== undefined && facts === undefined) positionsUnknown.push(component);
-    const reading = facts === undefined ? attested : requireReading(component, role, facts, meaning);
+    const reading = facts === undefined ? attested : parseReadingOrThrow(component, role, facts, meaning);
     if (facts !== undefined && reading !== undefined) readings.set(component, reading);
     restored.push({ component, role, attested, reading });
   }
   // Missing readings are reported in `positionsUnknown`, so an unknown verdict is not an error then.
-  checkReadings(plan.set, restored, meaning, positionsUnknown.length > 0);
+  assertReadingsMatchCaptureAndInvariants(plan.set, restored, meaning, positionsUnknown.length > 0);
   return { positionsUnknown, readings };
 }

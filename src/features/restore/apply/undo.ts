@@ -1,5 +1,5 @@
 import type { Clock } from '../../../core/ports.ts';
-import { type RestorePlan, toPlannedRestore } from '../../../core/restore/plan.ts';
+import { getRestoreMarkIdentity, type RestorePlan } from '../../../core/restore/plan.ts';
 import { parseRestoreMark, type TargetState } from '../../../core/restore/state.ts';
 import type { DatabaseServer, Renaming } from '../../../io/postgres/servers/database-server.ts';
 import {
@@ -7,8 +7,8 @@ import {
   type Destination,
   findLastMarkTime,
   type MarkOptions,
-  planSwitchBack,
-  queryTargetState,
+  planUndoRenames,
+  queryNextRestoreStep,
 } from './destination.ts';
 import { type DestinationOptions, openDestinations } from './destinations.ts';
 import { FenceMissing, PartialUndo } from './errors.ts';
@@ -43,15 +43,16 @@ interface DestinationState {
  * in use is never dropped. Rejects with `PartialUndo`, `FenceMissing`, `TargetInUse`, `RestoreRunning`, `PlanOutdated`, or an
  * error of the databases.
  */
-export async function undoPlan(plan: RestorePlan, options: UndoOptions): Promise<UndoneDatabase[]> {
+export async function undoDatabaseRestores(plan: RestorePlan, options: UndoOptions): Promise<UndoneDatabase[]> {
   const { fencedBy, clock } = options;
   if (fencedBy === undefined) throw new FenceMissing(plan.node);
   const destinations = await openDestinations(plan, options);
   try {
     await destinations.lock();
     const all: DestinationState[] = [];
-    for (const destination of destinations.all) all.push({ destination, state: await queryTargetState(destination) });
-    await assertCompleteUndo(all);
+    for (const destination of destinations.all)
+      all.push({ destination, state: await queryNextRestoreStep(destination) });
+    await assertUndoCoversAllDatabases(all);
     for (const { destination, state } of all)
       if (state.next === 'nothing') await assertNoClients(destination, state.names);
     const undone: UndoneDatabase[] = [];
@@ -66,7 +67,7 @@ export async function undoPlan(plan: RestorePlan, options: UndoOptions): Promise
 }
 
 /** Rejects with `PartialUndo` if some databases would go back while another one of the restore stays: the node would fork. */
-async function assertCompleteUndo(all: readonly DestinationState[]): Promise<void> {
+async function assertUndoCoversAllDatabases(all: readonly DestinationState[]): Promise<void> {
   const back = all.filter(({ state }) => state.next === 'nothing').map(({ destination }) => destination);
   const [first] = back;
   if (first === undefined) return;
@@ -81,15 +82,15 @@ async function assertCompleteUndo(all: readonly DestinationState[]): Promise<voi
     }
   }
   for (const destination of back) {
-    const other = await findOtherReplacedDatabase(destination);
+    const other = await findRestoredDatabaseOutsidePlan(destination);
     if (other !== undefined) throw new PartialUndo(destination.component.component, other);
   }
 }
 
 /** Finds a database that the same restore replaced, but that this plan omits: a later plan added it with `--only`. */
-async function findOtherReplacedDatabase({ plan, component, server }: Destination): Promise<string | undefined> {
+async function findRestoredDatabaseOutsidePlan({ plan, component, server }: Destination): Promise<string | undefined> {
   const artifacts = plan.components.map(({ artifact }) => artifact.sha256);
-  const restore = toPlannedRestore(plan, component).plan;
+  const restore = getRestoreMarkIdentity(plan, component).plan;
   const databases = await server.listDatabases();
   const marks = databases.flatMap(({ comment }) => parseRestoreMark(comment) ?? []);
   const others = marks.filter((mark) => mark.plan === restore && !artifacts.includes(mark.artifact));
@@ -104,15 +105,15 @@ async function undoServerDatabases(
 ): Promise<UndoneDatabase[]> {
   const renamings: Renaming[] = [];
   for (const { destination, state } of ours) {
-    if (state.next === 'nothing') renamings.push(...(await planSwitchBack(destination, state, options)));
+    if (state.next === 'nothing') renamings.push(...(await planUndoRenames(destination, state, options)));
   }
   if (renamings.length > 0) await server.rename(renamings);
   const undone: UndoneDatabase[] = [];
-  for (const { destination, state } of ours) undone.push(await finishUndo(destination, state));
+  for (const { destination, state } of ours) undone.push(await dropUnusedStagingAndGetOutcome(destination, state));
   return undone;
 }
 
-async function finishUndo(destination: Destination, state: TargetState): Promise<UndoneDatabase> {
+async function dropUnusedStagingAndGetOutcome(destination: Destination, state: TargetState): Promise<UndoneDatabase> {
   const {
     server,
     component: { component },

@@ -1,7 +1,7 @@
 import { toInstant } from '../../../core/names.ts';
-import { type RestorePlan, toPlannedRestore } from '../../../core/restore/plan.ts';
+import { getRestoreMarkIdentity, type RestorePlan } from '../../../core/restore/plan.ts';
 import { MARK_FORMAT, parseRestoreMark, type RestoreMark } from '../../../core/restore/state.ts';
-import { areReadingsConsistent, type Reading } from '../../../core/sets/positions.ts';
+import { matchesRecordedReading, type Reading } from '../../../core/sets/positions.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
 import { queryDatabaseFacts } from '../../../io/postgres/restore.ts';
 import {
@@ -11,9 +11,9 @@ import {
 } from '../../../io/postgres/servers/database-server.ts';
 import { assertNotTooOld } from './age.ts';
 import { type ApplyOptions, assertNoNewerSet, verifyPlannedSet } from './apply-plan.ts';
-import { formatServerName } from './destinations.ts';
+import { formatServerAddress } from './destinations.ts';
 import { FenceMissing, PlanOutdated, VolumeNotBack } from './errors.ts';
-import { formatReading, requireReading } from './reading.ts';
+import { formatReading, parseReadingOrThrow } from './reading.ts';
 
 export interface VolumeDatabase {
   readonly component: string;
@@ -24,7 +24,7 @@ export interface VolumeDatabase {
   readonly differs?: string;
 }
 
-export const describeVolumeDatabase = ({ component, differs }: VolumeDatabase): string =>
+export const describeVolumePositionMatch = ({ component, differs }: VolumeDatabase): string =>
   differs === undefined
     ? `${component}: it has the positions of the set`
     : `${component}: it does not have the positions of the set yet: ${differs}`;
@@ -35,7 +35,10 @@ export const listVolumeComponents = ({ components }: RestorePlan): VolumeCompone
   components.filter((each): each is VolumeComponent => each.target.kind === 'volume');
 
 /** Reads the databases whose volumes a person creates from snapshots, and compares them with the set. Changes nothing. */
-export async function inspectVolumes(plan: RestorePlan, options: ApplyOptions): Promise<VolumeDatabase[]> {
+export async function compareVolumeDatabasesWithSet(
+  plan: RestorePlan,
+  options: ApplyOptions,
+): Promise<VolumeDatabase[]> {
   const set = await verifyPlannedSet(plan, options);
   const { meaning, proof } = set;
   await assertNoNewerSet(plan, options);
@@ -44,17 +47,17 @@ export async function inspectVolumes(plan: RestorePlan, options: ApplyOptions): 
   for (const { component, role, target } of listVolumeComponents(plan)) {
     const source = options.source(component);
     const { database } = parseConnection(source);
-    if (formatServerName(source) !== target.server || database !== target.database) {
-      throw new PlanOutdated(`${component} is now database ${database} on ${formatServerName(source)}`);
+    if (formatServerAddress(source) !== target.server || database !== target.database) {
+      throw new PlanOutdated(`${component} is now database ${database} on ${formatServerAddress(source)}`);
     }
-    const reading = requireReading(
+    const reading = parseReadingOrThrow(
       component,
       role,
       await queryDatabaseFacts(source, database, meaning.positions.queries, options),
       meaning,
     );
     const captured = proof.receipts.get(component)?.end?.value.reading;
-    const isSame = captured?.status === 'known' && areReadingsConsistent(captured, reading);
+    const isSame = captured?.status === 'known' && matchesRecordedReading(captured, reading);
     const differs = `it says ${formatReading(reading)}, and said ${formatReading(captured)} when it was captured`;
     found.push({ component, database, reading, ...(!isSame && { differs }) });
   }
@@ -65,10 +68,13 @@ export async function inspectVolumes(plan: RestorePlan, options: ApplyOptions): 
  * Verifies that the volumes' databases match the set and have no clients. Marks them as restored. Rejects with
  * `FenceMissing`, `VolumeNotBack`, `TargetInUse`, or an error of the set.
  */
-export async function verifyVolumes(plan: RestorePlan, options: ApplyOptions): Promise<VolumeDatabase[]> {
+export async function verifyVolumesAndMarkRestored(
+  plan: RestorePlan,
+  options: ApplyOptions,
+): Promise<VolumeDatabase[]> {
   const { fencedBy } = options;
   if (fencedBy === undefined) throw new FenceMissing(plan.node);
-  const databases = await inspectVolumes(plan, options);
+  const databases = await compareVolumeDatabasesWithSet(plan, options);
   const wrong = databases.find(({ differs }) => differs !== undefined);
   if (wrong?.differs !== undefined) throw new VolumeNotBack(wrong.component, plan.set, wrong.differs);
   await options.assertNoFork?.();
@@ -76,14 +82,14 @@ export async function verifyVolumes(plan: RestorePlan, options: ApplyOptions): P
     await withDatabaseServer(options.source(each.component), options, async (server) => {
       const clients = await server.listClients(each.target.database);
       if (clients.length > 0) throw createTargetInUseError(each.target.database, clients);
-      await markRestored(server, plan, each, { clock: options.clock, fencedBy });
+      await writeRestoreMarkUnlessCommented(server, plan, each, { clock: options.clock, fencedBy });
     });
   }
   return databases;
 }
 
 /** Writes the mark that `restore check` looks for, unless the database has a comment of its own. */
-async function markRestored(
+async function writeRestoreMarkUnlessCommented(
   server: DatabaseServer,
   plan: RestorePlan,
   component: VolumeComponent,
@@ -92,7 +98,7 @@ async function markRestored(
   const { database } = component.target;
   const comment = (await server.listDatabases()).find(({ name }) => name === database)?.comment ?? null;
   if (comment !== null && parseRestoreMark(comment) === undefined) return;
-  const { plan: id } = toPlannedRestore(plan, component);
+  const { plan: id } = getRestoreMarkIdentity(plan, component);
   const mark: RestoreMark = {
     format: MARK_FORMAT,
     set: plan.set,

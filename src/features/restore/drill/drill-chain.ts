@@ -10,7 +10,7 @@ import type { ClientPaths } from '../../../protocols/ethereum/restore/client-com
 import { HISTORY } from '../../../vault/chain/history.ts';
 import { readHeadManifest, readSealedManifest } from '../../../vault/manifest-log.ts';
 import { NoSuchSet } from '../../../vault/manifests.ts';
-import { findCompatibleClient } from '../apply/chain/compatible-client.ts';
+import { requireCompatibleClientBinary } from '../apply/chain/compatible-client.ts';
 import { restoreChain } from '../apply/chain/restore.ts';
 import {
   assertHistoryVerified,
@@ -20,7 +20,7 @@ import {
   type ValidHistory,
 } from '../apply/chain/valid-history.ts';
 import type { DrillResult } from './drill-set.ts';
-import { createStepRunner, type DrillStep, getOverallOutcome, type RunStep, type StepOptions } from './steps.ts';
+import { createTimedStepRunner, type DrillStep, getOverallOutcome, type RunStep, type StepOptions } from './steps.ts';
 
 export interface ChainDrillOptions extends HistoryOptions, StepOptions {
   readonly client: Client;
@@ -44,7 +44,7 @@ export interface ChainDrillOptions extends HistoryOptions, StepOptions {
 export async function drillChain(node: string, options: ChainDrillOptions): Promise<DrillResult> {
   const places = {
     ...options.places,
-    binary: await findCompatibleClient(options.client, options.places, options.environment),
+    binary: await requireCompatibleClientBinary(options.client, options.places, options.environment),
   };
   const startedAt = toInstant(options.clock.now());
   const began = options.elapsed();
@@ -54,11 +54,11 @@ export async function drillChain(node: string, options: ChainDrillOptions): Prom
     : readSealedManifest(vault, HISTORY, node, wanted));
   if (head === undefined) throw new NoSuchSet(`of the chain ${node}`, []);
   const steps: DrillStep[] = [];
-  const runStep = createStepRunner(steps, options);
+  const runStep = createTimedStepRunner(steps, options);
   const { network, seq } = head.value;
   const records = await runStep(
     'prove the history',
-    async () => acceptHistory(await readValidHistory(node, options, seq)),
+    async () => requireVerifiedHistoryRecords(await readValidHistory(node, options, seq)),
     began,
   );
   if (records !== undefined) await restoreTemporaryChain(records, { ...options, places }, runStep);
@@ -94,7 +94,7 @@ async function restoreTemporaryChain(
   }
 }
 
-function acceptHistory(history: ValidHistory) {
+function requireVerifiedHistoryRecords(history: ValidHistory) {
   assertHistoryVerified(history);
   const { records } = history;
   const text = `${formatCount(records.length, 'file')}, blocks 0 to ${records.at(-1)?.end.number}: signatures, links and agreement`;

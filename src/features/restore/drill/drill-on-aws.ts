@@ -4,10 +4,10 @@ import { getDrillMachineName } from '../../../core/deployed-names.ts';
 import { buildExecutionName, type Executions } from '../../../core/executions.ts';
 import { formatSetId } from '../../../core/names.ts';
 import { DrillRecord } from '../../../core/sets/drill.ts';
-import { isReference } from '../../../core/snapshots/janitor.ts';
+import { isSnapshotReferenceKey } from '../../../core/snapshots/janitor.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { readDocument } from '../../../vault/documents.ts';
-import { findSet, NoSuchSet } from '../../../vault/manifests.ts';
+import { NoSuchSet, requireSetBySelector } from '../../../vault/manifests.ts';
 import { type ExecutionMessages, waitForExecutionOutput } from '../../backup/run-execution.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
@@ -24,7 +24,7 @@ export interface AwsDrill {
  * Drills the newest set on AWS if the config says that this node is drilled there. Undefined if the drill must run on
  * this machine, as for a named set or another vault. Rejects with `UsageError` if only AWS could restore that set.
  */
-export async function drillIfDeployed(
+export async function drillOnAwsIfConfigured(
   ctx: VaultContext,
   { node, set }: { readonly node?: string; readonly set?: string },
 ): Promise<AwsDrill | undefined> {
@@ -37,19 +37,21 @@ export async function drillIfDeployed(
     await assertNoRdsSnapshots(await ctx.openVault(), set ?? 'latest', name, isDeployed);
     return undefined;
   }
-  const { openExecutions } = await import('../../../aws/executions.ts');
-  return drillOnAws(ctx, name, openExecutions(config.aws, getDrillMachineName(config.network)));
+  const { createDeploymentExecutionsClient } = await import('../../../aws/executions.ts');
+  return drillOnAws(ctx, name, createDeploymentExecutionsClient(config.aws, getDrillMachineName(config.network)));
 }
 
 /** A local server cannot restore RDS snapshots. Without this check, the drill would record the set as `unknown`. */
-async function assertNoRdsSnapshots(vault: Vault, wanted: string, node: string | undefined, isDeployed: boolean) {
-  const set = await findSet(vault, wanted, node).catch((error: unknown) => {
+async function assertNoRdsSnapshots(vault: Vault, setSelector: string, node: string | undefined, isDeployed: boolean) {
+  const set = await requireSetBySelector(vault, setSelector, node).catch((error: unknown) => {
     // The node may be a chain. If not, the drill reports the missing set.
     if (error instanceof NoSuchSet) return undefined;
     throw error;
   });
   const { components = [], node: owner = '', seq = 0 } = set?.manifest.value ?? {};
-  const inRds = components.filter(({ artifacts }) => artifacts.some(isReference)).map(({ component }) => component);
+  const inRds = components
+    .filter(({ artifacts }) => artifacts.some(isSnapshotReferenceKey))
+    .map(({ component }) => component);
   if (inRds.length === 0) return;
   throw new UsageError(
     `${formatSetId(owner, seq)} has snapshots of RDS (${inRds.join(', ')}), which only AWS can restore`,

@@ -1,7 +1,7 @@
 import { formatBytes } from '../../../core/format-bytes.ts';
 import { toInstant } from '../../../core/names.ts';
 import type { ByteFilter, Clock } from '../../../core/ports.ts';
-import { isAbsence } from '../../../core/sets/absent-identities.ts';
+import { isAbsentIdentitiesArtifact } from '../../../core/sets/absent-identities.ts';
 import type { DrillRecord } from '../../../core/sets/drill.ts';
 import type { Reading } from '../../../core/sets/positions.ts';
 import type { Artifact } from '../../../core/sets/receipts.ts';
@@ -9,13 +9,22 @@ import type { DatabaseLogin, IsolatedServer } from '../../../io/postgres/servers
 import { parseMajorVersion } from '../../../io/postgres/tool-folder.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { VOLUME_CONTENTS } from '../../../protocols/volumes.ts';
-import { openArtifact } from '../../../vault/artifact.ts';
-import { type VerifiedSet, type VerifySetOptions, verifySingleSet } from '../../../vault/verify/verified-set.ts';
+import { openDecodedArtifactStream } from '../../../vault/artifact.ts';
+import {
+  type VerifiedSet,
+  type VerifySetOptions,
+  verifySetStructureAndLoad,
+} from '../../../vault/verify/verified-set.ts';
 import { VolumeNotDrilled } from '../apply/errors.ts';
-import { checkReadings, type RestoredReading, type RestoreProtocol, requireReading } from '../apply/reading.ts';
-import { requireSetProtocol } from '../apply/valid-set.ts';
+import {
+  assertReadingsMatchCaptureAndInvariants,
+  parseReadingOrThrow,
+  type RestoredReading,
+  type RestoreProtocol,
+} from '../apply/reading.ts';
+import { requireValidSetAndGetProtocol } from '../apply/valid-set.ts';
 import { STAY_HEALTHY_STEP, type StartOptions, startAndWatchNode } from './start-node.ts';
-import { createStepRunner, type DrillStep, getOverallOutcome, type RunStep, type StepOptions } from './steps.ts';
+import { createTimedStepRunner, type DrillStep, getOverallOutcome, type RunStep, type StepOptions } from './steps.ts';
 
 export interface DrillOptions extends VerifySetOptions, ToolOptions, StepOptions {
   /** Absent if nothing is encrypted. */
@@ -49,15 +58,15 @@ export type DrillResult = Omit<DrillRecord, 'signer'>;
 export async function drillSet(node: string, seq: number, options: DrillOptions): Promise<DrillResult> {
   const startedAt = toInstant(options.clock.now());
   const began = options.elapsed();
-  const set = await verifySingleSet(node, seq, options);
+  const set = await verifySetStructureAndLoad(node, seq, options);
   const steps: DrillStep[] = [];
-  const runStep = createStepRunner(steps, options);
+  const runStep = createTimedStepRunner(steps, options);
   const checkSet = async () => ({
-    value: requireSetProtocol(set, false),
+    value: requireValidSetAndGetProtocol(set, false),
     text: 'signature, chain, order and receipts',
   });
   const meaning = await runStep('prove the set', checkSet, began);
-  if (meaning !== undefined) await restoreAndCheck(set, meaning, runStep, options);
+  if (meaning !== undefined) await restoreAndCheckInTemporaryServers(set, meaning, runStep, options);
   const { network } = set.manifest.value;
   return {
     format: 'ledgerhold/drill/1',
@@ -76,7 +85,7 @@ export async function drillSet(node: string, seq: number, options: DrillOptions)
   };
 }
 
-async function restoreAndCheck(
+async function restoreAndCheckInTemporaryServers(
   set: VerifiedSet,
   meaning: RestoreProtocol,
   runStep: RunStep,
@@ -102,29 +111,35 @@ async function restoreAndCheck(
         await runStep(`restore ${part.component}`, () => Promise.reject(new VolumeNotDrilled(part.component)));
         return;
       }
-      const reading = await restorePart(part, meaning, servers.get(getServerKey(part.spec)), runStep, options);
+      const reading = await restorePartAndReadPosition(
+        part,
+        meaning,
+        servers.get(getServerKey(part.spec)),
+        runStep,
+        options,
+      );
       const attested = set.proof.receipts.get(part.component)?.end?.value.reading;
       restored.push({
         component: part.component,
         role: part.role,
         attested,
         reading,
-        absent: isAbsence(part.artifact),
+        absent: isAbsentIdentitiesArtifact(part.artifact),
       });
     }
     await runStep('check positions and identity', async () => {
-      checkReadings(set.report.set, restored, meaning, false);
+      assertReadingsMatchCaptureAndInvariants(set.report.set, restored, meaning, false);
       return { value: undefined, text: 'as attested at the capture, and within the ledger’s laws' };
     });
     if (options.start !== undefined)
-      await startAndWatchNode(options.start, getLogins(parts, servers), runStep, options);
+      await startAndWatchNode(options.start, mapLoginsByComponent(parts, servers), runStep, options);
   } finally {
     for (const server of servers.values()) await server.stop();
   }
 }
 
 /** The login of each restored database, by component. */
-function getLogins(
+function mapLoginsByComponent(
   parts: readonly { readonly component: string; readonly spec: ServerSpec }[],
   servers: ReadonlyMap<string, IsolatedServer>,
 ): ReadonlyMap<string, DatabaseLogin> {
@@ -152,7 +167,7 @@ interface Part {
 }
 
 /** Restores a dump, or opens another artifact, and returns its reading. */
-async function restorePart(
+async function restorePartAndReadPosition(
   { component, role, artifact }: Part,
   meaning: RestoreProtocol,
   server: IsolatedServer | undefined,
@@ -160,7 +175,7 @@ async function restorePart(
   options: DrillOptions,
 ): Promise<Reading | undefined> {
   const { size } = artifact.plain;
-  const open = () => openArtifact(options.vault, artifact, options.decrypt);
+  const open = () => openDecodedArtifactStream(options.vault, artifact, options.decrypt);
   const reader = meaning.contents?.[artifact.content];
   if (reader !== undefined) {
     return runStep(`open ${component}`, async () => {
@@ -178,6 +193,6 @@ async function restorePart(
     const beyond = await server.restore(component, artifact.content, open, { ...options, onBytes });
     const facts = await server.queryFacts(component, meaning.positions.queries);
     const text = beyond === undefined ? formatBytes(size) : `${formatBytes(size)}, as a superuser: ${beyond}`;
-    return { value: requireReading(component, role, facts, meaning), text };
+    return { value: parseReadingOrThrow(component, role, facts, meaning), text };
   });
 }

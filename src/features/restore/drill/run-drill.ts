@@ -2,19 +2,19 @@ import { stat } from 'node:fs/promises';
 import { type ErrorKind, LedgerholdError } from '../../../core/errors.ts';
 import type { Client } from '../../../protocols/ethereum/clients.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
-import { findChainSet } from '../../../vault/chain/chain-set.ts';
+import { resolveChainManifestSelector } from '../../../vault/chain/chain-set.ts';
 import { getCanonicalRecords, readHistory } from '../../../vault/chain/history.ts';
-import { findSet } from '../../../vault/manifests.ts';
+import { requireSetBySelector } from '../../../vault/manifests.ts';
 import { recordDrill } from '../../../vault/sets/drills.ts';
-import { withSetHold } from '../../backup/hold-set.ts';
+import { withSetProtectedFromRetention } from '../../backup/hold-set.ts';
 import { openSigner } from '../../shared/config.ts';
 import type { BaseContext, VaultContext } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
 import { UsageError } from '../../shared/usage-error.ts';
-import { requireGenesis, resolveChain, resolveClientSettings } from '../chain-settings.ts';
+import { findNamedOrOnlyChain, requireGenesis, resolveClientSettings } from '../chain-settings.ts';
 import { applyDefaultNode, assertSetBelongsToNode, listRestorableNodes } from '../plan/choose-set.ts';
 import { drillChain } from './drill-chain.ts';
-import { drillIfDeployed } from './drill-on-aws.ts';
+import { drillOnAwsIfConfigured } from './drill-on-aws.ts';
 import { type DrillOptions, type DrillResult, drillSet } from './drill-set.ts';
 import { startDrillServer } from './servers.ts';
 import { resolveStartOptions, type StartRequest } from './start-options.ts';
@@ -47,7 +47,7 @@ export interface DrillReport {
 export async function runDrill(ctx: VaultContext, request: DrillRequest): Promise<DrillReport> {
   const { set } = request;
   assertSetBelongsToNode(request.node, set);
-  const deployed = await drillIfDeployed(ctx, request);
+  const deployed = await drillOnAwsIfConfigured(ctx, request);
   if (deployed !== undefined) return deployed;
   const dir = request.dir === undefined ? undefined : await resolveDrillFolder(ctx, request.dir);
   const vault = await ctx.openVault();
@@ -62,12 +62,12 @@ export async function runDrill(ctx: VaultContext, request: DrillRequest): Promis
     ...(request.onStep && { onStep: request.onStep }),
   };
   const resolved = { ...request, ...(node !== undefined && { node }), ...(dir !== undefined && { dir }) };
-  const chainSet = set === undefined ? undefined : await findChainSet(vault, set, node);
-  const chain = set === undefined ? await resolveChain(vault, node) : chainSet?.node;
+  const chainSet = set === undefined ? undefined : await resolveChainManifestSelector(vault, set, node);
+  const chain = set === undefined ? await findNamedOrOnlyChain(vault, node) : chainSet?.node;
   const result = await (chain === undefined
     ? runSetDrill(ctx, resolved, options)
     : runChainDrill(ctx, { ...resolved, node: chain, seq: chainSet?.seq }, options));
-  return { result, ...(await writeRecord(ctx, result)) };
+  return { result, ...(await tryWriteSignedDrillRecord(ctx, result)) };
 }
 
 /** Makes the folder for restored data absolute. Rejects with `UsageError` if it is not a folder. */
@@ -87,7 +87,7 @@ async function runSetDrill(ctx: VaultContext, request: DrillRequest, options: Co
   const { vault } = options;
   const decrypt = await openDecryption(ctx, request.identity);
   const start = resolveStartOptions(ctx, request);
-  const { node, seq } = (await findSet(vault, request.set ?? 'latest', request.node)).manifest.value;
+  const { node, seq } = (await requireSetBySelector(vault, request.set ?? 'latest', request.node)).manifest.value;
   if (start !== undefined) {
     const message = `--start starts software with the identity of ${node}: it must not reach the live network`;
     ctx.report({ type: 'warning', message });
@@ -102,7 +102,9 @@ async function runSetDrill(ctx: VaultContext, request: DrillRequest, options: Co
       ...(decrypt && { decrypt }),
     });
   // Nothing is written to a vault that is named by its URL, not even a hold.
-  return ctx.access.vault === undefined ? withSetHold(ctx, vault, { node, seq }, 'drill', run) : run();
+  return ctx.access.vault === undefined
+    ? withSetProtectedFromRetention(ctx, vault, { node, seq }, 'drill', run)
+    : run();
 }
 
 /** Needs no hold, because retention never removes chains. */
@@ -115,13 +117,13 @@ async function runChainDrill(
   if (request.start !== undefined) {
     throw new UsageError(`${node} is a chain, whose drill starts its client anyway`, 'Leave out --start.');
   }
-  const readNewest = async () => getCanonicalRecords(await readHistory(options.vault, node)).at(-1);
+  const readNewestChainRecord = async () => getCanonicalRecords(await readHistory(options.vault, node)).at(-1);
   const { client, ...settings } = await resolveClientSettings(
     ctx,
     request,
 
     node,
-    readNewest,
+    readNewestChainRecord,
   );
   return drillChain(node, {
     ...options,
@@ -133,7 +135,7 @@ async function runChainDrill(
 }
 
 /** Signs and stores the result. A failure is returned, not thrown, so that the drill's result is not lost. */
-async function writeRecord(
+async function tryWriteSignedDrillRecord(
   ctx: VaultContext,
   result: DrillResult,
 ): Promise<Pick<DrillReport, 'record' | 'unrecorded'>> {

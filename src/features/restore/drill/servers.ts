@@ -1,4 +1,4 @@
-import { getPayloadNodes } from '../../../config/payloads.ts';
+import { listChainCompanionNodes } from '../../../config/payloads.ts';
 import { PLAIN_DUMP } from '../../../io/postgres/dumps/pglite-dump.ts';
 import {
   type IsolatedServer,
@@ -31,7 +31,7 @@ export async function startDrillServer(
 
 /** The config's `tools` for a component. Undefined if there are none, or if the node was removed from the config. */
 function findToolsFolder({ config, path }: LoadedConfig, node: string, component: string): string | undefined {
-  const found = [...config.nodes, ...getPayloadNodes(config)].find(({ name }) => name === node);
+  const found = [...config.nodes, ...listChainCompanionNodes(config)].find(({ name }) => name === node);
   const parts = found !== undefined && 'components' in found ? found.components : undefined;
   const tools = Object.entries(parts ?? {}).find(([name]) => name === component)?.[1]?.postgres?.tools;
   return tools === undefined ? undefined : path(tools);

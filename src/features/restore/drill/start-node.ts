@@ -47,7 +47,7 @@ export async function startAndWatchNode(
   runStep: RunStep,
   { elapsed, signal = new AbortController().signal }: StepOptions,
 ): Promise<void> {
-  const environment = { ...options.environment, ...toLoginVariables(logins) };
+  const environment = { ...options.environment, ...toLoginEnvironmentVariables(logins) };
   let group: ProgramGroup | undefined;
   const stop = () => void group?.stop();
   signal.addEventListener('abort', stop, { once: true });
@@ -60,7 +60,7 @@ export async function startAndWatchNode(
     });
     if (options.healthy === undefined) return;
     await runStep(STAY_HEALTHY_STEP, async () => {
-      if (group !== undefined) await watchHealth(group, options, elapsed, signal);
+      if (group !== undefined) await assertStaysHealthy(group, options, elapsed, signal);
       return { value: undefined, text: `for ${options.staySeconds} s` };
     });
   } finally {
@@ -70,7 +70,7 @@ export async function startAndWatchNode(
 }
 
 /** `DRILL_PARTICIPANT_HOST` and so on, for each restored database. */
-function toLoginVariables(logins: ReadonlyMap<string, DatabaseLogin>): Record<string, string> {
+function toLoginEnvironmentVariables(logins: ReadonlyMap<string, DatabaseLogin>): Record<string, string> {
   const variables: Record<string, string> = {};
   for (const [component, login] of logins) {
     const name = component.toUpperCase().replaceAll('-', '_');
@@ -81,15 +81,15 @@ function toLoginVariables(logins: ReadonlyMap<string, DatabaseLogin>): Record<st
 
 async function waitUntilHealthy(group: ProgramGroup, { healthy }: StartOptions, signal: AbortSignal): Promise<void> {
   for (let waited = 0; waited < START_TIMEOUT_SECONDS; waited += POLL_SECONDS) {
-    const ended = await pollExit(group, signal);
+    const ended = await waitOneIntervalForExit(group, signal);
     if (ended === 0 && healthy === undefined) return;
     if (ended !== undefined) throw new NodeNotStarted(`the command ended with ${ended}`, group.getOutputTail());
-    if (healthy !== undefined && (await checkHealth(healthy, signal)) === undefined) return;
+    if (healthy !== undefined && (await fetchHealthProblem(healthy, signal)) === undefined) return;
   }
   throw new NodeNotStarted(`not within ${START_TIMEOUT_SECONDS / 60} minutes`, group.getOutputTail());
 }
 
-async function watchHealth(
+async function assertStaysHealthy(
   group: ProgramGroup,
   { healthy = '', staySeconds }: StartOptions,
   elapsed: StepOptions['elapsed'],
@@ -97,17 +97,20 @@ async function watchHealth(
 ): Promise<void> {
   const began = elapsed();
   for (;;) {
-    const ended = await pollExit(group, signal);
+    const ended = await waitOneIntervalForExit(group, signal);
     const after = formatDuration(elapsed() - began);
     if (ended !== undefined) throw new NodeFellIll(`ended with ${ended} after ${after}`, group.getOutputTail());
-    const problem = await checkHealth(healthy, signal);
+    const problem = await fetchHealthProblem(healthy, signal);
     if (problem !== undefined) throw new NodeFellIll(`was not after ${after}: ${problem}`, group.getOutputTail());
     if (elapsed() - began >= staySeconds * 1000) return;
   }
 }
 
 /** Waits for one poll interval, or until the program exits. Undefined if the program still runs. */
-async function pollExit({ ended }: ProgramGroup, signal: AbortSignal): Promise<number | string | undefined> {
+async function waitOneIntervalForExit(
+  { ended }: ProgramGroup,
+  signal: AbortSignal,
+): Promise<number | string | undefined> {
   const waiting = new AbortController();
   const over = pause(POLL_SECONDS, AbortSignal.any([signal, waiting.signal])).then(
     () => undefined,
@@ -120,7 +123,7 @@ async function pollExit({ ended }: ProgramGroup, signal: AbortSignal): Promise<n
 }
 
 /** Why the node is not healthy; undefined if it is. */
-async function checkHealth(url: string, signal: AbortSignal): Promise<string | undefined> {
+async function fetchHealthProblem(url: string, signal: AbortSignal): Promise<string | undefined> {
   try {
     const http = createGuardedHttp({ origins: [new URL(url).origin] }, { totalMs: RESPONSE_TIMEOUT_MS });
     const { status } = await http(url, { signal });

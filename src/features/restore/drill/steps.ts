@@ -21,20 +21,20 @@ export interface StepResult<T> {
 }
 
 /** The runner appends each step that it has run to `steps`. */
-export function createStepRunner(steps: DrillStep[], { elapsed, onStep, signal }: StepOptions): RunStep {
+export function createTimedStepRunner(steps: DrillStep[], { elapsed, onStep, signal }: StepOptions): RunStep {
   return async (name, work, began) => {
     if (getOverallOutcome(steps) !== 'passed') return undefined;
     signal?.throwIfAborted();
     onStep?.({ name, began: true });
     const since = began ?? elapsed();
-    const finish = (outcome: DrillStep['outcome'], text: string) => {
+    const recordStepOutcome = (outcome: DrillStep['outcome'], text: string) => {
       const step = { name, milliseconds: Math.round(elapsed() - since), outcome, text };
       steps.push(step);
       onStep?.(step);
     };
     try {
       const { value, text } = await work();
-      finish('passed', text);
+      recordStepOutcome('passed', text);
       return value;
     } catch (error) {
       signal?.throwIfAborted();
@@ -42,7 +42,7 @@ export function createStepRunner(steps: DrillStep[], { elapsed, onStep, signal }
       if (!(error instanceof LedgerholdError) || error instanceof IdentityNeeded) throw error;
       const outcome = classifyError(error);
       const remedy = outcome === 'unknown' ? `. ${error.remedy}` : '';
-      finish(outcome, `${error.name}: ${error.message}${remedy}`);
+      recordStepOutcome(outcome, `${error.name}: ${error.message}${remedy}`);
       return undefined;
     }
   };

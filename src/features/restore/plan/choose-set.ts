@@ -5,21 +5,21 @@ import {
   type Candidate,
   type Choice,
   type ChooseSetOptions,
-  chooseSet,
+  chooseSetToRestore,
   listObjections,
   NoSafeSet,
   type PassedOver,
 } from '../../../core/restore/choose-set.ts';
 import type { RdsLocation } from '../../../core/restore/other-region.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { findUsableSnapshots } from '../../../vault/copies/usable-copy.ts';
-import { listManifestSeqs, listVaultNodes, NoSuchSet, readManifest } from '../../../vault/manifests.ts';
-import { type VerifySetOptions, verifySingleSet } from '../../../vault/verify/verified-set.ts';
+import { findSnapshotsRestorableInLocation } from '../../../vault/copies/usable-copy.ts';
+import { listManifestSeqs, listVaultSubfolderNames, NoSuchSet, readManifest } from '../../../vault/manifests.ts';
+import { type VerifySetOptions, verifySetStructureAndLoad } from '../../../vault/verify/verified-set.ts';
 import { type SetReport, verifySets } from '../../../vault/verify/verify.ts';
 import { SIGNER_UNTRUSTED } from '../../../vault/verify-log.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
-import { getCaptureStart } from '../apply/age.ts';
+import { getEarliestCaptureStart } from '../apply/age.ts';
 import { assertKnownSigner } from '../apply/errors.ts';
 
 export interface SetCriteria {
@@ -58,14 +58,14 @@ export async function chooseStoredSet(
   // Each round checks one more set in detail.
   for (;;) {
     const all = [...candidates.values()].map((each) => ({ ...each, ...options.compared?.get(each.id) }));
-    const choice = chooseSet(all, { ...criteria, now, policy });
+    const choice = chooseSetToRestore(all, { ...criteria, now, policy });
     if (!choice.ok) {
       const requested = reports.filter(({ set }) => criteria.set === undefined || set === criteria.set);
       for (const { set, findings } of requested.toReversed()) assertKnownSigner(`set ${set}`, findings);
       throw new NoSafeSet(choice);
     }
     if (choice.chosen.takenAt !== undefined) return choice;
-    candidates.set(choice.chosen.id, await inspectCandidate(node, choice.chosen, options));
+    candidates.set(choice.chosen.id, await verifyCandidateInDetail(node, choice.chosen, options));
   }
 }
 
@@ -83,11 +83,12 @@ async function readAgePolicy(
   return manifest === undefined ? NO_LIMIT : options.lookupProtocol(manifest.value.protocol).restore;
 }
 
-async function inspectCandidate(node: string, chosen: Candidate, options: ChooseOptions): Promise<Candidate> {
-  const set = await verifySingleSet(node, chosen.seq, options);
+async function verifyCandidateInDetail(node: string, chosen: Candidate, options: ChooseOptions): Promise<Candidate> {
+  const set = await verifySetStructureAndLoad(node, chosen.seq, options);
   const { place } = options;
-  const { uncopied } = place === undefined ? chosen : await findUsableSnapshots(options.vault, set.manifest, place);
-  const details = { ...(uncopied && { uncopied }), takenAt: getCaptureStart(set) };
+  const { uncopied } =
+    place === undefined ? chosen : await findSnapshotsRestorableInLocation(options.vault, set.manifest, place);
+  const details = { ...(uncopied && { uncopied }), takenAt: getEarliestCaptureStart(set) };
   if (!options.full) return { ...chosen, ...details };
   options.note(`reading every byte of ${chosen.id}`);
   const [report = set.report] = await verifySets({ ...options, sets: [chosen.id], depth: 'bytes' });
@@ -103,7 +104,7 @@ export async function findNewestUsableSet(
   now: Date,
   { upTo = Number.POSITIVE_INFINITY, ...options }: VerifySetOptions & { readonly upTo?: number | undefined },
 ): Promise<{ node: string; seq: number; passedOver: readonly PassedOver[] }> {
-  const node = await resolveSetNode(options.vault, named);
+  const node = await resolveNamedOrOnlyNodeWithSets(options.vault, named);
   const passedOver: PassedOver[] = [];
   const reports: SetReport[] = [];
   const seqs = await listManifestSeqs(options.vault, node);
@@ -121,16 +122,16 @@ export async function findNewestUsableSet(
   throw new NoSafeSet({ ok: false, hazards, passedOver });
 }
 
-export const createMissingKeyError = (): UsageError =>
+export const createMissingPublicKeyError = (): UsageError =>
   new UsageError(
     'no set can be verified without a public key',
     'Give it with --public-key FILE, or accept an unverified set: --set N --accept unproven.',
   );
 
 /** The named node, or the only one with sets. Reads no manifest. Rejects with `NoSuchSet` or `UsageError`. */
-export async function resolveSetNode(vault: Vault, named: string | undefined): Promise<string> {
+export async function resolveNamedOrOnlyNodeWithSets(vault: Vault, named: string | undefined): Promise<string> {
   const nodes: string[] = [];
-  for (const node of named === undefined ? await listVaultNodes(vault) : [named]) {
+  for (const node of named === undefined ? await listVaultSubfolderNames(vault) : [named]) {
     if ((await listManifestSeqs(vault, node)).length > 0) nodes.push(node);
   }
   const [only, another] = nodes;
@@ -142,8 +143,8 @@ export async function resolveSetNode(vault: Vault, named: string | undefined): P
 
 /** Nodes that may be restored: those with sets and, unless a set is named, chains. */
 export const listRestorableNodes = async (vault: Vault, set: string | undefined): Promise<string[]> => [
-  ...(await listVaultNodes(vault)),
-  ...(set === undefined ? await listVaultNodes(vault, 'chain') : []),
+  ...(await listVaultSubfolderNames(vault)),
+  ...(set === undefined ? await listVaultSubfolderNames(vault, 'chain') : []),
 ];
 
 /** Throws `UsageError` if `set` is a `NODE/NUMBER` of another node than `node`. */

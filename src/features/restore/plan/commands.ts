@@ -15,7 +15,7 @@ interface FetchOptions {
 }
 
 /** Formats the command that writes one component of a set to a file. */
-export function formatFetchCommand(
+export function formatExtractComponentCommand(
   ctx: VaultContext,
   { vault, set, component, file, isEncrypted, identity = 'IDENTITY' }: FetchOptions,
 ): string {

@@ -1,14 +1,14 @@
 import { runsOnAws } from '../../../config/from-aws.ts';
 import type { SetNode } from '../../../config/nodes.ts';
-import { buildDeploymentSteps, type Deployment } from '../../../core/restore/deployments.ts';
+import { buildStopAndStartCommands, type Deployment } from '../../../core/restore/deployments.ts';
 import type { Command, DeploymentSteps } from '../../../core/restore/plan.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
 import type { Protocol } from '../../../protocols/protocol.ts';
 import type { Context } from '../../shared/context.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
-import { findBackupService, inspectCompose } from '../apply/query-deployment.ts';
-import { prepareNodeAtNewestSet } from './parts.ts';
+import { findLedgerholdSystemdUnit, readComposeVariablesAndImageTag } from '../apply/query-deployment.ts';
+import { prepareNodeWithNewestSetFallback } from './parts.ts';
 
 /**
  * Builds the steps that stop a node before a restore and start it afterwards. Queries a running deployment for details.
@@ -18,23 +18,23 @@ export async function buildStopAndStartSteps(
   prepared: PreparedNode | undefined,
   { restore: { composeEnvironment, steps } }: Protocol,
 ): Promise<DeploymentSteps> {
-  if (ctx === undefined || prepared === undefined) return buildDeploymentSteps(undefined, { steps });
+  if (ctx === undefined || prepared === undefined) return buildStopAndStartCommands(undefined, { steps });
   const { node, components, databases } = prepared;
   const isScheduledOnAws = runsOnAws(ctx.config, node) || (ctx.config.aws !== undefined && node.fargate !== undefined);
-  const backups = isScheduledOnAws ? ('aws' as const) : await findBackupService(ctx.childEnv);
+  const backups = isScheduledOnAws ? ('aws' as const) : await findLedgerholdSystemdUnit(ctx.childEnv);
   const deployment: Deployment | undefined =
     node.deployment !== undefined && 'compose' in node.deployment
       ? { compose: { ...node.deployment.compose, dir: ctx.path(node.deployment.compose.dir) } }
       : node.deployment;
   if (deployment === undefined || !('compose' in deployment) || composeEnvironment === undefined) {
-    return buildDeploymentSteps(deployment, { backups, steps });
+    return buildStopAndStartCommands(deployment, { backups, steps });
   }
   const byRole = components.flatMap(({ component, role }) => {
     const source = databases.get(component);
     return source === undefined ? [] : [[role, parseConnection(source).database] as const];
   });
-  const compose = await inspectCompose(deployment.compose.dir, ctx.childEnv);
-  return buildDeploymentSteps(deployment, {
+  const compose = await readComposeVariablesAndImageTag(deployment.compose.dir, ctx.childEnv);
+  return buildStopAndStartCommands(deployment, {
     backups,
     environment: composeEnvironment({ ...compose, databases: new Map(byRole) }),
   });
@@ -46,8 +46,8 @@ export interface NodeSteps {
 }
 
 /** Builds the stop and start steps of a node that has no restore plan of its own. The node may be stopped. */
-export async function buildNodeSteps(ctx: Context, vault: Vault, config: SetNode): Promise<NodeSteps> {
-  const node = await prepareNodeAtNewestSet(ctx, config, vault);
+export async function prepareNodeStopAndStartSteps(ctx: Context, vault: Vault, config: SetNode): Promise<NodeSteps> {
+  const node = await prepareNodeWithNewestSetFallback(ctx, config, vault);
   return { node: config.name, deployment: await buildStopAndStartSteps(ctx, node, node.protocol) };
 }
 

@@ -1,14 +1,14 @@
-import { areFromSameRestore } from '../../../core/restore/leftover-databases.ts';
+import { wereReplacedBySameRestore } from '../../../core/restore/leftover-databases.ts';
 import { quoteShellArg } from '../../../core/shell-quote.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { getHoldsPrefix } from '../../../vault/layout.ts';
 import type { StoredManifest } from '../../../vault/manifests.ts';
 import { queryWithFallback } from '../../backup/in-progress.ts';
-import { getNode } from '../../shared/config.ts';
+import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { BaseContext, Context } from '../../shared/context.ts';
 import { type FoundDatabase, listLeftoverDatabases } from '../apply/leftover-databases.ts';
-import { prepareStoppedNode } from './prepare-stopped.ts';
-import { resolveRestoreSources } from './sources.ts';
+import { prepareNodeWithCapturedNameFallback } from './prepare-stopped.ts';
+import { resolveSourcesWithSuperuserLogin } from './sources.ts';
 
 /** A leftover database, with the command that removes it. */
 export type RemovableDatabase = FoundDatabase & { readonly remove: string };
@@ -20,15 +20,21 @@ export type RemovableDatabase = FoundDatabase & { readonly remove: string };
 export async function queryLeftoverDatabases(
   ctx: Context,
   vault: Vault,
-  last: StoredManifest | undefined,
+  newestManifest: StoredManifest | undefined,
 ): Promise<{ readonly answer: readonly RemovableDatabase[]; readonly unasked?: string }> {
-  if (last === undefined || !(await hasAnyKey(vault, getHoldsPrefix(last.value.node)))) return { answer: [] };
+  if (newestManifest === undefined || !(await hasAnyKey(vault, getHoldsPrefix(newestManifest.value.node))))
+    return { answer: [] };
   return queryWithFallback(async () => {
-    const { node } = await prepareStoppedNode(ctx, getNode(ctx.config, last.value.node), vault, last);
-    const sources = [...(await resolveRestoreSources(ctx, node)).values()];
-    const found = await listLeftoverDatabases(last.value.node, sources, { environment: ctx.childEnv, vault });
+    const { node } = await prepareNodeWithCapturedNameFallback(
+      ctx,
+      requireNamedOrOnlyNode(ctx.config, newestManifest.value.node),
+      vault,
+      newestManifest,
+    );
+    const sources = [...(await resolveSourcesWithSuperuserLogin(ctx, node)).values()];
+    const found = await listLeftoverDatabases(newestManifest.value.node, sources, { environment: ctx.childEnv, vault });
     return found.map((each) => {
-      const names = found.filter((other) => other === each || areFromSameRestore(other, each));
+      const names = found.filter((other) => other === each || wereReplacedBySameRestore(other, each));
       return {
         ...each,
         remove: formatRemoveCommand(

@@ -9,7 +9,7 @@ import type { LoadedConfig } from '../../shared/config.ts';
 import { type PreparedNode, resolvePostgresSource } from '../../shared/nodes.ts';
 
 /** The clients of an RDS instance or cluster that a restore replaces, or the reason why they are not known. */
-export interface OldClients {
+export interface ReplacedInstanceClients {
   readonly component: string;
   readonly instance: string;
   readonly database: string;
@@ -20,12 +20,12 @@ export interface OldClients {
 type Replaced = Pick<RdsTarget, 'beside'> & { readonly snapshot: Pick<RdsTarget['snapshot'], 'source'> };
 
 /** Lists the clients of the instances that a restore replaces. Connects with the config's `positions`. */
-export async function queryOldClients(
+export async function queryClientsOfReplacedInstances(
   ctx: LoadedConfig,
   { node }: Pick<PreparedNode, 'node'>,
   replaced: readonly (readonly [component: string, Replaced])[],
-): Promise<OldClients[]> {
-  const all: OldClients[] = [];
+): Promise<ReplacedInstanceClients[]> {
+  const all: ReplacedInstanceClients[] = [];
   for (const [component, { snapshot, beside }] of replaced) {
     const about = { component, instance: snapshot.source, clients: [] };
     const positions = node.components[ComponentName.parse(component)]?.positions;
@@ -49,12 +49,14 @@ export async function queryOldClients(
   return all;
 }
 
-const listWriters = ({ clients }: OldClients): DatabaseClient[] => clients.filter(({ mayWrite }) => mayWrite);
+const listWriters = ({ clients }: ReplacedInstanceClients): DatabaseClient[] =>
+  clients.filter(({ mayWrite }) => mayWrite);
 
-export const hasWriters = (all: readonly OldClients[]): boolean => all.some((old) => listWriters(old).length > 0);
+export const hasWriters = (all: readonly ReplacedInstanceClients[]): boolean =>
+  all.some((old) => listWriters(old).length > 0);
 
 /** Throws `TargetInUse` if a client may write. Read-only clients do no harm, because no database is renamed in RDS. */
-export function assertNoWriters(all: readonly OldClients[]): void {
+export function assertNoWriters(all: readonly ReplacedInstanceClients[]): void {
   for (const old of all) {
     const writers = listWriters(old);
     if (writers.length > 0) throw createTargetInUseError(`${old.database} of the old ${old.instance}`, writers);
@@ -62,7 +64,7 @@ export function assertNoWriters(all: readonly OldClients[]): void {
 }
 
 /** One message for each instance whose clients are unknown. */
-export const describeUnknownClients = (all: readonly OldClients[]): string[] =>
+export const describeFailedClientQueries = (all: readonly ReplacedInstanceClients[]): string[] =>
   all.flatMap(({ instance, unknown }) =>
     unknown === undefined ? [] : [`nobody can say who is connected to the old ${instance}: ${unknown}`],
   );

@@ -1,14 +1,23 @@
 import { defineError, LedgerholdError } from '../../../core/errors.ts';
-import { buildLinks, describeStateConflict, type Part, type StateConflict } from '../../../core/restore/fit.ts';
-import { addPlannedPoint, findPlannedName, type PlannedChoices } from '../../../core/restore/fitting-sets.ts';
-import { listAffectedParts } from '../../../core/restore/network-plan.ts';
+import {
+  buildReaderSourceLinks,
+  describeStateConflict,
+  type Part,
+  type StateConflict,
+} from '../../../core/restore/fit.ts';
+import {
+  findPlannedSetOrTime,
+  type PlannedChoices,
+  prependPlannedPointInTimeState,
+} from '../../../core/restore/fitting-sets.ts';
+import { listAffectedPartsReadersFirst } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import type { Context } from '../../shared/context.ts';
-import { checkNetwork } from './check/network.ts';
-import { listConfiguredParts, listInvariants } from './parts.ts';
-import { PositionUnread, surveyParts } from './survey-parts.ts';
+import { compareNetworkPositions } from './check/network.ts';
+import { listConfiguredDatabasesWithInvariants, listInvariants } from './parts.ts';
+import { PositionUnread, readSetsAndPositionsOfAffectedParts } from './survey-parts.ts';
 
 /** What the plan restores does not fit with nodes that stay as they are. */
 export const NetworkWouldFork = defineError(
@@ -31,41 +40,41 @@ export interface NodeConflict {
  * Compares what a plan restores with the databases that it leaves as they are. Warns about those that do not answer, and
  * compares their newest usable sets instead.
  */
-export async function findNodeConflicts(
+export async function findConflictsWithUnrestoredDatabases(
   ctx: Context,
   planned: PlannedChoices,
   verify: Pick<VerifySetOptions, 'vault' | 'publicKeys'>,
 ): Promise<NodeConflict[]> {
-  const configured = listConfiguredParts(ctx);
+  const configured = listConfiguredDatabasesWithInvariants(ctx);
   const invariants = listInvariants(configured);
   const moved = new Set(configured.flatMap(({ id }) => (planned.has(id) ? [id] : [])));
-  const affected = listAffectedParts(configured, invariants, moved);
+  const affected = listAffectedPartsReadersFirst(configured, invariants, moved);
   if (affected.every((id) => moved.has(id))) return [];
   const options = { ...verify, lookupProtocol: getProtocol, signal: ctx.signal, accept: [], now: ctx.clock.now() };
-  const { parts, unread } = await surveyParts(ctx, configured, moved, options);
+  const { parts, unread } = await readSetsAndPositionsOfAffectedParts(ctx, configured, moved, options);
   for (const [id, why] of unread) {
     ctx.report({
       type: 'warning',
       message: `not compared with the restored databases: ${new PositionUnread(id, why).message}`,
     });
   }
-  const all = parts.map((part) => addPlannedPoint(part, planned));
-  const findStateIndex = ({ id, states }: Part): number =>
+  const all = parts.map((part) => prependPlannedPointInTimeState(part, planned));
+  const findPlannedOrUsableStateIndex = ({ id, states }: Part): number =>
     states.findIndex(({ choice, against }) =>
-      moved.has(id) ? 'set' in choice && choice.set === findPlannedName(id, planned) : against === undefined,
+      moved.has(id) ? 'set' in choice && choice.set === findPlannedSetOrTime(id, planned) : against === undefined,
     );
-  return buildLinks(all, invariants).flatMap(({ lower, upper, findConflict }): NodeConflict[] => {
+  return buildReaderSourceLinks(all, invariants).flatMap(({ lower, upper, findConflict }): NodeConflict[] => {
     const reader = all[lower];
     const source = all[upper];
     if (reader === undefined || source === undefined || moved.has(reader.id) === moved.has(source.id)) return [];
-    const below = findStateIndex(reader);
-    const above = findStateIndex(source);
+    const below = findPlannedOrUsableStateIndex(reader);
+    const above = findPlannedOrUsableStateIndex(source);
     const found = below < 0 || above < 0 ? undefined : findConflict(below, above);
     if (found === undefined) return [];
     const [side, restored, other] = moved.has(reader.id)
       ? (['lower', reader, source] as const)
       : (['upper', source, reader] as const);
-    const choice = other.states[findStateIndex(other)]?.choice;
+    const choice = other.states[findPlannedOrUsableStateIndex(other)]?.choice;
     const name = choice?.kind === 'set' ? `${other.id} of ${choice.set}` : other.id;
     return [
       {
@@ -93,7 +102,7 @@ export async function listForksAfterUndo(ctx: Context, plan: RestorePlan): Promi
     return { node, component, role, lost: false, choice, rejected: [] };
   });
   try {
-    return (await checkNetwork(ctx, { parts, waits: [] }, [plan])).forks;
+    return (await compareNetworkPositions(ctx, { parts, waits: [] }, [plan])).forks;
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     ctx.report({ type: 'warning', message: `not compared with other nodes: ${error.message}` });

@@ -1,9 +1,9 @@
 import type { SetNode } from '../../../config/nodes.ts';
 import { isChainNode } from '../../../config/order.ts';
-import { getRestorePolicy } from '../../../config/restore-policy.ts';
+import { getRestoreAgeLimit } from '../../../config/restore-policy.ts';
 import { ComponentName, type NodeName } from '../../../core/names.ts';
 import type { QueryFacts } from '../../../core/ports.ts';
-import { listAffectedParts, type PartRef } from '../../../core/restore/network-plan.ts';
+import { listAffectedPartsReadersFirst, type PartRef } from '../../../core/restore/network-plan.ts';
 import type { Invariant, Reading } from '../../../core/sets/positions.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
@@ -11,12 +11,12 @@ import { openSnapshot } from '../../../io/postgres/sessions/snapshot.ts';
 import { getProtocol, getSetLedger } from '../../../protocols/registry.ts';
 import { NotADocument, UnknownFormat } from '../../../vault/documents.ts';
 import { findNewestSetSeq, readManifest } from '../../../vault/manifests.ts';
-import { createPositionReader } from '../../backup/capture/positions.ts';
+import { createValidatingPositionReader } from '../../backup/capture/positions.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { type AgeLimit } from './network/stored-sets.ts';
-import { prepareStoppedNode } from './prepare-stopped.ts';
+import { prepareNodeWithCapturedNameFallback } from './prepare-stopped.ts';
 
 /** A database of a node in the config. */
 export interface ConfiguredPart extends PartRef {
@@ -26,7 +26,7 @@ export interface ConfiguredPart extends PartRef {
 }
 
 /** The databases of all nodes whose ledger compares positions. */
-export const listConfiguredParts = ({ config }: LoadedConfig): ConfiguredPart[] =>
+export const listConfiguredDatabasesWithInvariants = ({ config }: LoadedConfig): ConfiguredPart[] =>
   config.nodes.flatMap((node) => {
     if (isChainNode(node) || getProtocol(node.protocol).laws.length === 0) return [];
     return Object.entries(node.components).map(([component, { role = component, reads }]) => {
@@ -48,7 +48,7 @@ export const listInvariants = (parts: readonly ConfiguredPart[]): Invariant[] =>
 
 /** Lists the ids of all parts, sources before their readers. */
 export const listIdsSourcesFirst = (parts: readonly ConfiguredPart[]): string[] =>
-  listAffectedParts(parts, listInvariants(parts), new Set(parts.map(({ id }) => id))).toReversed();
+  listAffectedPartsReadersFirst(parts, listInvariants(parts), new Set(parts.map(({ id }) => id))).toReversed();
 
 /** Resolves names of the form `NODE` or `NODE/COMPONENT` to part ids. Throws `UsageError`. */
 export function resolvePartIds(parts: readonly ConfiguredPart[], names: readonly string[]): ReadonlySet<string> {
@@ -66,24 +66,28 @@ export function resolvePartIds(parts: readonly ConfiguredPart[], names: readonly
 }
 
 /** Returns a node's limit for the age of sets. A limit from the config is never waived. */
-export const readAgeLimit = (node: SetNode): AgeLimit => ({
-  policy: getRestorePolicy(node),
+export const getSetAgeLimit = (node: SetNode): AgeLimit => ({
+  policy: getRestoreAgeLimit(node),
   isOwnLimit: 'maxSetAge' in node && node.maxSetAge !== undefined,
 });
 
 /** Resolves a node's databases, even if it is stopped: names then come from its newest manifest. */
-export async function prepareNodeAtNewestSet(ctx: LoadedConfig, node: SetNode, vault: Vault): Promise<PreparedNode> {
+export async function prepareNodeWithNewestSetFallback(
+  ctx: LoadedConfig,
+  node: SetNode,
+  vault: Vault,
+): Promise<PreparedNode> {
   const newest = await readManifest(vault, node.name, await findNewestSetSeq(vault, node.name)).catch(
     (error: unknown) => {
       if (error instanceof NotADocument || error instanceof UnknownFormat) return undefined;
       throw error;
     },
   );
-  return (await prepareStoppedNode(ctx, node, vault, newest)).node;
+  return (await prepareNodeWithCapturedNameFallback(ctx, node, vault, newest)).node;
 }
 
 /** Runs queries in one database snapshot. Rejects with a subclass of `CaptureFailed`. */
-export async function withSnapshot<T>(
+export async function withDatabaseSnapshot<T>(
   source: PostgresSource,
   environment: Readonly<Record<string, string | undefined>>,
   work: (query: QueryFacts) => Promise<T>,
@@ -102,5 +106,5 @@ export function readCurrentPosition(
   { protocol, node }: Pick<PreparedNode, 'protocol' | 'node'>,
   query: QueryFacts,
 ): Promise<Reading> {
-  return createPositionReader(protocol, part, getSetLedger(node.protocol).getIdentity?.(node))(query);
+  return createValidatingPositionReader(protocol, part, getSetLedger(node.protocol).getIdentity?.(node))(query);
 }

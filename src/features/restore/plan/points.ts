@@ -1,14 +1,14 @@
 import type { SetNode } from '../../../config/nodes.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { computeServerDelays } from '../../../core/restore/logged-servers.ts';
+import { computeRestorePointOffsetsByServer } from '../../../core/restore/logged-servers.ts';
 import { listReaderSourcePairs } from '../../../core/restore/network-plan.ts';
 import {
   assertClockMatchesRds,
   assertClockSkewWithinMargin,
   type ClockRange,
+  type ComponentLogWindow,
   chooseRestorePoints,
-  createRoleDelayLookup,
-  type Logged,
+  createRestorePointOffsetLookup,
   LogMissing,
   type LogWindow,
   type Point,
@@ -25,7 +25,7 @@ import { resolvePostgresSource } from '../../shared/nodes.ts';
 import { parseRequestTime } from '../../shared/request-time.ts';
 import type { ConfiguredPart } from './parts.ts';
 import { readRdsWindow } from './rds.ts';
-import { findArchivedServer, getServerKey, readServerArchive } from './wal/servers.ts';
+import { findPgBackRestConfig, getServerKey, readServerArchive } from './wal/servers.ts';
 
 export interface PointOptions {
   /** A time, or `latest`. */
@@ -43,7 +43,7 @@ export interface Points {
 }
 
 /** A transaction log, and the components that it restores: those on one self-hosted server or RDS instance. */
-interface Log extends Omit<Logged, 'role'> {
+interface Log extends Omit<ComponentLogWindow, 'role'> {
   readonly parts: readonly ConfiguredPart[];
   /** For a self-hosted server: plans its recovery to a time. */
   readonly planServer?: (at: number) => Promise<SelfHostedServer>;
@@ -62,11 +62,11 @@ export async function resolveRestorePoints(
   invariants: readonly Invariant[],
 ): Promise<Points> {
   const time = at === 'latest' ? at : parseRequestTime(at, ctx.config.timeZone).getTime();
-  const servers = mapArchivedServers(parts);
-  const instances = mapSharedInstances(parts);
+  const servers = mapPartIdsToWalArchiveServers(parts);
+  const instances = mapPartIdsToRdsInstances(parts);
   const getLogKey = (id: string): string => servers.get(id) ?? instances.get(id) ?? id;
   const responses = await Promise.all(
-    [...Map.groupBy(parts, ({ id }) => getLogKey(id)).values()].map((same) => readSharedLog(ctx, same)),
+    [...Map.groupBy(parts, ({ id }) => getLogKey(id)).values()].map((same) => inspectSharedTransactionLog(ctx, same)),
   );
   const logs = responses.filter((each) => 'window' in each);
   const unlogged = new Map(
@@ -79,9 +79,9 @@ export async function resolveRestorePoints(
   const between = pairs.filter(([reader, source]) => getLogKey(reader) !== getLogKey(source));
   const clocks = logs.flatMap(({ clock, parts: same }) => (clock ? same.map(({ id }) => [id, clock] as const) : []));
   assertClockSkewWithinMargin(new Map(clocks), between, apart);
-  const delays = computeServerDelays(new Map(parts.map(({ id }) => [id, getLogKey(id)])), pairs, apart);
+  const delays = computeRestorePointOffsetsByServer(new Map(parts.map(({ id }) => [id, getLogKey(id)])), pairs, apart);
   // The requested time applies to the applications, even if none of them is rolled back.
-  const least = Math.min(...parts.map(({ role }) => createRoleDelayLookup(invariants, apart)(role)));
+  const least = Math.min(...parts.map(({ role }) => createRestorePointOffsetLookup(invariants, apart)(role)));
   const found = chooseRestorePoints(
     time,
     logs,
@@ -110,7 +110,7 @@ export const mapPointsByComponent = (
   );
 
 /** The RDS instance or cluster of each component, by its id. The databases of a node on one instance have one log. */
-function mapSharedInstances(parts: readonly ConfiguredPart[]): ReadonlyMap<string, string> {
+function mapPartIdsToRdsInstances(parts: readonly ConfiguredPart[]): ReadonlyMap<string, string> {
   return new Map(
     parts.flatMap(({ id, node, component, config }) => {
       const source = listRdsSources(config).find((each) => each.component === component);
@@ -120,16 +120,16 @@ function mapSharedInstances(parts: readonly ConfiguredPart[]): ReadonlyMap<strin
 }
 
 /** Reads the log that these components share, or returns why they have none. */
-async function readSharedLog(
+async function inspectSharedTransactionLog(
   ctx: Context,
   parts: readonly ConfiguredPart[],
 ): Promise<Log | { readonly id: string; readonly why: string }> {
   const id = parts.map((part) => part.id).join(' and ');
   const [part] = parts;
   const now = ctx.clock.now().getTime();
-  const archived = part && findArchivedServer(part.config.components, part.component);
+  const archived = part && findPgBackRestConfig(part.config.components, part.component);
   if (part !== undefined && archived !== undefined) {
-    const [archive, clock] = await Promise.all([readServerArchive(ctx, archived), measureServerClock(ctx, part)]);
+    const [archive, clock] = await Promise.all([readServerArchive(ctx, archived), measureServerClockOffset(ctx, part)]);
     for (const repo of archive.unusable)
       ctx.report({ type: 'warning', message: `${id}: pgBackRest cannot restore from ${repo}, so it is left out` });
     const planServer = async (at: number): Promise<SelfHostedServer> => ({
@@ -145,7 +145,7 @@ async function readSharedLog(
   }
   const source = part && listRdsSources(part.config).find(({ component }) => component === part.component);
   if (source === undefined) return { id, why: 'neither RDS nor pgBackRest has its log' };
-  const window = await readLogWindow(source, ctx.config.aws?.region);
+  const window = await readRdsLogWindowOrReason(source, ctx.config.aws?.region);
   if (typeof window === 'string') return { id, why: window };
   const answered = ctx.clock.now().getTime();
   assertClockMatchesRds(answered, window);
@@ -154,7 +154,7 @@ async function readSharedLog(
 }
 
 /** Measures the clock offset of a self-hosted server. Undefined if it is unreachable, as when it is lost. */
-async function measureServerClock(ctx: Context, part: ConfiguredPart): Promise<ClockRange | undefined> {
+async function measureServerClockOffset(ctx: Context, part: ConfiguredPart): Promise<ClockRange | undefined> {
   const postgres = part.config.components[part.component]?.postgres;
   if (postgres === undefined) return undefined;
   try {
@@ -167,16 +167,16 @@ async function measureServerClock(ctx: Context, part: ConfiguredPart): Promise<C
 }
 
 /** Maps each component whose WAL is archived to the key of its self-hosted server. */
-export const mapArchivedServers = (parts: readonly ConfiguredPart[]): ReadonlyMap<string, string> =>
+export const mapPartIdsToWalArchiveServers = (parts: readonly ConfiguredPart[]): ReadonlyMap<string, string> =>
   new Map(
     parts.flatMap(({ id, config, component }) => {
-      const server = findArchivedServer(config.components, component);
+      const server = findPgBackRestConfig(config.components, component);
       return server === undefined ? [] : [[id, getServerKey(server)] as const];
     }),
   );
 
 /** Reads the time range of an RDS database's log, or returns why it has none. */
-async function readLogWindow(
+async function readRdsLogWindowOrReason(
   { kind, id }: Pick<SnapshotSource, 'kind' | 'id'>,
   region: string | undefined,
 ): Promise<LogWindow | string> {
@@ -189,18 +189,18 @@ async function readLogWindow(
 }
 
 /** Measures how many seconds each component's log is behind. Only for databases with a log in RDS or in an archive. */
-export async function measureLogLag(
+export async function measureLogLagSeconds(
   ctx: Context,
   node: SetNode,
 ): Promise<{ answer: Readonly<Record<string, number>>; unasked?: string }> {
   return queryWithFallback(async () => {
     const behind: Record<string, number> = {};
     for (const source of listRdsSources(node)) {
-      const found = await readLogWindow(source, ctx.config.aws?.region);
+      const found = await readRdsLogWindowOrReason(source, ctx.config.aws?.region);
       if (typeof found !== 'string') behind[source.component] = Math.round((found.now - found.to) / 1000);
     }
     for (const component of Object.keys(node.components)) {
-      const server = findArchivedServer(node.components, component);
+      const server = findPgBackRestConfig(node.components, component);
       if (server === undefined) continue;
       const { to } = await readServerArchive(ctx, server);
       behind[component] = Math.max(0, Math.round((ctx.clock.now().getTime() - to) / 1000));

@@ -1,33 +1,33 @@
 import type { AnyNode } from '../../../config/nodes.ts';
 import { StartReceipt } from '../../../core/sets/receipts.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { parseDescribedDatabase } from '../../../io/postgres/connection.ts';
+import { parseDatabaseNameFromAddress } from '../../../io/postgres/connection.ts';
 import { readDocument } from '../../../vault/documents.ts';
 import type { StoredManifest } from '../../../vault/manifests.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import { DeploymentSilent } from '../../shared/effective-database.ts';
-import { type PreparedNode, prepareNode } from '../../shared/nodes.ts';
+import { type PreparedNode, prepareNodeDatabasesAndOrder } from '../../shared/nodes.ts';
 
 /**
- * Like `prepareNode`, for a node that may be stopped. If the deployment does not answer (`silent`), the databases are those
+ * Like `prepareNodeDatabasesAndOrder`, for a node that may be stopped. If the deployment does not answer (`silent`), the databases are those
  * that the set was captured from.
  */
-export async function prepareStoppedNode(
+export async function prepareNodeWithCapturedNameFallback(
   ctx: LoadedConfig,
   node: AnyNode,
   vault: Vault,
   set: StoredManifest | undefined,
 ): Promise<{ readonly node: PreparedNode; readonly silent?: DeploymentSilent }> {
   try {
-    return { node: await prepareNode(ctx, node) };
+    return { node: await prepareNodeDatabasesAndOrder(ctx, node) };
   } catch (silent) {
     if (!(silent instanceof DeploymentSilent) || set === undefined) throw silent;
     const names = new Map<string, string>();
     for (const { component, start } of set.value.components) {
       const receipt = await readDocument(vault, start.key, StartReceipt);
-      const database = parseDescribedDatabase(receipt?.value.source.at ?? '');
+      const database = parseDatabaseNameFromAddress(receipt?.value.source.at ?? '');
       if (database !== undefined) names.set(component, database);
     }
-    return { node: await prepareNode(ctx, node, names), silent };
+    return { node: await prepareNodeDatabasesAndOrder(ctx, node, names), silent };
   }
 }

@@ -12,15 +12,15 @@ import { withEndpoint } from '../../shared/rds-database.ts';
 import { listRdsTargets, type SnapshotRestoreOptions } from '../apply/snapshots.ts';
 
 /** Opens RDS in the Region of the plan's snapshots. */
-export async function openPlanSnapshotCopies(plan: RestorePlan): Promise<SnapshotCopies> {
+export async function openRdsClientInPlanRegion(plan: RestorePlan): Promise<SnapshotCopies> {
   const [arn = ''] = listRdsTargets(plan).map(([, { snapshot }]) => snapshot.arn);
-  const { openSnapshotCopies } = await import('../../../aws/snapshots/open.ts');
-  return openSnapshotCopies(arn.split(':')[3]);
+  const { openSnapshotRestorer } = await import('../../../aws/snapshots/open.ts');
+  return openSnapshotRestorer(arn.split(':')[3]);
 }
 
 /** Loads the AWS SDK only for databases in RDS. */
 export const readRdsWindow: ReadLogWindow = async (source) =>
-  (await import('../../../aws/snapshots/open.ts')).readRdsLogWindow(source);
+  (await import('../../../aws/snapshots/open.ts')).fetchRdsRestoreWindow(source);
 
 /** The ports for a restore of snapshots. */
 export function createSnapshotPorts(

@@ -10,9 +10,9 @@ import { sha256 } from '../../../io/digest.ts';
 import { findNewestSetSeq, readManifest } from '../../../vault/manifests.ts';
 import {
   appendRestoreEntry,
+  appendRestoreEntryForPlan,
   computePlanDigest,
   readRestoresNewestFirst,
-  recordRestore,
 } from '../../../vault/restores.ts';
 import { openSigner } from '../../shared/config.ts';
 import type { BaseContext, Context } from '../../shared/context.ts';
@@ -30,17 +30,17 @@ export async function tryRecordRestore(
   { by = ctx.actor, ...done }: Pick<RestoreEntry, 'act' | 'databases'> & { readonly by?: string | undefined },
 ): Promise<void> {
   try {
-    const newest = await findNewestEntry(vault, plan.node, done.databases);
+    const newest = await findNewestRestoreOfDatabases(vault, plan.node, done.databases);
     if (newest?.act === done.act && newest.plan === computePlanDigest(plan)) return;
     const at = toInstant(ctx.clock.now());
-    await recordRestore(vault, await openSigner(ctx), plan, { ...done, at, user: ctx.actor, by });
+    await appendRestoreEntryForPlan(vault, await openSigner(ctx), plan, { ...done, at, user: ctx.actor, by });
   } catch (error) {
-    warnUnrecorded(ctx, error);
+    warnRecordFailedOrRethrow(ctx, error);
   }
 }
 
 /** The newest entry about one of these databases. Another plan may have restored the node's other ones since. */
-async function findNewestEntry(
+async function findNewestRestoreOfDatabases(
   vault: Vault,
   node: NodeName,
   databases: RestoreEntry['databases'] = [],
@@ -53,7 +53,7 @@ async function findNewestEntry(
   return undefined;
 }
 
-function warnUnrecorded(ctx: BaseContext, error: unknown): void {
+function warnRecordFailedOrRethrow(ctx: BaseContext, error: unknown): void {
   if (!(error instanceof LedgerholdError)) throw error;
   ctx.report({ type: 'warning', message: `the vault has no record of this: ${error.message}. ${error.remedy}` });
 }
@@ -74,7 +74,7 @@ export async function recordRestoredServers(ctx: Context, plan: NetworkPlan): Pr
       ? [{ node, at, database: { component, database: component, keptAs: null, to: choice.at } }]
       : [],
   );
-  await recordOnce(ctx, plan, 'restored', restored);
+  await appendMissingRestoreEntries(ctx, plan, 'restored', restored);
 }
 
 /** Records the standbys that have taken over, because they may be missing events. */
@@ -86,11 +86,11 @@ export async function recordPromotedStandbys(
   const parts = promoted.flatMap(({ node, component, at, has }) =>
     has === undefined ? [] : [{ node, at, database: { component, database: component, keptAs: null, ...has } }],
   );
-  await recordOnce(ctx, plan, 'restored', parts);
+  await appendMissingRestoreEntries(ctx, plan, 'restored', parts);
 }
 
 /** Records the readers that are consistent with a restored source. Otherwise their later snapshots would count as undone. */
-export async function recordFits(
+export async function recordConsistentReaders(
   ctx: Context,
   plan: NetworkPlan | FailoverPlan,
   ids: readonly string[],
@@ -100,11 +100,11 @@ export async function recordFits(
     const [node, component = ''] = id.split('/');
     return { node: NodeName.parse(node), at, database: { component, database: component, keptAs: null } };
   });
-  await recordOnce(ctx, plan, 'fits', readers);
+  await appendMissingRestoreEntries(ctx, plan, 'fits', readers);
 }
 
 /** Records each part once per plan. Later plans need to know which history was undone, also in other nodes' sets. */
-async function recordOnce(
+async function appendMissingRestoreEntries(
   ctx: Context,
   plan: NetworkPlan | FailoverPlan,
   act: 'restored' | 'fits',
@@ -134,7 +134,7 @@ async function recordOnce(
       });
     }
   } catch (error) {
-    warnUnrecorded(ctx, error);
+    warnRecordFailedOrRethrow(ctx, error);
   }
 }
 

@@ -4,7 +4,7 @@ import type { LoadedConfig } from '../../shared/config.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 
 /** The databases of a node, with the superuser if the config names one. */
-export async function resolveRestoreSources(
+export async function resolveSourcesWithSuperuserLogin(
   { secrets }: LoadedConfig,
   { node, databases }: PreparedNode,
 ): Promise<ReadonlyMap<string, PostgresSource>> {
@@ -22,5 +22,5 @@ export async function resolveRestoreSources(
 const USER = /^([a-z]+:\/\/)(?:([^@/]*)@)?/;
 
 /** `url` with the user and password of `other`. */
-const withCredentials = (url: string, other: string): string =>
-  url.replace(USER, (_, scheme: string) => `${scheme}${USER.exec(other)?.[2] ?? ''}@`);
+const withCredentials = (url: string, credentialsUrl: string): string =>
+  url.replace(USER, (_, scheme: string) => `${scheme}${USER.exec(credentialsUrl)?.[2] ?? ''}@`);

@@ -1,28 +1,32 @@
 import { defineError, LedgerholdError } from '../../../core/errors.ts';
 import type { Part } from '../../../core/restore/fit.ts';
-import { listAffectedParts } from '../../../core/restore/network-plan.ts';
-import { listComponentRestores, listFitTimes, type RestoreEntry } from '../../../core/restore/restore-log.ts';
-import { type Promotion, queryPromotion } from '../../../io/postgres/replication/promotion.ts';
+import { listAffectedPartsReadersFirst } from '../../../core/restore/network-plan.ts';
+import {
+  listComponentRestores,
+  listPassedConsistencyCheckTimes,
+  type RestoreEntry,
+} from '../../../core/restore/restore-log.ts';
+import { type Promotion, queryPromotionAndLastReplayTimes } from '../../../io/postgres/replication/promotion.ts';
 import { mapConcurrent } from '../../../vault/concurrency.ts';
-import { readRestoreEntries } from '../../../vault/restores.ts';
+import { readRestoredOrTrustedEntries } from '../../../vault/restores.ts';
 import type { SetReport } from '../../../vault/verify/verify.ts';
 import type { Context } from '../../shared/context.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { listCompletedRestores } from '../apply/marks.ts';
 import {
   type AssessedParts,
-  addSetStates,
+  addCandidateStatesFromSets,
   readStoredSets,
   type StoredSet,
   type SurveyOptions,
 } from './network/stored-sets.ts';
 import {
   type ConfiguredPart,
+  getSetAgeLimit,
   listInvariants,
-  prepareNodeAtNewestSet,
-  readAgeLimit,
+  prepareNodeWithNewestSetFallback,
   readCurrentPosition,
-  withSnapshot,
+  withDatabaseSnapshot,
 } from './parts.ts';
 
 /** A component that survives cannot be compared with what would be restored. */
@@ -40,13 +44,13 @@ export interface PartSurvey extends AssessedParts {
 }
 
 /** Reads the sets of all parts that the loss affects, and the current positions of those that survive. */
-export async function surveyParts(
+export async function readSetsAndPositionsOfAffectedParts(
   ctx: Context,
   configured: readonly ConfiguredPart[],
   lost: ReadonlySet<string>,
   options: SurveyOptions,
 ): Promise<PartSurvey> {
-  const affected = listAffectedParts(configured, listInvariants(configured), lost).flatMap((id) => {
+  const affected = listAffectedPartsReadersFirst(configured, listInvariants(configured), lost).flatMap((id) => {
     return configured.find((part) => part.id === id) ?? [];
   });
   const stored = await readStoredSets(new Set(affected.map(({ node }) => node)), options, ctx.config.aws);
@@ -54,16 +58,16 @@ export async function surveyParts(
   const logs = new Map<string, readonly RestoreEntry[]>();
   for (const { node, config } of affected) {
     if (nodes.has(node)) continue;
-    nodes.set(node, await prepareNodeAtNewestSet(ctx, config, options.vault));
-    logs.set(node, await readRestoreEntries(options.vault, node, options.publicKeys));
+    nodes.set(node, await prepareNodeWithNewestSetFallback(ctx, config, options.vault));
+    logs.set(node, await readRestoredOrTrustedEntries(options.vault, node, options.publicKeys));
   }
   const present = new Map<string, CurrentState>();
-  const inspectPart = async (part: ConfiguredPart): Promise<void> => {
+  const collectPartStateAndRestores = async (part: ConfiguredPart): Promise<void> => {
     const { id, node } = part;
     const prepared = nodes.get(node);
     if (prepared === undefined) return;
     const known = { prepared, isLost: lost.has(id), sets: stored.get(node) ?? [] };
-    const { restored = [], ...now } = await readCurrentState(ctx, part, known);
+    const { restored = [], ...now } = await readPositionAndEarlierRestores(ctx, part, known);
     // The vault remembers a restore also after its old databases were removed.
     const recorded = listComponentRestores(part.component, logs.get(node) ?? []);
     const { promotion } = now;
@@ -75,19 +79,29 @@ export async function surveyParts(
   // Query lost servers concurrently, because each may hang until the connection times out.
   await mapConcurrent(
     affected.filter(({ id }) => lost.has(id)),
-    inspectPart,
+    collectPartStateAndRestores,
   );
   // Read readers before their sources, because the network advances between the reads.
-  for (const part of affected) if (!lost.has(part.id)) await inspectPart(part);
+  for (const part of affected) if (!lost.has(part.id)) await collectPartStateAndRestores(part);
   const bare = configured.map(({ id, node, component, role, reads, config }) => {
     // Unaffected parts stay as they are, and nothing is compared with them.
     const { states, restored } = present.get(id) ?? {
       states: [{ choice: { kind: 'stay' }, at: options.now.getTime() }],
     };
-    const fitted = listFitTimes(component, logs.get(node) ?? []);
-    return { id, node, component, role, reads, states, fitted, ...(restored && { restored }), ...readAgeLimit(config) };
+    const fitted = listPassedConsistencyCheckTimes(component, logs.get(node) ?? []);
+    return {
+      id,
+      node,
+      component,
+      role,
+      reads,
+      states,
+      fitted,
+      ...(restored && { restored }),
+      ...getSetAgeLimit(config),
+    };
   });
-  const assessed = addSetStates(bare, stored, { ...options, laws: listInvariants(configured), lost });
+  const assessed = addCandidateStatesFromSets(bare, stored, { ...options, laws: listInvariants(configured), lost });
   const reports = [...stored.values()].flat().map(({ report }) => [report.set, report] as const);
   const unread = [...present].flatMap(([id, { unread: why }]) => (why === undefined ? [] : [[id, why] as const]));
   return { ...assessed, reports: new Map(reports), unread: new Map(unread) };
@@ -106,7 +120,7 @@ interface PartContext {
   readonly sets: readonly StoredSet[];
 }
 
-async function readCurrentState(
+async function readPositionAndEarlierRestores(
   ctx: Context,
   part: ConfiguredPart,
   { prepared, isLost, sets }: PartContext,
@@ -114,7 +128,7 @@ async function readCurrentState(
   const source = prepared.databases.get(part.component);
   const environment = ctx.childEnv;
   const stay = { choice: { kind: 'stay' }, at: ctx.clock.now().getTime() } as const;
-  const toUnread = (why: string): CurrentState => ({
+  const toUnreadableState = (why: string): CurrentState => ({
     states: [{ ...stay, against: `its position cannot be read: ${why}` }],
     unread: why,
   });
@@ -127,13 +141,15 @@ async function readCurrentState(
       return artifacts?.some(({ sha256 }) => sha256 === artifact) === true ? [{ at: Date.parse(at), set }] : [];
     });
     if (isLost) return { states: [], restored };
-    const reading = await withSnapshot(source, environment, (query) => readCurrentPosition(part, prepared, query));
-    if (reading.status === 'unknown') return toUnread(reading.reason);
-    const promotion = await queryPromotion(source, { environment });
+    const reading = await withDatabaseSnapshot(source, environment, (query) =>
+      readCurrentPosition(part, prepared, query),
+    );
+    if (reading.status === 'unknown') return toUnreadableState(reading.reason);
+    const promotion = await queryPromotionAndLastReplayTimes(source, { environment });
     return { states: [{ ...stay, reading }], restored, ...(promotion && { promotion }) };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     // The server of a lost database may be gone too.
-    return isLost ? { states: [] } : toUnread(error.message);
+    return isLost ? { states: [] } : toUnreadableState(error.message);
   }
 }

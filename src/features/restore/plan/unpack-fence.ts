@@ -21,25 +21,28 @@ interface Unpacking {
  * restore into a running node. Records the evidence in the vault. Rejects with `OldNodeActive` or `FenceMissing`. Does
  * nothing for a ledger without a fence.
  */
-export async function fenceUnpacking(ctx: VaultContext, unpacking: Unpacking): Promise<void> {
+export async function assertOldNodeFencedAndRecordTakeover(ctx: VaultContext, unpacking: Unpacking): Promise<void> {
   const { set, component, to, statement } = unpacking;
   const { node, seq, protocol } = set.manifest.value;
   if (getSetLedger(protocol).fence === undefined) return;
-  const { state, seen, missing } = await inspectOldNode(ctx, unpacking);
+  const { state, seen, missing } = await collectOldNodeFenceEvidence(ctx, unpacking);
   if (state === 'active') throw new OldNodeActive(node, seen);
   if (state === 'unproved' && statement === undefined) throw new FenceMissing(node, missing);
   await recordTakeover(await ctx.openVault(), {
     node,
     seq,
     at: toInstant(ctx.clock.now()),
-    to: formatFolderAddress(to),
+    to: prefixFolderWithHostname(to),
     seen: [...seen],
     ...(statement && { statement }),
   });
   ctx.report({ type: 'progress', message: `${component} has the keys of ${node}: start it only once` });
 }
 
-async function inspectOldNode(ctx: VaultContext, { set, component, to }: Unpacking): Promise<FenceEvidence> {
+async function collectOldNodeFenceEvidence(
+  ctx: VaultContext,
+  { set, component, to }: Unpacking,
+): Promise<FenceEvidence> {
   const { node: name, protocol } = set.manifest.value;
   const configured = ctx.findConfig();
   const node = configured?.config.nodes.find((each) => each.name === name && each.protocol === protocol);
@@ -57,7 +60,7 @@ async function inspectOldNode(ctx: VaultContext, { set, component, to }: Unpacki
   if (end === undefined || reading?.status !== 'known' || reading.identity === null) return UNPROVED;
   const takeover = await readNewestTakeover(await ctx.openVault(), name);
   const heir =
-    takeover !== undefined && takeover.at > end.value.endedAt && takeover.to !== formatFolderAddress(to)
+    takeover !== undefined && takeover.at > end.value.endedAt && takeover.to !== prefixFolderWithHostname(to)
       ? takeover.to
       : undefined;
   const old: OldNode = { identity: reading.identity, at: start.value.source.at, ...(heir !== undefined && { heir }) };
@@ -68,6 +71,6 @@ async function inspectOldNode(ctx: VaultContext, { set, component, to }: Unpacki
   );
 }
 
-const formatFolderAddress = (folder: string): string => `${hostname()}:${folder}`;
+const prefixFolderWithHostname = (folder: string): string => `${hostname()}:${folder}`;
 
 const UNPROVED: FenceEvidence = { state: 'unproved', seen: [], missing: [] };

@@ -20,14 +20,14 @@ import { readDocument } from '../../../vault/documents.ts';
 import { getManifestKey } from '../../../vault/layout.ts';
 import { findNewestSetSeq, readManifest, type StoredManifest } from '../../../vault/manifests.ts';
 import { readOrAddFinding } from '../../../vault/verify-log.ts';
-import { findChainDeployment } from '../../backup/chain/on-aws.ts';
+import { getDeploymentIfChainRunsOnAws } from '../../backup/chain/on-aws.ts';
 import { readWorkflowDefinition } from '../../backup/run-backup.ts';
 import { getNodeRetention } from '../../backup/snapshot-budget.ts';
 import { listRdsSources } from '../../backup/snapshot-sources.ts';
 import type { Context } from '../../shared/context.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
-import { estimateMemberCosts, measureChain } from './member-cost.ts';
+import { estimateMemberCosts, measureChainHistoryAndNewestRun } from './member-cost.ts';
 
 /** The monthly cost on AWS, and the assumptions. */
 export interface MonthlyCost extends Cost {
@@ -62,20 +62,21 @@ export async function estimateNetworkCost(
   { config, resolvePath }: Context,
   { nodes, chains }: { readonly nodes: readonly CostedNode[]; readonly chains: readonly CostedChain[] },
   vault: Vault,
-  file: string | undefined,
+  pricesFile: string | undefined,
 ): Promise<MonthlyCost | undefined> {
-  const overrides = file === undefined ? {} : await readPrices(resolvePath(file));
+  const overrides = pricesFile === undefined ? {} : await readPriceOverrides(resolvePath(pricesFile));
   const s3 = config.vault.s3;
   if (config.aws === undefined && s3 === undefined) return undefined;
   const region = config.aws?.region ?? s3?.region ?? '';
   const { prices, source } = getRegionPrices(region, overrides);
   const assumptions = new Set<string>();
   const loads: NodeLoad[] = [];
-  for (const node of nodes) loads.push(await estimateNodeLoad(node, config, vault, (text) => assumptions.add(text)));
+  for (const node of nodes)
+    loads.push(await estimateNodeCostInputs(node, config, vault, (text) => assumptions.add(text)));
   if (loads.some(({ onAws }) => onAws)) for (const text of listBackupAssumptions()) assumptions.add(text);
   const chainLoads: ChainLoad[] = [];
   for (const chain of chains)
-    chainLoads.push(await estimateChainLoad(chain, config, vault, (text) => assumptions.add(text)));
+    chainLoads.push(await estimateChainCostInputs(chain, config, vault, (text) => assumptions.add(text)));
   if (chainLoads.some(({ onAws }) => onAws)) {
     assumptions.add(`${CHAIN_ASSUMPTIONS.fileSeconds} s to export a file of a chain`);
   }
@@ -90,14 +91,14 @@ export async function estimateNetworkCost(
   return { ...cost, prices: source, assumptions: [...assumptions], members };
 }
 
-async function estimateNodeLoad(
+async function estimateNodeCostInputs(
   { prepared, everySeconds }: CostedNode,
   config: Config,
   vault: Vault,
-  assume: (text: string) => void,
+  recordAssumption: (text: string) => void,
 ): Promise<NodeLoad> {
   const { node, plan } = prepared;
-  const newest = await readNewestSet(vault, node.name);
+  const newest = await readNewestManifestIfIntact(vault, node.name);
   const onAws = runsOnAws(config, node);
   const databases = Object.values(node.components);
   const snapshots = new Set(listRdsSources(node).map(formatRdsAddress)).size;
@@ -105,7 +106,7 @@ async function estimateNodeLoad(
   const references = newest === undefined ? [] : await readSnapshotReferences(vault, newest);
   const sizes = references.map(({ allocatedGibibytes }) => allocatedGibibytes);
   if (newest === undefined || sizes.length < snapshots) {
-    assume(`${UNKNOWN_DATABASE_GB} GB for each database of ${node.name}, which has no set yet`);
+    recordAssumption(`${UNKNOWN_DATABASE_GB} GB for each database of ${node.name}, which has no set yet`);
   }
   return {
     onAws,
@@ -119,28 +120,28 @@ async function estimateNodeLoad(
     auroraGibibytes: references
       .filter(({ engine }) => engine.startsWith('aurora'))
       .map(({ allocatedGibibytes }) => allocatedGibibytes),
-    setsKept: countRetainedSets(config, node, everySeconds, assume),
+    setsKept: estimateRetainedSetCount(config, node, everySeconds, recordAssumption),
     drillDays: getDrilledNodes(config).some((each) => each.node === node.name) ? config.aws?.drills?.every : undefined,
   };
 }
 
-async function estimateChainLoad(
+async function estimateChainCostInputs(
   { node, everySeconds }: CostedChain,
   config: Config,
   vault: Vault,
-  assume: (text: string) => void,
+  recordAssumption: (text: string) => void,
 ): Promise<ChainLoad> {
-  const { history, newest } = await measureChain(vault, node.name);
-  const onAws = findChainDeployment(config, node) !== undefined;
+  const { history, newest } = await measureChainHistoryAndNewestRun(vault, node.name);
+  const onAws = getDeploymentIfChainRunsOnAws(config, node) !== undefined;
   if (newest.files > 0) return { onAws, everySeconds, run: newest, storedBytes: history.bytes };
   const { bytesPerSecond } = CHAIN_ASSUMPTIONS;
-  assume(
+  recordAssumption(
     `one file a run of ${node.name}, with ${bytesPerSecond / 1000} kB for each second, because its newest run has none`,
   );
   return { onAws, everySeconds, run: { files: 1, bytes: everySeconds * bytesPerSecond }, storedBytes: history.bytes };
 }
 
-const readNewestSet = async (vault: Vault, node: string): Promise<StoredManifest | undefined> => {
+const readNewestManifestIfIntact = async (vault: Vault, node: string): Promise<StoredManifest | undefined> => {
   const seq = await findNewestSetSeq(vault, node);
   // A damaged manifest counts as no set here. `status` and `verify` report the damage.
   const damaged: Finding[] = [];
@@ -164,15 +165,15 @@ async function readSnapshotReferences(vault: Vault, { value }: StoredManifest): 
   return references;
 }
 
-function countRetainedSets(
+function estimateRetainedSetCount(
   config: Config,
   node: SetNode,
   everySeconds: number,
-  assume: (text: string) => void,
+  recordAssumption: (text: string) => void,
 ): number {
   const maxSets = countMaxSets(everySeconds, getNodeRetention(config, node));
   if (Number.isFinite(maxSets)) return maxSets;
-  assume('one month of sets: without `retention` nothing is removed, and each month adds as many');
+  recordAssumption('one month of sets: without `retention` nothing is removed, and each month adds as many');
   return (30 * 86_400) / everySeconds;
 }
 
@@ -186,12 +187,12 @@ const listMemberAssumptions = (): string[] => [
   `${DELIVERY_ASSUMPTIONS.objectsPerSecond} objects a second are delivered to a member, which pays for its own bucket; each run of a chain is as large as the newest`,
 ];
 
-async function readPrices(file: string): Promise<Partial<Prices>> {
+async function readPriceOverrides(pricesFile: string): Promise<Partial<Prices>> {
   const remedy = `Give a JSON object with any of ${Object.keys(Prices.shape).join(', ')}, in US dollars.`;
   try {
-    return Prices.partial().parse(JSON.parse(await readTextFile(file))) as Partial<Prices>;
+    return Prices.partial().parse(JSON.parse(await readTextFile(pricesFile))) as Partial<Prices>;
   } catch (cause) {
     const why = cause instanceof z.ZodError ? z.prettifyError(cause) : (cause as Error).message;
-    throw new UsageError(`the prices in ${file} cannot be used: ${why}`, remedy);
+    throw new UsageError(`the prices in ${pricesFile} cannot be used: ${why}`, remedy);
   }
 }

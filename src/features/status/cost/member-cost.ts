@@ -15,7 +15,7 @@ import { HISTORY } from '../../../vault/chain/history.ts';
 import { readDocument } from '../../../vault/documents.ts';
 import { getChainManifestsPrefix, getChainPrefix, getRecordsPrefix, parseKeyNumber } from '../../../vault/layout.ts';
 import { readHeadManifest } from '../../../vault/manifest-log.ts';
-import { listVaultNodes } from '../../../vault/manifests.ts';
+import { listVaultSubfolderNames } from '../../../vault/manifests.ts';
 import { readMembers } from '../../../vault/members/members.ts';
 import { readOrAddFinding } from '../../../vault/verify-log.ts';
 
@@ -30,7 +30,7 @@ interface Bucket {
 }
 
 /** Objects to deliver to a member. `fileBytes` is the part of `bytes` that is chain files. */
-interface SizedShipment extends DeliveryVolume {
+interface DeliveryVolumeWithFileBytes extends DeliveryVolume {
   readonly fileBytes: number;
 }
 
@@ -42,27 +42,31 @@ export async function estimateMemberCosts(
   vault: Vault,
   overrides: Partial<Prices>,
 ): Promise<MemberCost[]> {
-  const buckets = await listMemberBuckets(config, vault, region);
+  const buckets = await listMemberAwsBuckets(config, vault, region);
   if (buckets.length === 0) return [];
-  const known = new Set([...(await listVaultNodes(vault, 'chain')), ...getChainIntervals(config).keys()]);
-  const chains = new Map<string, Awaited<ReturnType<typeof measureChain>>>();
-  for (const node of known) chains.set(node, await measureChain(vault, node));
+  const known = new Set([
+    ...(await listVaultSubfolderNames(vault, 'chain')),
+    ...getEnabledChainIntervalSeconds(config).keys(),
+  ]);
+  const chains = new Map<string, Awaited<ReturnType<typeof measureChainHistoryAndNewestRun>>>();
+  for (const node of known) chains.set(node, await measureChainHistoryAndNewestRun(vault, node));
   return buckets.map(({ member, region: bucketRegion, ownKey, reads, chains: wanted, chainFiles }) => {
-    const toDelivered = chainFiles ? (sized: SizedShipment): DeliveryVolume => sized : withoutFiles;
+    const toDelivered = chainFiles ? (sized: DeliveryVolumeWithFileBytes): DeliveryVolume => sized : subtractChainFiles;
     const subscribed = [...chains].filter(([node]) => wanted?.includes(node) ?? true);
-    const countMonthlyRuns = (node: string) => MONTH_SECONDS / (getChainIntervals(config).get(node) ?? Infinity);
+    const countMonthlyRuns = (node: string) =>
+      MONTH_SECONDS / (getEnabledChainIntervalSeconds(config).get(node) ?? Infinity);
     const runsAMonth = subscribed.reduce((sum, [node]) => sum + countMonthlyRuns(node), 0);
     // The size of an average run, over all of the member's chains.
     const run =
       runsAMonth === 0
         ? EMPTY_SHIPMENT
-        : sumShipments(
+        : sumDeliveryVolumes(
             subscribed.map(([node, { newest }]) =>
-              scaleShipment(toDelivered(newest), countMonthlyRuns(node) / runsAMonth),
+              scaleDeliveryVolume(toDelivered(newest), countMonthlyRuns(node) / runsAMonth),
             ),
           );
     const shipments = {
-      history: sumShipments(subscribed.map(([, { history }]) => toDelivered(history))),
+      history: sumDeliveryVolumes(subscribed.map(([, { history }]) => toDelivered(history))),
       run,
       runsAMonth,
     };
@@ -83,7 +87,7 @@ export async function estimateMemberCosts(
 }
 
 /** Seconds between two runs of each enabled chain, by name. */
-const getChainIntervals = ({ nodes }: Config): Map<string, number> =>
+const getEnabledChainIntervalSeconds = ({ nodes }: Config): Map<string, number> =>
   new Map(
     nodes.flatMap((node) =>
       isChainNode(node) && node.enabled ? [[String(node.name), getIntervalSeconds(node)] as const] : [],
@@ -91,7 +95,7 @@ const getChainIntervals = ({ nodes }: Config): Map<string, number> =>
   );
 
 /** Lists the members' buckets on AWS. `region` is assumed for a member that has not registered its bucket yet. */
-async function listMemberBuckets({ members: listed = [] }: Config, vault: Vault, region: string): Promise<Bucket[]> {
+async function listMemberAwsBuckets({ members: listed = [] }: Config, vault: Vault, region: string): Promise<Bucket[]> {
   const registered = (await readMembers(vault)).members.map(({ value }) => value);
   const ids = new Set(registered.map(({ member }) => String(member)));
   const unregistered = listed.flatMap((each): Bucket[] => {
@@ -99,10 +103,10 @@ async function listMemberBuckets({ members: listed = [] }: Config, vault: Vault,
     const bucketRegion = each.region ?? region;
     return [{ member: each.id, region: bucketRegion, ownKey: false, reads: false, chains: null, chainFiles: true }];
   });
-  return [...registered.flatMap(toAwsBucket), ...unregistered];
+  return [...registered.flatMap(toAwsBucketIfActive), ...unregistered];
 }
 
-function toAwsBucket(member: Member): Bucket[] {
+function toAwsBucketIfActive(member: Member): Bucket[] {
   const { destination, state, chains } = member;
   if (state === 'left' || destination?.kind !== 'bucket' || destination.endpoint !== undefined) return [];
   const { region, kmsKey } = destination;
@@ -112,10 +116,10 @@ function toAwsBucket(member: Member): Bucket[] {
 }
 
 /** The size of a chain's history, and of its newest manifest with its files. Damaged documents count as empty. */
-export async function measureChain(
+export async function measureChainHistoryAndNewestRun(
   vault: Vault,
   node: string,
-): Promise<{ history: SizedShipment; newest: SizedShipment }> {
+): Promise<{ history: DeliveryVolumeWithFileBytes; newest: DeliveryVolumeWithFileBytes }> {
   const history = { ...EMPTY_SHIPMENT, fileBytes: 0 };
   const isDirectChild = (key: string, prefix: string) =>
     key.startsWith(prefix) && !key.slice(prefix.length).includes('/');
@@ -145,7 +149,14 @@ export async function measureChain(
   return { history, newest: { manifests: 1, records: files, files, objects: 2 * files + 3, bytes, fileBytes } };
 }
 
-const withoutFiles = ({ manifests, records, files, objects, bytes, fileBytes }: SizedShipment): DeliveryVolume => ({
+const subtractChainFiles = ({
+  manifests,
+  records,
+  files,
+  objects,
+  bytes,
+  fileBytes,
+}: DeliveryVolumeWithFileBytes): DeliveryVolume => ({
   manifests,
   records,
   files: 0,
@@ -153,15 +164,18 @@ const withoutFiles = ({ manifests, records, files, objects, bytes, fileBytes }: 
   bytes: bytes - fileBytes,
 });
 
-const scaleShipment = ({ manifests, records, files, objects, bytes }: DeliveryVolume, by: number): DeliveryVolume => ({
-  manifests: manifests * by,
-  records: records * by,
-  files: files * by,
-  objects: objects * by,
-  bytes: bytes * by,
+const scaleDeliveryVolume = (
+  { manifests, records, files, objects, bytes }: DeliveryVolume,
+  factor: number,
+): DeliveryVolume => ({
+  manifests: manifests * factor,
+  records: records * factor,
+  files: files * factor,
+  objects: objects * factor,
+  bytes: bytes * factor,
 });
 
-const sumShipments = (all: readonly DeliveryVolume[]): DeliveryVolume =>
+const sumDeliveryVolumes = (all: readonly DeliveryVolume[]): DeliveryVolume =>
   all.reduce(
     (sum, { manifests, records, files, objects, bytes }) => ({
       manifests: sum.manifests + manifests,

@@ -1,6 +1,6 @@
 import type { ChainRecord } from '../../../core/chain/chain.ts';
 import { getCanonicalRecords, type History, readHistory } from '../../../vault/chain/history.ts';
-import { listVaultNodes } from '../../../vault/manifests.ts';
+import { listVaultSubfolderNames } from '../../../vault/manifests.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 
@@ -19,22 +19,26 @@ export async function readChainHistory(
   request: { readonly node?: string } = {},
 ): Promise<ChainHistory> {
   const vault = await ctx.openVault();
-  const node = selectChain(request.node, await listVaultNodes(vault, 'chain'), vault.url);
+  const node = requireNamedOrOnlyChain(request.node, await listVaultSubfolderNames(vault, 'chain'), vault.url);
   const { entries, head } = await readHistory(vault, node);
   const status = entries.length === 0 ? 'NO_HISTORY' : 'HISTORY';
   return { status, vault: vault.url, node, entries, head, canonical: getCanonicalRecords({ entries }) };
 }
 
 /** Returns the named chain, else the only one. Throws for a wrong name, which would look like a chain without files. */
-function selectChain(named: string | undefined, nodes: readonly string[], url: string): string {
-  if (named !== undefined && nodes.includes(named)) return named;
-  if (named !== undefined && nodes.length > 0) {
-    throw new UsageError(`${url} has no chain ${named}`, `It has ${nodes.join(', ')}.`);
+function requireNamedOrOnlyChain(
+  requestedName: string | undefined,
+  nodes: readonly string[],
+  vaultUrl: string,
+): string {
+  if (requestedName !== undefined && nodes.includes(requestedName)) return requestedName;
+  if (requestedName !== undefined && nodes.length > 0) {
+    throw new UsageError(`${vaultUrl} has no chain ${requestedName}`, `It has ${nodes.join(', ')}.`);
   }
   const [only, another] = nodes;
   if (only !== undefined && another === undefined) return only;
   if (only === undefined) {
-    throw new UsageError(`${url} has no chain`, 'Back one up first: `ledgerhold backup --node NAME`.');
+    throw new UsageError(`${vaultUrl} has no chain`, 'Back one up first: `ledgerhold backup --node NAME`.');
   }
-  throw new UsageError(`${url} has ${nodes.length} chains`, `Name one with --node: ${nodes.join(', ')}.`);
+  throw new UsageError(`${vaultUrl} has ${nodes.length} chains`, `Name one with --node: ${nodes.join(', ')}.`);
 }

@@ -1,10 +1,10 @@
-import { getInitialSettings } from '../../../config/every.ts';
+import { getInitialChainSettings } from '../../../config/every.ts';
 import type { EthereumNode } from '../../../config/nodes.ts';
-import { hasReachedFileLimit } from '../../../core/chain/chain.ts';
+import { hasReachedFilesPerRunLimit } from '../../../core/chain/chain.ts';
 import { REPLACED_ALARM_MS } from '../../../core/chain/observations.ts';
 import { getIntervalSeconds } from '../../../core/chain/settings.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { readCurrentSettings } from '../../../vault/chain/settings.ts';
+import { readStoredOrDefaultSettings } from '../../../vault/chain/settings.ts';
 import { type ChainBackupStatus, readChainBackupStatus } from '../../backup/chain/status.ts';
 import { getAgeSeconds, isOverdue } from './overdue.ts';
 
@@ -24,7 +24,7 @@ export async function readChainStatus(
   node: EthereumNode,
   { now, configuredAt }: { readonly now: Date; readonly configuredAt: Date },
 ): Promise<ChainStatus> {
-  const settings = await readCurrentSettings(vault, node.name, getInitialSettings(node));
+  const settings = await readStoredOrDefaultSettings(vault, node.name, getInitialChainSettings(node));
   const stored = await readChainBackupStatus(vault, node.name, now);
   const { last, recoveryPoint } = stored;
   const schedule = { enabled: settings.enabled, everySeconds: getIntervalSeconds(settings) };
@@ -32,13 +32,13 @@ export async function readChainStatus(
     ...stored,
     ...schedule,
     overdue: isOverdue({ ...stored, ...schedule, configuredAt }, now),
-    unfinished: last !== undefined && hasReachedFileLimit(last.value),
+    unfinished: last !== undefined && hasReachedFilesPerRunLimit(last.value),
     rpoSeconds: recoveryPoint === undefined ? undefined : getAgeSeconds(recoveryPoint, now),
   };
 }
 
 /** Returns one warning for as long as the alarm BLOCKS_REPLACED lasts. */
-export const listChainWarnings = ({ node, replaced }: ChainStatus, now: Date): string[] =>
+export const listReplacedBlocksWarnings = ({ node, replaced }: ChainStatus, now: Date): string[] =>
   replaced.some(({ at }) => now.getTime() - Date.parse(at) <= REPLACED_ALARM_MS)
     ? [`Final blocks of ${node} were replaced. Follow docs/runbooks/blocks-replaced.md.`]
     : [];

@@ -3,8 +3,8 @@ import type { Holder } from '../../../protocols/fence.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
 import type { StoredManifest } from '../../../vault/manifests.ts';
 import { queryLeftoverDatabases } from '../../restore/plan/leftover-databases.ts';
-import { measureLogLag } from '../../restore/plan/points.ts';
-import { withCache } from '../../shared/cache.ts';
+import { measureLogLagSeconds } from '../../restore/plan/points.ts';
+import { withOneMinuteCache } from '../../shared/cache.ts';
 import type { Context } from '../../shared/context.ts';
 import { createNodePorts } from '../../shared/ledger-ports.ts';
 import { describeUpgradeSinceSet } from '../../shared/network-upgrade.ts';
@@ -16,7 +16,7 @@ export interface ExternalState {
   /** The nodes that have this node's keys, if there are several. */
   readonly holders?: readonly Holder[];
   /** By component: the seconds that its archived transaction log is behind, or why that could not be queried. */
-  readonly logLag?: Awaited<ReturnType<typeof measureLogLag>>;
+  readonly logLag?: Awaited<ReturnType<typeof measureLogLagSeconds>>;
   /** Describes an upgrade of the network's synchronizer since the newest set. */
   readonly upgraded?: string | undefined;
 }
@@ -25,8 +25,8 @@ export interface ExternalState {
 export type ExternalStateReader = (node: SetNode, last: StoredManifest | undefined) => Promise<ExternalState>;
 
 /** Creates a reader that reuses a node's state for a minute, or until the node has a new set. */
-export function createExternalStateReader(ctx: Context): ExternalStateReader {
-  const readCached = withCache(ctx.clock, (_key, node: SetNode, last: StoredManifest | undefined) =>
+export function createCachedExternalStateReader(ctx: Context): ExternalStateReader {
+  const readCached = withOneMinuteCache(ctx.clock, (_key, node: SetNode, last: StoredManifest | undefined) =>
     readExternalState(ctx, node, last),
   );
   return (node, last) => readCached(`${node.name}/${last?.value.seq}`, node, last);
@@ -43,7 +43,7 @@ async function readExternalState(
   return {
     leftDatabases,
     ...(holders.length > 0 && { holders }),
-    ...(last && { logLag: await measureLogLag(ctx, node) }),
+    ...(last && { logLag: await measureLogLagSeconds(ctx, node) }),
     ...(last && { upgraded: await describeUpgradeSinceSet(node, last.value, ctx.signal) }),
   };
 }

@@ -2,22 +2,22 @@ import { getIntervalSeconds } from '../../../config/every.ts';
 import { runsOnAws } from '../../../config/from-aws.ts';
 import type { SetNode } from '../../../config/nodes.ts';
 import { isSetNode } from '../../../config/order.ts';
-import { getPayloadNodes } from '../../../config/payloads.ts';
-import { getRestorePolicy } from '../../../config/restore-policy.ts';
+import { listChainCompanionNodes } from '../../../config/payloads.ts';
+import { getRestoreAgeLimit } from '../../../config/restore-policy.ts';
 import type { Config } from '../../../config/schema.ts';
 import type { Executions } from '../../../core/executions.ts';
 import { classifySetAge, type SetAge } from '../../../core/restore/set-age.ts';
 import type { Vault } from '../../../core/vault.ts';
 import {
   listRunningExecutions,
-  markStoppedRunsFailed,
+  markAbortedExecutionsFailed,
   queryWithFallback,
   type RunningExecutions,
   type RunProgress,
   readRunProgress,
 } from '../../backup/in-progress.ts';
 import { type NodeBackupStatus, readNodeBackupStatus } from '../../backup/node-status.ts';
-import { openAllExecutions } from '../../backup/open-executions.ts';
+import { openExecutionsClientsForNodes } from '../../backup/open-executions.ts';
 import type { Context } from '../../shared/context.ts';
 import type { ExternalState, ExternalStateReader } from './external-state.ts';
 import { getAgeSeconds, isOverdue } from './overdue.ts';
@@ -44,10 +44,10 @@ export async function readNodeStatuses(
 ): Promise<NodeStatus[]> {
   const { config } = ctx;
   const vault = await ctx.openVault();
-  const executions = await queryExecutions(config);
+  const executions = await queryRunningAwsExecutions(config);
   const statuses: NodeStatus[] = [];
-  for (const node of [...config.nodes.filter(isSetNode), ...getPayloadNodes(config)]) {
-    const runs = await readRuns(vault, node, executions, now);
+  for (const node of [...config.nodes.filter(isSetNode), ...listChainCompanionNodes(config)]) {
+    const runs = await readBackupStatusWithAwsProgress(vault, node, executions, now);
     const { last, capturedAt } = runs;
     const schedule = { everySeconds: getIntervalSeconds(node), enabled: node.enabled };
     const ages = Object.entries(capturedAt).map(([component, at]) => [component, getAgeSeconds(at, now)] as const);
@@ -56,7 +56,7 @@ export async function readNodeStatuses(
       ...schedule,
       overdue: isOverdue({ ...runs, ...schedule, configuredAt }, now),
       rpoSeconds: Object.fromEntries(ages),
-      ...(last && { age: classifySetAge(getOldestCaptureTime(runs), now, getRestorePolicy(node)) }),
+      ...(last && { age: classifySetAge(getOldestCaptureTime(runs), now, getRestoreAgeLimit(node)) }),
       ...(await readExternalState(node, last)),
     });
   }
@@ -70,9 +70,9 @@ interface AwsExecutions {
   readonly error?: string | undefined;
 }
 
-async function queryExecutions(config: Config): Promise<AwsExecutions> {
+async function queryRunningAwsExecutions(config: Config): Promise<AwsExecutions> {
   const deployed = config.nodes.filter((node) => runsOnAws(config, node)).map(({ name }) => name);
-  const clients = deployed.length === 0 ? [] : await openAllExecutions(config, deployed);
+  const clients = deployed.length === 0 ? [] : await openExecutionsClientsForNodes(config, deployed);
   // Any of the clients can describe any execution, by its id.
   const [client] = clients;
   if (client === undefined) return {};
@@ -84,7 +84,7 @@ async function queryExecutions(config: Config): Promise<AwsExecutions> {
 }
 
 /** Reads a node's runs from the vault, and corrects them with what Step Functions knows. */
-async function readRuns(
+async function readBackupStatusWithAwsProgress(
   vault: Vault,
   node: SetNode,
   { client, running, error }: AwsExecutions,
@@ -94,7 +94,7 @@ async function readRuns(
   const corrected =
     running === undefined || client === undefined
       ? stored
-      : (await queryWithFallback(() => markStoppedRunsFailed(stored, running, client), stored)).answer;
+      : (await queryWithFallback(() => markAbortedExecutionsFailed(stored, running, client), stored)).answer;
   const progress = await queryWithFallback(
     () => readRunProgress(vault, corrected, running ?? [], client),
     await readRunProgress(vault, corrected, [], undefined),

@@ -5,14 +5,14 @@ import type { Vault } from '../../../core/vault.ts';
 import { readVaultFormat } from '../../../vault/format.ts';
 import type { UnreadableMember } from '../../../vault/members/members.ts';
 import type { MemberStatus } from '../../../vault/members/status.ts';
-import { findHaltError } from '../../backup/halted-nodes.ts';
-import { listSourceWarnings } from '../../backup/source-addresses.ts';
+import { findErrorIfNodeHalted } from '../../backup/halted-nodes.ts';
+import { listBlockedOrChangedSourceWarnings } from '../../backup/source-addresses.ts';
 import { isMemberDisabled } from '../../members/disabled.ts';
 import { readMembersOverview } from '../../members/overview.ts';
 import type { Context } from '../../shared/context.ts';
-import { listKeyWarnings } from '../../shared/signing-keys.ts';
-import { type ChainStatus, listChainWarnings, readChainStatus } from './chain-status.ts';
-import { createExternalStateReader, type ExternalStateReader } from './external-state.ts';
+import { listSigningKeyWarnings } from '../../shared/signing-keys.ts';
+import { type ChainStatus, listReplacedBlocksWarnings, readChainStatus } from './chain-status.ts';
+import { createCachedExternalStateReader, type ExternalStateReader } from './external-state.ts';
 import { type NodeStatus, readNodeStatuses } from './node-status.ts';
 
 export interface StatusRequest {
@@ -39,7 +39,7 @@ export interface NetworkStatus {
 /** Reads the backup status of every node, chain and member. Verifies nothing. */
 export async function readNetworkStatus(
   ctx: Context,
-  { readExternalState = createExternalStateReader(ctx) }: StatusRequest = {},
+  { readExternalState = createCachedExternalStateReader(ctx) }: StatusRequest = {},
 ): Promise<NetworkStatus> {
   const { config } = ctx;
   const { mtime: configuredAt } = await stat(ctx.resolvePath(ctx.configFile));
@@ -50,7 +50,8 @@ export async function readNetworkStatus(
   const chains = await Promise.all(config.nodes.filter(isChainNode).map((node) => readChainStatus(vault, node, times)));
   const { statuses, unreadable, warnings: unknownProgress } = await readMembersOverview(vault);
   return {
-    status: unreadable.length + unknownProgress.length > 0 ? 'DAMAGED' : summarizeBackups([...nodes, ...chains]),
+    status:
+      unreadable.length + unknownProgress.length > 0 ? 'DAMAGED' : computeOverallBackupStatus([...nodes, ...chains]),
     network: config.network,
     vault: vault.url,
     now,
@@ -60,16 +61,16 @@ export async function readNetworkStatus(
     unreadableMembers: unreadable,
     unknownProgress,
     warnings: [
-      ...chains.flatMap((chain) => listChainWarnings(chain, now)),
+      ...chains.flatMap((chain) => listReplacedBlocksWarnings(chain, now)),
       ...(await listStoppedNodeWarnings(ctx)),
-      ...(await listSourceWarnings(vault, config)),
-      ...(await skipIfUnavailable(listForeignVaultWarnings(vault, config.network))),
-      ...(await skipIfUnavailable(listKeyWarnings(ctx))),
+      ...(await listBlockedOrChangedSourceWarnings(vault, config)),
+      ...(await dropWarningsOnKnownError(listVaultNetworkMismatchWarnings(vault, config.network))),
+      ...(await dropWarningsOnKnownError(listSigningKeyWarnings(ctx))),
     ],
   };
 }
 
-function summarizeBackups(backups: readonly (NodeStatus | ChainStatus)[]): NetworkStatus['status'] {
+function computeOverallBackupStatus(backups: readonly (NodeStatus | ChainStatus)[]): NetworkStatus['status'] {
   if (backups.some(({ damaged }) => damaged.length > 0)) return 'DAMAGED';
   if (backups.every(({ last }) => last === undefined)) return 'NO_SETS';
   return backups.some(({ overdue }) => overdue) ? 'OVERDUE' : 'ON_TIME';
@@ -77,18 +78,18 @@ function summarizeBackups(backups: readonly (NodeStatus | ChainStatus)[]): Netwo
 
 /** Warns of nodes that are down because a backup on this machine has stopped them. */
 async function listStoppedNodeWarnings(ctx: Context): Promise<string[]> {
-  const halts = await Promise.all(ctx.config.nodes.map(({ name }) => findHaltError(ctx, name)));
+  const halts = await Promise.all(ctx.config.nodes.map(({ name }) => findErrorIfNodeHalted(ctx, name)));
   return halts.flatMap((halt) => (halt === undefined ? [] : [`${halt.message}. ${halt.remedy}`]));
 }
 
-async function listForeignVaultWarnings(vault: Vault, network: string): Promise<string[]> {
+async function listVaultNetworkMismatchWarnings(vault: Vault, network: string): Promise<string[]> {
   const format = await readVaultFormat(vault);
   if (format === undefined || format.network === network) return [];
   return [`The vault belongs to network ${format.network}, not ${network}: no backup of this config can go there.`];
 }
 
 /** Drops warnings that cannot be determined, so that the status also works on a machine without the signing key. */
-const skipIfUnavailable = (warnings: Promise<string[]>): Promise<string[]> =>
+const dropWarningsOnKnownError = (warnings: Promise<string[]>): Promise<string[]> =>
   warnings.catch((error: unknown) => {
     if (error instanceof LedgerholdError) return [];
     throw error;

@@ -2,10 +2,10 @@ import { getIntervalSeconds } from '../../../config/every.ts';
 import type { AnyNode } from '../../../config/nodes.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
-import type { Keep } from '../../../core/snapshots/budget.ts';
+import type { RetentionCounts } from '../../../core/snapshots/budget.ts';
 import { SnapshotsUnavailable } from '../../../core/snapshots/janitor.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { getSetLedger, listFetchedComponents } from '../../../protocols/registry.ts';
+import { getSetLedger, listNonDatabaseComponents } from '../../../protocols/registry.ts';
 import { describeSnapshotCall } from '../../../protocols/volumes.ts';
 import { findNewestSetSeq } from '../../../vault/manifests.ts';
 import { planRetention, type RetentionPlan, RetentionRefused } from '../../../vault/sets/retain.ts';
@@ -14,16 +14,16 @@ import { readNodeBackupStatus } from '../../backup/node-status.ts';
 import { getNodeRetention } from '../../backup/snapshot-budget.ts';
 import { describeRdsSnapshotCall, listRdsSources } from '../../backup/snapshot-sources.ts';
 import { listBackupWarnings } from '../../backup/warnings.ts';
-import { findArchivedServer } from '../../restore/plan/wal/servers.ts';
-import { describeSlowRun } from '../../restore/plan/wal/slow-runs.ts';
+import { findPgBackRestConfig } from '../../restore/plan/wal/servers.ts';
+import { describeRunLongerThanInterval } from '../../restore/plan/wal/slow-runs.ts';
 import type { Context } from '../../shared/context.ts';
 import {
   getDatabaseVolumes,
-  getMaxGapHours,
+  getMaxRestorableAgeHours,
   listRdsSnapshots,
   openVolumeJanitor,
 } from '../../shared/node-snapshots.ts';
-import { type PreparedNode, prepareNode } from '../../shared/nodes.ts';
+import { type PreparedNode, prepareNodeDatabasesAndOrder } from '../../shared/nodes.ts';
 import { readConfigPublicKeys } from '../../shared/signing-keys.ts';
 
 /** What retention would do with one set. */
@@ -44,7 +44,7 @@ export interface NodeBackupPlan {
   /** The components that can be restored to a point in time, by who archives their transaction log. */
   readonly logs: { readonly rds: readonly string[]; readonly pgBackRest: readonly string[] };
   /** The retention rules. Without any rule, all sets are kept. */
-  readonly keep: Keep;
+  readonly keep: RetentionCounts;
   /** Absent if retention would refuse to run. A warning then gives the reason. */
   readonly retention?: readonly RetentionDecision[];
   readonly warnings: readonly string[];
@@ -56,14 +56,14 @@ export async function planNodeBackup(
   anyNode: AnyNode,
   dumper: Dumper,
 ): Promise<NodeBackupPlan> {
-  const prepared = await prepareNode(ctx, anyNode);
+  const prepared = await prepareNodeDatabasesAndOrder(ctx, anyNode);
   const { node } = prepared;
   const keep = getNodeRetention(ctx.config, node);
   const retention = await previewRetention(ctx, vault, node.name, keep);
   const everySeconds = getIntervalSeconds(node);
   const isDumped = prepared.databases.size > 0 && (await findNewestSetSeq(vault, node.name)) > 0;
   const durationWarning = isDumped
-    ? describeSlowRun(await readNodeBackupStatus(vault, node.name, ctx.clock.now()), everySeconds)
+    ? describeRunLongerThanInterval(await readNodeBackupStatus(vault, node.name, ctx.clock.now()), everySeconds)
     : undefined;
   return {
     prepared,
@@ -73,7 +73,7 @@ export async function planNodeBackup(
     logs: {
       rds: listRdsSources(node).map(({ component }) => component),
       pgBackRest: Object.keys(node.components).filter(
-        (each) => findArchivedServer(node.components, each) !== undefined,
+        (each) => findPgBackRestConfig(node.components, each) !== undefined,
       ),
     },
     ...('sets' in retention && { retention: retention.sets.map(toRetentionDecision) }),
@@ -90,7 +90,7 @@ async function previewRetention(
   ctx: Context,
   vault: Vault,
   node: string,
-  keep: Keep,
+  keep: RetentionCounts,
 ): Promise<Pick<RetentionPlan, 'sets'> | { readonly refused: string }> {
   if ((await findNewestSetSeq(vault, node)) === 0) return { sets: [] };
   const now = ctx.clock.now();
@@ -106,7 +106,7 @@ async function previewRetention(
       timeZone,
       publicKeys,
       now,
-      maxGapHours: getMaxGapHours,
+      maxGapHours: getMaxRestorableAgeHours,
       ...(snapshots && { snapshots }),
       ...(volumes && { volumes }),
     });
@@ -143,6 +143,6 @@ function describeCaptureCalls({ node, databases }: PreparedNode, dumper: Dumper)
       `${describeRdsSnapshotCall(source)}${once}${stopsWriters ? ', while its writers are stopped' : ''}`,
     );
   }
-  for (const { component, call } of listFetchedComponents(node)) calls.set(component, call);
+  for (const { component, call } of listNonDatabaseComponents(node)) calls.set(component, call);
   return calls;
 }

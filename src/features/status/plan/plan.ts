@@ -8,9 +8,9 @@ import { formatCount } from '../../../core/format-count.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { type Dumper, PG_DUMP } from '../../backup/capture/database-capture.ts';
 import { readChainBackupStatus } from '../../backup/chain/status.ts';
-import { type CheckedBudget, checkSnapshotBudgets } from '../../backup/snapshot-budget.ts';
+import { type CheckedBudget, computeRdsSnapshotBudgets } from '../../backup/snapshot-budget.ts';
 import { undeployedVault } from '../../backup/undeployed-vault.ts';
-import { selectNodes } from '../../shared/config.ts';
+import { selectNamedOrEnabledNodes } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { estimateNetworkCost, type MonthlyCost } from '../cost/cost.ts';
 import { type NodeBackupPlan, planNodeBackup } from './node-plan.ts';
@@ -50,13 +50,13 @@ export interface BackupPlan {
 
 /**
  * Works out what the next backup would do and cost. Reads the config's secrets, the vault, and the lists of RDS and volume
- * snapshots. Calls no database and no node. The context's config may be parsed with `parseForPlan`.
+ * snapshots. Calls no database and no node. The context's config may be parsed with `parseConfigWithPlaceholderVault`.
  */
 export async function planBackups(ctx: Context, request: BackupPlanRequest = {}): Promise<BackupPlan> {
   const { config } = ctx;
   const isVaultPending = isVaultPendingDeployment(ctx.configFile, ctx.configText);
   const vault = isVaultPending ? undeployedVault : await ctx.openVault();
-  const selected = selectNodes(config, request.node);
+  const selected = selectNamedOrEnabledNodes(config, request.node);
   const chains: ChainBackupPlan[] = [];
   for (const node of selected.filter(isChainNode)) chains.push(await planChainBackup(vault, node, ctx.clock.now()));
   const nodes: NodeBackupPlan[] = [];
@@ -72,7 +72,7 @@ export async function planBackups(ctx: Context, request: BackupPlanRequest = {})
     nodes,
     chains,
     cost: await estimateNetworkCost(ctx, { nodes, chains }, vault, request.prices),
-    snapshotBudgets: checkSnapshotBudgets(config),
+    snapshotBudgets: computeRdsSnapshotBudgets(config),
   };
 }
 

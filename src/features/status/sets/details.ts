@@ -1,7 +1,7 @@
-import { findSet, listVaultNodes, readReceipts } from '../../../vault/manifests.ts';
+import { listVaultSubfolderNames, readReceipts, requireSetBySelector } from '../../../vault/manifests.ts';
 import type { VaultContext } from '../../shared/context.ts';
-import { type ReadableSet, toReadableSet } from './list.ts';
-import { checkSetSignatures } from './signatures.ts';
+import { addExpiryStateAndSignature, type ReadableSet } from './list.ts';
+import { checkSignaturesIfKeysGiven } from './signatures.ts';
 
 export interface SetDetailsRequest {
   /** `node/number`, a number, a slot, or `latest`. */
@@ -19,18 +19,22 @@ export interface SetDetails extends ReadableSet {
 /** Reads a set with its receipts. Verifies only its signature, and only if public keys are given. */
 export async function readSetDetails(ctx: VaultContext, request: SetDetailsRequest): Promise<SetDetails> {
   const vault = await ctx.openVault();
-  const vaultNodes = await listVaultNodes(vault);
-  const set = await findSet(vault, request.set, request.node ?? findDefaultNode(ctx, vaultNodes));
+  const vaultNodes = await listVaultSubfolderNames(vault);
+  const set = await requireSetBySelector(
+    vault,
+    request.set,
+    request.node ?? findOnlyConfiguredNodeInVault(ctx, vaultNodes),
+  );
   const receipts = new Map<string, Receipts>();
   for (const { component, start, end } of set.manifest.value.components) {
     receipts.set(component, await readReceipts(vault, { start: start.key, end: end.key }));
   }
-  const signatures = await checkSetSignatures(ctx, [set]);
-  return { ...toReadableSet(set, signatures?.get(set.id)), receipts };
+  const signatures = await checkSignaturesIfKeysGiven(ctx, [set]);
+  return { ...addExpiryStateAndSignature(set, signatures?.get(set.id)), receipts };
 }
 
 /** The config's only node, if the config's vault has it. That vault may also have the nodes of other configs. */
-function findDefaultNode(ctx: VaultContext, vaultNodes: readonly string[]): string | undefined {
+function findOnlyConfiguredNodeInVault(ctx: VaultContext, vaultNodes: readonly string[]): string | undefined {
   if (ctx.access.vault !== undefined) return undefined;
   const [only, another] = ctx.findConfig()?.config.nodes ?? [];
   return only !== undefined && another === undefined && vaultNodes.includes(only.name) ? only.name : undefined;

@@ -1,6 +1,12 @@
-import { isReadable, listSets, listVaultNodes, type StoredSet, type UnreadableSet } from '../../../vault/manifests.ts';
+import {
+  isReadable,
+  listVaultSubfolderNames,
+  readSetsIncludingUnreadable,
+  type StoredSet,
+  type UnreadableSet,
+} from '../../../vault/manifests.ts';
 import type { VaultContext } from '../../shared/context.ts';
-import { checkSetSignatures, type SignatureStatus } from './signatures.ts';
+import { checkSignaturesIfKeysGiven, type SignatureStatus } from './signatures.ts';
 
 export interface ReadableSet extends StoredSet {
   readonly state: 'kept' | 'expired';
@@ -25,28 +31,28 @@ export interface SetList {
 export async function listVaultSets(ctx: VaultContext, request: { readonly node?: string } = {}): Promise<SetList> {
   const vault = await ctx.openVault();
   const stored: (StoredSet | UnreadableSet)[] = [];
-  for (const node of request.node === undefined ? await listVaultNodes(vault) : [request.node]) {
-    for await (const set of listSets(vault, node)) stored.push(set);
+  for (const node of request.node === undefined ? await listVaultSubfolderNames(vault) : [request.node]) {
+    for await (const set of readSetsIncludingUnreadable(vault, node)) stored.push(set);
   }
-  const signatures = await checkSetSignatures(ctx, stored.filter(isReadable));
+  const signatures = await checkSignaturesIfKeysGiven(ctx, stored.filter(isReadable));
   const sets = stored.map((set): ListedSet => {
-    if (isReadable(set)) return toReadableSet(set, signatures?.get(set.id));
+    if (isReadable(set)) return addExpiryStateAndSignature(set, signatures?.get(set.id));
     return { ...set, state: set.fault.kind === 'violation' ? 'damaged' : 'unreadable' };
   });
   return {
-    status: sets.some(isDamaged) ? 'DAMAGED' : sets.length === 0 ? 'NO_SETS' : 'SETS',
+    status: sets.some(isDamagedOrBadlySigned) ? 'DAMAGED' : sets.length === 0 ? 'NO_SETS' : 'SETS',
     vault: vault.url,
     sets,
     areSignaturesChecked: signatures !== undefined,
-    chains: sets.length === 0 ? await listVaultNodes(vault, 'chain') : [],
+    chains: sets.length === 0 ? await listVaultSubfolderNames(vault, 'chain') : [],
   };
 }
 
-export const toReadableSet = (set: StoredSet, signature: SignatureStatus | undefined): ReadableSet => ({
+export const addExpiryStateAndSignature = (set: StoredSet, signature: SignatureStatus | undefined): ReadableSet => ({
   ...set,
   state: set.tombstone === undefined ? 'kept' : 'expired',
   signature,
 });
 
-const isDamaged = (set: ListedSet): boolean =>
+const isDamagedOrBadlySigned = (set: ListedSet): boolean =>
   'fault' in set ? set.state === 'damaged' : set.signature === 'wrong' || set.signature === 'missing';

@@ -1,18 +1,18 @@
 import { getSignatureKey } from '../../../vault/layout.ts';
 import type { StoredSet } from '../../../vault/manifests.ts';
-import { checkTrustedSignature, loadTrustedKeys } from '../../../vault/trust.ts';
+import { checkTrustedSignature, loadPinnedAndEndorsedKeys } from '../../../vault/trust.ts';
 import type { VaultContext } from '../../shared/context.ts';
 
 export type SignatureStatus = Awaited<ReturnType<typeof checkTrustedSignature>>;
 
 /** Checks the signature of each set's manifest, by set id. Undefined unless the caller gave public keys explicitly. */
-export async function checkSetSignatures(
+export async function checkSignaturesIfKeysGiven(
   ctx: VaultContext,
   sets: readonly StoredSet[],
 ): Promise<ReadonlyMap<string, SignatureStatus> | undefined> {
   if (ctx.access.publicKey === undefined) return undefined;
   const vault = await ctx.openVault();
-  const trust = await loadTrustedKeys(vault, await ctx.readTrustedKeys());
+  const trust = await loadPinnedAndEndorsedKeys(vault, await ctx.readTrustedKeys());
   const signatures = new Map<string, SignatureStatus>();
   for (const { id, manifest } of sets) {
     const { key, bytes, value } = manifest;

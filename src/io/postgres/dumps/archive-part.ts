@@ -1,4 +1,4 @@
-import { type ArchiveHead, readHead, type Span, type TocEntry } from './archive-toc.ts';
+import { type ArchiveHead, readArchiveHeaderAndToc, type Span, type TocEntry } from './archive-toc.ts';
 import { INTEGER_BYTES } from './fields.ts';
 import type { Input } from './parser.ts';
 
@@ -23,7 +23,7 @@ export interface OpenedArchive {
 }
 
 /** Reads only the head. Rejects with `DumpDamaged`, `UnsupportedDump`, or the error of the source. */
-export async function openArchive(source: AsyncIterable<Uint8Array>): Promise<OpenedArchive> {
+export async function openCustomFormatArchive(source: AsyncIterable<Uint8Array>): Promise<OpenedArchive> {
   const chunks = source[Symbol.asyncIterator]();
   const close = async () => void (await chunks.return?.());
   try {
@@ -33,8 +33,8 @@ export async function openArchive(source: AsyncIterable<Uint8Array>): Promise<Op
       close,
       streamEntries: async function* (entries) {
         try {
-          yield encodeHead(head, bytes, entries);
-          yield bytes.subarray(getHeadEnd(head));
+          yield encodeHeadWithSelectedEntries(head, bytes, entries);
+          yield bytes.subarray(getTocEndOffset(head));
           for (let next = await chunks.next(); next.done !== true; next = await chunks.next()) yield next.value;
         } finally {
           await close();
@@ -50,7 +50,7 @@ export async function openArchive(source: AsyncIterable<Uint8Array>): Promise<Op
 /** Parses the head, and returns it with a copy of all bytes read, including the whole chunk in which it ends. */
 async function readHeadWithBytes(chunks: AsyncIterator<Uint8Array>): Promise<{ head: ArchiveHead; bytes: Buffer }> {
   const input: Input = { bytes: Buffer.alloc(0), at: 0, before: 0 };
-  const parser = readHead(input);
+  const parser = readArchiveHeaderAndToc(input);
   const read: Buffer[] = [];
   parser.next();
   for (;;) {
@@ -62,9 +62,13 @@ async function readHeadWithBytes(chunks: AsyncIterator<Uint8Array>): Promise<{ h
   }
 }
 
-const getHeadEnd = ({ count, entries }: ArchiveHead): number => entries.at(-1)?.at.end ?? count.end;
+const getTocEndOffset = ({ count, entries }: ArchiveHead): number => entries.at(-1)?.at.end ?? count.end;
 
-function encodeHead({ count }: ArchiveHead, bytes: Buffer, entries: readonly SelectedEntry[]): Buffer {
+function encodeHeadWithSelectedEntries(
+  { count }: ArchiveHead,
+  bytes: Buffer,
+  entries: readonly SelectedEntry[],
+): Buffer {
   const slice = ({ start, end }: Span) => bytes.subarray(start, end);
   const written = entries.flatMap(({ entry: { at }, sql, sqlPrefix = '', defaultTablespace }) => {
     const sqlStart = at.sql.start + INTEGER_BYTES;

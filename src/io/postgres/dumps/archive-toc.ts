@@ -4,9 +4,9 @@ import {
   getStreamOffset,
   INTEGER_BYTES,
   parseByteField,
+  parseFieldsWhenBuffered,
   parseIntegerField,
-  readFields,
-  skipBytes,
+  trySkipBytes,
 } from './fields.ts';
 import { getBytesRead, type Input, type Parser } from './parser.ts';
 
@@ -91,7 +91,7 @@ const WEB_NAMES: Readonly<Record<string, string>> = {
 };
 
 /** Returns a decoder for the encoding named in the ENCODING entry's SQL. It applies to all later entries. */
-function createTextDecoder(sql: string): Decode {
+function createDecoderFromEncodingSql(sql: string): Decode {
   const name = /'(.+)'/.exec(sql)?.[1] ?? '';
   const web = WEB_NAMES[name] ?? /^WIN\d+$/.exec(name)?.[0].replace('WIN', 'windows-');
   if (web === undefined) return decodeUtf8;
@@ -105,11 +105,13 @@ const FORMATS = { custom: 1, files: 3 } as const;
 type ArchiveFormat = keyof typeof FORMATS;
 const COMPRESSIONS = ['none', 'gzip', 'lz4', 'zstd'] as const;
 
-export function* readHead(input: Input, wanted: ArchiveFormat = 'custom'): Parser<ArchiveHead> {
+export function* readArchiveHeaderAndToc(input: Input, wanted: ArchiveFormat = 'custom'): Parser<ArchiveHead> {
   const within = 'its header';
-  const magic = yield* readFields(input, within, (fields) => decodeFixedText(fields, MAGIC.length));
+  const magic = yield* parseFieldsWhenBuffered(input, within, (fields) => decodeFixedText(fields, MAGIC.length));
   if (magic !== MAGIC) throw new DumpDamaged(`it does not begin with ${MAGIC}`);
-  const form = yield* readFields(input, within, (fields) => Array.from({ length: 6 }, () => parseByteField(fields)));
+  const form = yield* parseFieldsWhenBuffered(input, within, (fields) =>
+    Array.from({ length: 6 }, () => parseByteField(fields)),
+  );
   const [major = 0, minor = 0, , integerBytes, offsetBytes = 0, format] = form;
   if (major !== 1 || minor < 12 || minor > 16) throw new UnsupportedDump(`its archive version is ${major}.${minor}`);
   if (integerBytes !== 4 || format !== FORMATS[wanted]) {
@@ -117,7 +119,7 @@ export function* readHead(input: Input, wanted: ArchiveFormat = 'custom'): Parse
     throw new UnsupportedDump(`its format is ${format} with integers of ${integerBytes} bytes, not ${known}`);
   }
   const compression = yield* readCompression(input, minor);
-  const about = yield* readFields(input, within, (fields) => ({
+  const about = yield* parseFieldsWhenBuffered(input, within, (fields) => ({
     time: Array.from({ length: 7 }, () => parseIntegerField(fields)),
     database: parseTextField(fields),
     serverVersion: parseTextField(fields),
@@ -132,8 +134,9 @@ export function* readHead(input: Input, wanted: ArchiveFormat = 'custom'): Parse
 
 /** From version 1.15 on, the header has a method number. Earlier versions have zlib's level, where -1 is default. */
 function* readCompression(input: Input, minor: number): Parser<ArchiveHead['compression']> {
-  if (minor < 15) return (yield* readFields(input, 'its header', parseIntegerField)) === 0 ? 'none' : 'gzip';
-  const number = yield* readFields(input, 'its header', parseByteField);
+  if (minor < 15)
+    return (yield* parseFieldsWhenBuffered(input, 'its header', parseIntegerField)) === 0 ? 'none' : 'gzip';
+  const number = yield* parseFieldsWhenBuffered(input, 'its header', parseByteField);
   const compression = COMPRESSIONS[number];
   if (compression === undefined) throw new UnsupportedDump(`its compression is number ${number}`);
   return compression;
@@ -147,13 +150,13 @@ function formatCreationTime([second = 0, minute = 0, hour = 0, day = 0, month = 
 }
 
 function* readToc(input: Input, form: Omit<EntryLayout, 'decode'>): Parser<TocEntry[]> {
-  const count = yield* readFields(input, 'its table of contents', parseIntegerField);
+  const count = yield* parseFieldsWhenBuffered(input, 'its table of contents', parseIntegerField);
   const entries: TocEntry[] = [];
   let decode = decodeUtf8;
   for (let number = 1; number <= count; number += 1) {
     const within = `entry ${number} of ${count} of its table of contents`;
-    const entry = yield* readFields(input, within, (fields) => parseTocEntry(fields, { ...form, decode }));
-    if (entry.kind === 'ENCODING') decode = createTextDecoder(entry.sql);
+    const entry = yield* parseFieldsWhenBuffered(input, within, (fields) => parseTocEntry(fields, { ...form, decode }));
+    if (entry.kind === 'ENCODING') decode = createDecoderFromEncodingSql(entry.sql);
     entries.push(entry);
   }
   return entries;
@@ -168,32 +171,32 @@ interface EntryLayout {
 
 function parseTocEntry(fields: Fields, { minor, offsetBytes, format, decode }: EntryLayout): TocEntry {
   const start = getStreamOffset(fields);
-  const text = () => parseTextField(fields, decode);
+  const readNextText = () => parseTextField(fields, decode);
   const id = parseIntegerField(fields);
   const hasData = parseIntegerField(fields) !== 0;
-  text(); // catalogue's table
-  text(); // object's number in it
-  const tag = text() ?? '';
-  const kind = text() ?? '';
+  readNextText(); // catalogue's table
+  readNextText(); // object's number in it
+  const tag = readNextText() ?? '';
+  const kind = readNextText() ?? '';
   const section = SECTIONS[parseIntegerField(fields)] ?? 'none';
   const sqlAt = getStreamOffset(fields);
-  const sql = text() ?? '';
+  const sql = readNextText() ?? '';
   const sqlEnd = getStreamOffset(fields);
-  const drop = text() ?? '';
-  const copy = text() ?? '';
-  const schema = text() ?? '';
+  const drop = readNextText() ?? '';
+  const copy = readNextText() ?? '';
+  const schema = readNextText() ?? '';
   const tablespaceAt = getStreamOffset(fields);
-  const tablespace = text();
+  const tablespace = readNextText();
   const tablespaceEnd = getStreamOffset(fields);
-  const accessMethod = minor >= 14 ? text() : null;
+  const accessMethod = minor >= 14 ? readNextText() : null;
   if (minor >= 16) parseIntegerField(fields); // kind of relation
-  const owner = text() ?? '';
-  text(); // the obsolete WITH OIDS flag
+  const owner = readNextText() ?? '';
+  readNextText(); // the obsolete WITH OIDS flag
   const needs: number[] = [];
-  for (let need = text(); need !== null; need = text()) needs.push(Number(need));
-  const file = format === 'files' ? text() : null;
+  for (let need = readNextText(); need !== null; need = readNextText()) needs.push(Number(need));
+  const file = format === 'files' ? readNextText() : null;
   // Offset of the entry's data in a custom archive. Streams are read in order and do not need it.
-  if (format === 'custom') skipBytes(fields, 1 + offsetBytes);
+  if (format === 'custom') trySkipBytes(fields, 1 + offsetBytes);
   const at = {
     start,
     end: getStreamOffset(fields),
@@ -216,5 +219,5 @@ function parseTextField(fields: Fields, decode: Decode = decodeUtf8): string | n
 
 function decodeFixedText(fields: Fields, length: number, decode: Decode = decodeUtf8): string {
   const start = fields.at;
-  return skipBytes(fields, length) ? decode(fields.bytes, start, fields.at) : '';
+  return trySkipBytes(fields, length) ? decode(fields.bytes, start, fields.at) : '';
 }

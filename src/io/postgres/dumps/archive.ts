@@ -1,23 +1,23 @@
 import { createInflate, createZstdDecompress, type Inflate, type ZstdDecompress } from 'node:zlib';
 import type { FactQuery } from '../../../core/sets/facts.ts';
-import { freeChunk } from '../../chunks.ts';
+import { detachChunkBuffer } from '../../chunks.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
-import { type ArchiveHead, readHead, type TocEntry } from './archive-toc.ts';
+import { type ArchiveHead, readArchiveHeaderAndToc, type TocEntry } from './archive-toc.ts';
 import { createCopyRowReader, createCopyRowSkipper, type RowReader } from './copy-text.ts';
-import { INTEGER_BYTES, parseIntegerField, readFields } from './fields.ts';
-import { createFactFolds, type FactFolds } from './fold-facts.ts';
-import { createInsertHandler, createInsertRowReader, createInsertRowSkipper } from './insert-statement.ts';
+import { INTEGER_BYTES, parseFieldsWhenBuffered, parseIntegerField } from './fields.ts';
+import { createFactCollector, type FactCollector } from './fold-facts.ts';
+import { createInsertRowReader, createInsertRowSkipper, createInsertToRowSinkHandler } from './insert-statement.ts';
 import {
-  createParsingReader,
+  createPushReaderFromParser,
   getBytesRead,
-  hasMore,
   type Input,
   type Parser,
-  type Pending,
+  type PendingWork,
   readByte,
-  refill,
+  requireMoreInput,
+  waitForMoreInput,
 } from './parser.ts';
-import type { DumpReader, DumpReading } from './reading.ts';
+import type { DumpReader, DumpSummaryAndFacts } from './reading.ts';
 import { parseAttachPartition, parseCopyColumns, parseTableShape, toTableKey } from './table-shape.ts';
 
 const DATA_BLOCK = 1;
@@ -30,50 +30,55 @@ const BLOBS_BLOCK = 3;
  * needs are skipped without copying.
  */
 export const createArchiveReader = (queries: readonly FactQuery[]): DumpReader =>
-  createParsingReader((input, pending) => readArchive(input, queries, pending, false));
+  createPushReaderFromParser((input, pending) => readArchive(input, queries, pending, false));
 
 /** Like `createArchiveReader`, but decompresses the rows of every table: only that shows a changed byte in them. */
-export const createThoroughArchiveReader = (queries: readonly FactQuery[]): DumpReader =>
-  createParsingReader((input, pending) => readArchive(input, queries, pending, true));
+export const createRowVerifyingArchiveReader = (queries: readonly FactQuery[]): DumpReader =>
+  createPushReaderFromParser((input, pending) => readArchive(input, queries, pending, true));
 
 function* readArchive(
   input: Input,
   queries: readonly FactQuery[],
-  pending: Pending,
-  isThorough: boolean,
-): Parser<DumpReading> {
-  const head = yield* readHead(input);
-  const folds = createArchiveFolds(head, queries);
+  pending: PendingWork,
+  verifiesAllRows: boolean,
+): Parser<DumpSummaryAndFacts> {
+  const head = yield* readArchiveHeaderAndToc(input);
+  const folds = createArchiveFactCollector(head, queries);
   const pendingEntries = new Map(head.entries.filter(({ hasData }) => hasData).map((entry) => [entry.id, entry]));
   // The input may end only here, between blocks.
-  while (yield* hasMore(input)) {
+  while (yield* waitForMoreInput(input)) {
     const type = yield* readByte(input, 'a block');
     if (type !== DATA_BLOCK && type !== BLOBS_BLOCK) {
       throw new DumpDamaged(`a block of type ${type} before byte ${getBytesRead(input)}`);
     }
-    const entry = yield* readBlockEntry(input, pendingEntries);
+    const entry = yield* readBlockIdAndRemovePendingEntry(input, pendingEntries);
     if (type === BLOBS_BLOCK) yield* skipLargeObjects(input, entry.tag);
     else {
-      const rows = createEntryRowReader(entry, head, folds) ?? (isThorough ? createRowSkipper(entry) : undefined);
-      yield* readBlockChunks(input, entry.tag, rows && createRowSink(rows, entry, head, pending));
+      const rows =
+        createRowReaderIfQueried(entry, head, folds) ?? (verifiesAllRows ? createRowSkipper(entry) : undefined);
+      yield* readBlockChunks(input, entry.tag, rows && createDecompressingRowSink(rows, entry, head, pending));
       // Finish this table first, or the bytes of all tables could be queued for their decoders at once.
-      if (isThorough) pending.beforeNextChunk.push(...pending.atEnd.splice(0));
+      if (verifiesAllRows) pending.beforeNextChunk.push(...pending.atEnd.splice(0));
     }
   }
   const [missing] = pendingEntries.values();
   if (missing !== undefined)
     throw new DumpDamaged(`it ends after ${getBytesRead(input)} bytes, before the data of ${missing.tag}`);
-  return buildArchiveReading(head, folds, getBytesRead(input));
+  return buildArchiveSummaryAndFacts(head, folds, getBytesRead(input));
 }
 
-export function buildArchiveReading(head: ArchiveHead, folds: FactFolds, bytes: number): DumpReading {
+export function buildArchiveSummaryAndFacts(
+  head: ArchiveHead,
+  folds: FactCollector,
+  bytes: number,
+): DumpSummaryAndFacts {
   const { database, createdAt, serverVersion, dumpVersion, entries } = head;
   const summary = { database, createdAt, serverVersion, dumpVersion, entries: entries.length, bytes };
   return { summary, facts: folds.getFacts() };
 }
 
-function* readBlockEntry(input: Input, pendingEntries: Map<number, TocEntry>): Parser<TocEntry> {
-  const id = yield* readFields(input, "a block's head", parseIntegerField);
+function* readBlockIdAndRemovePendingEntry(input: Input, pendingEntries: Map<number, TocEntry>): Parser<TocEntry> {
+  const id = yield* parseFieldsWhenBuffered(input, "a block's head", parseIntegerField);
   const entry = pendingEntries.get(id);
   if (entry === undefined) throw new DumpDamaged(`data of entry ${id}, which is unknown or came before`);
   pendingEntries.delete(id);
@@ -81,7 +86,8 @@ function* readBlockEntry(input: Input, pendingEntries: Map<number, TocEntry>): P
 }
 
 function* skipLargeObjects(input: Input, tag: string): Parser<void> {
-  while ((yield* readFields(input, tag, parseIntegerField)) !== 0) yield* readBlockChunks(input, tag, undefined);
+  while ((yield* parseFieldsWhenBuffered(input, tag, parseIntegerField)) !== 0)
+    yield* readBlockChunks(input, tag, undefined);
 }
 
 /** Receives the bytes of one block. The buffer is valid only during the call. */
@@ -93,11 +99,11 @@ interface Sink {
 /** A chunk is a length and its bytes. Length 0 ends the block. Each row can be a chunk, so this loop must be fast. */
 function* readBlockChunks(input: Input, tag: string, sink: Sink | undefined): Parser<void> {
   for (;;) {
-    let remaining = tryReadInteger(input) ?? (yield* readFields(input, tag, parseIntegerField));
+    let remaining = tryReadInteger(input) ?? (yield* parseFieldsWhenBuffered(input, tag, parseIntegerField));
     if (remaining === 0) break;
     if (remaining < 0) throw new DumpDamaged(`a chunk of ${remaining} bytes in ${tag}`);
     while (remaining > 0) {
-      if (input.at === input.bytes.length) yield* refill(input, tag);
+      if (input.at === input.bytes.length) yield* requireMoreInput(input, tag);
       const size = Math.min(remaining, input.bytes.length - input.at);
       sink?.write(input.bytes.subarray(input.at, input.at + size));
       input.at += size;
@@ -116,7 +122,7 @@ function tryReadInteger(input: Input): number | undefined {
   return bytes[at] === 0 ? value : -value;
 }
 
-export function createArchiveFolds({ entries }: ArchiveHead, queries: readonly FactQuery[]): FactFolds {
+export function createArchiveFactCollector({ entries }: ArchiveHead, queries: readonly FactQuery[]): FactCollector {
   const tables = entries.filter(({ kind }) => queries.length > 0 && kind === 'TABLE');
   // Some versions of `pg_dump` attach a partition in the statement that creates it.
   const attachments = [...tables, ...entries.filter(({ kind }) => kind === 'TABLE ATTACH')].flatMap(
@@ -127,20 +133,24 @@ export function createArchiveFolds({ entries }: ArchiveHead, queries: readonly F
   const shapes = tables
     .filter(({ schema, tag }) => queriedTables.has(tag) || parents.has(toTableKey(schema, tag)))
     .map(({ schema, tag, sql }) => parseTableShape(schema, tag, sql));
-  return createFactFolds(queries, { shapes, parents });
+  return createFactCollector(queries, { shapes, parents });
 }
 
-function createRowSink(rows: RowReader, entry: TocEntry, head: ArchiveHead, pending: Pending): Sink {
+function createDecompressingRowSink(rows: RowReader, entry: TocEntry, head: ArchiveHead, pending: PendingWork): Sink {
   const end = () => assertRowsComplete(rows, entry);
   if (head.compression === 'none') return { write: rows.feed, end };
   if (head.compression === 'lz4') throw new UnsupportedDump('its rows are compressed with lz4', CONVERT_TO_SQL_REMEDY);
   const settings = { chunkSize: DECODED_BYTES };
   const decoder = head.compression === 'gzip' ? createInflate(settings) : createZstdDecompress(settings);
-  return createDecodingSink(decoder, rows, end, pending);
+  return createBackgroundDecompressionSink(decoder, rows, end, pending);
 }
 
 /** The reader for the rows of an entry; undefined if no query needs them. */
-export function createEntryRowReader(entry: TocEntry, head: ArchiveHead, folds: FactFolds): RowReader | undefined {
+export function createRowReaderIfQueried(
+  entry: TocEntry,
+  head: ArchiveHead,
+  folds: FactCollector,
+): RowReader | undefined {
   const key = toTableKey(entry.schema, entry.tag);
   folds.markPresent(key);
   const isInserted = entry.copy === '';
@@ -149,7 +159,7 @@ export function createEntryRowReader(entry: TocEntry, head: ArchiveHead, folds: 
   const encoding = head.entries.find(({ kind }) => kind === 'ENCODING')?.sql ?? '';
   if (!/'(?:UTF8|SQL_ASCII)'/.test(encoding)) throw new UnsupportedDump(`its text is not UTF-8: ${encoding.trim()}`);
   return isInserted
-    ? createInsertRowReader(createInsertHandler(folds.createSink))
+    ? createInsertRowReader(createInsertToRowSinkHandler(folds.createSink))
     : createCopyRowReader(sink.wanted, sink.addRow);
 }
 
@@ -170,23 +180,23 @@ const DECODED_BYTES = 256 * 1024;
 const MAX_QUEUED_BYTES = 16 * 1024 * 1024;
 
 /** Decompresses on a background thread, while the parser continues and earlier rows are processed. */
-function createDecodingSink(
+function createBackgroundDecompressionSink(
   decoder: Inflate | ZstdDecompress,
   rows: RowReader,
   end: () => void,
-  pending: Pending,
+  pending: PendingWork,
 ): Sink {
   const decoded = new Promise<void>((resolve, reject) => {
-    const feed = (buffer: Buffer) => {
+    const feedRowsAndFreeBuffer = (buffer: Buffer) => {
       try {
         rows.feed(buffer);
-        freeChunk(buffer);
+        detachChunkBuffer(buffer);
       } catch (error) {
         reject(error);
       }
     };
     // Deferred, so that the handler returns at once and the decoder keeps working while the rows are processed.
-    decoder.on('data', (buffer: Buffer) => void setImmediate(feed, buffer));
+    decoder.on('data', (buffer: Buffer) => void setImmediate(feedRowsAndFreeBuffer, buffer));
     decoder.on('end', () => void setImmediate(resolve)).on('error', reject);
   }).catch((cause: unknown) => {
     throw cause instanceof DumpDamaged ? cause : new DumpDamaged('a compressed block cannot be read', { cause });
@@ -195,11 +205,11 @@ function createDecodingSink(
   decoded.catch(() => undefined);
   let buffer = Buffer.allocUnsafe(ENCODED_BYTES);
   let size = 0;
-  const decode = () => {
+  const flushBufferToDecoder = () => {
     const encoded = buffer;
     const written = new Promise<void>((resolve) => {
       decoder.write(encoded.subarray(0, size), () => {
-        freeChunk(encoded);
+        detachChunkBuffer(encoded);
         resolve();
       });
     });
@@ -214,11 +224,11 @@ function createDecodingSink(
         const copied = chunk.copy(buffer, size, at);
         at += copied;
         size += copied;
-        if (size === ENCODED_BYTES) decode();
+        if (size === ENCODED_BYTES) flushBufferToDecoder();
       }
     },
     end() {
-      if (size > 0) decode();
+      if (size > 0) flushBufferToDecoder();
       decoder.end();
       const ended = decoded.then(end);
       ended.catch(() => undefined);

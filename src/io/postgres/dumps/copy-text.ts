@@ -19,7 +19,7 @@ export function unescapeCopy(raw: string): string | null {
 export const escapeCopy = (value: string | null): string =>
   value === null ? '\\N' : value.replace(/[\\\t\n]/g, (byte) => ({ '\\': '\\\\', '\t': '\\t' })[byte] ?? '\\n');
 
-export const decodeByteString = (bytes: string): string => Buffer.from(bytes, 'latin1').toString('utf8');
+export const decodeLatin1BytesAsUtf8 = (bytes: string): string => Buffer.from(bytes, 'latin1').toString('utf8');
 
 /** A value as it is in the dump, still escaped: the bytes from `start` to before `end`. */
 export interface Slice {
@@ -33,7 +33,7 @@ export const toSlice = (raw: string): Slice => {
   return { bytes, start: 0, end: bytes.length };
 };
 
-export const decodeSlice = ({ bytes, start, end }: Slice): string | null =>
+export const unescapeCopySlice = ({ bytes, start, end }: Slice): string | null =>
   unescapeCopy(bytes.toString('latin1', start, end));
 
 export interface RowReader {
@@ -88,7 +88,7 @@ export function createCopyRowReader(wanted: readonly number[], onRow: (values: r
   let partialValue: Buffer[] = [];
   let done = false;
 
-  const endValue = (bytes: Buffer, start: number, end: number) => {
+  const storeFinishedValue = (bytes: Buffer, start: number, end: number) => {
     const value = values[column];
     column += 1;
     if (value === undefined) return;
@@ -102,7 +102,7 @@ export function createCopyRowReader(wanted: readonly number[], onRow: (values: r
       partialValue = [];
     }
   };
-  const endRow = () => {
+  const emitRowOrDetectEnd = () => {
     done = column === 1 && values[0] !== undefined && isEndMarker(values[0]);
     if (!done && column <= last) throw new DumpDamaged(`a row of ${column} values, where more columns were declared`);
     if (!done) onRow(values);
@@ -124,9 +124,9 @@ export function createCopyRowReader(wanted: readonly number[], onRow: (values: r
         savePartialRow(chunk, from);
         return end;
       }
-      endValue(chunk, from, end);
+      storeFinishedValue(chunk, from, end);
       from = end + 1;
-      if (chunk[end] === NEWLINE) endRow();
+      if (chunk[end] === NEWLINE) emitRowOrDetectEnd();
     }
     return from;
   };

@@ -4,12 +4,12 @@ import { CompressionDamaged, FileUnreadable } from '../../file-errors.ts';
 import { startProgram } from '../../process/program.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from '../errors.ts';
 import { createArchiveReader } from './archive.ts';
-import { assertNotConverted } from './converted.ts';
+import { assertNotReencodedOrRecompressed } from './converted.ts';
 import { readDecompressedFile } from './file-bytes.ts';
 import { readFolderDump } from './folder-dump.ts';
 import { createClusterDumpReader } from './plain-dump.ts';
 import { runDumpReader } from './reader.ts';
-import { type DumpReading } from './reading.ts';
+import { type DumpSummaryAndFacts } from './reading.ts';
 import { createTarDumpReader } from './tar-dump.ts';
 
 export interface DumpFileOptions {
@@ -24,11 +24,14 @@ export interface DumpFileOptions {
  * shows the format, not its name. Returns a reading for each database. Rejects with `DumpDamaged`, `CompressionDamaged`,
  * `UnsupportedDump`, `NotADump` or `FileUnreadable`.
  */
-export async function readDumpFile(path: string, options: DumpFileOptions): Promise<readonly DumpReading[]> {
+export async function readDumpFileSummariesAndFacts(
+  path: string,
+  options: DumpFileOptions,
+): Promise<readonly DumpSummaryAndFacts[]> {
   const { queries, signal } = options;
   const format = await detectDumpFormat(path, options);
   if (format === 'directory') return [await readFolderDump(path, queries, () => signal.throwIfAborted())];
-  const source = readDumpBytes(path, options);
+  const source = streamDecompressedDump(path, options);
   if (format === 'plain') return runDumpReader(createClusterDumpReader(queries), source);
   return [await runDumpReader(format === 'tar' ? createTarDumpReader(queries) : createArchiveReader(queries), source)];
 }
@@ -46,13 +49,16 @@ export async function detectDumpFormat(path: string, options: DumpFileOptions): 
   if (head.length === 0) throw new DumpDamaged('it is empty');
   if (head.toString('latin1', 0, 5) === 'PGDMP') return 'custom';
   if (head.toString('latin1', 257, 262) === 'ustar') return 'tar';
-  assertNotConverted(head);
+  assertNotReencodedOrRecompressed(head);
   if (/^\s*--\s/.test(head.toString('latin1'))) return 'plain';
   throw new NotADump('it does not begin like one');
 }
 
 /** Streams the decompressed bytes of a file. A chunk is valid until the next one is requested. */
-export async function* readDumpBytes(path: string, options: DumpFileOptions): AsyncGenerator<Uint8Array, void> {
+export async function* streamDecompressedDump(
+  path: string,
+  options: DumpFileOptions,
+): AsyncGenerator<Uint8Array, void> {
   for await (const chunk of decompressFile(path, options)) {
     options.signal.throwIfAborted();
     yield chunk;

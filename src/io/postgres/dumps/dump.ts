@@ -2,15 +2,15 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import { type Instant, toInstant } from '../../../core/names.ts';
 import type { Clock, Progress, ReadPositions } from '../../../core/ports.ts';
 import type { Artifact, Captured } from '../../../core/sets/receipts.ts';
-import type { LargeProgram } from '../../process/program.ts';
+import type { LargeOutputProgram } from '../../process/program.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
 import { DumpCutShort } from '../errors.ts';
 import { createToolError } from '../failures.ts';
 import { openSnapshot, type Snapshot } from '../sessions/snapshot.ts';
 import { extractVersion } from '../tool-folder.ts';
-import { startLargeTool, type ToolOptions } from '../tools.ts';
+import { startToolWithLargeOutput, type ToolOptions } from '../tools.ts';
 import { createDumpReader } from './reader.ts';
-import { findDumpTool } from './tool.ts';
+import { requireCompatiblePgDump } from './tool.ts';
 
 /** `Artifact.content` of these dumps. */
 export const CUSTOM_DUMP = 'pg_dump-custom';
@@ -51,29 +51,33 @@ export async function dumpDatabase(source: PostgresSource, options: DumpOptions)
   options.signal?.throwIfAborted();
   const startedAt = options.opened?.at ?? toInstant(options.clock.now());
   const snapshot = options.opened?.snapshot ?? (await openSnapshot(connection, options));
-  const captured = withResource(snapshot, options.signal, async () => {
-    const tool = await findDumpTool(connection, snapshot.serverVersion, options);
+  const captured = withCloseOnAbortOrFinish(snapshot, options.signal, async () => {
+    const tool = await requireCompatiblePgDump(connection, snapshot.serverVersion, options);
     const reading = await options.readPositions(snapshot.queryFacts);
-    const artifact = await storeDump(tool.connection, snapshot, options);
+    const artifact = await runPgDumpAndStoreOutput(tool.connection, snapshot, options);
     const versions = { server: extractVersion(snapshot.serverVersion), pg_dump: tool.version };
     return { reading, artifacts: [artifact], notes: { ...snapshot.notes, ...options.opened?.notes }, versions };
   });
   return { startedAt, ...(await captured), endedAt: toInstant(options.clock.now()) };
 }
 
-async function storeDump(connection: Connection, snapshot: Snapshot, options: DumpOptions): Promise<Artifact> {
+async function runPgDumpAndStoreOutput(
+  connection: Connection,
+  snapshot: Snapshot,
+  options: DumpOptions,
+): Promise<Artifact> {
   const args = [...DUMP_ARGS, `--snapshot=${snapshot.id}`];
-  const pgDump = await startLargeTool('pg_dump', connection, args, options);
+  const pgDump = await startToolWithLargeOutput('pg_dump', connection, args, options);
   pgDump.stdin.end();
   const close = pgDump.stop;
-  return withResource({ close }, options.signal, () =>
+  return withCloseOnAbortOrFinish({ close }, options.signal, () =>
     options.store(streamVerifiedDump(pgDump, connection, snapshot, options)),
   );
 }
 
 /** The dump's bytes. Fails at the end unless `pg_dump` succeeded and wrote a complete archive. */
 async function* streamVerifiedDump(
-  pgDump: LargeProgram,
+  pgDump: LargeOutputProgram,
   connection: Connection,
   { bytes: of }: Snapshot,
   { onProgress }: DumpOptions,
@@ -92,7 +96,7 @@ async function* streamVerifiedDump(
 }
 
 /** Runs `work`, then closes `open`. If the signal aborts, closes it immediately. */
-async function withResource<T>(
+async function withCloseOnAbortOrFinish<T>(
   open: { close(): Promise<void> },
   signal: AbortSignal | undefined,
   work: () => Promise<T>,

@@ -16,15 +16,16 @@ export function splitStatements(sql: string): string[] {
     statements.push(open.trim());
     open = '';
   }
-  return isComment(open) ? statements : [...statements, open.trim()];
+  return hasOnlyCommentsOrBlankLines(open) ? statements : [...statements, open.trim()];
 }
 
 /** Whether the SQL has nothing to run. For objects that every database has, `pg_dump` writes only a comment. */
-const isComment = (sql: string): boolean => sql.split('\n').every((line) => /^\s*(?:--.*)?$/.test(line));
+const hasOnlyCommentsOrBlankLines = (sql: string): boolean =>
+  sql.split('\n').every((line) => /^\s*(?:--.*)?$/.test(line));
 
 /** Whether a new database already has the entry's object. With `--schema`, `pg_dump` would create `public` again. */
-export const existsInNewDatabase = ({ kind, tag, sql }: TocEntry): boolean =>
-  isComment(sql) || (kind === 'SCHEMA' && tag === 'public');
+export const isPresentInEmptyDatabase = ({ kind, tag, sql }: TocEntry): boolean =>
+  hasOnlyCommentsOrBlankLines(sql) || (kind === 'SCHEMA' && tag === 'public');
 
 /** Kinds that `ALTER TABLE` also accepts. */
 const TABLE_KINDS = ['TABLE', 'VIEW', 'MATERIALIZED VIEW', 'SEQUENCE'];
@@ -122,13 +123,13 @@ export function parseCreatedRole(statement: string): string | undefined {
 const ABOUT_ROLES = new RegExp(`^(?:GRANT ${NAME} TO ${NAME};|ALTER ROLE ${NAME} SET )`);
 
 /** Returns the roles in a membership grant (`GRANT a TO b`) or in `ALTER ROLE … SET`. */
-export const parseAffectedRoles = (statement: string): string[] =>
+export const parseRolesInGrantOrAlterRole = (statement: string): string[] =>
   (ABOUT_ROLES.exec(statement)?.slice(1) ?? []).flatMap((name) =>
     name === undefined ? [] : [unquoteIdentifier(name)],
   );
 
 /** Returns an entry's SQL for display. Masks the string literals of kinds that may hold credentials. */
-export const redactEntrySql = ({ kind, sql }: TocEntry): string =>
+export const maskCredentialsInEntrySql = ({ kind, sql }: TocEntry): string =>
   ['SUBSCRIPTION', 'SERVER', 'USER MAPPING'].includes(kind) ? sql.replace(/'(?:[^']|'')*'/g, "'…'") : sql;
 
 /** Formats a title such as `TABLE app.box`. The tag of a cast already includes its kind. */
@@ -138,10 +139,10 @@ export function formatEntryTitle({ kind, schema, tag }: Pick<TocEntry, 'kind' | 
 }
 
 /** The role gets no password: the operator must set one. */
-export const buildCreateRoleSql = (role: string): string => `CREATE ROLE ${quoteIdentifier(role)} LOGIN;`;
+export const buildCreateLoginRoleSql = (role: string): string => `CREATE ROLE ${quoteIdentifier(role)} LOGIN;`;
 
 /** Returns a reminder to set a password if the statement creates a login role. Sets do not contain passwords. */
-export const formatPasswordHint = (statement: string): string =>
+export const formatPasswordHintIfLoginRole = (statement: string): string =>
   parseCreatedRole(statement) !== undefined && / LOGIN\b/.test(statement)
     ? '; if it logs in with a password, set one'
     : '';

@@ -1,4 +1,4 @@
-import { type Input, type Parser, refill } from './parser.ts';
+import { type Input, type Parser, requireMoreInput } from './parser.ts';
 
 /**
  * A cursor for parsing fields from the bytes buffered so far. If they run out, `missing` is the minimum number of bytes
@@ -13,7 +13,7 @@ export interface Fields {
 }
 
 /** Parses a group of fields, waiting for more bytes if needed. The callback may run several times. */
-export function* readFields<T>(input: Input, within: string, parse: (fields: Fields) => T): Parser<T> {
+export function* parseFieldsWhenBuffered<T>(input: Input, within: string, parse: (fields: Fields) => T): Parser<T> {
   for (;;) {
     const { bytes, before, at } = input;
     const fields: Fields = { bytes, before, at, missing: 0 };
@@ -33,7 +33,7 @@ function* extendInput(input: Input, count: number, within: string): Parser<void>
   const before = input.before + input.at;
   for (let remaining = count; remaining > 0; remaining -= input.bytes.length) {
     input.at = input.bytes.length;
-    yield* refill(input, within);
+    yield* requireMoreInput(input, within);
     chunks.push(Buffer.from(input.bytes));
   }
   input.bytes = Buffer.concat(chunks);
@@ -44,7 +44,7 @@ function* extendInput(input: Input, count: number, within: string): Parser<void>
 export const getStreamOffset = ({ before, at }: Fields): number => before + at;
 
 /** Advances by `count` bytes. Returns false, and sets `missing`, if they have not all arrived. */
-export function skipBytes(fields: Fields, count: number): boolean {
+export function trySkipBytes(fields: Fields, count: number): boolean {
   const missing = fields.at + count - fields.bytes.length;
   if (fields.missing === 0 && missing > 0) fields.missing = missing;
   if (fields.missing > 0) return false;
@@ -53,13 +53,13 @@ export function skipBytes(fields: Fields, count: number): boolean {
 }
 
 export const parseByteField = (fields: Fields): number =>
-  skipBytes(fields, 1) ? fields.bytes.readUInt8(fields.at - 1) : 0;
+  trySkipBytes(fields, 1) ? fields.bytes.readUInt8(fields.at - 1) : 0;
 
 export const INTEGER_BYTES = 5;
 
 /** A sign byte and four bytes in little-endian order. */
 export function parseIntegerField(fields: Fields): number {
-  if (!skipBytes(fields, INTEGER_BYTES)) return 0;
+  if (!trySkipBytes(fields, INTEGER_BYTES)) return 0;
   const value = fields.bytes.readUInt32LE(fields.at - 4);
   return fields.bytes[fields.at - INTEGER_BYTES] === 0 ? value : -value;
 }

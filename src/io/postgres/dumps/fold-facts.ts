@@ -6,8 +6,8 @@ import {
   type Facts,
 } from '../../../core/sets/facts.ts';
 import { UnsupportedDump } from '../errors.ts';
-import { decodeByteString, type Slice } from './copy-text.ts';
-import { createAllRowsCollector, createMaxRowsCollector, type RowCollector } from './row-collectors.ts';
+import { decodeLatin1BytesAsUtf8, type Slice } from './copy-text.ts';
+import { createAllRowsCollector, createMaxPerGroupCollector, type RowCollector } from './row-collectors.ts';
 import { type TableShape, toTableKey } from './table-shape.ts';
 
 /** Tables in a dump, as far as the queries need them. */
@@ -23,7 +23,7 @@ export interface RowSink {
   addRow(values: readonly Slice[]): void;
 }
 
-export interface FactFolds {
+export interface FactCollector {
   /** Call it for each table whose rows are in the dump, even if it has none. */
   markPresent(key: string): void;
   /**
@@ -36,7 +36,7 @@ export interface FactFolds {
 }
 
 /** The state of one query on one table, including its partitions. */
-interface Fold {
+interface TableQueryState {
   readonly query: FactQuery;
   readonly shape: TableShape;
   /** Keys of the tables that the rows come from. */
@@ -46,9 +46,9 @@ interface Fold {
 }
 
 /** Answers queries while a dump's rows stream by. Retains at most `FACT_ROWS_LIMIT` rows for each table. */
-export function createFactFolds(queries: readonly FactQuery[], dumped: DumpedTables): FactFolds {
+export function createFactCollector(queries: readonly FactQuery[], dumped: DumpedTables): FactCollector {
   const folds = dumped.shapes.flatMap((shape) =>
-    queries.filter((query) => query.table === shape.table).map((query) => createFold(query, shape, dumped)),
+    queries.filter((query) => query.table === shape.table).map((query) => createTableQueryState(query, shape, dumped)),
   );
   const present = new Set<string>();
   const getDeclaredColumns = (key: string) =>
@@ -57,40 +57,50 @@ export function createFactFolds(queries: readonly FactQuery[], dumped: DumpedTab
     markPresent: (key) => void present.add(key),
     createSink(key, columns = () => getDeclaredColumns(key)) {
       const fed = folds.filter((fold) => acceptsTableRows(fold, key) && findMissingColumn(fold) === undefined);
-      return fed.length === 0 ? undefined : createFoldSink(fed, columns());
+      return fed.length === 0 ? undefined : createSinkForTableQueries(fed, columns());
     },
     getFacts() {
-      const answered = folds.map((fold) => ({ query: fold.query, answer: buildAnswer(fold, present) }));
+      const answered = folds.map((fold) => ({ query: fold.query, answer: buildTableQueryAnswer(fold, present) }));
       const getAnswers = (query: FactQuery) => answered.filter((one) => one.query === query).map((one) => one.answer);
       return Object.fromEntries(
-        queries.map((query) => [query.as ?? query.table, sortAndLimitAnswers(getAnswers(query))] as const),
+        queries.map((query) => [query.as ?? query.table, sortBySchemaOrReportTooMany(getAnswers(query))] as const),
       );
     },
   };
 }
 
-function createFold(query: FactQuery, shape: TableShape, { shapes, parents }: DumpedTables): Fold {
+function createTableQueryState(
+  query: FactQuery,
+  shape: TableShape,
+  { shapes, parents }: DumpedTables,
+): TableQueryState {
   const ownKey = toTableKey(shape.schema, shape.table);
-  const isPart = (key: string | undefined): boolean =>
-    key === ownKey || (key !== undefined && isPart(parents.get(key)));
+  const isSameTableOrPartition = (key: string | undefined): boolean =>
+    key === ownKey || (key !== undefined && isSameTableOrPartition(parents.get(key)));
   const leaves = shapes.filter(({ partitioned }) => !partitioned).map(({ schema, table }) => toTableKey(schema, table));
   const rows =
-    query.max === undefined ? createAllRowsCollector() : createMaxRowsCollector(shape.integers.has(query.max));
-  return { query, shape, sources: leaves.filter(isPart), queriedColumns: getQueriedColumns(query), rows };
+    query.max === undefined ? createAllRowsCollector() : createMaxPerGroupCollector(shape.integers.has(query.max));
+  return {
+    query,
+    shape,
+    sources: leaves.filter(isSameTableOrPartition),
+    queriedColumns: getQueriedColumns(query),
+    rows,
+  };
 }
 
 /** With `--load-via-partition-root`, the rows of partitions are loaded through their parent table. */
-const acceptsTableRows = ({ sources, shape }: Fold, key: string): boolean =>
+const acceptsTableRows = ({ sources, shape }: TableQueryState, key: string): boolean =>
   sources.includes(key) || key === toTableKey(shape.schema, shape.table);
 
 /** The columns of a query's answer, in order. */
 export const getQueriedColumns = ({ columns, max }: FactQuery): readonly string[] =>
   max === undefined ? columns : [...columns, max];
 
-const findMissingColumn = ({ queriedColumns, shape }: Fold): string | undefined =>
+const findMissingColumn = ({ queriedColumns, shape }: TableQueryState): string | undefined =>
   queriedColumns.find((name) => !shape.columns.includes(name));
 
-function createFoldSink(folds: readonly Fold[], columns: readonly string[]): RowSink {
+function createSinkForTableQueries(folds: readonly TableQueryState[], columns: readonly string[]): RowSink {
   const fed = folds.map((fold) => ({
     fold,
     indexes: fold.queriedColumns.map((name) => requireColumnIndex(name, columns, fold.shape)),
@@ -113,26 +123,26 @@ function requireColumnIndex(name: string, columns: readonly string[], { schema, 
 const MAX_SCHEMAS = 32;
 
 /** Sorts the answers by schema, so that a dump and a live database give the same order. */
-export function sortAndLimitAnswers(answers: FactAnswer[]): FactAnswer[] {
+export function sortBySchemaOrReportTooMany(answers: FactAnswer[]): FactAnswer[] {
   if (answers.length > MAX_SCHEMAS) return [{ schema: '*', status: 'too-many-rows' }];
   return answers.sort((a, b) => (a.schema < b.schema ? -1 : 1));
 }
 
-function buildAnswer(fold: Fold, present: ReadonlySet<string>): FactAnswer {
+function buildTableQueryAnswer(fold: TableQueryState, present: ReadonlySet<string>): FactAnswer {
   const { schema, table } = fold.shape;
   const column = findMissingColumn(fold);
   if (column !== undefined) return { schema, status: 'no-such-column', column };
   if (!fold.sources.every((key) => present.has(key))) {
     throw new UnsupportedDump(`it lacks the rows of ${schema}.${table}`);
   }
-  return buildRowsAnswer(schema, fold.queriedColumns, fold.rows.getRows().map(decodeValues));
+  return buildSortedRowsAnswer(schema, fold.queriedColumns, fold.rows.getRows().map(decodeByteStrings));
 }
 
-const decodeValues = (values: readonly (string | null)[]) =>
-  values.map((value) => (value === null ? null : decodeByteString(value)));
+const decodeByteStrings = (values: readonly (string | null)[]) =>
+  values.map((value) => (value === null ? null : decodeLatin1BytesAsUtf8(value)));
 
 /** Sorts the rows, so that a dump and a live database give the same order. */
-export function buildRowsAnswer(
+export function buildSortedRowsAnswer(
   schema: string,
   names: readonly string[],
   rows: readonly (readonly (string | null)[])[],

@@ -5,16 +5,16 @@ import { FileUnreadable } from '../../file-errors.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from '../errors.ts';
 import {
   assertRowsComplete,
-  buildArchiveReading,
-  createArchiveFolds,
-  createEntryRowReader,
+  buildArchiveSummaryAndFacts,
+  createArchiveFactCollector,
+  createRowReaderIfQueried,
   createRowSkipper,
 } from './archive.ts';
-import { readHead, type TocEntry } from './archive-toc.ts';
+import { readArchiveHeaderAndToc, type TocEntry } from './archive-toc.ts';
 import { readDecompressedFile } from './file-bytes.ts';
-import { parseBytes } from './parser.ts';
-import type { DumpReading } from './reading.ts';
-import { hasRows, TOC_FILE } from './tar-dump.ts';
+import { runParserOnBuffer } from './parser.ts';
+import type { DumpSummaryAndFacts } from './reading.ts';
+import { isTableDataEntry, TOC_FILE } from './tar-dump.ts';
 
 /** Number of files read at once. Each is decompressed on its own thread. */
 const FILE_CONCURRENCY = 4;
@@ -24,35 +24,35 @@ export async function readFolderDump(
   folder: string,
   queries: readonly FactQuery[],
   onRead: (count: number) => void,
-): Promise<DumpReading> {
+): Promise<DumpSummaryAndFacts> {
   const names = await readdir(folder);
   if (!names.includes(TOC_FILE)) throw new NotADump(`it is a folder without ${TOC_FILE}`);
   const contents = await readFile(join(folder, TOC_FILE)).catch((cause: unknown) => {
     throw new FileUnreadable(join(folder, TOC_FILE), { cause });
   });
-  const head = parseBytes((input) => readHead(input, 'files'), contents);
-  const folds = createArchiveFolds(head, queries);
+  const head = runParserOnBuffer((input) => readArchiveHeaderAndToc(input, 'files'), contents);
+  const folds = createArchiveFactCollector(head, queries);
   let bytes = contents.length;
   const addBytesRead = (read: number) => {
     bytes += read;
     onRead(read);
   };
-  const readRows = async (entry: TocEntry) => {
-    const name = findDataFile(entry, names);
+  const readAndVerifyTableRows = async (entry: TocEntry) => {
+    const name = requireDataFileName(entry, names);
     // Tables that no query needs are read too: only the last line shows that a file is complete.
-    const rows = createEntryRowReader(entry, head, folds) ?? createRowSkipper(entry);
+    const rows = createRowReaderIfQueried(entry, head, folds) ?? createRowSkipper(entry);
     for await (const chunk of readDecompressedFile(join(folder, name), addBytesRead)) {
       rows.feed(Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length));
     }
     assertRowsComplete(rows, entry);
   };
-  const queue = toGenerator(head.entries.filter(hasRows));
+  const queue = toGenerator(head.entries.filter(isTableDataEntry));
   const drainQueue = async () => {
     // On a failure this loop closes the shared generator, which stops the other readers too.
-    for (const entry of queue) await readRows(entry);
+    for (const entry of queue) await readAndVerifyTableRows(entry);
   };
   await Promise.all(Array.from({ length: FILE_CONCURRENCY }, drainQueue));
-  return buildArchiveReading(head, folds, bytes);
+  return buildArchiveSummaryAndFacts(head, folds, bytes);
 }
 
 function* toGenerator<T>(items: readonly T[]): Generator<T, void> {
@@ -60,7 +60,7 @@ function* toGenerator<T>(items: readonly T[]): Generator<T, void> {
 }
 
 /** Finds an entry's data file, to whose name `pg_dump` may have added a compression suffix. */
-export function findDataFile({ tag, file }: Pick<TocEntry, 'tag' | 'file'>, names: readonly string[]): string {
+export function requireDataFileName({ tag, file }: Pick<TocEntry, 'tag' | 'file'>, names: readonly string[]): string {
   const name = ['', '.gz', '.zst'].map((ending) => `${file}${ending}`).find((each) => names.includes(each));
   if (name !== undefined) return name;
   if (!names.includes(`${file}.lz4`)) throw new DumpDamaged(`it has no file ${file} with the data of ${tag}`);

@@ -1,8 +1,8 @@
 import { DumpDamaged } from '../errors.ts';
-import { decodeByteString, escapeCopy, type RowReader, toSlice } from './copy-text.ts';
-import type { FactFolds, RowSink } from './fold-facts.ts';
+import { decodeLatin1BytesAsUtf8, escapeCopy, type RowReader, toSlice } from './copy-text.ts';
+import type { FactCollector, RowSink } from './fold-facts.ts';
 import { type OpenQuote, scanStatementEnd } from './sql-statement.ts';
-import { parseTableKey, splitNames } from './table-shape.ts';
+import { parseIdentifierList, parseTableKey } from './table-shape.ts';
 
 /** An `INSERT` from `pg_dump`. It has only literals. */
 interface InsertStatement {
@@ -19,7 +19,12 @@ const HEAD = /^INSERT INTO ((?:"(?:[^"]|"")+"|[^\s"])+) (?:\((.*?)\) )?(?:OVERRI
 function parseInsertStatement(sql: string): InsertStatement {
   const [head, table = '', columns = ''] = HEAD.exec(sql) ?? [];
   if (head === undefined) throw new DumpDamaged(`a statement ${sql.slice(0, 60)}`);
-  return { head, key: parseTableKey(decodeByteString(table)), columns: splitNames(decodeByteString(columns)), sql };
+  return {
+    head,
+    key: parseTableKey(decodeLatin1BytesAsUtf8(table)),
+    columns: parseIdentifierList(decodeLatin1BytesAsUtf8(columns)),
+    sql,
+  };
 }
 
 /** A bracket, a comma, the first quote of a text or of bits, or an unquoted value (numbers, `true`, `NULL`, `DEFAULT`). */
@@ -60,7 +65,7 @@ const BARE: Readonly<Record<string, string>> = { NULL: '\\N', true: 't', false: 
 const toCopyValue = (bare: string): string => BARE[bare] ?? bare;
 
 /** Passes the rows of `INSERT` statements on to the queries that need them. */
-export function createInsertHandler(createSink: FactFolds['createSink']): (sql: string) => void {
+export function createInsertToRowSinkHandler(createSink: FactCollector['createSink']): (sql: string) => void {
   /** The sink for the previous statement. The next statement usually has the same head. */
   let last: { readonly head: string; readonly sink: RowSink | undefined } | undefined;
   return (sql) => {
@@ -94,7 +99,7 @@ export function createInsertRowReader(onStatement: (sql: string) => void): RowRe
   let rest = '';
   let lines: string[] = [];
   let quote: OpenQuote = '';
-  const readLine = (line: string) => {
+  const addLineAndEmitCompleteStatement = (line: string) => {
     if (lines.length === 0 && line === '') return;
     lines.push(line);
     const end = scanStatementEnd(line, quote);
@@ -106,7 +111,7 @@ export function createInsertRowReader(onStatement: (sql: string) => void): RowRe
   const feed = (chunk: Buffer) => {
     const read = (rest + chunk.toString('latin1')).split('\n');
     rest = read.pop() ?? '';
-    for (const line of read) readLine(line);
+    for (const line of read) addLineAndEmitCompleteStatement(line);
     return skipper.feed(chunk);
   };
   return { feed, hasEnded: () => lines.length === 0 && skipper.hasEnded() };

@@ -13,15 +13,15 @@ export interface Input {
 }
 
 /** Background work, such as decompression, that continues while the parser reads on. */
-export interface Pending {
+export interface PendingWork {
   /** Awaited before the next chunk is pushed. */
   readonly beforeNextChunk: Promise<void>[];
   /** Awaited only before the result is returned. */
   readonly atEnd: Promise<void>[];
 }
 
-export function createParsingReader<T>(parse: (input: Input, pending: Pending) => Parser<T>): DumpReader<T> {
-  const pending: Pending = { beforeNextChunk: [], atEnd: [] };
+export function createPushReaderFromParser<T>(parse: (input: Input, pending: PendingWork) => Parser<T>): DumpReader<T> {
+  const pending: PendingWork = { beforeNextChunk: [], atEnd: [] };
   const parser = parse({ bytes: EMPTY, at: 0, before: 0 }, pending);
   parser.next();
   return {
@@ -41,7 +41,7 @@ export function createParsingReader<T>(parse: (input: Input, pending: Pending) =
 }
 
 /** Runs a parser on input that is completely in memory. */
-export function parseBytes<T>(parse: (input: Input) => Parser<T>, bytes: Buffer): T {
+export function runParserOnBuffer<T>(parse: (input: Input) => Parser<T>, bytes: Buffer): T {
   const parser = parse({ bytes, at: 0, before: 0 });
   for (;;) {
     const result = parser.next(undefined);
@@ -52,7 +52,7 @@ export function parseBytes<T>(parse: (input: Input) => Parser<T>, bytes: Buffer)
 const EMPTY = Buffer.alloc(0);
 
 /** Waits for more bytes. False at the end of the input. */
-export function* hasMore(input: Input): Parser<boolean> {
+export function* waitForMoreInput(input: Input): Parser<boolean> {
   while (input.at === input.bytes.length) {
     // Drop the reference to the consumed chunk, because its producer may free it now.
     Object.assign(input, { bytes: EMPTY, at: 0, before: getBytesRead(input) });
@@ -64,13 +64,13 @@ export function* hasMore(input: Input): Parser<boolean> {
 }
 
 /** Like `hasMore`, but throws `DumpDamaged` at the end of the input. */
-export function* refill(input: Input, within: string): Parser<void> {
-  if (yield* hasMore(input)) return;
+export function* requireMoreInput(input: Input, within: string): Parser<void> {
+  if (yield* waitForMoreInput(input)) return;
   throw new DumpDamaged(`it ends after ${getBytesRead(input)} bytes, within ${within}`);
 }
 
 export function* readByte(input: Input, within: string): Parser<number> {
-  if (input.at === input.bytes.length) yield* refill(input, within);
+  if (input.at === input.bytes.length) yield* requireMoreInput(input, within);
   const byte = input.bytes.readUInt8(input.at);
   input.at += 1;
   return byte;

@@ -3,7 +3,7 @@ import { pgDump } from '@electric-sql/pglite-tools/pg_dump';
 import { toInstant } from '../../../core/names.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
 import type { DumpOptions } from './dump.ts';
-import { readDump } from './reader.ts';
+import { readDumpSummaryAndFacts } from './reader.ts';
 
 /** `Artifact.content` of these dumps. */
 export const PLAIN_DUMP = 'pg_dump-plain';
@@ -26,9 +26,9 @@ export async function dumpPglite(database: PGlite, options: PgliteDumpOptions): 
   await database.exec('ROLLBACK; RESET ALL');
   await database.query(`SELECT set_config('search_path', $1, false)`, [rows[0]?.path]);
   const bytes = new Uint8Array(await file.arrayBuffer());
-  const { summary } = await readDump(PLAIN_DUMP, toSingleChunkStream(bytes));
+  const { summary } = await readDumpSummaryAndFacts(PLAIN_DUMP, toSingleChunkStream(bytes));
   const reading = await options.readPositions(
-    async (queries) => (await readDump(PLAIN_DUMP, toSingleChunkStream(bytes), queries)).facts,
+    async (queries) => (await readDumpSummaryAndFacts(PLAIN_DUMP, toSingleChunkStream(bytes), queries)).facts,
   );
   options.onProgress?.({ bytes: bytes.length, of: bytes.length });
   const artifact = await options.store(toSingleChunkStream(bytes));

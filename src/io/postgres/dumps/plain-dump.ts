@@ -1,10 +1,17 @@
 import type { FactQuery } from '../../../core/sets/facts.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
-import { createCopyRowReader, createCopyRowSkipper, decodeByteString } from './copy-text.ts';
-import { createFactFolds, type FactFolds, type RowSink } from './fold-facts.ts';
-import { createInsertHandler } from './insert-statement.ts';
-import { createParsingReader, getBytesRead, hasMore, type Input, type Parser, refill } from './parser.ts';
-import type { DumpReader, DumpReading } from './reading.ts';
+import { createCopyRowReader, createCopyRowSkipper, decodeLatin1BytesAsUtf8 } from './copy-text.ts';
+import { createFactCollector, type FactCollector, type RowSink } from './fold-facts.ts';
+import { createInsertToRowSinkHandler } from './insert-statement.ts';
+import {
+  createPushReaderFromParser,
+  getBytesRead,
+  type Input,
+  type Parser,
+  requireMoreInput,
+  waitForMoreInput,
+} from './parser.ts';
+import type { DumpReader, DumpSummaryAndFacts } from './reading.ts';
 import { type OpenQuote, scanStatementEnd } from './sql-statement.ts';
 import {
   parseAttachPartition,
@@ -20,11 +27,11 @@ import {
  * FROM stdin`, or from `INSERT`s.
  */
 export const createPlainDumpReader = (queries: readonly FactQuery[]): DumpReader =>
-  createParsingReader((input) => readPlain(input, queries));
+  createPushReaderFromParser((input) => readSingleDatabaseDump(input, queries));
 
 /** Reads several such dumps, one after the other, as `pg_dumpall` writes them. Returns a reading for each database. */
-export const createClusterDumpReader = (queries: readonly FactQuery[]): DumpReader<readonly DumpReading[]> =>
-  createParsingReader((input) => readCluster(input, queries));
+export const createClusterDumpReader = (queries: readonly FactQuery[]): DumpReader<readonly DumpSummaryAndFacts[]> =>
+  createPushReaderFromParser((input) => readPgDumpallOutput(input, queries));
 
 const BEGIN = '-- PostgreSQL database dump';
 const COMPLETE = '-- PostgreSQL database dump complete';
@@ -49,30 +56,30 @@ interface DumpState {
   entries: number;
   complete: boolean;
   /** Created at the first rows, by which time all tables have been declared. */
-  folds: FactFolds | undefined;
+  folds: FactCollector | undefined;
   readonly onInsert: (sql: string) => void;
 }
 
-function* readPlain(input: Input, queries: readonly FactQuery[]): Parser<DumpReading> {
-  const reading = yield* readDatabase(input, queries, null);
-  while (yield* hasMore(input)) {
+function* readSingleDatabaseDump(input: Input, queries: readonly FactQuery[]): Parser<DumpSummaryAndFacts> {
+  const reading = yield* readUntilDatabaseDumpEnds(input, queries, null);
+  while (yield* waitForMoreInput(input)) {
     if (!AFTER_COMPLETE.test(yield* readLine(input))) throw new DumpDamaged('it continues after its last line');
   }
   return { ...reading, summary: { ...reading.summary, bytes: getBytesRead(input) } };
 }
 
-function* readCluster(input: Input, queries: readonly FactQuery[]): Parser<readonly DumpReading[]> {
-  const readings: DumpReading[] = [];
+function* readPgDumpallOutput(input: Input, queries: readonly FactQuery[]): Parser<readonly DumpSummaryAndFacts[]> {
+  const readings: DumpSummaryAndFacts[] = [];
   let database: string | null = null;
   let isOpen = false;
   let isComplete = false;
-  while (yield* hasMore(input)) {
+  while (yield* waitForMoreInput(input)) {
     const line = yield* readLine(input);
     if (line === CLUSTER_BEGIN) isOpen = true;
     if (line === CLUSTER_COMPLETE) [isOpen, isComplete] = [false, true];
     database = parseConnectTarget(line) ?? database;
     if (line !== BEGIN) continue;
-    readings.push(yield* readDatabase(input, queries, database));
+    readings.push(yield* readUntilDatabaseDumpEnds(input, queries, database));
     database = null;
   }
   // With `--globals-only` there is no database.
@@ -83,13 +90,17 @@ function* readCluster(input: Input, queries: readonly FactQuery[]): Parser<reado
 }
 
 function parseConnectTarget(line: string): string | undefined {
-  const [, quoted, named, bare] = CONNECT.exec(decodeByteString(line)) ?? [];
+  const [, quoted, named, bare] = CONNECT.exec(decodeLatin1BytesAsUtf8(line)) ?? [];
   // libpq's escapes: a backslash before a quote or a backslash.
   return quoted?.replace(/\\(.)/g, '$1') ?? named?.replaceAll('""', '"') ?? bare;
 }
 
 /** Reads up to the line that completes the dump of one database. */
-function* readDatabase(input: Input, queries: readonly FactQuery[], database: string | null): Parser<DumpReading> {
+function* readUntilDatabaseDumpEnds(
+  input: Input,
+  queries: readonly FactQuery[],
+  database: string | null,
+): Parser<DumpSummaryAndFacts> {
   const start = getBytesRead(input);
   const dump: DumpState = {
     queries,
@@ -101,12 +112,12 @@ function* readDatabase(input: Input, queries: readonly FactQuery[], database: st
     entries: 0,
     complete: false,
     folds: undefined,
-    onInsert: createInsertHandler((key, columns) => createTableSink(dump, key, columns)),
+    onInsert: createInsertToRowSinkHandler((key, columns) => createTableSinkIfQueried(dump, key, columns)),
   };
   let lines: string[] = [];
   let quote: OpenQuote = '';
   while (!dump.complete) {
-    if (!(yield* hasMore(input))) {
+    if (!(yield* waitForMoreInput(input))) {
       throw new DumpDamaged(`it ends after ${getBytesRead(input)} bytes, without its last line`);
     }
     const line = yield* readLine(input);
@@ -115,18 +126,18 @@ function* readDatabase(input: Input, queries: readonly FactQuery[], database: st
     const end = scanStatementEnd(line, quote);
     quote = end.quote;
     if (!end.ended) continue;
-    yield* readStatement(lines.join('\n'), input, dump);
+    yield* processDumpStatement(lines.join('\n'), input, dump);
     lines = [];
   }
   return buildSummaryAndFacts(dump, getBytesRead(input) - start);
 }
 
-function buildSummaryAndFacts(dump: DumpState, bytes: number): DumpReading {
+function buildSummaryAndFacts(dump: DumpState, bytes: number): DumpSummaryAndFacts {
   const { database, entries, versions } = dump;
   const serverVersion = versions.get('from database') ?? null;
   const dumpVersion = versions.get('by pg_dump') ?? null;
   const summary = { database, createdAt: null, serverVersion, dumpVersion, entries, bytes };
-  return { summary, facts: getOrCreateFolds(dump).getFacts() };
+  return { summary, facts: getOrCreateFactCollector(dump).getFacts() };
 }
 
 /** No statement is this long. Do not wait for the end of a longer line. */
@@ -142,7 +153,7 @@ function* readLine(input: Input): Parser<string> {
     input.at = newline === -1 ? end : end + 1;
     if (newline !== -1) return line;
     if (line.length > MAX_LINE_BYTES) throw new UnsupportedDump(`it has a line of more than ${MAX_LINE_BYTES} bytes`);
-    yield* refill(input, 'a line');
+    yield* requireMoreInput(input, 'a line');
   }
 }
 
@@ -156,26 +167,26 @@ function consumeNonStatementLine(line: string, dump: DumpState): boolean {
   }
   const [, which, version] = VERSION.exec(line) ?? [];
   if (which !== undefined && version !== undefined) dump.versions.set(which, version);
-  const [, table, schema] = DATA_HEADER.exec(decodeByteString(line)) ?? [];
+  const [, table, schema] = DATA_HEADER.exec(decodeLatin1BytesAsUtf8(line)) ?? [];
   if (table !== undefined && schema !== undefined) {
     dump.entries += 1;
-    getOrCreateFolds(dump).markPresent(toTableKey(schema, table));
+    getOrCreateFactCollector(dump).markPresent(toTableKey(schema, table));
   }
   return line === '' || line.startsWith('--') || line.startsWith('\\');
 }
 
-function getOrCreateFolds(dump: DumpState): FactFolds {
-  dump.folds ??= createFactFolds(dump.queries, dump);
+function getOrCreateFactCollector(dump: DumpState): FactCollector {
+  dump.folds ??= createFactCollector(dump.queries, dump);
   return dump.folds;
 }
 
-function* readStatement(sql: string, input: Input, dump: DumpState): Parser<void> {
+function* processDumpStatement(sql: string, input: Input, dump: DumpState): Parser<void> {
   if (sql.startsWith('INSERT INTO ')) return dump.onInsert(sql);
   if (sql.startsWith('COPY ') && sql.endsWith(' FROM stdin;'))
-    return yield* readCopyRows(decodeByteString(sql), input, dump);
+    return yield* readCopyRows(decodeLatin1BytesAsUtf8(sql), input, dump);
   if (sql.startsWith('SET standard_conforming_strings = off')) throw new UnsupportedDump('its strings have escapes');
   if (/^SET client_encoding = '(?!UTF8'|SQL_ASCII')/.test(sql)) dump.encoding = sql;
-  const text = decodeByteString(sql);
+  const text = decodeLatin1BytesAsUtf8(sql);
   const shape = parseCreateTable(text);
   if (shape !== undefined) dump.shapes.push(shape);
   const attached = parseAttachPartition(text);
@@ -183,16 +194,20 @@ function* readStatement(sql: string, input: Input, dump: DumpState): Parser<void
 }
 
 function* readCopyRows(sql: string, input: Input, dump: DumpState): Parser<void> {
-  const sink = createTableSink(dump, parseTableKey(sql.slice('COPY '.length)), () => parseCopyColumns(sql));
+  const sink = createTableSinkIfQueried(dump, parseTableKey(sql.slice('COPY '.length)), () => parseCopyColumns(sql));
   const rows = sink === undefined ? createCopyRowSkipper() : createCopyRowReader(sink.wanted, sink.addRow);
   while (!rows.hasEnded()) {
-    yield* refill(input, sql);
+    yield* requireMoreInput(input, sql);
     input.at += rows.feed(input.bytes.subarray(input.at));
   }
 }
 
-function createTableSink(dump: DumpState, key: string, columns?: () => readonly string[]): RowSink | undefined {
-  const sink = getOrCreateFolds(dump).createSink(key, columns);
+function createTableSinkIfQueried(
+  dump: DumpState,
+  key: string,
+  columns?: () => readonly string[],
+): RowSink | undefined {
+  const sink = getOrCreateFactCollector(dump).createSink(key, columns);
   if (sink === undefined || dump.encoding === undefined) return sink;
   throw new UnsupportedDump(`its text is not UTF-8: ${dump.encoding}`);
 }

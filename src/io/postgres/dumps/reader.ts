@@ -3,7 +3,7 @@ import type { FactQuery } from '../../../core/sets/facts.ts';
 import { UnsupportedDump } from '../errors.ts';
 import { createArchiveReader } from './archive.ts';
 import { createPlainDumpReader } from './plain-dump.ts';
-import { type DumpReader, type DumpReading } from './reading.ts';
+import { type DumpReader, type DumpSummaryAndFacts } from './reading.ts';
 
 /** Readers by `Artifact.content`. */
 const READERS: Readonly<Record<string, (queries: readonly FactQuery[]) => DumpReader>> = {
@@ -18,11 +18,11 @@ export function createDumpReader(content: string, queries: readonly FactQuery[] 
 }
 
 /** Reads a dump to its end. Resolves to its summary and the answers to `queries`. */
-export async function readDump(
+export async function readDumpSummaryAndFacts(
   content: string,
   source: AsyncIterable<Uint8Array>,
   queries: readonly FactQuery[] = [],
-): Promise<DumpReading> {
+): Promise<DumpSummaryAndFacts> {
   return runDumpReader(createDumpReader(content, queries), source);
 }
 
@@ -35,7 +35,7 @@ export async function runDumpReader<T>(reader: DumpReader<T>, source: AsyncItera
 }
 
 /** Passes a dump on unchanged, and reads it on the way. The stream fails at its end if the dump is incomplete. */
-export function createDumpTee(reader: DumpReader, onEnd: (reading: DumpReading) => void): ByteFilter {
+export function createDumpTee(reader: DumpReader, onEnd: (reading: DumpSummaryAndFacts) => void): ByteFilter {
   return async function* (source) {
     for await (const bytes of source) {
       const busy = reader.push(bytes);

@@ -12,13 +12,13 @@ interface DumpSummary {
   readonly bytes: number;
 }
 
-export interface DumpReading {
+export interface DumpSummaryAndFacts {
   readonly summary: DumpSummary;
   readonly facts: Facts;
 }
 
 /** Reads a dump from a stream. Both methods throw `DumpDamaged`, or `UnsupportedDump` if rows are needed. */
-export interface DumpReader<T = DumpReading> {
+export interface DumpReader<T = DumpSummaryAndFacts> {
   /** The bytes must stay valid until this has returned and its promise, if any, has resolved. */
   push(bytes: Uint8Array): Promise<void> | undefined;
   end(): Promise<T>;

@@ -1,5 +1,5 @@
 import { FACT_ROWS_LIMIT } from '../../../core/sets/facts.ts';
-import { decodeSlice, type Slice, toSlice } from './copy-text.ts';
+import { type Slice, toSlice, unescapeCopySlice } from './copy-text.ts';
 
 /** Collects the rows that answer a query. Stops at `FACT_ROWS_LIMIT` plus one, so that an overflow is detectable. */
 export interface RowCollector {
@@ -16,7 +16,7 @@ export function createAllRowsCollector(): RowCollector {
   return {
     add(values, indexes) {
       if (rows.length <= FACT_ROWS_LIMIT)
-        rows.push(indexes.map((columnIndex) => decodeSlice(values[columnIndex] ?? NULL)));
+        rows.push(indexes.map((columnIndex) => unescapeCopySlice(values[columnIndex] ?? NULL)));
     },
     getRows: () => rows,
   };
@@ -30,7 +30,7 @@ interface Group {
 }
 
 /** Keeps the row with the largest value of the last column, for each combination of the others. */
-export function createMaxRowsCollector(isInteger: boolean): RowCollector {
+export function createMaxPerGroupCollector(isInteger: boolean): RowCollector {
   const isLarger = isInteger ? isLargerInteger : isLargerText;
   const groups = new Map<string, Group>();
   /** The previous row's group, cached because most rows belong to the same one. */
@@ -52,7 +52,7 @@ export function createMaxRowsCollector(isInteger: boolean): RowCollector {
         overwriteSlice(last.largest, value);
       }
     },
-    getRows: () => [...groups.values()].map(({ same, largest }) => [...same, largest].map(decodeSlice)),
+    getRows: () => [...groups.values()].map(({ same, largest }) => [...same, largest].map(unescapeCopySlice)),
   };
 }
 
@@ -70,11 +70,11 @@ const cloneSlice = (value: Slice): Slice => {
 };
 
 /** Copies a value into the buffer of `old`. For short values this loop is faster than `Buffer.copy`. */
-function overwriteSlice(old: Slice, { bytes, start, end }: Slice): void {
+function overwriteSlice(target: Slice, { bytes, start, end }: Slice): void {
   const length = end - start;
-  if (length > old.bytes.length) old.bytes = Buffer.alloc(2 * length);
-  for (let index = 0; index < length; index += 1) old.bytes[index] = bytes[start + index] ?? 0;
-  old.end = length;
+  if (length > target.bytes.length) target.bytes = Buffer.alloc(2 * length);
+  for (let index = 0; index < length; index += 1) target.bytes[index] = bytes[start + index] ?? 0;
+  target.end = length;
 }
 
 function isSameSlice(a: Slice, b: Slice): boolean {
@@ -86,14 +86,14 @@ function isSameSlice(a: Slice, b: Slice): boolean {
   return true;
 }
 
-const isLargerText = (a: Slice, b: Slice): boolean => (decodeSlice(a) ?? '') > (decodeSlice(b) ?? '');
+const isLargerText = (a: Slice, b: Slice): boolean => (unescapeCopySlice(a) ?? '') > (unescapeCopySlice(b) ?? '');
 
 const MINUS = 45;
 
 /** Compares the digits without parsing the numbers, because this runs for each row. */
 function isLargerInteger(a: Slice, b: Slice): boolean {
   if (a.bytes[a.start] === MINUS || b.bytes[b.start] === MINUS)
-    return BigInt(decodeSlice(a) ?? 0) > BigInt(decodeSlice(b) ?? 0);
+    return BigInt(unescapeCopySlice(a) ?? 0) > BigInt(unescapeCopySlice(b) ?? 0);
   const length = a.end - a.start;
   if (length !== b.end - b.start) return length > b.end - b.start;
   for (let index = 0; index < length; index += 1) {

@@ -78,8 +78,8 @@ export function parseCopyColumns(statement: string): string[] {
   const list = NAME_LIST.exec(statement)?.[2];
   // A table without columns has no list.
   if (list === undefined && !/ FROM stdin;/.test(statement)) throw new DumpDamaged(`it copies rows with ${statement}`);
-  return splitNames(list ?? '');
+  return parseIdentifierList(list ?? '');
 }
 
-export const splitNames = (list: string): string[] =>
+export const parseIdentifierList = (list: string): string[] =>
   [...list.matchAll(new RegExp(NAME, 'g'))].map(([name]) => unquoteIdentifier(name));

@@ -1,36 +1,49 @@
 import type { FactQuery } from '../../../core/sets/facts.ts';
 import { countTarPadding, parseTarHeader, TAR_BLOCK_BYTES, type TarHeader } from '../../compression/tar-header.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
-import { assertRowsComplete, buildArchiveReading, createArchiveFolds, createEntryRowReader } from './archive.ts';
-import { readHead, type TocEntry } from './archive-toc.ts';
-import { createParsingReader, getBytesRead, hasMore, type Input, type Parser, readByte, refill } from './parser.ts';
-import type { DumpReader, DumpReading } from './reading.ts';
+import {
+  assertRowsComplete,
+  buildArchiveSummaryAndFacts,
+  createArchiveFactCollector,
+  createRowReaderIfQueried,
+} from './archive.ts';
+import { readArchiveHeaderAndToc, type TocEntry } from './archive-toc.ts';
+import {
+  createPushReaderFromParser,
+  getBytesRead,
+  type Input,
+  type Parser,
+  readByte,
+  requireMoreInput,
+  waitForMoreInput,
+} from './parser.ts';
+import type { DumpReader, DumpSummaryAndFacts } from './reading.ts';
 
 /**
  * Reads `pg_dump`'s tar format from a stream: the table of contents first, then a file for each table's rows. Two empty
  * blocks end it.
  */
 export const createTarDumpReader = (queries: readonly FactQuery[]): DumpReader =>
-  createParsingReader((input) => readTar(input, queries));
+  createPushReaderFromParser((input) => readTar(input, queries));
 
 export const TOC_FILE = 'toc.dat';
 
-function* readTar(input: Input, queries: readonly FactQuery[]): Parser<DumpReading> {
-  const first = yield* readMemberHeader(input);
+function* readTar(input: Input, queries: readonly FactQuery[]): Parser<DumpSummaryAndFacts> {
+  const first = yield* readNextTarHeader(input);
   if (first?.path !== TOC_FILE) {
     const what = `it is a tar archive that begins with ${first?.path ?? 'nothing'}, not with ${TOC_FILE}`;
     throw new UnsupportedDump(what, 'If it has the folder of a dump, unpack it with `tar -xf`, and give the folder.');
   }
   const start = getBytesRead(input);
-  const head = yield* readHead(input, 'files');
+  const head = yield* readArchiveHeaderAndToc(input, 'files');
   yield* consumeBytes(input, first.size + countTarPadding(first.size) - (getBytesRead(input) - start), TOC_FILE);
-  const folds = createArchiveFolds(head, queries);
-  const pendingEntries = new Map(head.entries.filter(hasRows).map((entry) => [entry.file, entry]));
-  for (let member = yield* readMemberHeader(input); member !== undefined; member = yield* readMemberHeader(input)) {
+  const folds = createArchiveFactCollector(head, queries);
+  const pendingEntries = new Map(head.entries.filter(isTableDataEntry).map((entry) => [entry.file, entry]));
+  for (let member = yield* readNextTarHeader(input); member !== undefined; member = yield* readNextTarHeader(input)) {
     const { path: name, size } = member;
     const entry = pendingEntries.get(name);
     pendingEntries.delete(name);
-    const rows = entry === undefined ? undefined : createEntryRowReader(entry, head, folds);
+    const rows = entry === undefined ? undefined : createRowReaderIfQueried(entry, head, folds);
     yield* consumeBytes(input, size, name, rows?.feed);
     if (rows !== undefined && entry !== undefined) assertRowsComplete(rows, entry);
     yield* consumeBytes(input, countTarPadding(size), name);
@@ -38,15 +51,15 @@ function* readTar(input: Input, queries: readonly FactQuery[]): Parser<DumpReadi
   const [missing] = pendingEntries.values();
   if (missing !== undefined) throw new DumpDamaged(`it has no data of ${missing.tag}`);
   // Skip the zero padding up to a full tar record.
-  while (yield* hasMore(input)) input.at = input.bytes.length;
-  return buildArchiveReading(head, folds, getBytesRead(input));
+  while (yield* waitForMoreInput(input)) input.at = input.bytes.length;
+  return buildArchiveSummaryAndFacts(head, folds, getBytesRead(input));
 }
 
 /** Whether an entry has a file with a table's rows. Excludes large objects, whose file names vary by version. */
-export const hasRows = ({ hasData, kind }: TocEntry): boolean => hasData && kind === 'TABLE DATA';
+export const isTableDataEntry = ({ hasData, kind }: TocEntry): boolean => hasData && kind === 'TABLE DATA';
 
 /** Reads the tar header of the next file, and ignores its checksum. Undefined at the end of the archive. */
-function* readMemberHeader(input: Input): Parser<TarHeader | undefined> {
+function* readNextTarHeader(input: Input): Parser<TarHeader | undefined> {
   const within = 'the header of a file';
   const head = Buffer.alloc(TAR_BLOCK_BYTES);
   for (let at = 0; at < TAR_BLOCK_BYTES; at += 1) head[at] = yield* readByte(input, within);
@@ -64,7 +77,7 @@ function* consumeBytes(
   onChunk?: (chunk: Buffer) => unknown,
 ): Parser<void> {
   for (let remaining = count; remaining > 0; ) {
-    if (input.at === input.bytes.length) yield* refill(input, within);
+    if (input.at === input.bytes.length) yield* requireMoreInput(input, within);
     const chunk = input.bytes.subarray(input.at, input.at + remaining);
     onChunk?.(chunk);
     input.at += chunk.length;

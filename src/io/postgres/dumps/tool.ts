@@ -3,7 +3,7 @@ import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
 import { ToolOlderThanServer } from '../errors.ts';
 import { createToolError } from '../failures.ts';
-import { openSession, queryValue } from '../sessions/session.ts';
+import { openSession, queryRequiredValue } from '../sessions/session.ts';
 import {
   extractVersion,
   formatInstallRemedy,
@@ -27,7 +27,7 @@ interface DumpTool {
  * else the next newer one. With a `via` command, uses that command's `pg_dump`. Rejects with `NoPostgresTools`, or with
  * `ToolOlderThanServer`, because `pg_dump` cannot dump newer servers.
  */
-export async function findDumpTool(
+export async function requireCompatiblePgDump(
   connection: Connection,
   serverVersion: string,
   options: ToolOptions,
@@ -40,25 +40,25 @@ export async function findDumpTool(
     return { version, connection };
   }
   const found = await listToolFolders(['pg_dump'], connection.tools, options.environment);
-  const { version, folder } = selectDumpTools(found, connection.tools, serverVersion);
+  const { version, folder } = selectOldestCompatibleToolFolder(found, connection.tools, serverVersion);
   return { version, connection: { ...connection, tools: folder } };
 }
 
-/** Rejects like `findDumpTool`. Ignores a server that does not answer, because the capture tries again later. */
-export async function checkDumpTool(source: PostgresSource, options: ToolOptions): Promise<void> {
+/** Rejects like `requireCompatiblePgDump`. Ignores a server that does not answer, because the capture tries again later. */
+export async function assertCompatiblePgDumpIfReachable(source: PostgresSource, options: ToolOptions): Promise<void> {
   const connection = parseConnection(source);
   const version = await queryServerVersion(connection, options).catch((error: unknown) => {
     if (error instanceof CaptureFailed) return undefined;
     throw error;
   });
-  if (version !== undefined) await findDumpTool(connection, version, options);
+  if (version !== undefined) await requireCompatiblePgDump(connection, version, options);
 }
 
 /** Resolves to a text such as `15.18 (Debian 15.18-0+deb12u1)`. Rejects with a subclass of `CaptureFailed`. */
 export async function queryServerVersion(connection: Connection, options: ToolOptions): Promise<string> {
   const session = await openSession(connection, options);
   try {
-    return await queryValue(session, "SELECT current_setting('server_version')");
+    return await queryRequiredValue(session, "SELECT current_setting('server_version')");
   } finally {
     await session.close();
   }
@@ -66,21 +66,21 @@ export async function queryServerVersion(connection: Connection, options: ToolOp
 
 /**
  * Selects the oldest tools that can dump the server. If a folder is configured, it is the only candidate. Throws like
- * `findDumpTool`.
+ * `requireCompatiblePgDump`.
  */
-export function selectDumpTools(
+export function selectOldestCompatibleToolFolder(
   found: readonly ToolFolder[],
-  given: string | undefined,
+  configuredFolder: string | undefined,
   serverVersion: string,
 ): ToolFolder {
   const server = parseMajorVersion(serverVersion);
-  const candidates = given === undefined ? found : found.filter(({ folder }) => folder === given);
+  const candidates = configuredFolder === undefined ? found : found.filter(({ folder }) => folder === configuredFolder);
   const [best] = candidates.filter(({ major }) => major >= server).toSorted((a, b) => a.major - b.major);
   if (best !== undefined) return best;
   const [newest] = candidates.toSorted((a, b) => b.major - a.major);
   if (newest !== undefined) throw createToolTooOldError(newest.version, serverVersion, newest.folder);
   throw new NoPostgresTools(
-    `there is no pg_dump ${given === undefined ? 'on this machine' : `in ${given}`}`,
+    `there is no pg_dump ${configuredFolder === undefined ? 'on this machine' : `in ${configuredFolder}`}`,
     formatInstallRemedy(server),
   );
 }

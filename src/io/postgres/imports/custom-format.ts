@@ -18,20 +18,20 @@ export const encodeText = (text: string | null): Buffer =>
   text === null ? encodeInteger(-1) : Buffer.concat([encodeInteger(text.length), Buffer.from(text, 'latin1')]);
 
 /** Ends an entry of the table of contents. As in a dump into a pipe, the position of its data is not known. */
-export const encodePosition = (hasData: boolean, offsetBytes: number): Buffer =>
+export const encodeUnknownDataOffset = (hasData: boolean, offsetBytes: number): Buffer =>
   Buffer.alloc(1 + offsetBytes).fill(hasData ? 1 : 3, 0, 1);
 
 export const encodeBlockStart = (id: number, kind: string): Buffer =>
   Buffer.concat([Buffer.of(kind === 'BLOBS' ? LARGE_OBJECTS_BLOCK : DATA_BLOCK), encodeInteger(id)]);
 
 /** Ends the chunks of a table or a large object, and the list of large objects. */
-export const encodeEnd = (): Buffer => encodeInteger(0);
+export const encodeZeroTerminator = (): Buffer => encodeInteger(0);
 
 /** Copies the bytes, whose buffer may be reused. Empty input gives empty output: length 0 would end the block. */
-export const encodeChunk = (chunk: Uint8Array): Buffer =>
+export const encodeLengthPrefixedChunk = (chunk: Uint8Array): Buffer =>
   Buffer.concat(chunk.length === 0 ? [] : [encodeInteger(chunk.length), chunk]);
 
-export async function* encodeChunks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
-  for await (const chunk of chunks) yield encodeChunk(chunk);
-  yield encodeEnd();
+export async function* encodeChunksWithTerminator(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+  for await (const chunk of chunks) yield encodeLengthPrefixedChunk(chunk);
+  yield encodeZeroTerminator();
 }

@@ -2,47 +2,49 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createByteReader } from '../../compression/byte-reader.ts';
 import { readTarFiles } from '../../compression/tar.ts';
-import { type ArchiveHead, readHead, type TocEntry } from '../dumps/archive-toc.ts';
+import { type ArchiveHead, readArchiveHeaderAndToc, type TocEntry } from '../dumps/archive-toc.ts';
 import { INTEGER_BYTES } from '../dumps/fields.ts';
 import { readDecompressedFile } from '../dumps/file-bytes.ts';
-import { findDataFile } from '../dumps/folder-dump.ts';
-import { parseBytes } from '../dumps/parser.ts';
+import { requireDataFileName } from '../dumps/folder-dump.ts';
+import { runParserOnBuffer } from '../dumps/parser.ts';
 import { TOC_FILE } from '../dumps/tar-dump.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from '../errors.ts';
 import {
   CUSTOM_FORMAT,
   encodeBlockStart,
-  encodeChunks,
-  encodeEnd,
+  encodeChunksWithTerminator,
   encodeInteger,
-  encodePosition,
+  encodeUnknownDataOffset,
+  encodeZeroTerminator,
 } from './custom-format.ts';
 
 /** Converts a dump in the directory format into the custom one. Both have the same table of contents and the same rows. */
-export async function* convertFolder(folder: string): AsyncGenerator<Uint8Array, void> {
+export async function* convertFolderDumpToCustomFormat(folder: string): AsyncGenerator<Uint8Array, void> {
   const names = await readdir(folder);
   if (!names.includes(TOC_FILE)) throw new NotADump(`it is a folder without ${TOC_FILE}`);
   const contents = await readAll(readDecompressedFile(join(folder, TOC_FILE)));
-  const head = parseBytes((input) => readHead(input, 'files'), contents);
-  yield convertHead(head, contents);
+  const head = runParserOnBuffer((input) => readArchiveHeaderAndToc(input, 'files'), contents);
+  yield convertHeadToCustomFormat(head, contents);
   for (const entry of head.entries.filter(({ hasData }) => hasData)) {
-    const open = (file: string | null) =>
-      readDecompressedFile(join(folder, findDataFile({ tag: entry.tag, file }, names)));
+    const streamDataFile = (file: string | null) =>
+      readDecompressedFile(join(folder, requireDataFileName({ tag: entry.tag, file }, names)));
     yield encodeBlockStart(entry.id, entry.kind);
     if (entry.kind !== 'BLOBS') {
-      yield* encodeChunks(open(entry.file));
+      yield* encodeChunksWithTerminator(streamDataFile(entry.file));
       continue;
     }
-    for (const [, oid = ''] of (await readAll(open(entry.file))).toString().matchAll(/^(\d+) /gm)) {
+    for (const [, oid = ''] of (await readAll(streamDataFile(entry.file))).toString().matchAll(/^(\d+) /gm)) {
       yield encodeInteger(Number(oid));
-      yield* encodeChunks(open(`blob_${oid}.dat`));
+      yield* encodeChunksWithTerminator(streamDataFile(`blob_${oid}.dat`));
     }
-    yield encodeEnd();
+    yield encodeZeroTerminator();
   }
 }
 
 /** Converts a tar-format dump into the custom format. Its files are in entry order, large objects before their list. */
-export async function* convertTar(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+export async function* convertTarDumpToCustomFormat(
+  source: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array, void> {
   const input = createByteReader(
     cloneChunks(source),
     (offset, within) => new DumpDamaged(`it ends after ${offset} bytes, within ${within}`),
@@ -58,9 +60,9 @@ export async function* convertTar(source: AsyncIterable<Uint8Array>): AsyncGener
       const [entry] = waiting;
       if (name === TOC_FILE) {
         const contents = await readAll(bytes);
-        const head = parseBytes((toc) => readHead(toc, 'files'), contents);
+        const head = runParserOnBuffer((toc) => readArchiveHeaderAndToc(toc, 'files'), contents);
         waiting = head.entries.filter(({ hasData }) => hasData);
-        yield convertHead(head, contents);
+        yield convertHeadToCustomFormat(head, contents);
       } else if (entry !== undefined) {
         const oid = entry.kind === 'BLOBS' ? /^blob_(\d+)\.dat$/.exec(name)?.[1] : undefined;
         const isLast = entry.kind === 'BLOBS' ? name.endsWith('.toc') : name === entry.file;
@@ -69,8 +71,8 @@ export async function* convertTar(source: AsyncIterable<Uint8Array>): AsyncGener
         isBlockOpen = oid !== undefined;
         if (oid === undefined) waiting.shift();
         else yield encodeInteger(Number(oid));
-        if (oid === undefined && entry.kind === 'BLOBS') yield encodeEnd();
-        else yield* encodeChunks(bytes);
+        if (oid === undefined && entry.kind === 'BLOBS') yield encodeZeroTerminator();
+        else yield* encodeChunksWithTerminator(bytes);
       }
     }
   } finally {
@@ -81,14 +83,14 @@ export async function* convertTar(source: AsyncIterable<Uint8Array>): AsyncGener
 /** Byte offsets of three header fields: the size of file offsets, the format, and the compression. */
 const HEADER = { offsetBytes: 9, format: 10, compression: 11 };
 
-function convertHead({ minor, count, entries }: ArchiveHead, contents: Buffer): Buffer {
+function convertHeadToCustomFormat({ minor, count, entries }: ArchiveHead, contents: Buffer): Buffer {
   const header = Buffer.from(contents.subarray(0, count.end));
   header.writeUInt8(CUSTOM_FORMAT, HEADER.format);
   header.fill(0, HEADER.compression, HEADER.compression + (minor < 15 ? INTEGER_BYTES : 1));
   // A directory-format entry ends with its file name, a custom-format entry with a data position.
   const converted = entries.flatMap(({ at, file, hasData }) => [
     contents.subarray(at.start, at.end - INTEGER_BYTES - (file ?? '').length),
-    encodePosition(hasData, header.readUInt8(HEADER.offsetBytes)),
+    encodeUnknownDataOffset(hasData, header.readUInt8(HEADER.offsetBytes)),
   ]);
   return Buffer.concat([header, ...converted]);
 }

@@ -1,13 +1,13 @@
 import {
   CUSTOM_FORMAT,
   encodeBlockStart,
-  encodeChunk,
-  encodeEnd,
   encodeInteger,
-  encodePosition,
+  encodeLengthPrefixedChunk,
   encodeText,
+  encodeUnknownDataOffset,
+  encodeZeroTerminator,
 } from './custom-format.ts';
-import { ENTRY_HEADER, hasData, inferDependencies, type PlainContents, type PlainEntry } from './plain-contents.ts';
+import { ENTRY_HEADER, hasData, inferDependencies, type PlainDumpToc, type PlainEntry } from './plain-contents.ts';
 import type { SqlPart } from './scan-sql.ts';
 
 /** Archive version 1.14, which `pg_restore` reads from version 12 on, with integers of 4 bytes and positions of 8. */
@@ -16,18 +16,18 @@ const OFFSET_BYTES = 8;
 const SECTIONS = { none: 1, before: 2, rows: 3, after: 4 };
 
 /** Converts a plain dump into the custom format. `parts` is a second pass over the dump that gave `contents`. */
-export async function* convertPlain(
-  contents: PlainContents,
+export async function* convertPlainDumpToCustomFormat(
+  contents: PlainDumpToc,
   parts: AsyncIterable<SqlPart>,
   dumpedAt: Date,
 ): AsyncGenerator<Uint8Array, void> {
   const entries = contents.entries.flatMap(splitLargeObjects);
-  yield encodeHead({ ...contents, entries }, dumpedAt);
+  yield encodeArchiveHeaderAndToc({ ...contents, entries }, dumpedAt);
   const blocks = entries.flatMap((entry, at) => (entry.hasData ? [{ id: at + 1, kind: entry.kind }] : []));
   let open: (typeof blocks)[number] | undefined;
   for await (const part of parts) {
-    if (part.kind === 'rows') yield encodeChunk(part.bytes);
-    else if (part.kind === 'statement' && open !== undefined) yield encodeData(part.text);
+    if (part.kind === 'rows') yield encodeLengthPrefixedChunk(part.bytes);
+    else if (part.kind === 'statement' && open !== undefined) yield encodeInsertOrLargeObjectData(part.text);
     else if (part.kind === 'comment') {
       const [, prefix, , kind] = ENTRY_HEADER.exec(part.text) ?? [];
       if (kind === undefined) continue;
@@ -41,15 +41,15 @@ export async function* convertPlain(
 
 /** `pg_dump` ends a table's rows with two empty lines. */
 const encodeBlockEnd = (kind: string): Buffer =>
-  Buffer.concat([encodeChunk(Buffer.from(kind === 'BLOBS' ? '' : '\n\n')), encodeEnd()]);
+  Buffer.concat([encodeLengthPrefixedChunk(Buffer.from(kind === 'BLOBS' ? '' : '\n\n')), encodeZeroTerminator()]);
 
 /** Encodes an INSERT, or a statement that fills a large object, as block data. Other statements give no bytes. */
-function encodeData(sql: string): Buffer {
-  if (sql.startsWith('INSERT INTO ')) return encodeChunk(Buffer.from(sql, 'latin1'));
+function encodeInsertOrLargeObjectData(sql: string): Buffer {
+  if (sql.startsWith('INSERT INTO ')) return encodeLengthPrefixedChunk(Buffer.from(sql, 'latin1'));
   const [, call, value = ''] =
     /^SELECT pg_catalog\.(lo_open|lowrite|lo_close)\((?:(?:0, )?'(?:\\x)?(\w*)')?/.exec(sql) ?? [];
   if (call === 'lo_open') return encodeInteger(Number(value));
-  return call === 'lo_close' ? encodeEnd() : encodeChunk(Buffer.from(value, 'hex'));
+  return call === 'lo_close' ? encodeZeroTerminator() : encodeLengthPrefixedChunk(Buffer.from(value, 'hex'));
 }
 
 /** From version 17 on, one entry makes many large objects. Archives of version 1.14 have one for each. */
@@ -61,7 +61,7 @@ const splitLargeObjects = (entry: PlainEntry): PlainEntry[] =>
       })
     : [entry];
 
-function encodeHead({ entries, about }: PlainContents, at: Date): Buffer {
+function encodeArchiveHeaderAndToc({ entries, about }: PlainDumpToc, at: Date): Buffer {
   const time = [at.getUTCSeconds(), at.getUTCMinutes(), at.getUTCHours(), at.getUTCDate(), at.getUTCMonth()];
   const needs = inferDependencies(entries);
   const firstRows = entries.findIndex((entry) => entry.hasData);
@@ -75,19 +75,19 @@ function encodeHead({ entries, about }: PlainContents, at: Date): Buffer {
     encodeText(about.get('Dumped by pg_dump version') ?? null),
     encodeInteger(entries.length),
     ...entries.map((entry, index) => {
-      const section = findSection(entry, firstRows !== -1 && index > firstRows);
-      return encodeEntry(entry, index + 1, section, needs[index] ?? []);
+      const section = getTocSectionNumber(entry, firstRows !== -1 && index > firstRows);
+      return encodeTocEntry(entry, index + 1, section, needs[index] ?? []);
     }),
   ]);
 }
 
-function findSection({ kind, hasData: isData }: PlainEntry, isAfterRows: boolean): number {
+function getTocSectionNumber({ kind, hasData: isData }: PlainEntry, isAfterRows: boolean): number {
   if (['ACL', 'COMMENT', 'SECURITY LABEL'].includes(kind)) return SECTIONS.none;
   if (isData || kind === 'SEQUENCE SET') return SECTIONS.rows;
   return isAfterRows ? SECTIONS.after : SECTIONS.before;
 }
 
-function encodeEntry(entry: PlainEntry, id: number, section: number, needs: readonly number[]): Buffer {
+function encodeTocEntry(entry: PlainEntry, id: number, section: number, needs: readonly number[]): Buffer {
   const { tag, kind, schema, owner, copy } = entry;
   const isStored = ['TABLE', 'MATERIALIZED VIEW'].includes(kind);
   const tablespace = isStored || ['INDEX', 'CONSTRAINT'].includes(kind) ? entry.tablespace : null;
@@ -104,6 +104,6 @@ function encodeEntry(entry: PlainEntry, id: number, section: number, needs: read
     encodeInteger(section),
     ...[sql, drop, copy, schema === '' ? null : schema, tablespace, accessMethod, owner, 'false'].map(encodeText),
     ...[...needs.map((index) => String(index + 1)), null].map(encodeText),
-    encodePosition(entry.hasData, OFFSET_BYTES),
+    encodeUnknownDataOffset(entry.hasData, OFFSET_BYTES),
   ]);
 }

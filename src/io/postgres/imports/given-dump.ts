@@ -3,24 +3,24 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Instant } from '../../../core/names.ts';
 import type { FactQuery } from '../../../core/sets/facts.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
-import { createThoroughArchiveReader } from '../dumps/archive.ts';
+import { createRowVerifyingArchiveReader } from '../dumps/archive.ts';
 import { CUSTOM_DUMP, type DumpOptions } from '../dumps/dump.ts';
-import { type DumpFileOptions, type DumpFormat, detectDumpFormat, readDumpBytes } from '../dumps/dump-file.ts';
+import { type DumpFileOptions, type DumpFormat, detectDumpFormat, streamDecompressedDump } from '../dumps/dump-file.ts';
 import { createDumpReader, createDumpTee, runDumpReader } from '../dumps/reader.ts';
-import { type DumpReading } from '../dumps/reading.ts';
+import { type DumpSummaryAndFacts } from '../dumps/reading.ts';
 import { DumpDamaged } from '../errors.ts';
-import { convertFolder, convertTar } from './from-files.ts';
-import { convertPlain } from './from-plain.ts';
-import { readPlainContents } from './plain-contents.ts';
-import { scanSql } from './scan-sql.ts';
+import { convertFolderDumpToCustomFormat, convertTarDumpToCustomFormat } from './from-files.ts';
+import { convertPlainDumpToCustomFormat } from './from-plain.ts';
+import { extractTocFromPlainDump } from './plain-contents.ts';
+import { splitPlainDumpIntoParts } from './scan-sql.ts';
 
 /** A user-supplied dump file or folder, already read and verified. */
-export interface GivenDump {
+export interface VerifiedDumpFile {
   readonly file: string;
   readonly format: DumpFormat;
   readonly queries: readonly FactQuery[];
   /** The summary and facts of the dump after conversion to the custom format. */
-  readonly reading: DumpReading;
+  readonly reading: DumpSummaryAndFacts;
   /** Creation time by the dumping machine's clock. Only a plain dump may have a zone, and it needs `--verbose`. */
   readonly createdAt: string | undefined;
   /** Streams the dump in the custom format, which sets use. `dumpedAt` goes into the header for a plain dump only. */
@@ -31,16 +31,23 @@ export interface GivenDump {
  * Reads a dump of one database to its end, in any format of `pg_dump`, also compressed. No server is needed, and none of its
  * SQL runs. Rejects like `readDumpFile`.
  */
-export async function readGivenDump(file: string, options: DumpFileOptions): Promise<GivenDump> {
+export async function readAndVerifyDumpFile(file: string, options: DumpFileOptions): Promise<VerifiedDumpFile> {
   const format = await detectDumpFormat(file, options);
-  const bytes = () => readDumpBytes(file, options);
-  const plain = format === 'plain' ? await readPlainContents(scanSql(bytes())) : undefined;
+  const bytes = () => streamDecompressedDump(file, options);
+  const plain = format === 'plain' ? await extractTocFromPlainDump(splitPlainDumpIntoParts(bytes())) : undefined;
   const open = (dumpedAt: Date): AsyncIterable<Uint8Array> => {
-    if (plain !== undefined) return mergeSmallChunks(convertPlain(plain, scanSql(bytes()), dumpedAt), options.signal);
+    if (plain !== undefined)
+      return mergeSmallChunks(
+        convertPlainDumpToCustomFormat(plain, splitPlainDumpIntoParts(bytes()), dumpedAt),
+        options.signal,
+      );
     if (format === 'custom') return bytes();
-    return mergeSmallChunks(format === 'tar' ? convertTar(bytes()) : convertFolder(file), options.signal);
+    return mergeSmallChunks(
+      format === 'tar' ? convertTarDumpToCustomFormat(bytes()) : convertFolderDumpToCustomFormat(file),
+      options.signal,
+    );
   };
-  const reading = await runDumpReader(createThoroughArchiveReader(options.queries), open(new Date(0)));
+  const reading = await runDumpReader(createRowVerifyingArchiveReader(options.queries), open(new Date(0)));
   const createdAt = plain ? parseStartTime(plain.about.get('Started on')) : reading.summary.createdAt;
   return { file, format, queries: options.queries, reading, createdAt: createdAt ?? undefined, open };
 }
@@ -72,14 +79,14 @@ async function* mergeSmallChunks(
 }
 
 /** Stores an existing dump like a fresh capture. `dumpedAt` is the time at which the dump was made. */
-export async function importGivenDump(
-  { file, format, queries, reading, open }: GivenDump,
+export async function storeDumpFileAsCapture(
+  { file, format, queries, reading, open }: VerifiedDumpFile,
   dumpedAt: Instant,
   { readPositions, store, signal, onProgress }: Omit<DumpOptions, 'clock'>,
 ): Promise<Captured> {
   const { serverVersion, dumpVersion, bytes: of } = reading.summary;
   const positions = await readPositions(async () => reading.facts);
-  async function* count(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+  async function* streamWithProgress(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
     let bytes = 0;
     for await (const chunk of chunks) {
       signal?.throwIfAborted();
@@ -92,7 +99,7 @@ export async function importGivenDump(
     const createdAt = format === 'plain' ? reading.summary.createdAt : summary.createdAt;
     if (isDeepStrictEqual({ summary: { ...summary, createdAt }, facts }, reading)) return;
     throw new DumpDamaged('it has changed while it was imported');
-  })(count(open(new Date(dumpedAt))));
+  })(streamWithProgress(open(new Date(dumpedAt))));
   const artifact = await store(dump);
   return {
     startedAt: dumpedAt,

@@ -1,4 +1,4 @@
-import { decodeByteString } from '../dumps/copy-text.ts';
+import { decodeLatin1BytesAsUtf8 } from '../dumps/copy-text.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
 import { createUnexpectedSqlError, DUMP_AGAIN_REMEDY, isCopyStatement, type SqlPart } from './scan-sql.ts';
 
@@ -16,7 +16,7 @@ export interface PlainEntry {
   copy: string;
 }
 
-export interface PlainContents {
+export interface PlainDumpToc {
   readonly entries: readonly PlainEntry[];
   /** Metadata from the dump's header comments, by label, such as `Started on`. */
   readonly about: ReadonlyMap<string, string>;
@@ -49,7 +49,7 @@ const CLEAN_STATEMENT =
  * Finds the table of contents in the plain dump of one database. Commands of psql are left out, or refused if they would
  * change what is restored. Rejects with `UnsupportedDump` or `DumpDamaged`.
  */
-export async function readPlainContents(parts: AsyncIterable<SqlPart>): Promise<PlainContents> {
+export async function extractTocFromPlainDump(parts: AsyncIterable<SqlPart>): Promise<PlainDumpToc> {
   const entries: PlainEntry[] = [];
   const about = new Map<string, string>();
   const settings = new Map<string, string>();
@@ -69,7 +69,7 @@ export async function readPlainContents(parts: AsyncIterable<SqlPart>): Promise<
       const next = parseEntryHeader(text, settings);
       if (next !== undefined) entries.push((entry = next));
     } else if (isComplete) throw new DumpDamaged('it continues after its last line');
-    else addStatement(text, entry, entries, settings);
+    else classifyAndRecordStatement(text, entry, entries, settings);
   }
   if (!isComplete) throw new DumpDamaged('it ends without its last line');
   return { entries, about };
@@ -83,7 +83,7 @@ function assertSafePsqlCommand(command: string, entry: PlainEntry | undefined): 
   throw createUnexpectedSqlError(command);
 }
 
-const createEntry = (kind: string, tag = kind): PlainEntry => ({
+const createEmptyTocEntry = (kind: string, tag = kind): PlainEntry => ({
   kind,
   tag,
   schema: '',
@@ -100,7 +100,7 @@ function parseEntryHeader(comment: string, settings: ReadonlyMap<string, string>
   const [, prefix, tag = '', kind, schema = '', owner = ''] = ENTRY_HEADER.exec(comment) ?? [];
   if (kind === undefined) return undefined;
   return {
-    ...createEntry(kind, tag),
+    ...createEmptyTocEntry(kind, tag),
     schema: schema === '-' ? '' : schema,
     owner: owner === '-' ? '' : owner,
     hasData: hasData(prefix, kind),
@@ -112,7 +112,7 @@ function parseEntryHeader(comment: string, settings: ReadonlyMap<string, string>
 export const hasData = (prefix: string | undefined, kind: string | undefined): boolean =>
   prefix === 'Data for ' && (kind === 'TABLE DATA' || kind === 'BLOBS');
 
-function addStatement(
+function classifyAndRecordStatement(
   sql: string,
   entry: PlainEntry | undefined,
   entries: PlainEntry[],
@@ -125,13 +125,13 @@ function addStatement(
   if (setting !== undefined) {
     // An archive has the value of STDSTRINGS in quotes.
     const statements = [sql.replace('= on;', "= 'on';")];
-    if (entry === undefined) entries.push({ ...createEntry(setting), statements });
+    if (entry === undefined) entries.push({ ...createEmptyTocEntry(setting), statements });
   } else if (SESSION_SETTING.test(sql) && !(entry?.kind === 'ACL' && sql.startsWith('SET SESSION'))) {
     const [, name = '', , value = ''] = /^SET (\w+) = (["']?)(.*)\2;$/m.exec(sql) ?? [];
     settings.set(name, value.replaceAll('""', '"'));
   } else if (entry === undefined) {
     if (!CLEAN_STATEMENT.test(sql)) throw createUnexpectedSqlError(sql);
-  } else if (!entry.hasData) addDefinition(sql, entry);
+  } else if (!entry.hasData) recordDefinitionOrOwnerStatement(sql, entry);
   else if (isCopyStatement(sql) && entry.copy === '') entry.copy = sql;
   else if (!(entry.kind === 'BLOBS' ? LARGE_OBJECT_DATA : /^INSERT INTO /).test(sql) || entry.copy !== '') {
     throw createUnexpectedSqlError(sql);
@@ -140,7 +140,7 @@ function addStatement(
 
 const LARGE_OBJECT_DATA = /^(?:BEGIN;|COMMIT;|SELECT pg_catalog\.lo(?:_open|write|_close)\()/;
 
-function addDefinition(sql: string, entry: PlainEntry): void {
+function recordDefinitionOrOwnerStatement(sql: string, entry: PlainEntry): void {
   // An archive stores the owner in its own field, and takes the name for ALTER … OWNER from the DROP statement.
   const owned = /^ALTER (.*) OWNER TO (?:"(?:[^"]|"")+"|[^\s";']+);\n$/.exec(sql)?.[1];
   if (owned !== undefined) entry.drop = `DROP ${owned.replace(/^TABLE /, `${entry.kind} `)};\n`;
@@ -173,7 +173,7 @@ export function inferDependencies(entries: readonly PlainEntry[]): number[][] {
       ]),
     ];
     if (kind === 'TABLE DATA' && needs.length === 0) {
-      const what = `it has the rows of ${decodeByteString(name)}, but not the table`;
+      const what = `it has the rows of ${decodeLatin1BytesAsUtf8(name)}, but not the table`;
       if (extensions.length === 0) throw new UnsupportedDump(what, 'Dump the database without --data-only.');
     }
     if (kind === 'EXTENSION') extensions.push([tag, at]);

@@ -1,4 +1,4 @@
-import { createCopyRowSkipper, decodeByteString, type RowReader } from '../dumps/copy-text.ts';
+import { createCopyRowSkipper, decodeLatin1BytesAsUtf8, type RowReader } from '../dumps/copy-text.ts';
 import { type OpenQuote, scanStatementEnd } from '../dumps/sql-statement.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
 
@@ -13,7 +13,7 @@ export const DUMP_AGAIN_REMEDY = 'Restore it into an empty database, and dump th
 const MAX_STATEMENT_BYTES = 256 * 2 ** 20;
 
 /** Splits plain SQL. Fails with `UnsupportedDump` or `DumpDamaged`. */
-export async function* scanSql(source: AsyncIterable<Uint8Array>): AsyncGenerator<SqlPart, void> {
+export async function* splitPlainDumpIntoParts(source: AsyncIterable<Uint8Array>): AsyncGenerator<SqlPart, void> {
   let line = '';
   let statement = '';
   let quote: OpenQuote = '';
@@ -69,6 +69,6 @@ function assertNoPsqlCommand(statement: string): void {
 /** The message quotes only the leading keywords, because the rest of the statement may be user data. */
 export const createUnexpectedSqlError = (text: string): Error =>
   new UnsupportedDump(
-    `it has SQL that pg_dump does not write there: ${decodeByteString(/^\S*(?: [A-Z]{2,})*/.exec(text)?.[0] ?? '').slice(0, 60)} …`,
+    `it has SQL that pg_dump does not write there: ${decodeLatin1BytesAsUtf8(/^\S*(?: [A-Z]{2,})*/.exec(text)?.[0] ?? '').slice(0, 60)} …`,
     `Give the dump as pg_dump wrote it. Or: ${DUMP_AGAIN_REMEDY}`,
   );

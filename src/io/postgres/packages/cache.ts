@@ -7,8 +7,8 @@ const SHARED_CACHE = '/var/cache/ledgerhold/postgres';
 
 /** Where `ledgerhold postgres install` keeps what it fetches for this user. */
 export function getCacheFolder(environment: NodeJS.ProcessEnv): string {
-  const given = environment['LEDGERHOLD_CACHE'];
-  if (given !== undefined) return join(given, 'postgres');
+  const configuredCache = environment['LEDGERHOLD_CACHE'];
+  if (configuredCache !== undefined) return join(configuredCache, 'postgres');
   const home = environment['HOME'] ?? findHomeFolder();
   return process.getuid?.() === 0 || home === undefined ? SHARED_CACHE : join(home, '.cache', 'ledgerhold', 'postgres');
 }

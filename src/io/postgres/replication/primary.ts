@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Primary } from '../../../core/replication/posture.ts';
 import type { Connection } from '../connection.ts';
-import { queryValue } from '../sessions/session.ts';
+import { queryRequiredValue } from '../sessions/session.ts';
 import { type Session } from '../sessions/session-port.ts';
 import { assertNotReplica } from '../sessions/snapshot.ts';
 
@@ -20,18 +20,18 @@ const STANDBYS = `SELECT coalesce(nullif(application_name, ''), host(client_addr
   ORDER BY 1`;
 
 /** Rejects with `ReplicaSource` if the server is a standby itself. */
-export async function readPrimary(session: Session, connection: Connection): Promise<Primary> {
+export async function queryPrimaryReplicationStatus(session: Session, connection: Connection): Promise<Primary> {
   await assertNotReplica(session, connection);
   const standbys = await session.queryRows(STANDBYS);
-  const isHidden = ([, , hidden]: (typeof standbys)[number]) => hidden === 't';
+  const isStandbyStateHidden = ([, , hidden]: (typeof standbys)[number]) => hidden === 't';
   return {
-    server: await queryValue(session, `SELECT ${SERVER_ID_SQL}`),
-    commit: await queryValue(session, `SELECT current_setting('synchronous_commit')`),
-    names: await queryValue(session, `SELECT btrim(current_setting('synchronous_standby_names'))`),
+    server: await queryRequiredValue(session, `SELECT ${SERVER_ID_SQL}`),
+    commit: await queryRequiredValue(session, `SELECT current_setting('synchronous_commit')`),
+    names: await queryRequiredValue(session, `SELECT btrim(current_setting('synchronous_standby_names'))`),
     standbys: standbys
-      .filter((row) => !isHidden(row))
+      .filter((row) => !isStandbyStateHidden(row))
       .map(([name, sync]) => ({ name: name ?? 'unnamed', isSynchronous: sync === 'sync' || sync === 'quorum' })),
-    hidden: standbys.filter(isHidden).length,
+    hidden: standbys.filter(isStandbyStateHidden).length,
   };
 }
 
@@ -49,12 +49,12 @@ export interface CommitCost {
  * Times commits that only write a WAL message, and change no table. Undefined if a commit did not finish in time; the
  * session can then only be closed.
  */
-export async function measureCommitCost(session: Session): Promise<CommitCost | undefined> {
-  const measure = async (): Promise<CommitCost> => ({
+export async function measureCommitLatencies(session: Session): Promise<CommitCost | undefined> {
+  const measureLocalAndSynchronousCommits = async (): Promise<CommitCost> => ({
     local: await measureMedianCommitMs(session, 'SET synchronous_commit = local'),
     synchronous: await measureMedianCommitMs(session, 'RESET synchronous_commit'),
   });
-  return Promise.race([measure(), sleep(MEASURE_TIMEOUT_MS, undefined, { ref: false })]);
+  return Promise.race([measureLocalAndSynchronousCommits(), sleep(MEASURE_TIMEOUT_MS, undefined, { ref: false })]);
 }
 
 async function measureMedianCommitMs(session: Session, setting: string): Promise<number> {

@@ -10,7 +10,10 @@ export interface Promotion {
 }
 
 /** Undefined if the server was not promoted since its start, or if this user or server cannot show that. */
-export async function queryPromotion(source: PostgresSource, options: ToolOptions): Promise<Promotion | undefined> {
+export async function queryPromotionAndLastReplayTimes(
+  source: PostgresSource,
+  options: ToolOptions,
+): Promise<Promotion | undefined> {
   const session = await openSession(parseConnection(source), options);
   try {
     const [[maySee, to] = []] = await session.queryRows(

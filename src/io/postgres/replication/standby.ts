@@ -2,8 +2,8 @@ import type { QueryFacts } from '../../../core/ports.ts';
 import type { StandbyState } from '../../../core/replication/failover.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
 import { DatabaseNotReadable } from '../errors.ts';
-import { beginSnapshot, createFactsQuerier } from '../sessions/query-facts.ts';
-import { openSession, queryValue, quoteLiteral } from '../sessions/session.ts';
+import { beginReadOnlySnapshotTransaction, createFactsQuerier } from '../sessions/query-facts.ts';
+import { openSession, queryRequiredValue, quoteLiteral } from '../sessions/session.ts';
 import { type Session } from '../sessions/session-port.ts';
 import type { ToolOptions } from '../tools.ts';
 import { SERVER_ID_SQL } from './primary.ts';
@@ -16,40 +16,40 @@ const SUPERUSER =
   'SELECT rolname FROM pg_roles WHERE rolsuper AND rolcanlogin ORDER BY rolname = current_user DESC, oid LIMIT 1';
 
 /** Reads a standby's state, then runs `work` in a snapshot. `upTo` is the primary's WAL position, if reachable. */
-export async function readStandby<T>(
+export async function queryStandbyStateThenRunInSnapshot<T>(
   source: PostgresSource,
-  upTo: string | undefined,
+  primaryWalPosition: string | undefined,
   options: ToolOptions,
   work: (queryFacts: QueryFacts) => Promise<T>,
 ): Promise<{ readonly state: StandbyState; readonly result: T }> {
   const session = await openSession(parseConnection(source), options);
   try {
     // Read the state first, so that the snapshot includes everything that the state reports as replayed.
-    const state = await queryStandbyState(session, upTo);
-    await beginSnapshot(session);
+    const state = await queryStandbyState(session, primaryWalPosition);
+    await beginReadOnlySnapshotTransaction(session);
     return { state, result: await work(createFactsQuerier(session)) };
   } finally {
     await session.close();
   }
 }
 
-async function queryStandbyState(session: Session, upTo: string | undefined): Promise<StandbyState> {
-  if ((await queryValue(session, `SELECT pg_has_role('pg_read_all_stats', 'USAGE')`)) === 'f') {
+async function queryStandbyState(session: Session, primaryWalPosition: string | undefined): Promise<StandbyState> {
+  if ((await queryRequiredValue(session, `SELECT pg_has_role('pg_read_all_stats', 'USAGE')`)) === 'f') {
     throw new DatabaseNotReadable(
       'the user of the standby cannot see its replication progress',
       'Name one with pg_monitor, or a superuser, in the address of the standby.',
     );
   }
   const known = {
-    server: await queryValue(session, `SELECT ${SERVER_ID_SQL}`),
-    waitsFor: await queryValue(session, `SELECT btrim(current_setting('synchronous_standby_names'))`),
+    server: await queryRequiredValue(session, `SELECT ${SERVER_ID_SQL}`),
+    waitsFor: await queryRequiredValue(session, `SELECT btrim(current_setting('synchronous_standby_names'))`),
     superuser: (await session.queryRows(SUPERUSER))[0]?.[0] ?? undefined,
   };
-  if ((await queryValue(session, 'SELECT pg_is_in_recovery()')) === 'f') {
+  if ((await queryRequiredValue(session, 'SELECT pg_is_in_recovery()')) === 'f') {
     const hasUntil = await queryEpochMs(session, 'pg_last_xact_replay_timestamp()');
     return { ...known, isPrimary: true, isPaused: false, isReceiving: false, unreplayed: 0n, hasUntil };
   }
-  const primary = upTo === undefined ? 'NULL' : quoteLiteral(upTo);
+  const primary = primaryWalPosition === undefined ? 'NULL' : quoteLiteral(primaryWalPosition);
   const [[bytes, paused, receiving, atTheEnd] = []] = await session.queryRows(
     `SELECT trunc(greatest(coalesce(pg_wal_lsn_diff(greatest(pg_last_wal_receive_lsn(), ${primary}::pg_lsn),
          pg_last_wal_replay_lsn()), 0), 0)),
@@ -58,7 +58,7 @@ async function queryStandbyState(session: Session, upTo: string | undefined): Pr
        EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'startup' AND wait_event ~ ${CAUGHT_UP_WAIT_EVENTS})`,
   );
   // A primary that crashed may have sent half a record, which is never replayed.
-  const isAtTheEnd = upTo === undefined && paused === 'f' && atTheEnd === 't';
+  const isAtTheEnd = primaryWalPosition === undefined && paused === 'f' && atTheEnd === 't';
   return {
     ...known,
     isPrimary: false,
@@ -86,13 +86,16 @@ export interface IdlePrimary {
   readonly end: string;
 }
 
-export async function readIdlePrimary(connection: Connection, options: ToolOptions): Promise<IdlePrimary> {
+export async function queryServerIdAndFlushedWalEnd(
+  connection: Connection,
+  options: ToolOptions,
+): Promise<IdlePrimary> {
   const session = await openSession(connection, options);
   try {
     // Asynchronous commits are flushed, and sent to standbys, up to three times `wal_writer_delay` later.
     await session.queryRows('SELECT pg_sleep(1)');
-    const end = await queryValue(session, 'SELECT pg_current_wal_flush_lsn()');
-    return { server: await queryValue(session, `SELECT ${SERVER_ID_SQL}`), end };
+    const end = await queryRequiredValue(session, 'SELECT pg_current_wal_flush_lsn()');
+    return { server: await queryRequiredValue(session, `SELECT ${SERVER_ID_SQL}`), end };
   } finally {
     await session.close();
   }

@@ -3,19 +3,24 @@ import type { TocEntry } from '../dumps/archive-toc.ts';
 import {
   buildOwnerStatements,
   describeDatabaseProperty,
-  existsInNewDatabase,
   formatEntryTitle,
+  isPresentInEmptyDatabase,
+  maskCredentialsInEntrySql,
   parseGrantee,
   parseRequiredRoles,
   parseSettingName,
-  redactEntrySql,
   splitStatements,
 } from '../dumps/entry-sql.ts';
 import { type DumpedDatabase, isDatabaseEntry, replaceDatabaseName } from '../servers/database-options.ts';
 import type { ServerFacts } from '../servers/facts.ts';
 import { formatObjectCount } from './fill.ts';
 import { findMissingRoleMembership } from './preflight.ts';
-import { appendGrants, buildRecreateSql, chooseObjectOwner, describeMissingRole } from './recreate.ts';
+import {
+  appendGrantsToLastStatement,
+  buildMissingRoleOmission,
+  buildRecreateSql,
+  chooseObjectOwner,
+} from './recreate.ts';
 
 /** `leftOut`: what a restore will skip on a server. `missing`: what makes the restore impossible there. */
 export interface PredictedOmissions {
@@ -94,7 +99,8 @@ export function predictOmissions(
       make: buildRecreateSql(entry, entries, chooseObjectOwner(entry.owner, ownerContext)),
     };
     omitted.set(entry.id, omission.what);
-    if (entry.section === 'rows') missing.push({ ...omission, make: findRootCauseSql(entry, entries, omitted) });
+    if (entry.section === 'rows')
+      missing.push({ ...omission, make: findFirstOmittedDependencySql(entry, entries, omitted) });
     else if (entry.section !== 'none') leftOut.push(omission);
   }
   const absent = findMissingRoles(entries, replaced, facts);
@@ -102,40 +108,52 @@ export function predictOmissions(
     leftOut: [
       ...absent.filter(({ needed }) => !needed).map(({ omission }) => omission),
       ...leftOut,
-      ...findLostOwners(entries, replaced, facts),
-      ...findLostSettings(replaced, facts),
+      ...listUnrestorableOwnerships(entries, replaced, facts),
+      ...listUnrestorableSettings(replaced, facts),
     ],
     missing: [...missing, ...absent.filter(({ needed }) => needed).map(({ omission }) => omission)],
   };
 }
 
 /** Follows the dependencies to the first omitted object that the rows need, and returns its SQL. */
-function findRootCauseSql(entry: TocEntry, entries: readonly TocEntry[], omitted: ReadonlyMap<number, string>): string {
+function findFirstOmittedDependencySql(
+  entry: TocEntry,
+  entries: readonly TocEntry[],
+  omitted: ReadonlyMap<number, string>,
+): string {
   const cause = entries.find(({ id }) => omitted.has(id) && entry.needs.includes(id));
-  return cause === undefined ? redactEntrySql(entry).trim() : findRootCauseSql(cause, entries, omitted);
+  return cause === undefined
+    ? maskCredentialsInEntrySql(entry).trim()
+    : findFirstOmittedDependencySql(cause, entries, omitted);
 }
 
 /** A built-in role that stands for the database's owner. It cannot be granted to anybody. */
 const DATABASE_OWNER = 'pg_database_owner';
 
-const listOwners = (entries: readonly TocEntry[]): Set<string> => {
+const listObjectOwnerRoles = (entries: readonly TocEntry[]): Set<string> => {
   const owned = entries.filter(
-    (entry) => entry.owner !== '' && entry.kind !== 'DEFAULT ACL' && !existsInNewDatabase(entry),
+    (entry) => entry.owner !== '' && entry.kind !== 'DEFAULT ACL' && !isPresentInEmptyDatabase(entry),
   );
   return new Set(owned.map(({ owner }) => owner).filter((owner) => owner !== DATABASE_OWNER));
 };
 
 /** Objects that the user will own afterwards: their owner exists, but the user may not act as the owner. */
-function findLostOwners(entries: readonly TocEntry[], { database }: ReplacedDatabase, facts: ServerFacts): LeftOut[] {
+function listUnrestorableOwnerships(
+  entries: readonly TocEntry[],
+  { database }: ReplacedDatabase,
+  facts: ServerFacts,
+): LeftOut[] {
   if (facts.superuser) return [];
-  return [...listOwners(entries)].flatMap((owner) => {
+  return [...listObjectOwnerRoles(entries)].flatMap((owner) => {
     const role = facts.roles.get(owner);
     if (role === undefined || role.within) return [];
     if (!role.superuser) return findMissingRoleMembership(owner, facts);
     // Objects of a superuser who owned the database get the database's new owner.
     if (owner === database?.owner) return [];
-    const its = entries.filter((entry) => entry.owner === owner && !existsInNewDatabase(entry));
-    const statements = its.flatMap((entry) => appendGrants(buildOwnerStatements(entry, owner), entry, entries));
+    const its = entries.filter((entry) => entry.owner === owner && !isPresentInEmptyDatabase(entry));
+    const statements = its.flatMap((entry) =>
+      appendGrantsToLastStatement(buildOwnerStatements(entry, owner), entry, entries),
+    );
     if (statements.length === 0) return [];
     const what = `${owner} as the owner of ${formatObjectCount(statements)}`;
     return [{ what, why: `${facts.user} may not give it to ${owner}`, make: statements.join('\n') }];
@@ -143,9 +161,9 @@ function findLostOwners(entries: readonly TocEntry[], { database }: ReplacedData
 }
 
 /** Settings of the database that the user may not give to it. */
-function findLostSettings({ database, name, owner }: ReplacedDatabase, facts: ServerFacts): LeftOut[] {
+function listUnrestorableSettings({ database, name, owner }: ReplacedDatabase, facts: ServerFacts): LeftOut[] {
   if (facts.superuser || database === undefined) return [];
-  const isAllowed = (statement: string): boolean => {
+  const isSettableOrIrrelevant = (statement: string): boolean => {
     const setting = parseSettingName(statement);
     const role = parseGrantee(statement);
     if (setting === undefined || (role !== undefined && !facts.roles.has(role))) return true;
@@ -153,7 +171,7 @@ function findLostSettings({ database, name, owner }: ReplacedDatabase, facts: Se
     return !ofOthers && facts.settings.has(setting.toLowerCase());
   };
   return database.statements
-    .filter((statement) => !isAllowed(statement))
+    .filter((statement) => !isSettableOrIrrelevant(statement))
     .map((statement) => ({
       what: describeDatabaseProperty(statement),
       why: `${facts.user} may not set it`,
@@ -171,7 +189,7 @@ function findMissingRoles(
   { database, owner }: ReplacedDatabase,
   { roles, superuser }: ServerFacts,
 ) {
-  const owning = listOwners(entries);
+  const owning = listObjectOwnerRoles(entries);
   const grants = entries.filter(({ kind }) => kind.endsWith('ACL')).flatMap(({ sql }) => splitStatements(sql));
   const policies = entries.filter(({ kind }) => kind === 'POLICY').map(({ sql }) => sql.trim());
   const granted = [...grants, ...policies, ...(database?.statements ?? [])].flatMap(parseRequiredRoles);
@@ -179,6 +197,6 @@ function findMissingRoles(
   const absent = [...new Set([...owning, ...granted])].filter((role) => !roles.has(role) && role !== replaced);
   return absent.map((role) => {
     const why = `this server does not have it, but it ${owning.has(role) ? 'owns objects' : 'has permissions'} in the database`;
-    return { omission: describeMissingRole(role, why), needed: superuser && owning.has(role) };
+    return { omission: buildMissingRoleOmission(role, why), needed: superuser && owning.has(role) };
   });
 }

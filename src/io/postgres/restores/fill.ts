@@ -4,11 +4,11 @@ import type { TocEntry } from '../dumps/archive-toc.ts';
 import {
   buildOwnerStatements,
   describeDatabaseProperty,
-  existsInNewDatabase,
   formatEntryTitle,
+  isPresentInEmptyDatabase,
+  maskCredentialsInEntrySql,
   parseGrantee,
   parseRequiredRoles,
-  redactEntrySql,
   splitStatements,
 } from '../dumps/entry-sql.ts';
 import { ObjectRefused } from '../errors.ts';
@@ -16,13 +16,13 @@ import { quoteIdentifier } from '../quote.ts';
 import { type DumpedDatabase, isDatabaseEntry, replaceDatabaseName } from '../servers/database-options.ts';
 import { describeUnusableTablespace, type ServerFacts } from '../servers/facts.ts';
 import { quoteLiteral } from '../sessions/session.ts';
-import type { Refusal, StatementRunner } from '../sessions/statement-runner.ts';
+import type { SqlRejection, StatementRunner } from '../sessions/statement-runner.ts';
 import {
-  appendGrants,
+  appendGrantsToLastStatement,
+  buildMissingRoleOmission,
   buildRecreateSql,
   chooseObjectOwner,
-  describeMissingRole,
-  expandGrantStatements,
+  splitGrantsAndExpandLargeObjects,
 } from './recreate.ts';
 
 /** Who creates the objects in a database, and who will own them. */
@@ -98,10 +98,10 @@ export class DatabaseFiller {
    */
   async createPreDataObjects(): Promise<void> {
     for (const entry of this.listPhaseEntries('first')) {
-      if (!existsInNewDatabase(entry)) {
-        const refusal = this.findOmittedDependency(entry) ?? (await this.createObject(entry));
+      if (!isPresentInEmptyDatabase(entry)) {
+        const refusal = this.getRefusalIfDependencyOmitted(entry) ?? (await this.tryCreateObject(entry));
         if (refusal !== undefined) {
-          this.omitEntry(entry, refusal);
+          this.recordOmissionOrThrowIfRequired(entry, refusal);
           continue;
         }
       }
@@ -113,40 +113,40 @@ export class DatabaseFiller {
    * Creates one object. Columns and checks of tables may call functions that use names without a schema, so a second
    * attempt sets a search_path.
    */
-  private async createObject(entry: TocEntry): Promise<Refusal | undefined> {
-    const sql = `${this.buildStorageSql(entry)}${entry.sql}`;
+  private async tryCreateObject(entry: TocEntry): Promise<SqlRejection | undefined> {
+    const sql = `${this.buildTablespaceAndAccessMethodSql(entry)}${entry.sql}`;
     const refusal = await this.attempts.run(sql);
-    const path = this.callsFunctions(entry) ? this.buildSearchPathSql() : undefined;
+    const path = this.dependsOnFunction(entry) ? this.buildSearchPathSql() : undefined;
     if (refusal === undefined || path === undefined) return refusal;
     return this.attempts.run(`${path}\n${sql}${EMPTY_PATH}`);
   }
 
   /** Selects the entries for `pg_restore`: the rows, and their indexes and constraints. */
-  selectRestoreEntries(): SelectedEntry[] {
+  selectEntriesForPgRestore(): SelectedEntry[] {
     const path = this.buildSearchPathSql();
     const wanted: SelectedEntry[] = [];
     for (const entry of this.entries) {
       const phase = getRestorePhase(entry);
-      if ((phase !== 'settings' && phase !== 'rows') || this.isDeferred(entry)) continue;
-      const refusal = this.findOmittedDependency(entry);
+      if ((phase !== 'settings' && phase !== 'rows') || this.isCreatedAfterRows(entry)) continue;
+      const refusal = this.getRefusalIfDependencyOmitted(entry);
       if (refusal !== undefined) {
-        this.omitEntry(entry, refusal);
+        this.recordOmissionOrThrowIfRequired(entry, refusal);
         continue;
       }
-      const placement = this.checkTablespace(entry) ? {} : { defaultTablespace: true };
+      const placement = this.canUseTablespaceElseRecordMove(entry) ? {} : { defaultTablespace: true };
       if (path === undefined) wanted.push({ entry, ...placement });
       else if (entry.kind === 'SEARCHPATH') wanted.push({ entry, sql: `${path}\n` });
       else if (entry.section !== 'after') wanted.push({ entry });
-      else wanted.push({ entry, ...placement, sqlPrefix: `${this.callsFunctions(entry) ? path : EMPTY_PATH}\n` });
+      else wanted.push({ entry, ...placement, sqlPrefix: `${this.dependsOnFunction(entry) ? path : EMPTY_PATH}\n` });
     }
     return wanted;
   }
 
   /** Creates permissions, owners, comments, publications and the like. */
   async createDeferredObjects(): Promise<void> {
-    const last = this.entries.filter((entry) => this.isDeferred(entry));
+    const last = this.entries.filter((entry) => this.isCreatedAfterRows(entry));
     const ofSchemas = last.filter(({ kind, tag }) => kind === 'ACL' && tag.startsWith('SCHEMA '));
-    await this.grantCreateOnPublicSchema();
+    await this.grantPublicCreateIfPre15Dump();
     // The new owner of an object needs permission to create objects in its schema.
     for (const entry of ofSchemas) await this.applyGrants(entry);
     for (const entry of this.entries) {
@@ -169,7 +169,7 @@ export class DatabaseFiller {
    * Grants CREATE on `public` when a dump from version 14 or older is restored into 15 or newer. The grant was the
    * default then, so the dump does not contain it.
    */
-  private async grantCreateOnPublicSchema(): Promise<void> {
+  private async grantPublicCreateIfPre15Dump(): Promise<void> {
     if (this.context.dumpedBy >= 15 || this.context.facts.version < 15) return;
     const make = 'GRANT CREATE ON SCHEMA public TO PUBLIC;';
     const refusal = await this.attempts.run(make);
@@ -201,25 +201,29 @@ export class DatabaseFiller {
    * Whether an entry is created after the rows. From version 17 on, an index's functions cannot use unqualified names,
    * whatever `search_path` is. Such an index may be refused, and that must not fail the restore of the rows.
    */
-  private isDeferred(entry: TocEntry): boolean {
+  private isCreatedAfterRows(entry: TocEntry): boolean {
     if (getRestorePhase(entry) === 'last') return true;
-    if (entry.kind !== 'INDEX' || !this.callsFunctions(entry)) return false;
+    if (entry.kind !== 'INDEX' || !this.dependsOnFunction(entry)) return false;
     return !this.entries.some((other) => getRestorePhase(other) === 'rows' && other.needs.includes(entry.id));
   }
 
   private async createDeferredObject(entry: TocEntry): Promise<void> {
     const path = FUNCTION_CALLING_KINDS.includes(entry.kind) ? this.buildSearchPathSql() : undefined;
-    const sql = path === undefined ? entry.sql : `${this.buildStorageSql(entry)}${path}\n${entry.sql}${EMPTY_PATH}`;
+    const sql =
+      path === undefined
+        ? entry.sql
+        : `${this.buildTablespaceAndAccessMethodSql(entry)}${path}\n${entry.sql}${EMPTY_PATH}`;
     const refusal =
-      this.findOmittedDependency(entry) ?? (existsInNewDatabase(entry) ? undefined : await this.attempts.run(sql));
+      this.getRefusalIfDependencyOmitted(entry) ??
+      (isPresentInEmptyDatabase(entry) ? undefined : await this.attempts.run(sql));
     if (refusal === undefined) await this.assignOwner(entry);
-    else this.omitEntry(entry, refusal, true);
+    else this.recordOmissionOrThrowIfRequired(entry, refusal, true);
   }
 
   /** Runs the statements one by one, because each may name a missing role. */
   private async applyGrants(entry: TocEntry): Promise<void> {
-    if (this.findOmittedDependency(entry) !== undefined) return;
-    for (const statement of expandGrantStatements(entry, this.entries)) {
+    if (this.getRefusalIfDependencyOmitted(entry) !== undefined) return;
+    for (const statement of splitGrantsAndExpandLargeObjects(entry, this.entries)) {
       const role = parseGrantee(statement);
       if (role !== undefined && !this.context.facts.roles.has(role)) {
         if (!statement.startsWith('REVOKE')) appendToKey(this.ungranted, role, statement);
@@ -236,7 +240,7 @@ export class DatabaseFiller {
     const { owner } = entry;
     const newOwner = chooseObjectOwner(owner, this.context);
     // The schema `public` exists already and has an owner. Up to version 14, that was a superuser.
-    const found = existsInNewDatabase(entry);
+    const found = isPresentInEmptyDatabase(entry);
     if (owner === '' || (newOwner === this.context.creator && !found)) return;
     if (found && !this.context.facts.superuser && this.context.facts.roles.get(newOwner)?.superuser === true) return;
     const isAllowed = this.context.facts.roles.get(newOwner)?.within === true;
@@ -244,14 +248,15 @@ export class DatabaseFiller {
     for (const statement of buildOwnerStatements(entry, newOwner)) {
       if (!isAllowed || (await this.attempts.run(statement)) !== undefined) refused.push(statement);
     }
-    for (const statement of appendGrants(refused, entry, this.entries)) appendToKey(this.ownerless, owner, statement);
+    for (const statement of appendGrantsToLastStatement(refused, entry, this.entries))
+      appendToKey(this.ownerless, owner, statement);
   }
 
   /**
    * Adds objects in another tablespace or with another owner to `leftOut`, and before everything else the missing roles.
    * Call it last.
    */
-  reportRemainingOmissions(): void {
+  appendRemainingOmissions(): void {
     const { facts, creator } = this.context;
     for (const [role, statements] of this.ownerless) {
       const why = facts.roles.has(role) ? `${creator} may not give it to ${role}` : `this server has no role ${role}`;
@@ -269,22 +274,26 @@ export class DatabaseFiller {
     }
     const named = this.leftOut.flatMap(({ make }) => splitStatements(make)).flatMap(parseRequiredRoles);
     const absent = [...new Set(named)].filter((role) => !facts.roles.has(role));
-    this.leftOut.unshift(...absent.map((role) => describeMissingRole(role, 'this server does not have it')));
+    this.leftOut.unshift(...absent.map((role) => buildMissingRoleOmission(role, 'this server does not have it')));
   }
 
   /** Returns a refusal if the entry depends on one that was left out. */
-  private findOmittedDependency({ needs }: TocEntry): Refusal | undefined {
+  private getRefusalIfDependencyOmitted({ needs }: TocEntry): SqlRejection | undefined {
     const missing = needs.find((id) => this.omitted.has(id));
     return missing === undefined
       ? undefined
       : { code: MISSING_DEPENDENCY, why: `it needs ${this.omitted.get(missing)}, which is left out too` };
   }
 
-  private omitEntry(entry: TocEntry, { code, why }: Refusal, always = false): void {
+  private recordOmissionOrThrowIfRequired(
+    entry: TocEntry,
+    { code, why }: SqlRejection,
+    ignoresErrorCode = false,
+  ): void {
     const title = formatEntryTitle(entry);
     const held = this.entries.find(({ section, needs }) => section === 'rows' && needs.includes(entry.id));
-    if (held !== undefined || (!always && !SKIPPABLE_CODES.test(code)))
-      throw new ObjectRefused(title, why, redactEntrySql(entry), this.context.facts.superuser);
+    if (held !== undefined || (!ignoresErrorCode && !SKIPPABLE_CODES.test(code)))
+      throw new ObjectRefused(title, why, maskCredentialsInEntrySql(entry), this.context.facts.superuser);
     this.omitted.set(entry.id, title);
     if (DEPENDENT_KINDS.includes(entry.kind) && code === MISSING_DEPENDENCY) return;
     const hint = FUNCTION_CALLING_KINDS.includes(entry.kind) && UNKNOWN_NAME.test(code) ? `${SET_PATH}\n` : '';
@@ -295,16 +304,16 @@ export class DatabaseFiller {
     });
   }
 
-  private buildStorageSql(entry: TocEntry): string {
+  private buildTablespaceAndAccessMethodSql(entry: TocEntry): string {
     const { tablespace, accessMethod, kind } = entry;
     if (!['TABLE', 'MATERIALIZED VIEW', 'INDEX'].includes(kind)) return '';
-    const placement = this.checkTablespace(entry) ? (tablespace ?? '') : '';
+    const placement = this.canUseTablespaceElseRecordMove(entry) ? (tablespace ?? '') : '';
     const method = accessMethod ? `SET default_table_access_method = ${quoteIdentifier(accessMethod)};\n` : '';
     return `SET default_tablespace = ${quoteLiteral(placement)};\n${method}`;
   }
 
   /** Whether an entry can keep its tablespace. If not, records that. */
-  private checkTablespace({ tablespace, kind, schema, tag }: TocEntry): boolean {
+  private canUseTablespaceElseRecordMove({ tablespace, kind, schema, tag }: TocEntry): boolean {
     const { facts, tablespace: own } = this.context;
     if (tablespace === null || tablespace === '' || tablespace === own || facts.tablespaces.get(tablespace) === true)
       return true;
@@ -315,7 +324,7 @@ export class DatabaseFiller {
     return false;
   }
 
-  private callsFunctions({ needs }: TocEntry): boolean {
+  private dependsOnFunction({ needs }: TocEntry): boolean {
     return this.entries.some(({ id, kind }) => kind === 'FUNCTION' && needs.includes(id));
   }
 
@@ -323,9 +332,10 @@ export class DatabaseFiller {
   private buildSearchPathSql(): string | undefined {
     if (!this.entries.some(({ kind }) => kind === 'FUNCTION')) return undefined;
     const own = /^ALTER DATABASE .* SET search_path TO (.*);$/s;
-    const given = this.context.dumped?.statements.flatMap((statement) => own.exec(statement)?.[1] ?? []) ?? [];
+    const configuredPaths =
+      this.context.dumped?.statements.flatMap((statement) => own.exec(statement)?.[1] ?? []) ?? [];
     const schemas = this.entries.filter(({ kind }) => kind === 'SCHEMA').map(({ tag }) => quoteLiteral(tag));
-    return `SET search_path TO ${[...given, "'public'", ...schemas].join(', ')};`;
+    return `SET search_path TO ${[...configuredPaths, "'public'", ...schemas].join(', ')};`;
   }
 }
 

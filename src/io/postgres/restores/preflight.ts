@@ -1,5 +1,5 @@
 import type { LeftOut } from '../../../core/restore/left-out.ts';
-import { formatPasswordHint, parseAffectedRoles, parseCreatedRole } from '../dumps/entry-sql.ts';
+import { formatPasswordHintIfLoginRole, parseCreatedRole, parseRolesInGrantOrAlterRole } from '../dumps/entry-sql.ts';
 import { unquoteIdentifier } from '../dumps/table-shape.ts';
 import { quoteIdentifier } from '../quote.ts';
 import { filterSupportedOptions, parseDatabaseOptions } from '../servers/database-options.ts';
@@ -15,20 +15,20 @@ const NO_ANSWER = 'the server could not be queried when the plan was made';
  * Lists what the operator must do before a restore, or accept as missing, based on a receipt's notes. Older receipts
  * have no notes. `facts` is undefined if the target server is unreachable.
  */
-export function listPreflightItems(
+export function listManualRestoreSteps(
   notes: Readonly<Record<string, string>>,
   facts: ServerFacts | undefined,
   database: string,
 ): PreflightItem[] {
   const getNoteLines = (note: string) => (notes[note] ?? '').split('\n').filter((line) => line !== '');
-  const isAbsent = (role: string) => facts?.roles.has(role) !== true;
+  const isRoleMissingOrUnknown = (role: string) => facts?.roles.has(role) !== true;
   const roles = getNoteLines('roles').flatMap((make) => {
     const made = parseCreatedRole(make);
-    const absent = (made === undefined ? parseAffectedRoles(make) : [made]).find(isAbsent);
+    const absent = (made === undefined ? parseRolesInGrantOrAlterRole(make) : [made]).find(isRoleMissingOrUnknown);
     if (absent === undefined) return [];
     const what = made === undefined ? `what belongs to the role ${absent}` : `the role ${absent}`;
     const why = facts === undefined ? NO_ANSWER : 'this server does not have it';
-    return [{ what, why: `${why}${formatPasswordHint(make)}`, make }];
+    return [{ what, why: `${why}${formatPasswordHintIfLoginRole(make)}`, make }];
   });
   const why = `only a superuser may make it${facts === undefined ? '' : `, and ${facts.user} is not one`}`;
   const superuser = facts?.superuser === true ? [] : getNoteLines('superuser');
@@ -39,7 +39,12 @@ export function listPreflightItems(
   const owner = /^CREATE DATABASE (?:"(?:[^"]|"")+"|\S+) OWNER ("(?:[^"]|"")+"|\S+)/.exec(notes['database'] ?? '')?.[1];
   const membership =
     facts === undefined || owner === undefined ? [] : findMissingRoleMembership(unquoteIdentifier(owner), facts);
-  const before = [...(facts === undefined ? [] : findMissingPermissions(facts)), ...roles, ...membership, ...form];
+  const before = [
+    ...(facts === undefined ? [] : listMissingCreateDbPermission(facts)),
+    ...roles,
+    ...membership,
+    ...form,
+  ];
   return [
     ...before.map((each) => ({ ...each, when: 'before' as const })),
     ...superuser.map((make) => ({ what: parseObjectTitle(make), why, make, when: 'after' as const })),
@@ -71,7 +76,7 @@ export function findMissingRoleMembership(owner: string, { user, superuser, role
 }
 
 /** The missing permission to replace another owner's database. Empty if the user has it. */
-export const findMissingOwnership = (database: string, { owner, user, allow }: Ownership): LeftOut[] =>
+export const listMissingReplacePermission = (database: string, { owner, user, allow }: Ownership): LeftOut[] =>
   allow === undefined
     ? []
     : [
@@ -83,7 +88,7 @@ export const findMissingOwnership = (database: string, { owner, user, allow }: O
       ];
 
 /** Missing permissions that every restore needs. */
-export function findMissingPermissions({ user, mayCreateDatabases }: ServerFacts): LeftOut[] {
+export function listMissingCreateDbPermission({ user, mayCreateDatabases }: ServerFacts): LeftOut[] {
   if (mayCreateDatabases) return [];
   const why = `${user} may not create databases, but a restore needs a new one next to the old one`;
   return [{ what: 'the permission CREATEDB', why, make: `ALTER ROLE ${quoteIdentifier(user)} CREATEDB;` }];

@@ -1,11 +1,11 @@
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { TocEntry } from '../dumps/archive-toc.ts';
 import {
-  buildCreateRoleSql,
+  buildCreateLoginRoleSql,
   buildOwnerStatements,
-  formatPasswordHint,
+  formatPasswordHintIfLoginRole,
+  maskCredentialsInEntrySql,
   parseLargeObjectIds,
-  redactEntrySql,
   splitStatements,
 } from '../dumps/entry-sql.ts';
 import type { DumpedDatabase } from '../servers/database-options.ts';
@@ -33,13 +33,22 @@ export function buildRecreateSql(entry: TocEntry, entries: readonly TocEntry[], 
   const owned = entry.schema === '' ? [] : buildOwnerStatements(entry, owner);
   const kinds = entry.kind === 'EXTENSION' ? [] : ['COMMENT', 'SECURITY LABEL'];
   const annotations = entries.filter(({ kind, needs }) => kinds.includes(kind) && needs.includes(entry.id));
-  return [redactEntrySql(entry), ...owned, ...listEntryGrants(entry, entries), ...annotations.map(({ sql }) => sql)]
+  return [
+    maskCredentialsInEntrySql(entry),
+    ...owned,
+    ...listEntryGrants(entry, entries),
+    ...annotations.map(({ sql }) => sql),
+  ]
     .map((sql) => sql.trim())
     .join('\n');
 }
 
 /** Appends an entry's grants to its ALTER … OWNER statements, because the change removes the old owner's grants. */
-export const appendGrants = (owners: readonly string[], entry: TocEntry, entries: readonly TocEntry[]): string[] =>
+export const appendGrantsToLastStatement = (
+  owners: readonly string[],
+  entry: TocEntry,
+  entries: readonly TocEntry[],
+): string[] =>
   owners.map((statement, at) =>
     at < owners.length - 1 ? statement : [statement, ...listEntryGrants(entry, entries)].join('\n'),
   );
@@ -47,22 +56,25 @@ export const appendGrants = (owners: readonly string[], entry: TocEntry, entries
 const listEntryGrants = ({ id }: TocEntry, entries: readonly TocEntry[]): string[] =>
   entries
     .filter(({ kind, needs }) => kind === 'ACL' && needs.includes(id))
-    .flatMap((acl) => expandGrantStatements(acl, entries));
+    .flatMap((acl) => splitGrantsAndExpandLargeObjects(acl, entries));
 
 /**
  * Returns the statements of an ACL entry. From version 17 on, an entry for many large objects has them only for the
  * first object, so they are repeated for the others.
  */
-export function expandGrantStatements({ tag, needs, sql }: TocEntry, entries: readonly TocEntry[]): string[] {
+export function splitGrantsAndExpandLargeObjects(
+  { tag, needs, sql }: TocEntry,
+  entries: readonly TocEntry[],
+): string[] {
   const statements = splitStatements(sql);
   if (!tag.startsWith('LARGE OBJECTS ')) return statements;
   const [first = '', ...others] = parseLargeObjectIds(entries.find(({ id }) => id === needs[0])?.sql ?? '');
-  const buildForObject = (number: string) =>
+  const rewriteGrantsForLargeObject = (number: string) =>
     statements.map((each) => each.replace(`LARGE OBJECT ${first} `, `LARGE OBJECT ${number} `));
-  return [first, ...others].flatMap(buildForObject);
+  return [first, ...others].flatMap(rewriteGrantsForLargeObject);
 }
 
-export function describeMissingRole(role: string, why: string): LeftOut {
-  const make = buildCreateRoleSql(role);
-  return { what: `the role ${role}`, why: `${why}${formatPasswordHint(make)}`, make };
+export function buildMissingRoleOmission(role: string, why: string): LeftOut {
+  const make = buildCreateLoginRoleSql(role);
+  return { what: `the role ${role}`, why: `${why}${formatPasswordHintIfLoginRole(make)}`, make };
 }

@@ -45,7 +45,7 @@ export async function listDatabaseClients(
     if (type === null) {
       const mayWrite = !readers.includes(user ?? '');
       return {
-        text: `a program that only a superuser may see (user ${user}${describeActivity(mayWrite, false)})`,
+        text: `a program that only a superuser may see (user ${user}${formatWriteActivitySuffix(mayWrite, false)})`,
         mayWrite,
         ours: false,
       };
@@ -54,7 +54,7 @@ export async function listDatabaseClients(
     const mayWrite = type !== 'client backend' || !(ours || readers.includes(user ?? ''));
     const from = address ?? 'a local socket';
     return {
-      text: `${program} (user ${user}, from ${from}, since ${since}${describeActivity(mayWrite, writing === 't')})`,
+      text: `${program} (user ${user}, from ${from}, since ${since}${formatWriteActivitySuffix(mayWrite, writing === 't')})`,
       mayWrite,
       ours,
     };
@@ -63,7 +63,7 @@ export async function listDatabaseClients(
   return clients.toSorted((a, b) => Number(b.mayWrite) - Number(a.mayWrite)).slice(0, MAX_CLIENTS);
 }
 
-function describeActivity(mayWrite: boolean, writing: boolean): string {
+function formatWriteActivitySuffix(mayWrite: boolean, writing: boolean): string {
   if (writing) return ', writing now';
   return mayWrite ? '' : ', only reads';
 }

@@ -64,7 +64,7 @@ export async function queryDatabaseOptions(
   );
   if (row === undefined) return undefined;
   const [encoding, collate, ctype, provider, locale, rules, tablespace] = row;
-  const given: [string, string | null | undefined][] = [
+  const optionValues: [string, string | null | undefined][] = [
     ['ENCODING', encoding],
     ['LC_COLLATE', collate],
     ['LC_CTYPE', ctype],
@@ -72,7 +72,7 @@ export async function queryDatabaseOptions(
     ['ICU_RULES', rules],
     ['TABLESPACE', tablespace],
   ];
-  const form = new Map(given.flatMap(([name, value]) => (value ? [[name, quoteLiteral(value)] as const] : [])));
+  const form = new Map(optionValues.flatMap(([name, value]) => (value ? [[name, quoteLiteral(value)] as const] : [])));
   if (tablespace) form.set('TABLESPACE', quoteIdentifier(tablespace));
   if (provider === 'i' || provider === 'b') form.set('LOCALE_PROVIDER', provider === 'i' ? 'icu' : 'builtin');
   return form;

@@ -70,14 +70,14 @@ export function buildSettingCommands(database: string, { role, name, value }: Da
 /**
  * Whether a setting is the write protection that is on while a database is replaced. The new database must not have it.
  */
-export const isFenceSetting = ({ name, value }: DatabaseSetting): boolean =>
+export const isDefaultReadOnlySetting = ({ name, value }: DatabaseSetting): boolean =>
   name === 'default_transaction_read_only' && value === 'on';
 
 /**
  * Statements that give `to` the permissions and the connection limit of `from`, in one transaction. Leaves out
  * permissions that would lock out an owner of something in `to`.
  */
-export async function buildAccessCommands(session: Session, from: string, to: string): Promise<string[]> {
+export async function buildSqlToCopyDatabaseAccess(session: Session, from: string, to: string): Promise<string[]> {
   const database = quoteIdentifier(to);
   const [about] = await session.queryRows(
     `SELECT old.datconnlimit, old.datacl IS NULL, pg_get_userbyid(old.datdba), EXISTS (
@@ -92,10 +92,10 @@ export async function buildAccessCommands(session: Session, from: string, to: st
   const revoked = ['PUBLIC', quoteIdentifier(owner ?? '')].map(
     (who) => `REVOKE ALL ON DATABASE ${database} FROM ${who}`,
   );
-  return ['BEGIN', ...limited, ...revoked, ...(await buildGrantCommands(session, from, database)), 'COMMIT'];
+  return ['BEGIN', ...limited, ...revoked, ...(await buildSqlToCopyDatabaseGrants(session, from, database)), 'COMMIT'];
 }
 
-async function buildGrantCommands(session: Session, from: string, database: string): Promise<string[]> {
+async function buildSqlToCopyDatabaseGrants(session: Session, from: string, database: string): Promise<string[]> {
   const rows = await session.queryRows(
     `SELECT rolname, privilege_type, is_grantable
      FROM pg_database, aclexplode(datacl) LEFT JOIN pg_roles ON pg_roles.oid = grantee

@@ -4,9 +4,9 @@ import type { ListedDatabase } from '../../../core/restore/state.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
 import { DatabaseNotReadable, NoSuchDatabase, PostgresToolFailed } from '../errors.ts';
-import { classifyFailure } from '../failures.ts';
+import { createClassifiedPostgresError } from '../failures.ts';
 import { quoteIdentifier } from '../quote.ts';
-import { openSession, queryValue, quoteLiteral } from '../sessions/session.ts';
+import { openSession, queryRequiredValue, quoteLiteral } from '../sessions/session.ts';
 import { type Session } from '../sessions/session-port.ts';
 import { createStatementRunner } from '../sessions/statement-runner.ts';
 import type { ToolOptions } from '../tools.ts';
@@ -19,10 +19,10 @@ import {
   queryDatabaseOptions,
 } from './database-options.ts';
 import {
-  buildAccessCommands,
   buildSettingCommands,
+  buildSqlToCopyDatabaseAccess,
   type DatabaseSetting,
-  isFenceSetting,
+  isDefaultReadOnlySetting,
   type Ownership,
   queryDatabaseSettings,
   queryOwnership,
@@ -104,9 +104,9 @@ export async function openDatabaseServer(source: PostgresSource, options: ToolOp
     queryOwnership: (name) => queryOwnership(session, name),
     create: (name, like, dumped) => createDatabase(session, { name, like, dumped }, parseConnection(source), options),
     drop: (name) => dropDatabase(session, name, { ...parseConnection(source), database: name }, options),
-    listForeignSubscriptions: (name) => listForeignSubscriptions(session, name),
+    listForeignSubscriptions: (name) => listSubscriptionsOwnedByOthers(session, name),
     copyProperties: (from, to) => copyDatabaseProperties(session, from, to, open),
-    listLostSettings: (from, to) => listLostSettings(session, from, to),
+    listLostSettings: (from, to) => listSettingsMissingInTarget(session, from, to),
     comment: (name, text) => session.run(buildCommentSql(name, text)),
     listClients: (name) => listDatabaseClients(session, name, createConnector(name)),
     countChangedRows: (name) => countChangedRows(createConnector(name)),
@@ -179,7 +179,7 @@ async function createDatabase(
   const { form, leftOut } = filterSupportedOptions(wanted, facts, like);
   const owner = chooseDatabaseOwner(dumped?.owner, await queryDatabaseOwner(session, like), facts);
   const attempts = createStatementRunner(
-    { ...connection, database: await queryValue(session, 'SELECT current_database()') },
+    { ...connection, database: await queryRequiredValue(session, 'SELECT current_database()') },
     undefined,
     options,
   );
@@ -191,10 +191,10 @@ async function createDatabase(
     const refusal = await tryCreate(form);
     if (refusal === undefined) return [...leftOut];
     if (!NO_SUCH_LOCALE.test(refusal.code))
-      throw classifyFailure(refusal.why, { ...connection, database: name }, refusal);
+      throw createClassifiedPostgresError(refusal.why, { ...connection, database: name }, refusal);
     const plain = new Map([...form].filter(([option]) => !option.startsWith('LC_') && option !== 'LOCALE'));
     const again = await tryCreate(plain);
-    if (again !== undefined) throw classifyFailure(again.why, { ...connection, database: name }, again);
+    if (again !== undefined) throw createClassifiedPostgresError(again.why, { ...connection, database: name }, again);
     const what = `the locale ${form.get('LOCALE') ?? form.get('LC_COLLATE')}`;
     const statement = `CREATE DATABASE ${quoteIdentifier(like)} TEMPLATE template0 ${formatDatabaseOptions(wanted)};`;
     return [
@@ -215,24 +215,29 @@ const NO_SUCH_LOCALE = /^(?:42809|22023)$/;
  */
 function chooseDatabaseOwner(
   dumped: string | undefined,
-  now: string | undefined,
+  currentOwner: string | undefined,
   { roles, user }: ServerFacts,
 ): string {
   const role = dumped === undefined ? undefined : roles.get(dumped);
-  if (dumped !== undefined && role?.within === true && (now === undefined || !role.superuser)) return dumped;
-  return now ?? user;
+  if (dumped !== undefined && role?.within === true && (currentOwner === undefined || !role.superuser)) return dumped;
+  return currentOwner ?? user;
 }
 
 /**
  * A template or a database with subscriptions cannot be dropped, so change that first. A restored copy's subscriptions
  * were never connected.
  */
-async function dropDatabase(session: Session, name: string, there: Connection, options: ToolOptions): Promise<void> {
+async function dropDatabase(
+  session: Session,
+  name: string,
+  databaseConnection: Connection,
+  options: ToolOptions,
+): Promise<void> {
   const subscriptions = await session.queryRows(
     `SELECT subname FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE datname = ${quoteLiteral(name)}`,
   );
   if (subscriptions.length > 0) {
-    const inside = await openSession(there, options);
+    const inside = await openSession(databaseConnection, options);
     try {
       for (const [subscription] of subscriptions) {
         const one = quoteIdentifier(subscription ?? '');
@@ -250,7 +255,7 @@ async function dropDatabase(session: Session, name: string, there: Connection, o
   await session.run(`DROP DATABASE ${quoteIdentifier(name)}`);
 }
 
-async function listForeignSubscriptions(session: Session, name: string) {
+async function listSubscriptionsOwnedByOthers(session: Session, name: string) {
   const rows = await session.queryRows(
     `SELECT subname, pg_get_userbyid(subowner) FROM pg_subscription JOIN pg_database d ON d.oid = subdbid
      WHERE datname = ${quoteLiteral(name)} AND NOT pg_has_role(subowner, 'USAGE')`,
@@ -265,9 +270,9 @@ async function copyDatabaseProperties(
   open: () => Promise<Session>,
 ): Promise<void> {
   if ((await queryOwnership(session, from)) === undefined) return;
-  for (const command of await buildAccessCommands(session, from, to)) await session.run(command);
+  for (const command of await buildSqlToCopyDatabaseAccess(session, from, to)) await session.run(command);
   for (const setting of await queryDatabaseSettings(session, from))
-    if (!isFenceSetting(setting)) await tryApplySetting(to, setting, open);
+    if (!isDefaultReadOnlySetting(setting)) await tryApplySetting(to, setting, open);
 }
 
 /** Uses a separate connection, because a refusal makes it unusable. `listLostSettings` reports what was refused. */
@@ -286,10 +291,10 @@ async function tryApplySetting(
   }
 }
 
-async function listLostSettings(session: Session, from: string, to: string): Promise<string[]> {
+async function listSettingsMissingInTarget(session: Session, from: string, to: string): Promise<string[]> {
   const listSettingTitles = async (database: string) =>
     (await queryDatabaseSettings(session, database))
-      .filter((setting) => !isFenceSetting(setting))
+      .filter((setting) => !isDefaultReadOnlySetting(setting))
       .map(({ role, name }) => (role === null ? name : `${name} of ${role}`));
   const kept = await listSettingTitles(to);
   return (await listSettingTitles(from)).filter((title) => !kept.includes(title));

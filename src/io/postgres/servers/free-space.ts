@@ -20,13 +20,13 @@ export async function queryFreeSpace(
   if (via.length > 0) return readFreeSpaceViaDf([...via, 'df', '-Pk', folder], environment);
   if (!host.startsWith('/') && !/^(?:localhost|127\..*|::1)$/.test(host)) return undefined;
   // If the server runs in a container, its pid may belong to an unrelated process on this machine.
-  if (folder === process && !(await hasServer(folder, port))) return undefined;
+  if (folder === process && !(await hasPostmasterPidWithPort(folder, port))) return undefined;
   const found = await statfs(folder).catch(() => undefined);
   return found === undefined ? undefined : found.bavail * found.bsize;
 }
 
 /** The fourth line of `postmaster.pid` is the port. */
-async function hasServer(folder: string, port: number): Promise<boolean> {
+async function hasPostmasterPidWithPort(folder: string, port: number): Promise<boolean> {
   const lines = await readFile(join(folder, 'postmaster.pid'), 'utf8').catch(() => '');
   return lines.split('\n')[3] === String(port);
 }

@@ -1,12 +1,18 @@
 import type { PGlite } from '@electric-sql/pglite';
 import type { FactQuery, Facts } from '../../../core/sets/facts.ts';
 import { type PostgresSource, parseConnection } from '../connection.ts';
-import { decodeByteString, unescapeCopy } from '../dumps/copy-text.ts';
+import { decodeLatin1BytesAsUtf8, unescapeCopy } from '../dumps/copy-text.ts';
 import { PLAIN_DUMP } from '../dumps/pglite-dump.ts';
 import { ObjectRefused, UnsupportedDump } from '../errors.ts';
 import { quoteIdentifier } from '../quote.ts';
-import { type OpenedDump, openDump, queryDatabaseFacts, type RestoreOptions, restoreOpenedDump } from '../restore.ts';
-import { beginSnapshot, createFactsQuerier } from '../sessions/query-facts.ts';
+import {
+  type OpenedDump,
+  openDumpForRestore,
+  queryDatabaseFacts,
+  type RestoreOptions,
+  restoreOpenedDump,
+} from '../restore.ts';
+import { beginReadOnlySnapshotTransaction, createFactsQuerier } from '../sessions/query-facts.ts';
 import { openSession, quoteLiteral } from '../sessions/session.ts';
 import { type Session } from '../sessions/session-port.ts';
 import type { ToolOptions } from '../tools.ts';
@@ -55,18 +61,23 @@ export async function startIsolatedPostgres(options: ThrowawayOptions & ToolOpti
   return {
     title: `PostgreSQL ${server.version}`,
     restore: async (database, content, open, restoreOptions) => {
-      const dump = await openDump(content, open(), restoreOptions);
+      const dump = await openDumpForRestore(content, open(), restoreOptions);
       try {
-        const owner = await ensureOrdinaryRole(server, dump, options);
-        await createAndRestore({ ...source, url: server.url('postgres', owner) }, database, dump, restoreOptions);
+        const owner = await ensureNonSuperuserOwnerRole(server, dump, options);
+        await createDatabaseAndRestoreDump(
+          { ...source, url: server.url('postgres', owner) },
+          database,
+          dump,
+          restoreOptions,
+        );
         owners.set(database, owner);
         return undefined;
       } catch (error) {
         if (!(error instanceof ObjectRefused)) throw error;
         await drop(database);
-        const again = await openDump(content, open(), restoreOptions);
+        const again = await openDumpForRestore(content, open(), restoreOptions);
         try {
-          await createAndRestore(source, database, again, restoreOptions);
+          await createDatabaseAndRestoreDump(source, database, again, restoreOptions);
           owners.set(database, 'postgres');
         } finally {
           await again.close();
@@ -88,13 +99,18 @@ export async function startIsolatedPostgres(options: ThrowawayOptions & ToolOpti
   };
 }
 
-async function createAndRestore(source: PostgresSource, database: string, dump: OpenedDump, options: RestoreOptions) {
+async function createDatabaseAndRestoreDump(
+  source: PostgresSource,
+  database: string,
+  dump: OpenedDump,
+  options: RestoreOptions,
+) {
   await withDatabaseServer(source, options, (databases) => databases.create(database, database, dump.database));
   await restoreOpenedDump(source, database, dump, options);
 }
 
 /** Creates an ordinary role with the name of the database's owner. */
-async function ensureOrdinaryRole(
+async function ensureNonSuperuserOwnerRole(
   { url, password }: ThrowawayPostgres,
   { database }: OpenedDump,
   options: ToolOptions,
@@ -133,7 +149,7 @@ export async function startIsolatedPglite(): Promise<IsolatedServer> {
       const database = databases.get(name);
       if (database === undefined) throw new TypeError(`nothing was restored as ${name}`);
       const session = createPgliteSession(database);
-      await beginSnapshot(session);
+      await beginReadOnlySnapshotTransaction(session);
       const facts = await createFactsQuerier(session)(queries);
       await session.run('ROLLBACK');
       return facts;
@@ -154,10 +170,11 @@ function createPgliteSession(database: PGlite): Session {
       const { blob } = await database.query(`COPY (${query}) TO '/dev/blob'`);
       const text = Buffer.from((await blob?.arrayBuffer()) ?? new ArrayBuffer(0)).toString('latin1');
       const lines = text.split('\n').slice(0, -1);
-      return lines.map((line) => line.split('\t').map((raw) => decodeValue(unescapeCopy(raw))));
+      return lines.map((line) => line.split('\t').map((raw) => decodeNullableByteString(unescapeCopy(raw))));
     },
     close: async () => {},
   };
 }
 
-const decodeValue = (value: string | null): string | null => (value === null ? null : decodeByteString(value));
+const decodeNullableByteString = (value: string | null): string | null =>
+  value === null ? null : decodeLatin1BytesAsUtf8(value);

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { type FileHandle, open, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { makeIdempotent, readOutputTail, spawnDetached } from '../../process/child.ts';
-import { wrapInKeeper } from '../../process/keeper.ts';
+import { memoizeFirstCall, readOutputTail, spawnDetached } from '../../process/child.ts';
+import { wrapInStdinWatchdogShell } from '../../process/keeper.ts';
 import { reserveFreePorts } from '../../process/supervised-program.ts';
 
 /** The user that runs PostgreSQL; empty for the current user. */
@@ -20,7 +20,7 @@ export interface ServerProcess {
 const READY_TIMEOUT_MS = 30_000;
 
 /** Starts PostgreSQL with the initialised `folder/data`. If it does not start, resolves to the end of its log. */
-export async function startServer(
+export async function startServerOrReturnLogTail(
   tools: string,
   folder: string,
   owner: Owner,
@@ -35,20 +35,20 @@ export async function startServer(
     ...flags.flatMap(([k, v]) => ['-c', `${k}=${v}`]),
   ];
   const log = await open(join(folder, 'server.log'), 'w+', 0o600);
-  const argv = wrapInKeeper(server, { signal: 'QUIT', target: 'program', deleteAfter: folder });
+  const argv = wrapInStdinWatchdogShell(server, { signal: 'QUIT', target: 'program', deleteAfter: folder });
   const supervisor = spawnDetached(argv, { ...owner, cwd: folder, stdio: ['pipe', log.fd, log.fd] });
   // The server must not keep this process running.
   supervisor.unref();
-  const stop = createStopFunction(supervisor, folder, log);
+  const stop = createStopAndCleanupFunction(supervisor, folder, log);
   if (await waitUntilReady(supervisor, folder)) return { port, stop };
   const logTail = await readOutputTail(log, 1000);
   await stop();
   return logTail === '' ? `no answer within ${READY_TIMEOUT_MS / 1000} s` : logTail;
 }
 
-function createStopFunction(supervisor: ChildProcess, folder: string, log: FileHandle): () => Promise<void> {
+function createStopAndCleanupFunction(supervisor: ChildProcess, folder: string, log: FileHandle): () => Promise<void> {
   const ended = once(supervisor, 'exit');
-  return makeIdempotent(async () => {
+  return memoizeFirstCall(async () => {
     supervisor.ref();
     supervisor.stdin?.destroy();
     await ended;

@@ -11,7 +11,7 @@ import {
   requireToolFolder,
   type ToolFolder,
 } from '../tool-folder.ts';
-import { type Owner, type ServerProcess, startServer } from './process.ts';
+import { type Owner, type ServerProcess, startServerOrReturnLogTail } from './process.ts';
 
 /** A temporary PostgreSQL on loopback. It ends with this process at the latest, and deletes its files. */
 export interface ThrowawayPostgres {
@@ -74,9 +74,9 @@ const SETTINGS = {
 /** Starts in about a second. Rejects with `NoPostgresTools` if PostgreSQL's server is not installed. */
 export async function startThrowawayPostgres(options: ThrowawayOptions = {}): Promise<ThrowawayPostgres> {
   options.signal?.throwIfAborted();
-  const { folder: tools, version } = await findServerFolder(options);
+  const { folder: tools, version } = await requireServerToolFolder(options);
   const password = randomBytes(18).toString('base64url');
-  const { folder, server } = await startOnFreePort(tools, password, options);
+  const { folder, server } = await initAndStartServerOnFreePort(tools, password, options);
   options.signal?.addEventListener('abort', () => void server.stop(), { once: true });
   return {
     version,
@@ -90,7 +90,11 @@ export async function startThrowawayPostgres(options: ThrowawayOptions = {}): Pr
   };
 }
 
-async function findServerFolder({ tools, major, environment = process.env }: ThrowawayOptions): Promise<ToolFolder> {
+async function requireServerToolFolder({
+  tools,
+  major,
+  environment = process.env,
+}: ThrowawayOptions): Promise<ToolFolder> {
   const programs = ['initdb', 'postgres'];
   if (major === undefined) return requireToolFolder(programs, tools, environment);
   const found = await listToolFolders(programs, tools, environment);
@@ -101,15 +105,15 @@ async function findServerFolder({ tools, major, environment = process.env }: Thr
 }
 
 /** Tries three times, because another program may take the port first. */
-async function startOnFreePort(
+async function initAndStartServerOnFreePort(
   tools: string,
   password: string,
   { dir = tmpdir(), settings }: ThrowawayOptions,
 ): Promise<{ folder: string; server: ServerProcess }> {
-  const owner = await findUnprivilegedOwner();
+  const owner = await findUnprivilegedUserIfRoot();
   for (let attempt = 1; ; attempt += 1) {
     const folder = await initDataFolder(tools, dir, password, owner);
-    const server = await startServer(tools, folder, owner, { ...SETTINGS, ...settings });
+    const server = await startServerOrReturnLogTail(tools, folder, owner, { ...SETTINGS, ...settings });
     if (typeof server !== 'string') return { folder, server };
     if (attempt < 3 && server.includes('Address already in use')) continue;
     throw new ThrowawayPostgresFailed(`PostgreSQL of ${tools} did not start: ${server}`);
@@ -117,7 +121,7 @@ async function startOnFreePort(
 }
 
 /** PostgreSQL refuses to run as root. */
-async function findUnprivilegedOwner(): Promise<Owner> {
+async function findUnprivilegedUserIfRoot(): Promise<Owner> {
   if (process.getuid?.() !== 0) return {};
   const users = (await readFile('/etc/passwd', 'utf8')).split('\n').map((line) => line.split(':'));
   const user = users.find(([name]) => name === 'postgres') ?? users.find(([name]) => name === 'nobody');

@@ -1,6 +1,6 @@
 import { quoteIdentifier } from '../quote.ts';
 import { formatDatabaseOptions, queryDatabaseOptions } from '../servers/database-options.ts';
-import { queryValue, quoteLiteral } from './session.ts';
+import { queryRequiredValue, quoteLiteral } from './session.ts';
 import { type Session } from './session-port.ts';
 
 /** Notes about a database for the receipt: its size, or SQL or names, one on each line. Never a setting's value. */
@@ -56,16 +56,16 @@ const NOTE_QUERIES: Readonly<Record<Exclude<(typeof DATABASE_NOTES)[number], 'da
 };
 
 /** Reads, in the session's transaction, what a restore must know before it opens the dump. */
-export async function describeDatabase(session: Session): Promise<Record<string, string>> {
-  const name = await queryValue(session, 'SELECT current_database()');
-  const owner = await queryValue(
+export async function queryDatabaseNotesForReceipt(session: Session): Promise<Record<string, string>> {
+  const name = await queryRequiredValue(session, 'SELECT current_database()');
+  const owner = await queryRequiredValue(
     session,
     `SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = ${quoteLiteral(name)}`,
   );
   const form = formatDatabaseOptions((await queryDatabaseOptions(session, name)) ?? new Map());
   const notes: Record<string, string> = {
     database: `CREATE DATABASE ${quoteIdentifier(name)} OWNER ${quoteIdentifier(owner)} TEMPLATE template0 ${form};`,
-    bytes: await queryValue(session, 'SELECT pg_database_size(current_database())'),
+    bytes: await queryRequiredValue(session, 'SELECT pg_database_size(current_database())'),
   };
   for (const [note, query] of Object.entries(NOTE_QUERIES)) {
     const rows = await session.queryRows(`SELECT line FROM (${query}) lines ORDER BY place, line`);

@@ -26,7 +26,7 @@ export function assertNotPoolerHost(connection: Connection): void {
  * Rejects with `PoolerInBetween` unless queries are answered by the backend whose process id the server sent at
  * startup (the last argument; null if it sent none). A pooler shares connections, so it sends a different id.
  */
-export async function assertNoPooler(
+export async function assertBackendPidMatchesStartup(
   session: Session,
   connection: Connection,
   startupPid: number | null,
@@ -38,14 +38,14 @@ export async function assertNoPooler(
 const SESSIONS = 4;
 
 /** Detects a pooler when the startup process id is unknown, as with psql: each new session must get a new backend. */
-export async function assertNoSharedBackend(
+export async function assertReconnectsGetNewBackends(
   session: Session,
   connection: Connection,
-  beginAnother: () => Promise<unknown>,
+  reconnect: () => Promise<unknown>,
 ): Promise<void> {
   const seen = new Set([await queryBackendPid(session)]);
   for (let begun = 1; begun < SESSIONS; begun += 1) {
-    await beginAnother();
+    await reconnect();
     if (seen.size === seen.add(await queryBackendPid(session)).size) throw createPoolerError(connection);
   }
 }

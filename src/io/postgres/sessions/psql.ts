@@ -2,10 +2,10 @@ import { createInterface } from 'node:readline';
 import pLimit from 'p-limit';
 import type { Program } from '../../process/program.ts';
 import type { Connection } from '../connection.ts';
-import { decodeByteString, unescapeCopy } from '../dumps/copy-text.ts';
-import { classifyFailure } from '../failures.ts';
+import { decodeLatin1BytesAsUtf8, unescapeCopy } from '../dumps/copy-text.ts';
+import { createClassifiedPostgresError } from '../failures.ts';
 import { startTool, type ToolOptions } from '../tools.ts';
-import { assertNoSharedBackend } from './pooler.ts';
+import { assertReconnectsGetNewBackends } from './pooler.ts';
 import type { Session, SqlRow } from './session-port.ts';
 
 /** No settings file, prompt or headings. The first error ends psql and shows its code. */
@@ -28,7 +28,7 @@ export async function openPsqlSession(connection: Connection, options: ToolOptio
     const response: string[] = [];
     for (;;) {
       const line = await lines.next();
-      if (line.done === true) throw await readPsqlFailure(psql, connection);
+      if (line.done === true) throw await stopPsqlAndBuildError(psql, connection);
       if (line.value === MARK) return response;
       response.push(line.value);
     }
@@ -42,7 +42,7 @@ export async function openPsqlSession(connection: Connection, options: ToolOptio
   };
   try {
     // The first answer shows that the connection works. Check for a pooler before changing any setting.
-    await assertNoSharedBackend(session, connection, () => enqueueQuery('\\connect'));
+    await assertReconnectsGetNewBackends(session, connection, () => enqueueQuery('\\connect'));
     await session.run("SET client_encoding = 'UTF8'");
     return session;
   } catch (error) {
@@ -54,15 +54,18 @@ export async function openPsqlSession(connection: Connection, options: ToolOptio
 const parseRow = (line: string): SqlRow =>
   line.split('\t').map((raw) => {
     const value = unescapeCopy(raw);
-    return value === null ? null : decodeByteString(value);
+    return value === null ? null : decodeLatin1BytesAsUtf8(value);
   });
 
-async function readPsqlFailure(psql: Program, connection: Connection) {
+async function stopPsqlAndBuildError(psql: Program, connection: Connection) {
   await psql.stop();
   const { stderr, status } = await psql.ended;
   const code = /(?:ERROR|FATAL): {2}([0-9A-Z]{5}):/.exec(stderr)?.[1];
   const message = stderr === '' ? `psql exited with status ${status}` : stderr;
-  if (code === undefined) return classifyFailure(message, connection);
+  if (code === undefined) return createClassifiedPostgresError(message, connection);
   const serverMessage = /(?:ERROR|FATAL): {2}[0-9A-Z]{5}: (.*)/.exec(stderr)?.[1] ?? stderr;
-  return classifyFailure(message, connection, { code, cause: Object.assign(new Error(serverMessage), { code }) });
+  return createClassifiedPostgresError(message, connection, {
+    code,
+    cause: Object.assign(new Error(serverMessage), { code }),
+  });
 }

@@ -1,8 +1,8 @@
 import type { QueryFacts } from '../../../core/ports.ts';
 import { FACT_ROWS_LIMIT, type FactAnswer, type FactQuery, type Facts } from '../../../core/sets/facts.ts';
-import { buildRowsAnswer, getQueriedColumns, sortAndLimitAnswers } from '../dumps/fold-facts.ts';
+import { buildSortedRowsAnswer, getQueriedColumns, sortBySchemaOrReportTooMany } from '../dumps/fold-facts.ts';
 import { quoteIdentifier } from '../quote.ts';
-import { applySettings, quoteLiteral } from './session.ts';
+import { applySupportedSettings, quoteLiteral } from './session.ts';
 import { type Session } from './session-port.ts';
 
 /** A table in the server's catalogue. */
@@ -30,29 +30,29 @@ const PG_DUMP_SETTINGS = {
 };
 
 /** Begins a read-only REPEATABLE READ transaction, so that all fact queries see the same state. */
-export async function beginSnapshot(session: Session): Promise<void> {
+export async function beginReadOnlySnapshotTransaction(session: Session): Promise<void> {
   await session.run('BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY');
-  await applySettings(session, PG_DUMP_SETTINGS, 'end of transaction');
+  await applySupportedSettings(session, PG_DUMP_SETTINGS, 'end of transaction');
 }
 
 /** Returns a function that answers fact queries with SQL, in the session's transaction, exactly as a dump would. */
 export function createFactsQuerier(session: Session): QueryFacts {
   return async (queries) => {
-    const found = await findTables(session, queries);
+    const found = await queryTableDefinitions(session, queries);
     const facts: [string, FactAnswer[]][] = [];
     // One after the other, because a session can run only one query at a time.
     for (const query of queries) {
       const answers: FactAnswer[] = [];
       const tables = found.filter(({ table }) => table === query.table);
-      for (const table of tables) answers.push(await queryTable(session, query, table));
-      facts.push([query.as ?? query.table, sortAndLimitAnswers(answers)]);
+      for (const table of tables) answers.push(await answerFactQueryForTable(session, query, table));
+      facts.push([query.as ?? query.table, sortBySchemaOrReportTooMany(answers)]);
     }
     return Object.fromEntries(facts) satisfies Facts;
   };
 }
 
 /** Finds the queried tables as a dump has them: no temporary, system or extension tables, no generated columns. */
-async function findTables(session: Session, queries: readonly FactQuery[]): Promise<FoundTable[]> {
+async function queryTableDefinitions(session: Session, queries: readonly FactQuery[]): Promise<FoundTable[]> {
   if (queries.length === 0) return [];
   const names = queries.map(({ table }) => quoteLiteral(table)).join(', ');
   const rows = await session.queryRows(
@@ -78,11 +78,11 @@ async function findTables(session: Session, queries: readonly FactQuery[]): Prom
   return rows.map(([json]) => JSON.parse(json ?? 'null') as FoundTable);
 }
 
-async function queryTable(session: Session, query: FactQuery, table: FoundTable): Promise<FactAnswer> {
+async function answerFactQueryForTable(session: Session, query: FactQuery, table: FoundTable): Promise<FactAnswer> {
   const queriedColumns = getQueriedColumns(query);
   const column = queriedColumns.find((name) => !(table.columns ?? []).some((one) => one.name === name));
   if (column !== undefined) return { schema: table.schema, status: 'no-such-column', column };
-  return buildRowsAnswer(table.schema, queriedColumns, await session.queryRows(buildFactSql(query, table)));
+  return buildSortedRowsAnswer(table.schema, queriedColumns, await session.queryRows(buildFactSql(query, table)));
 }
 
 /** Fetches one row more than `FACT_ROWS_LIMIT`, so that exceeding the limit can be detected. */
@@ -92,16 +92,16 @@ function buildFactSql({ columns, max }: FactQuery, table: FoundTable): string {
   // ONLY, because a dump has the rows of inheriting tables under their own names.
   const from = `${table.partitioned ? '' : 'ONLY '}${quoteIdentifier(table.schema)}.${quoteIdentifier(table.table)}`;
   if (max === undefined) return `SELECT ${columns.map(quoteIdentifier).join(', ')} FROM ${from} ${LIMIT}`;
-  if (columns.length > 0 && hasIndex(table, columns, max)) return buildSkipScanSql(from, columns, max);
+  if (columns.length > 0 && hasIndexForSkipScan(table, columns, max)) return buildSkipScanSql(from, columns, max);
   const keys = columns.map(quoteIdentifier).join(', ');
-  const largest = isInteger(table, max)
+  const largest = isIntegerColumn(table, max)
     ? `max(${quoteIdentifier(max)})`
     : `max(${buildTextExpression(max)} COLLATE "C")`;
   if (columns.length > 0) return `SELECT ${keys}, ${largest} FROM ${from} GROUP BY ${keys} ${LIMIT}`;
   return `SELECT * FROM (SELECT ${largest} FROM ${from}) largest WHERE EXISTS (SELECT FROM ${from})`;
 }
 
-const isInteger = ({ columns }: FoundTable, name: string): boolean =>
+const isIntegerColumn = ({ columns }: FoundTable, name: string): boolean =>
   columns.some((column) => column.name === name && /^int[248]$/.test(column.type));
 
 /** Builds the SQL expression for a column's value as text, as a dump has it. */
@@ -109,12 +109,12 @@ const buildTextExpression = (name: string): string =>
   `CASE WHEN ${quoteIdentifier(name)} IS NOT NULL THEN format('%s', ${quoteIdentifier(name)}) END`;
 
 /** Whether an index can give the largest integer of each key. Keys must not be NULL. */
-function hasIndex(table: FoundTable, columns: readonly string[], max: string): boolean {
+function hasIndexForSkipScan(table: FoundTable, columns: readonly string[], max: string): boolean {
   const areNotNull = columns.every((name) => table.columns.some((column) => column.name === name && column.notNull));
   const wanted = JSON.stringify([...columns, max]);
   const startsWithWanted = (index: readonly (string | null)[]) =>
     JSON.stringify(index.slice(0, columns.length + 1)) === wanted;
-  return areNotNull && isInteger(table, max) && (table.indexes ?? []).some(startsWithWanted);
+  return areNotNull && isIntegerColumn(table, max) && (table.indexes ?? []).some(startsWithWanted);
 }
 
 /** A loose index scan: jumps from key to key, with two look-ups for each. GROUP BY would read every row. */

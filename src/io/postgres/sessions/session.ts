@@ -27,7 +27,7 @@ const NO_LIMITS = `SET statement_timeout = 0; SET default_transaction_read_only 
   WHERE name IN ('lock_timeout', 'idle_session_timeout', 'idle_in_transaction_session_timeout', 'transaction_timeout')`;
 
 /** Changes settings, but only those that this server has: some need a newer version. */
-export async function applySettings(
+export async function applySupportedSettings(
   session: Session,
   settings: Readonly<Record<string, string>>,
   until: 'end of transaction' | 'end of session',
@@ -37,7 +37,7 @@ export async function applySettings(
     JOIN (VALUES ${values.join(', ')}) wanted (name, value) ON wanted.name = s.name`);
 }
 
-export async function queryValue(session: Session, query: string): Promise<string> {
+export async function queryRequiredValue(session: Session, query: string): Promise<string> {
   const value = (await session.queryRows(query))[0]?.[0];
   if (value === undefined || value === null) throw new CaptureFailed(`no answer to ${query}`, 'Run again.');
   return value;

@@ -3,9 +3,9 @@ import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import { ReplicaSource } from '../../../core/sets/waves.ts';
 import type { Connection } from '../connection.ts';
 import type { ToolOptions } from '../tools.ts';
-import { describeDatabase } from './describe.ts';
-import { beginSnapshot, createFactsQuerier } from './query-facts.ts';
-import { openSession, queryValue } from './session.ts';
+import { queryDatabaseNotesForReceipt } from './describe.ts';
+import { beginReadOnlySnapshotTransaction, createFactsQuerier } from './query-facts.ts';
+import { openSession, queryRequiredValue } from './session.ts';
 import { type Session } from './session-port.ts';
 
 /** A snapshot of a database. It stays the same until it is closed. */
@@ -25,15 +25,15 @@ export interface Snapshot {
 
 /** Rejects with a subclass of `CaptureFailed`, or with `ReplicaSource`, because a replica may be behind. */
 export async function openSnapshot(connection: Connection, options: ToolOptions): Promise<Snapshot> {
-  const notes = await readDatabaseNotes(connection, options);
+  const notes = await queryDatabaseNotesOrEmpty(connection, options);
   const session = await openSession(connection, options);
   try {
     await assertNotReplica(session, connection);
-    await beginSnapshot(session);
+    await beginReadOnlySnapshotTransaction(session);
     return {
-      id: await queryValue(session, 'SELECT pg_export_snapshot()'),
-      serverVersion: await queryValue(session, "SELECT current_setting('server_version')"),
-      bytes: Number(await queryValue(session, 'SELECT pg_database_size(current_database())')),
+      id: await queryRequiredValue(session, 'SELECT pg_export_snapshot()'),
+      serverVersion: await queryRequiredValue(session, "SELECT current_setting('server_version')"),
+      bytes: Number(await queryRequiredValue(session, 'SELECT pg_database_size(current_database())')),
       notes,
       queryFacts: createFactsQuerier(session),
       close: session.close,
@@ -46,15 +46,18 @@ export async function openSnapshot(connection: Connection, options: ToolOptions)
 
 /** Rejects with `ReplicaSource`. */
 export async function assertNotReplica(session: Session, { database, host, port }: Connection): Promise<void> {
-  if ((await queryValue(session, 'SELECT pg_is_in_recovery()')) === 'f') return;
+  if ((await queryRequiredValue(session, 'SELECT pg_is_in_recovery()')) === 'f') return;
   throw new ReplicaSource(database, { instance: `${host}:${port}` });
 }
 
 /** Uses its own session, because a backup must not fail only because these notes cannot be read. */
-async function readDatabaseNotes(connection: Connection, options: ToolOptions): Promise<Record<string, string>> {
+async function queryDatabaseNotesOrEmpty(
+  connection: Connection,
+  options: ToolOptions,
+): Promise<Record<string, string>> {
   const session = await openSession(connection, options);
   try {
-    return await describeDatabase(session);
+    return await queryDatabaseNotesForReceipt(session);
   } catch (error) {
     if (error instanceof CaptureFailed) return {};
     throw error;

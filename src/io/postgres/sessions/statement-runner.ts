@@ -4,11 +4,11 @@ import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import type { Connection } from '../connection.ts';
 import { quoteIdentifier } from '../quote.ts';
 import type { ToolOptions } from '../tools.ts';
-import { applySettings, openSession } from './session.ts';
+import { applySupportedSettings, openSession } from './session.ts';
 import { type Session } from './session-port.ts';
 
 /** The server's rejection of a statement: its SQLSTATE (PostgreSQL, appendix A) and its message. */
-export interface Refusal {
+export interface SqlRejection {
   readonly code: string;
   readonly why: string;
 }
@@ -16,7 +16,7 @@ export interface Refusal {
 /** Runs statements that the server may refuse, one by one. */
 export interface StatementRunner {
   /** Resolves to the refusal, if any. Rejects if the server does not answer. */
-  run(sql: string): Promise<Refusal | undefined>;
+  run(sql: string): Promise<SqlRejection | undefined>;
   /** Never rejects. */
   close(): Promise<void>;
 }
@@ -56,7 +56,7 @@ export function createStatementRunner(
         return undefined;
       } catch (error) {
         await close();
-        const refusal = toRefusal(error);
+        const refusal = extractSqlRejection(error);
         if (refusal === undefined) throw error;
         return refusal;
       }
@@ -71,7 +71,7 @@ async function openRestoreSession(
 ): Promise<Session> {
   const session = await openSession(connection, options);
   try {
-    await applySettings(session, SETTINGS, 'end of session');
+    await applySupportedSettings(session, SETTINGS, 'end of session');
     if (role !== undefined) await session.run(`SET ROLE ${quoteIdentifier(role)}`);
     return session;
   } catch (error) {
@@ -84,7 +84,7 @@ async function openRestoreSession(
 const SERVER_FAILURE_CODES = /^(?:08|53|57P|58030|XX)/;
 
 /** Undefined if the error is not the server's answer to a statement. */
-export function toRefusal(error: unknown): Refusal | undefined {
+export function extractSqlRejection(error: unknown): SqlRejection | undefined {
   if (!(error instanceof CaptureFailed) || !isNativeError(error.cause)) return undefined;
   const { cause } = error;
   const code = getErrorCode(cause) ?? '';

@@ -6,8 +6,8 @@ import pg from 'pg';
 import { getErrorCode } from '../../../core/errors.ts';
 import { CONNECT_TIMEOUT_SECONDS, type Connection, KEEPALIVE_SECONDS } from '../connection.ts';
 import { BadPostgresSource } from '../errors.ts';
-import { classifyFailure } from '../failures.ts';
-import { assertNoPooler } from './pooler.ts';
+import { createClassifiedPostgresError } from '../failures.ts';
+import { assertBackendPidMatchesStartup } from './pooler.ts';
 import type { Session, SqlRow } from './session-port.ts';
 
 const CLOSE_TIMEOUT_MS = 5000;
@@ -16,7 +16,7 @@ const CLOSE_TIMEOUT_MS = 5000;
 const AS_TEXT: pg.CustomTypesConfig = { getTypeParser: () => (value: string) => value };
 
 export async function openTcpSession(connection: Connection): Promise<Session> {
-  const client = await connect(connection);
+  const client = await connectWithTlsFallback(connection);
   const withClassifiedErrors = async <T>(work: () => Promise<T>): Promise<T> => {
     try {
       return await work();
@@ -39,7 +39,7 @@ export async function openTcpSession(connection: Connection): Promise<Session> {
   try {
     // Check for a pooler before changing any setting. `pg` has the `processID` field, but no type for it.
     const { processID } = client as { readonly processID?: number | null };
-    await assertNoPooler(session, connection, processID ?? null);
+    await assertBackendPidMatchesStartup(session, connection, processID ?? null);
     return session;
   } catch (error) {
     await session.close();
@@ -48,7 +48,11 @@ export async function openTcpSession(connection: Connection): Promise<Session> {
 }
 
 /** The attempts that libpq makes for each `sslmode`, in order. Undefined: without TLS. */
-async function listTlsAttempts({ host, sslMode, sslRootCert }: Connection): Promise<(ConnectionOptions | undefined)[]> {
+async function listTlsOptionsToTry({
+  host,
+  sslMode,
+  sslRootCert,
+}: Connection): Promise<(ConnectionOptions | undefined)[]> {
   if (host.startsWith('/') || sslMode === 'disable') return [undefined];
   const unverified = { rejectUnauthorized: false };
   if (sslMode === 'allow') return [undefined, unverified];
@@ -71,9 +75,9 @@ async function readRootCertificate(path: string): Promise<string> {
   }
 }
 
-async function connect(connection: Connection): Promise<pg.Client> {
+async function connectWithTlsFallback(connection: Connection): Promise<pg.Client> {
   let failure: unknown;
-  for (const ssl of await listTlsAttempts(connection)) {
+  for (const ssl of await listTlsOptionsToTry(connection)) {
     const client = createClient(connection, ssl);
     try {
       await client.connect();
@@ -87,11 +91,11 @@ async function connect(connection: Connection): Promise<pg.Client> {
   }
   const why = getErrorMessage(failure);
   if (connection.password === undefined && why.includes('password')) {
-    throw classifyFailure('the server wants a password, but the URL has no password', connection);
+    throw createClassifiedPostgresError('the server wants a password, but the URL has no password', connection);
   }
   // The server's detail says which permission is missing.
   const detail = failure instanceof pg.DatabaseError && failure.detail !== undefined ? `: ${failure.detail}` : '';
-  throw classifyFailure(why + detail, connection, { code: getErrorCode(failure) ?? '', cause: failure });
+  throw createClassifiedPostgresError(why + detail, connection, { code: getErrorCode(failure) ?? '', cause: failure });
 }
 
 function createClient(
@@ -129,4 +133,4 @@ function getErrorMessage(error: unknown): string {
 }
 
 const toCaptureFailure = (cause: unknown, connection: Connection) =>
-  classifyFailure(getErrorMessage(cause), connection, { code: getErrorCode(cause) ?? '', cause });
+  createClassifiedPostgresError(getErrorMessage(cause), connection, { code: getErrorCode(cause) ?? '', cause });

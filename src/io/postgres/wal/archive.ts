@@ -1,7 +1,7 @@
 import type { Recovery } from '../../../core/restore/server-steps.ts';
 import { ArchiveUnusable, type Backrest, type Info, type LogFolder } from './backrest.ts';
-import { readSegmentTimes, type SegmentTimes } from './records.ts';
-import { findContiguousRuns, formatLsn, parseHistory, parseLsn, parseTimelineId } from './timelines.ts';
+import { findLastCommitAndLatestTime, type SegmentTimes } from './records.ts';
+import { findContiguousSegmentRuns, formatLsn, parseLsn, parseTimelineHistory, parseTimelineId } from './timelines.ts';
 
 /** A range of restorable times: from the end of a base backup, for as long as the WAL has no gap. */
 export interface Span {
@@ -49,7 +49,7 @@ interface RepositorySpan extends Span {
 }
 
 /** Rejects with `ArchiveUnusable`. */
-export async function readArchive(backrest: Backrest): Promise<Archive> {
+export async function readArchiveRecoverableSpans(backrest: Backrest): Promise<Archive> {
   const info = await backrest.readInfo();
   // After a server upgrade a repository has several WAL archives, of which the last is in use.
   const logs = info.archive.filter(({ max }) => max !== null).toSorted((a, b) => a.database.id - b.database.id);
@@ -57,7 +57,7 @@ export async function readArchive(backrest: Backrest): Promise<Archive> {
   if (current.length === 0) throw new ArchiveUnusable(backrest.stanza, 'it has no logs');
   const major = Math.max(...current.map(({ id }) => Number.parseInt(id, 10)));
   const inUse = current.filter(({ id }) => Number.parseInt(id, 10) === major);
-  const repositories = await Promise.all(inUse.map((log) => readRepository(backrest, info, log)));
+  const repositories = await Promise.all(inUse.map((log) => readRepositoryRecoverableSpans(backrest, info, log)));
   const timeline = Math.max(...repositories.map((each) => each.timeline));
   const spans = repositories.flatMap((each) => (each.timeline === timeline ? each.spans : [])).toSorted(compareByEnd);
   const last = spans.at(-1);
@@ -88,13 +88,17 @@ interface Repository {
   readonly spans: readonly RepositorySpan[];
 }
 
-async function readRepository(backrest: Backrest, info: Info, log: Info['archive'][number]): Promise<Repository> {
+async function readRepositoryRecoverableSpans(
+  backrest: Backrest,
+  info: Info,
+  log: Info['archive'][number],
+): Promise<Repository> {
   const folder: LogFolder = { repo: log.database['repo-key'], id: log.id };
   const files = await backrest.listFiles(folder);
   const made = info.backup.filter(
     ({ error, database }) => error !== true && database.id === log.database.id && database['repo-key'] === folder.repo,
   );
-  const timeline = findTimeline(files, made);
+  const timeline = findNewestActiveTimeline(files, made);
   const paths = new Map<string, string>();
   for (const path of files.keys()) {
     const name = SEGMENT.exec(path)?.[1];
@@ -104,17 +108,21 @@ async function readRepository(backrest: Backrest, info: Info, log: Info['archive
   if (newest === undefined) return { timeline, newest: '', spans: [] };
   // Without its history file, PostgreSQL cannot get to a timeline from an older one.
   const history = [...files.keys()].find((path) => HISTORY.test(path) && parseTimelineId(path) === timeline);
-  const timelines = parseHistory(timeline, history ? (await backrest.readFile(folder, history)).toString() : '');
+  const timelines = parseTimelineHistory(
+    timeline,
+    history ? (await backrest.readFile(folder, history)).toString() : '',
+  );
   const newestBytes = await backrest.readSegment(folder, paths.get(newest) ?? '');
-  const read = async (name: string): Promise<Buffer> =>
+  const readSegmentByName = async (name: string): Promise<Buffer> =>
     name === newest ? newestBytes : backrest.readSegment(folder, paths.get(name) ?? '');
   const spans: RepositorySpan[] = [];
-  for (const { names, missing } of findContiguousRuns(paths.keys(), timelines, newestBytes.length)) {
-    const backups = findBackups(made, new Set(names));
+  for (const { names, missing } of findContiguousSegmentRuns(paths.keys(), timelines, newestBytes.length)) {
+    const backups = filterBackupsWithCompleteWal(made, new Set(names));
     const [first] = backups;
     if (first === undefined) continue;
-    const readBackwards = (until: string) => readTimes(names.slice(names.indexOf(until)).toReversed(), read);
-    const to = await findRecoverableEnd(backups.at(-1) ?? first, readBackwards);
+    const readBackwards = (until: string) =>
+      readSegmentTimesNewestFirst(names.slice(names.indexOf(until)).toReversed(), readSegmentByName);
+    const to = await findLatestRecoverableTime(backups.at(-1) ?? first, readBackwards);
     spans.push({ from: first.from, to, missing, repo: folder.repo, timeline, backups, readBackwards });
   }
   return { timeline, newest, spans };
@@ -124,7 +132,7 @@ async function readRepository(backrest: Backrest, info: Info, log: Info['archive
  * Picks the newest timeline, as PostgreSQL does. But if a base backup was made on an older one after the last file of
  * the newer ones, those were abandoned: the server went back to its old folder, or somebody only tested a restore.
  */
-function findTimeline(files: ReadonlyMap<string, number>, backups: Info['backup']): number {
+function findNewestActiveTimeline(files: ReadonlyMap<string, number>, backups: Info['backup']): number {
   const { archive, timestamp } = backups.toSorted((a, b) => a.timestamp.stop - b.timestamp.stop).at(-1) ?? {};
   const backupTimeline = parseTimelineId(archive?.stop ?? '1');
   const newer = [...files].filter(
@@ -135,7 +143,7 @@ function findTimeline(files: ReadonlyMap<string, number>, backups: Info['backup'
 }
 
 /** Returns the base backups whose WAL segments are all in `names`, oldest first. */
-function findBackups(backups: Info['backup'], names: ReadonlySet<string>): BaseBackup[] {
+function filterBackupsWithCompleteWal(backups: Info['backup'], names: ReadonlySet<string>): BaseBackup[] {
   return backups
     .flatMap(({ label, archive: { start, stop }, lsn, timestamp }) => {
       if (start === null || stop === null || !names.has(start) || !names.has(stop)) return [];
@@ -144,20 +152,20 @@ function findBackups(backups: Info['backup'], names: ReadonlySet<string>): BaseB
     .toSorted((a, b) => a.from - b.from);
 }
 
-async function* readTimes(
+async function* readSegmentTimesNewestFirst(
   newestFirst: readonly string[],
-  read: (name: string) => Promise<Buffer>,
+  readSegmentByName: (name: string) => Promise<Buffer>,
 ): AsyncGenerator<SegmentTimes, void> {
   let next: Buffer | undefined;
   for (const name of newestFirst) {
-    const segment = await read(name);
-    yield readSegmentTimes(segment, next);
+    const segment = await readSegmentByName(name);
+    yield findLastCommitAndLatestTime(segment, next);
     next = segment;
   }
 }
 
 /** Uses the times in the WAL, not the time of archiving, because a lagging archiver stores old segments late. */
-async function findRecoverableEnd(
+async function findLatestRecoverableTime(
   { from, stop }: BaseBackup,
   readBackwards: RepositorySpan['readBackwards'],
 ): Promise<number> {

@@ -3,7 +3,7 @@ import { quoteLiteral } from '../sessions/session.ts';
 import { type Session } from '../sessions/session-port.ts';
 
 /** The state of a server's WAL archiving, from `pg_stat_archiver`. */
-export interface Archiver {
+export interface WalArchiverStatus {
   /** Major version. */
   readonly major: number;
   readonly isOn: boolean;
@@ -15,7 +15,7 @@ export interface Archiver {
   readonly recoveryTarget: string | undefined;
 }
 
-export async function readArchiver(session: Session): Promise<Archiver> {
+export async function readArchiver(session: Session): Promise<WalArchiverStatus> {
   const [[version, mode, isFailing, lastArchived, recoveryTarget] = []] = await session.queryRows(
     `SELECT current_setting('server_version_num')::int / 10000, current_setting('archive_mode'),
        coalesce(last_failed_time > coalesce(last_archived_time, '-infinity'), false),

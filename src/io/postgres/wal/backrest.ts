@@ -69,7 +69,7 @@ export interface Backrest {
   readSegment(folder: LogFolder, path: string): Promise<Buffer>;
 }
 
-export function openBackrest({ stanza, via }: Stanza, environment: NodeJS.ProcessEnv): Backrest {
+export function createPgBackRestClient({ stanza, via }: Stanza, environment: NodeJS.ProcessEnv): Backrest {
   const runBackrest = async (args: readonly string[]): Promise<Buffer> => {
     const { status, stdout, stderr } = await runProgram({ argv: [...via, 'pgbackrest', ...args], environment });
     if (status === 0) return stdout;
@@ -78,7 +78,7 @@ export function openBackrest({ stanza, via }: Stanza, environment: NodeJS.Proces
       (stderr || stdout.toString()).trim().split('\n')[0] || `it exited with ${status}`,
     );
   };
-  const query = async <T>(args: readonly string[], schema: z.ZodType<T>): Promise<T> => {
+  const runBackrestAndParseJson = async <T>(args: readonly string[], schema: z.ZodType<T>): Promise<T> => {
     const stdout = await runBackrest([...args, '--output=json']);
     try {
       return schema.parse(JSON.parse(stdout.toString()));
@@ -104,14 +104,14 @@ export function openBackrest({ stanza, via }: Stanza, environment: NodeJS.Proces
       return /\d+(\.\d+)+/.exec(stdout)?.[0] ?? stdout.trim();
     },
     readInfo: async () => {
-      const [info] = await query([`--stanza=${stanza}`, 'info'], z.array(Info));
+      const [info] = await runBackrestAndParseJson([`--stanza=${stanza}`, 'info'], z.array(Info));
       if (info === undefined) throw new ArchiveUnusable(stanza, 'it does not know this name');
       // One repository is enough: another may have been lost with the server.
       if ([info, ...info.repo].some(({ status }) => status.code === 0)) return info;
       throw new ArchiveUnusable(stanza, info.status.message);
     },
     listFiles: async (folder) => {
-      const listing = await query(['--recurse', ...buildRepoArgs('repo-ls', folder)], Listing);
+      const listing = await runBackrestAndParseJson(['--recurse', ...buildRepoArgs('repo-ls', folder)], Listing);
       return new Map(Object.entries(listing).map(([path, { time = 0 }]) => [path, time]));
     },
     readSegment: async (folder, path) => {

@@ -22,7 +22,7 @@ export const isWalSegment = (bytes: Buffer): boolean =>
   bytes.length > PAGE_HEADER.long && bytes.readUInt16LE(0) >> 12 === 0xd && bytes.readUInt32LE(32) === bytes.length;
 
 /** `next` is the following segment. Without it, a record that continues there is ignored. */
-export function readSegmentTimes(segment: Buffer, next?: Buffer): SegmentTimes {
+export function findLastCommitAndLatestTime(segment: Buffer, next?: Buffer): SegmentTimes {
   let commit: SegmentTimes['commit'];
   let latest: number | undefined;
   for (const { lsn, start } of listRecords(segment, next)) {
@@ -30,7 +30,7 @@ export function readSegmentTimes(segment: Buffer, next?: Buffer): SegmentTimes {
     const operation = start.readUInt8(16) & 0xf0;
     const isCommit = manager === 1 && [0x00, 0x20, 0x30, 0x40].includes(operation & 0x70);
     if (!isCommit && !(manager === 0 && operation === 0x70)) continue;
-    const time = readTime(start);
+    const time = parseRecordTimestamp(start);
     latest = Math.max(latest ?? time, time);
     if (isCommit) commit = { lsn, time: Math.max(commit?.time ?? time, time) };
   }
@@ -41,7 +41,7 @@ export function readSegmentTimes(segment: Buffer, next?: Buffer): SegmentTimes {
 const SUBHEADERS: Readonly<Record<number, number>> = { 253: 3, 252: 5, 254: 5, 255: 2 };
 
 /** The data of these records begins with microseconds since 2000. */
-function readTime(start: Buffer): number {
+function parseRecordTimestamp(start: Buffer): number {
   let at = RECORD_HEADER;
   for (let id = 0; id < 254 && at < start.length; ) {
     id = start.readUInt8(at);
@@ -53,14 +53,17 @@ function readTime(start: Buffer): number {
 /** The complete records that begin in `segment`, each with its first bytes. */
 function* listRecords(segment: Buffer, next: Buffer | undefined): Generator<{ lsn: number; start: Buffer }, void> {
   const firstLsn = Number(segment.readBigUInt64LE(8));
-  const body = Buffer.concat([...listPages(segment), ...(next === undefined ? [] : listPages(next))]);
+  const body = Buffer.concat([
+    ...listValidPageBodies(segment),
+    ...(next === undefined ? [] : listValidPageBodies(next)),
+  ]);
   const pageBytes = segment.readUInt32LE(36);
   const firstPage = pageBytes - PAGE_HEADER.long;
-  const countHeaderBytes = (at: number): number =>
+  const countPageHeaderBytesBeforeOffset = (at: number): number =>
     PAGE_HEADER.long + PAGE_HEADER.short * Math.floor(1 + (at - firstPage) / (pageBytes - PAGE_HEADER.short));
   // Skip the remainder of the previous segment's last record, whose length is in the first page header.
   for (let at = alignTo8Bytes(segment.readUInt32LE(16)); at + RECORD_HEADER <= body.length; ) {
-    const offset = at + countHeaderBytes(at);
+    const offset = at + countPageHeaderBytesBeforeOffset(at);
     const length = body.readUInt32LE(at);
     if (offset >= segment.length || length < RECORD_HEADER || at + length > body.length) return;
     yield { lsn: firstLsn + offset, start: body.subarray(at, at + Math.min(length, RECORD_START)) };
@@ -69,7 +72,7 @@ function* listRecords(segment: Buffer, next: Buffer | undefined): Generator<{ ls
 }
 
 /** Yields pages without their headers. Stops at one that was never written, or is left over in a recycled file. */
-function* listPages(segment: Buffer): Generator<Buffer, void> {
+function* listValidPageBodies(segment: Buffer): Generator<Buffer, void> {
   const firstLsn = segment.readBigUInt64LE(8);
   const pageBytes = segment.readUInt32LE(36);
   for (let at = 0; at < segment.length && segment.readBigUInt64LE(at + 8) === firstLsn + BigInt(at); at += pageBytes) {

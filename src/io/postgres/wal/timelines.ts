@@ -26,36 +26,36 @@ export function parseLsn(text: string): number {
 }
 
 /** Returns timeline `id` and its ancestors, oldest first. Each history line has an ancestor and its branch LSN. */
-export function parseHistory(id: number, history: string): Timeline[] {
+export function parseTimelineHistory(id: number, history: string): Timeline[] {
   const lines = [...history.matchAll(/^(\d+)\s+([\dA-F]+\/[\dA-F]+)/gm)];
   const starts = [0, ...lines.map(([, , lsn = '']) => parseLsn(lsn))];
   return [...lines.map(([, parent]) => Number(parent)), id].map((each, at) => ({ id: each, lsn: starts[at] ?? 0 }));
 }
 
 /** The files that a recovery along `timelines` reads, oldest first. Those of abandoned branches are left out. */
-export function findContiguousRuns(
+export function findContiguousSegmentRuns(
   names: Iterable<string>,
   timelines: readonly Timeline[],
   segmentBytes: number,
 ): Run[] {
   const perFolder = HIGH / segmentBytes;
-  const parseNumber = (name: string): number =>
+  const parseSegmentNumber = (name: string): number =>
     Number.parseInt(name.slice(8, 16), 16) * perFolder + Number.parseInt(name.slice(16), 16);
-  const formatName = (number: number): string => {
+  const formatSegmentName = (number: number): string => {
     // A timeline's first segment also contains what its parent wrote before the branch.
     const { id = 0 } = timelines.findLast(({ lsn }) => Math.floor(lsn / segmentBytes) <= number) ?? {};
     return [id, Math.floor(number / perFolder), number % perFolder].map((part) => toHex(part, 8)).join('');
   };
   const runs: { names: string[]; missing?: string }[] = [];
   let expected: string | undefined;
-  for (const name of [...names].filter((each) => formatName(parseNumber(each)) === each).toSorted()) {
+  for (const name of [...names].filter((each) => formatSegmentName(parseSegmentNumber(each)) === each).toSorted()) {
     const last = runs.at(-1);
     if (last !== undefined && name === expected) last.names.push(name);
     else {
       if (last !== undefined && expected !== undefined) last.missing = expected;
       runs.push({ names: [name] });
     }
-    expected = formatName(parseNumber(name) + 1);
+    expected = formatSegmentName(parseSegmentNumber(name) + 1);
   }
   return runs;
 }

@@ -1,6 +1,6 @@
 import { BlockDamaged, RlpInvalid } from '../errors.ts';
 import { isSameHash, type Keccak, toHex } from './keccak.ts';
-import { type BlockLayout, FIELD, getFieldStart } from './layout.ts';
+import { type BlockLayout, FIELD, getFieldPayloadStart } from './layout.ts';
 import { createListRootHasher } from './list-root.ts';
 import { isList, readItemOffsets } from './rlp.ts';
 
@@ -19,50 +19,50 @@ const TRANSACTIONS = 1;
 const OMMERS = 2;
 const WITHDRAWALS = 3;
 
-export function createBodyChecker(keccak: Keccak): CheckBody {
+export function createBodyAgainstHeaderChecker(keccak: Keccak): CheckBody {
   const computeRoot = createListRootHasher(keccak);
   const noOmmers = keccak(Uint8Array.of(0xc0));
   const scratch: number[] = [];
   return (bytes, layout) => {
     const { items } = layout;
     const getItemEnd = (item: number) => items[item + 1] ?? 0;
-    const checkRoot = (item: number, field: number, what: string) => {
+    const assertListRootAndCountItems = (item: number, field: number, what: string) => {
       const count = readItemOffsets(bytes, items[item] ?? 0, getItemEnd(item), scratch);
-      assertHeaderHash(bytes, layout, field, computeRoot(bytes, scratch, count), what);
+      assertHeaderFieldEqualsHash(bytes, layout, field, computeRoot(bytes, scratch, count), what);
       return count;
     };
-    const transactions = checkRoot(TRANSACTIONS, FIELD.transactionsRoot, 'transactions root');
+    const transactions = assertListRootAndCountItems(TRANSACTIONS, FIELD.transactionsRoot, 'transactions root');
     const ommers = items[OMMERS] ?? 0;
     const ommersHash =
       getItemEnd(OMMERS) - ommers === 1 ? noOmmers : keccak(bytes.subarray(ommers, getItemEnd(OMMERS)));
-    assertHeaderHash(bytes, layout, FIELD.ommersHash, ommersHash, 'ommers hash');
-    const known = checkWithdrawals(bytes, layout, checkRoot);
+    assertHeaderFieldEqualsHash(bytes, layout, FIELD.ommersHash, ommersHash, 'ommers hash');
+    const known = checkWithdrawalsAndCountCheckedItems(bytes, layout, assertListRootAndCountItems);
     return { transactions, unchecked: layout.itemCount - known };
   };
 }
 
 /** From Shanghai on, the header has a hash of the withdrawals. Returns the number of checked items. */
-function checkWithdrawals(
+function checkWithdrawalsAndCountCheckedItems(
   bytes: Uint8Array,
   { items, itemCount, fieldCount }: BlockLayout,
-  checkRoot: (item: number, field: number, what: string) => number,
+  assertListRootAndCountItems: (item: number, field: number, what: string) => number,
 ): number {
   if (fieldCount <= FIELD.withdrawalsRoot) return WITHDRAWALS;
   const start = items[WITHDRAWALS];
   if (itemCount <= WITHDRAWALS || start === undefined) throw new BlockDamaged('its withdrawals are missing');
   if (!isList(bytes, start)) throw new RlpInvalid(start, 'there is a string instead of a list');
-  checkRoot(WITHDRAWALS, FIELD.withdrawalsRoot, 'withdrawals root');
+  assertListRootAndCountItems(WITHDRAWALS, FIELD.withdrawalsRoot, 'withdrawals root');
   return WITHDRAWALS + 1;
 }
 
-function assertHeaderHash(
+function assertHeaderFieldEqualsHash(
   bytes: Uint8Array,
   layout: BlockLayout,
   field: number,
   computed: Uint8Array,
   what: string,
 ): void {
-  const at = getFieldStart(bytes, layout, field);
+  const at = getFieldPayloadStart(bytes, layout, field);
   if (isSameHash(bytes, at, computed)) return;
   const declared = toHex(bytes.subarray(at, at + 32));
   throw new BlockDamaged(`its ${what} is ${toHex(computed)}, but its header says ${declared}`);

@@ -1,6 +1,6 @@
 import { RlpInvalid } from '../errors.ts';
 import { isSameHash } from './keccak.ts';
-import { type BlockLayout, FIELD, getFieldEnd, getFieldStart } from './layout.ts';
+import { type BlockLayout, FIELD, getFieldEnd, getFieldPayloadStart } from './layout.ts';
 import { findItemEnd, getPayloadStart, isList } from './rlp.ts';
 
 /**
@@ -19,31 +19,31 @@ export type RuleChoice = 'auto' | HashRule;
 /** The mix hash of all Istanbul headers: "tically byzantine fault tolerance". */
 export const ISTANBUL_MIX = Buffer.from('63746963616c2062797a616e74696e65206661756c7420746f6c6572616e6365', 'hex');
 
-export const isIstanbul = (bytes: Uint8Array, layout: BlockLayout): boolean =>
-  isSameHash(bytes, getFieldStart(bytes, layout, FIELD.mixHash), ISTANBUL_MIX);
+export const hasIstanbulMixHash = (bytes: Uint8Array, layout: BlockLayout): boolean =>
+  isSameHash(bytes, getFieldPayloadStart(bytes, layout, FIELD.mixHash), ISTANBUL_MIX);
 
 /** One shared rule list for all blocks whose header is hashed unchanged, to avoid allocations. */
 const PLAIN_KECCAK: readonly HashRule[] = ['keccak'];
 
 /** The possible rules for a header, most likely first. Never empty. */
 export function getCandidateHashRules(bytes: Uint8Array, layout: BlockLayout, choice: RuleChoice): readonly HashRule[] {
-  if (choice !== 'auto') return getExplicitHashRules(bytes, layout, choice);
-  if (!isIstanbul(bytes, layout)) return PLAIN_KECCAK;
-  const form = parseExtraData(bytes, layout);
+  if (choice !== 'auto') return getChosenRuleWithGenesisFallback(bytes, layout, choice);
+  if (!hasIstanbulMixHash(bytes, layout)) return PLAIN_KECCAK;
+  const form = parseBftExtraDataOffsets(bytes, layout);
   if (form === undefined) return PLAIN_KECCAK;
-  const filtered = form.items.length === 4 ? (['ibft'] as const) : rankBftHashRules(bytes, form);
+  const filtered = form.items.length === 4 ? (['ibft'] as const) : rankQbftAndIbft2ByRoundLength(bytes, form);
   // Besu hashes its unchanged genesis. GoQuorum's genesis has no seals, so both rules give the same hash.
   return layout.number === 0 ? ['keccak', ...filtered] : [...filtered, 'keccak'];
 }
 
 /** Returns only the user's rule, plus `keccak` for a genesis block, which Besu always hashes unchanged. */
-function getExplicitHashRules(bytes: Uint8Array, layout: BlockLayout, rule: HashRule): readonly HashRule[] {
+function getChosenRuleWithGenesisFallback(bytes: Uint8Array, layout: BlockLayout, rule: HashRule): readonly HashRule[] {
   if (layout.number > 0 || rule === 'keccak') return [rule];
   return selectHashedExtraData(bytes, layout, rule) === undefined ? ['keccak'] : ['keccak', rule];
 }
 
 /** A four-byte round field suggests `ibft2`: as a QBFT integer, the round would exceed 16 million. */
-const rankBftHashRules = (bytes: Uint8Array, { items }: ExtraDataLayout): readonly HashRule[] => {
+const rankQbftAndIbft2ByRoundLength = (bytes: Uint8Array, { items }: ExtraDataLayout): readonly HashRule[] => {
   const round = items[3] ?? 0;
   return (items[4] ?? 0) - getPayloadStart(bytes, round) === 4 ? ['ibft2', 'qbft'] : ['qbft', 'ibft2'];
 };
@@ -56,12 +56,12 @@ export interface ExtraDataLayout {
 export const VANITY_BYTES = 32;
 
 /** Parses extraData as the legacy IBFT list or the five-item IBFT2/QBFT list. Returns undefined if it is neither. */
-export function parseExtraData(bytes: Uint8Array, layout: BlockLayout): ExtraDataLayout | undefined {
-  const start = getFieldStart(bytes, layout, FIELD.extraData);
+export function parseBftExtraDataOffsets(bytes: Uint8Array, layout: BlockLayout): ExtraDataLayout | undefined {
+  const start = getFieldPayloadStart(bytes, layout, FIELD.extraData);
   const end = getFieldEnd(layout, FIELD.extraData);
   return (
-    parseExactList(bytes, start + VANITY_BYTES, end, LEGACY_IBFT_SHAPE) ??
-    parseExactList(bytes, start, end, FIVE_ITEM_SHAPE)
+    parseListOffsetsIfShapeMatches(bytes, start + VANITY_BYTES, end, LEGACY_IBFT_SHAPE) ??
+    parseListOffsetsIfShapeMatches(bytes, start, end, FIVE_ITEM_SHAPE)
   );
 }
 
@@ -70,7 +70,7 @@ const LEGACY_IBFT_SHAPE = [true, false, true] as const;
 const FIVE_ITEM_SHAPE = [false, true, undefined, false, true] as const;
 
 /** Reads a list from `at` to `end`. `kinds` says which items must be lists (true) or strings (false). */
-function parseExactList(
+function parseListOffsetsIfShapeMatches(
   bytes: Uint8Array,
   at: number,
   end: number,
@@ -99,8 +99,8 @@ export function selectHashedExtraData(
   layout: BlockLayout,
   rule: HashRule,
 ): ExtraDataParts | undefined {
-  const items = parseExtraData(bytes, layout)?.items;
-  const start = getFieldStart(bytes, layout, FIELD.extraData);
+  const items = parseBftExtraDataOffsets(bytes, layout)?.items;
+  const start = getFieldPayloadStart(bytes, layout, FIELD.extraData);
   if (items === undefined || (items.length === 4) !== (rule === 'ibft')) return undefined;
   const [first = 0, , third = 0, fourth = 0] = items;
   if (rule === 'ibft') return { before: [start, start + VANITY_BYTES], kept: [first, third], added: EMPTY_LIST };

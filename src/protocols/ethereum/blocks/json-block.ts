@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { BlockDamaged, RlpInvalid } from '../errors.ts';
 import { BlockNotRebuilt } from '../nodes/errors.ts';
-import { createBodyChecker } from './body.ts';
+import { createBodyAgainstHeaderChecker } from './body.ts';
 import { computeBlockHash } from './hash.ts';
 import { getCandidateHashRules } from './hash-rules.ts';
 import {
@@ -13,7 +13,7 @@ import {
   WITHDRAWAL,
 } from './json-fields.ts';
 import { type Keccak, toHex } from './keccak.ts';
-import { createBlockLayout, readLayout } from './layout.ts';
+import { createEmptyBlockLayout, parseBlockOffsetsIntoLayout } from './layout.ts';
 import { encodeRlp, type RlpItem } from './rlp-write.ts';
 
 const JsonBlock = z.looseObject({
@@ -38,18 +38,18 @@ export type RebuildBlock = (block: unknown, ommers: readonly unknown[]) => Uint8
  * Accepts the bytes only if they have the hash that the node reports, and if transactions, ommers and withdrawals match
  * the header. So a field that a client formats differently cannot go unnoticed.
  */
-export function createBlockRebuilder(keccak: Keccak): RebuildBlock {
-  const layout = createBlockLayout();
-  const check = createBodyChecker(keccak);
+export function createJsonToRlpBlockRebuilder(keccak: Keccak): RebuildBlock {
+  const layout = createEmptyBlockLayout();
+  const check = createBodyAgainstHeaderChecker(keccak);
 
-  function verifyRebuiltBlock(bytes: Uint8Array, reported: string): void {
-    readLayout(bytes, 0, bytes.length, layout);
+  function verifyRebuiltBlock(bytes: Uint8Array, reportedHash: string): void {
+    parseBlockOffsetsIntoLayout(bytes, 0, bytes.length, layout);
     const hashes = getCandidateHashRules(bytes, layout, 'auto').map((rule) =>
       toHex(computeBlockHash(bytes, layout, rule, keccak)),
     );
-    if (!hashes.includes(reported)) {
+    if (!hashes.includes(reportedHash)) {
       throw new BlockNotRebuilt(
-        `block ${layout.number} would have the hash ${hashes[0]}, but the node says ${reported}`,
+        `block ${layout.number} would have the hash ${hashes[0]}, but the node says ${reportedHash}`,
       );
     }
     check(bytes, layout);

@@ -11,18 +11,18 @@ const Quantity = z.string().regex(/^0x[0-9a-f]+$/i);
 const Objects = z.array(z.record(z.string(), z.unknown()));
 
 const decodeHex = (digits: string): Uint8Array => Buffer.from(digits, 'hex');
-const encodeData: FieldCodec = (value) => decodeHex(Data.parse(value).slice(2));
+const convertHexDataToBytes: FieldCodec = (value) => decodeHex(Data.parse(value).slice(2));
 
 /** RLP integers have no leading zeros, and 0 is the empty string. */
-const encodeQuantity: FieldCodec = (value) => {
+const convertHexQuantityToBytes: FieldCodec = (value) => {
   const digits = Quantity.parse(value).slice(2).replace(/^0+/, '');
   return decodeHex(digits.length % 2 === 0 ? digits : `0${digits}`);
 };
 
 /** Empty if the transaction creates a contract. */
 const encodeRecipient: FieldCodec = (value) =>
-  value === null || value === undefined ? decodeHex('') : encodeData(value);
-const encodeDataList: FieldCodec = (value) => z.array(z.unknown()).parse(value).map(encodeData);
+  value === null || value === undefined ? decodeHex('') : convertHexDataToBytes(value);
+const encodeDataList: FieldCodec = (value) => z.array(z.unknown()).parse(value).map(convertHexDataToBytes);
 
 /** The codec converts an object to an RLP list of these fields. */
 export const createObjectCodec =
@@ -42,7 +42,7 @@ const defineFields = (codec: FieldCodec, ...names: string[]): Fields => names.ma
 /** Fields of every header, in the order of the yellow paper. */
 export const HEADER: Fields = [
   ...defineFields(
-    encodeData,
+    convertHexDataToBytes,
     'parentHash',
     'sha3Uncles',
     'miner',
@@ -51,53 +51,60 @@ export const HEADER: Fields = [
     'receiptsRoot',
     'logsBloom',
   ),
-  ...defineFields(encodeQuantity, 'difficulty', 'number', 'gasLimit', 'gasUsed', 'timestamp'),
-  ...defineFields(encodeData, 'extraData', 'mixHash', 'nonce'),
+  ...defineFields(convertHexQuantityToBytes, 'difficulty', 'number', 'gasLimit', 'gasUsed', 'timestamp'),
+  ...defineFields(convertHexDataToBytes, 'extraData', 'mixHash', 'nonce'),
 ];
 
 /** Fields that London, Shanghai, Cancun and Prague have added, in order. */
 export const LATER_HEADER: Fields = [
-  ...defineFields(encodeQuantity, 'baseFeePerGas'),
-  ...defineFields(encodeData, 'withdrawalsRoot'),
-  ...defineFields(encodeQuantity, 'blobGasUsed', 'excessBlobGas'),
-  ...defineFields(encodeData, 'parentBeaconBlockRoot', 'requestsHash'),
+  ...defineFields(convertHexQuantityToBytes, 'baseFeePerGas'),
+  ...defineFields(convertHexDataToBytes, 'withdrawalsRoot'),
+  ...defineFields(convertHexQuantityToBytes, 'blobGasUsed', 'excessBlobGas'),
+  ...defineFields(convertHexDataToBytes, 'parentBeaconBlockRoot', 'requestsHash'),
 ];
 
 export const WITHDRAWAL: Fields = [
-  ...defineFields(encodeQuantity, 'index', 'validatorIndex'),
-  ...defineFields(encodeData, 'address'),
-  ...defineFields(encodeQuantity, 'amount'),
+  ...defineFields(convertHexQuantityToBytes, 'index', 'validatorIndex'),
+  ...defineFields(convertHexDataToBytes, 'address'),
+  ...defineFields(convertHexQuantityToBytes, 'amount'),
 ];
 
 const CALL: Fields = [
-  ...defineFields(encodeQuantity, 'gas'),
+  ...defineFields(convertHexQuantityToBytes, 'gas'),
   ['to', encodeRecipient],
-  ...defineFields(encodeQuantity, 'value'),
-  ...defineFields(encodeData, 'input'),
+  ...defineFields(convertHexQuantityToBytes, 'value'),
+  ...defineFields(convertHexDataToBytes, 'input'),
 ];
-const SIGNED = defineFields(encodeQuantity, 'yParity', 'r', 's');
-const ACCESS: Fields = [...defineFields(encodeData, 'address'), ...defineFields(encodeDataList, 'storageKeys')];
+const SIGNED = defineFields(convertHexQuantityToBytes, 'yParity', 'r', 's');
+const ACCESS: Fields = [
+  ...defineFields(convertHexDataToBytes, 'address'),
+  ...defineFields(encodeDataList, 'storageKeys'),
+];
 const ACCESSES: Fields = [['accessList', createObjectListCodec(ACCESS)]];
 const FEES: Fields = [
-  ...defineFields(encodeQuantity, 'chainId', 'nonce', 'maxPriorityFeePerGas', 'maxFeePerGas'),
+  ...defineFields(convertHexQuantityToBytes, 'chainId', 'nonce', 'maxPriorityFeePerGas', 'maxFeePerGas'),
   ...CALL,
 ];
 const AUTHORIZATION: Fields = [
-  ...defineFields(encodeQuantity, 'chainId'),
-  ...defineFields(encodeData, 'address'),
-  ...defineFields(encodeQuantity, 'nonce'),
+  ...defineFields(convertHexQuantityToBytes, 'chainId'),
+  ...defineFields(convertHexDataToBytes, 'address'),
+  ...defineFields(convertHexQuantityToBytes, 'nonce'),
   ...SIGNED,
 ];
 
 /** Fields by transaction type (EIP-2718). Type 0, which includes Quorum's private ones, has no type prefix. */
 export const TRANSACTIONS: Readonly<Record<number, Fields>> = {
-  0: [...defineFields(encodeQuantity, 'nonce', 'gasPrice'), ...CALL, ...defineFields(encodeQuantity, 'v', 'r', 's')],
-  1: [...defineFields(encodeQuantity, 'chainId', 'nonce', 'gasPrice'), ...CALL, ...ACCESSES, ...SIGNED],
+  0: [
+    ...defineFields(convertHexQuantityToBytes, 'nonce', 'gasPrice'),
+    ...CALL,
+    ...defineFields(convertHexQuantityToBytes, 'v', 'r', 's'),
+  ],
+  1: [...defineFields(convertHexQuantityToBytes, 'chainId', 'nonce', 'gasPrice'), ...CALL, ...ACCESSES, ...SIGNED],
   2: [...FEES, ...ACCESSES, ...SIGNED],
   3: [
     ...FEES,
     ...ACCESSES,
-    ...defineFields(encodeQuantity, 'maxFeePerBlobGas'),
+    ...defineFields(convertHexQuantityToBytes, 'maxFeePerBlobGas'),
     ...defineFields(encodeDataList, 'blobVersionedHashes'),
     ...SIGNED,
   ],

@@ -77,11 +77,11 @@ function emitRound(from: number, to: number, constant: number): Code {
     XOR,
     ...emitLocalSet(D + x),
   ]);
-  return [...parity, ...effect, ...FIVE.flatMap((row) => emitOutputRow(from, to, row)), ...emitIota(to, constant)];
+  return [...parity, ...effect, ...FIVE.flatMap((row) => emitRhoPiChiRow(from, to, row)), ...emitIota(to, constant)];
 }
 
 /** Emits the rho, pi and chi steps for one row: five rotated lanes, combined. */
-function emitOutputRow(from: number, to: number, row: number): Code {
+function emitRhoPiChiRow(from: number, to: number, row: number): Code {
   const rotated = FIVE.flatMap((column) => {
     const x = (3 * (row + 2 * column)) % 5;
     const lane = x + 5 * column;

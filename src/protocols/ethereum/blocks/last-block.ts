@@ -1,4 +1,10 @@
-import { createBlockLayout, FIELD, getFieldEnd, getFieldStart, readLayout } from './layout.ts';
+import {
+  createEmptyBlockLayout,
+  FIELD,
+  getFieldEnd,
+  getFieldPayloadStart,
+  parseBlockOffsetsIntoLayout,
+} from './layout.ts';
 import { createBlockSplitter } from './splitter.ts';
 
 /** Reads a stream of blocks and keeps the last one. */
@@ -21,10 +27,10 @@ export function createLastBlockTracker(): LastBlockTracker {
     push: splitter.push,
     getStateRoot: () => {
       if (length === 0) return undefined;
-      const layout = createBlockLayout();
-      readLayout(latest, 0, length, layout);
+      const layout = createEmptyBlockLayout();
+      parseBlockOffsetsIntoLayout(latest, 0, length, layout);
       const root = latest.subarray(
-        getFieldStart(latest, layout, FIELD.stateRoot),
+        getFieldPayloadStart(latest, layout, FIELD.stateRoot),
         getFieldEnd(layout, FIELD.stateRoot),
       );
       return `0x${Buffer.from(root).toString('hex')}`;

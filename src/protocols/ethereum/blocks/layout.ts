@@ -55,7 +55,7 @@ export interface BlockLayout {
   number: number;
 }
 
-export const createBlockLayout = (): BlockLayout => ({
+export const createEmptyBlockLayout = (): BlockLayout => ({
   header: 0,
   headerEnd: 0,
   fields: [],
@@ -66,18 +66,18 @@ export const createBlockLayout = (): BlockLayout => ({
 });
 
 /** Finds the parts of the block at `at`. Throws `RlpInvalid`. */
-export function readLayout(bytes: Uint8Array, at: number, end: number, into: BlockLayout): void {
+export function parseBlockOffsetsIntoLayout(bytes: Uint8Array, at: number, end: number, into: BlockLayout): void {
   into.number = -1;
   into.itemCount = readItemOffsets(bytes, at, end, into.items);
   if (into.itemCount < 3) throw new RlpInvalid(at, 'a block must have at least header, transactions and ommers');
-  readHeader(bytes, into.items[0] ?? at, into.items[1] ?? end, into);
+  parseHeaderOffsetsIntoLayout(bytes, into.items[0] ?? at, into.items[1] ?? end, into);
   for (let item = 1; item < 3; item++) {
     const start = into.items[item] ?? end;
     if (!isList(bytes, start)) throw new RlpInvalid(start, 'there is a string instead of a list');
   }
 }
 
-export function readHeader(bytes: Uint8Array, at: number, end: number, into: BlockLayout): void {
+export function parseHeaderOffsetsIntoLayout(bytes: Uint8Array, at: number, end: number, into: BlockLayout): void {
   const { fields } = into;
   into.header = at;
   into.headerEnd = end;
@@ -99,5 +99,5 @@ export const getFieldEnd = ({ fields, headerEnd }: BlockLayout, field: number): 
   fields[field + 1] ?? headerEnd;
 
 /** Start of a field's content. */
-export const getFieldStart = (bytes: Uint8Array, { fields, headerEnd }: BlockLayout, field: number): number =>
+export const getFieldPayloadStart = (bytes: Uint8Array, { fields, headerEnd }: BlockLayout, field: number): number =>
   getPayloadStart(bytes, fields[field] ?? headerEnd);

@@ -4,7 +4,7 @@
  */
 
 /** Converts a position in trie key order to the item's index in a list of `count` items. */
-export function toItemIndex(position: number, count: number): number {
+export function toItemIndexFromKeyOrder(position: number, count: number): number {
   const zero = Math.min(127, count - 1);
   return position < zero ? position + 1 : position === zero ? 0 : position;
 }
@@ -28,7 +28,14 @@ function getKeyByte(index: number, at: number): number {
 export const getEncodedPathLength = (nibbles: number): number => (nibbles < 2 ? 1 : 2 + (nibbles >> 1));
 
 /** Writes the nibbles `from` to `to` of a key. `flag` is 0x20 in a leaf, else 0. Returns the end position. */
-export function writePath(index: number, from: number, to: number, flag: number, into: Uint8Array, at: number): number {
+export function writeHexPrefixPath(
+  index: number,
+  from: number,
+  to: number,
+  flag: number,
+  into: Uint8Array,
+  at: number,
+): number {
   const nibbles = to - from;
   let next = at;
   if (nibbles >= 2) into[next++] = 0x81 + (nibbles >> 1);

@@ -1,6 +1,12 @@
 import { BlockDamaged } from '../errors.ts';
 import type { Keccak } from './keccak.ts';
-import { countKeyNibbles, getEncodedPathLength, getKeyNibble, toItemIndex, writePath } from './list-keys.ts';
+import {
+  countKeyNibbles,
+  getEncodedPathLength,
+  getKeyNibble,
+  toItemIndexFromKeyOrder,
+  writeHexPrefixPath,
+} from './list-keys.ts';
 import { getPayloadStart, getRlpPrefixLength, isList, writeRlpPrefix } from './rlp.ts';
 
 /**
@@ -24,8 +30,8 @@ export function createListRootHasher(keccak: Keccak): ListRoot {
   return (bytes, items, count) => {
     if (count === 0) return empty;
     const trie: Trie = { bytes, items, count, keccak, nodes };
-    const out = getNodeBuffer(trie, MAX_NIBBLES + 1);
-    const length = writeNode(trie, 0, count, 0, out, 0);
+    const out = getScratchBufferAtDepth(trie, MAX_NIBBLES + 1);
+    const length = writeSubtrieReference(trie, 0, count, 0, out, 0);
     // The root is always hashed. A reference of 33 bytes is a hash already.
     return length === 33 && out[0] === 0xa0 ? out.slice(1, 33) : keccak(out.subarray(0, length));
   };
@@ -39,27 +45,35 @@ interface Trie {
   readonly nodes: readonly Uint8Array[];
 }
 
-const getItemIndex = ({ count }: Trie, position: number): number => toItemIndex(position, count);
+const getItemIndex = ({ count }: Trie, position: number): number => toItemIndexFromKeyOrder(position, count);
 
-const getNodeBuffer = ({ nodes }: Trie, depth: number): Uint8Array => nodes[depth] ?? new Uint8Array(LEAF_BYTES + 64);
+const getScratchBufferAtDepth = ({ nodes }: Trie, depth: number): Uint8Array =>
+  nodes[depth] ?? new Uint8Array(LEAF_BYTES + 64);
 
 /** Writes the reference to the node with the keys `from` to `to`, which are equal before `depth`. Returns the end. */
-function writeNode(trie: Trie, from: number, to: number, depth: number, out: Uint8Array, at: number): number {
-  if (to - from === 1) return writeLeaf(trie, from, depth, out, at);
+function writeSubtrieReference(
+  trie: Trie,
+  from: number,
+  to: number,
+  depth: number,
+  out: Uint8Array,
+  at: number,
+): number {
+  if (to - from === 1) return writeLeafReference(trie, from, depth, out, at);
   const shared = countSharedNibbles(trie, from, to - 1, depth);
-  if (shared > 0) return writeExtension(trie, from, to, depth, shared, out, at);
-  const node = getNodeBuffer(trie, depth);
+  if (shared > 0) return writeExtensionReference(trie, from, to, depth, shared, out, at);
+  const node = getScratchBufferAtDepth(trie, depth);
   let end = 3;
   let first = from;
   for (let nibble = 0; nibble < 16; nibble++) {
     let next = first;
     while (next < to && getKeyNibble(getItemIndex(trie, next), depth) === nibble) next += 1;
     if (next === first) node[end++] = 0x80;
-    else end = writeNode(trie, first, next, depth + 1, node, end);
+    else end = writeSubtrieReference(trie, first, next, depth + 1, node, end);
     first = next;
   }
   node[end++] = 0x80;
-  return writeReference(trie, node, end, out, at);
+  return wrapNodeAndWriteReference(trie, node, end, out, at);
 }
 
 /** Number of equal nibbles of two keys from `depth` on. Keys between them have the same ones. */
@@ -71,7 +85,7 @@ function countSharedNibbles(trie: Trie, first: number, last: number, depth: numb
   return shared;
 }
 
-function writeExtension(
+function writeExtensionReference(
   trie: Trie,
   from: number,
   to: number,
@@ -80,21 +94,39 @@ function writeExtension(
   out: Uint8Array,
   at: number,
 ): number {
-  const node = getNodeBuffer(trie, depth);
-  const pathEnd = writePath(getItemIndex(trie, from), depth, depth + shared, 0x00, node, 3);
-  return writeReference(trie, node, writeNode(trie, from, to, depth + shared, node, pathEnd), out, at);
+  const node = getScratchBufferAtDepth(trie, depth);
+  const pathEnd = writeHexPrefixPath(getItemIndex(trie, from), depth, depth + shared, 0x00, node, 3);
+  return wrapNodeAndWriteReference(
+    trie,
+    node,
+    writeSubtrieReference(trie, from, to, depth + shared, node, pathEnd),
+    out,
+    at,
+  );
 }
 
 /** The content of `node` starts at byte 3, leaving room for the longest RLP prefix it can need. */
-function writeReference({ keccak }: Trie, node: Uint8Array, end: number, out: Uint8Array, at: number): number {
+function wrapNodeAndWriteReference(
+  { keccak }: Trie,
+  node: Uint8Array,
+  end: number,
+  out: Uint8Array,
+  at: number,
+): number {
   const length = end - 3;
   const start = 3 - getRlpPrefixLength(length);
   writeRlpPrefix(node, start, 0xc0, length);
-  return putReference(keccak, node.subarray(start, end), undefined, out, at);
+  return writeNodeInlineOrHash(keccak, node.subarray(start, end), undefined, out, at);
 }
 
 /** A node shorter than 32 bytes is embedded inline; a longer node is referenced by its hash. */
-function putReference(keccak: Keccak, node: Uint8Array, rest: Uint8Array | undefined, out: Uint8Array, at: number) {
+function writeNodeInlineOrHash(
+  keccak: Keccak,
+  node: Uint8Array,
+  rest: Uint8Array | undefined,
+  out: Uint8Array,
+  at: number,
+) {
   if (rest === undefined && node.length < 32) {
     out.set(node, at);
     return at + node.length;
@@ -104,7 +136,7 @@ function putReference(keccak: Keccak, node: Uint8Array, rest: Uint8Array | undef
   return at + 33;
 }
 
-function writeLeaf(trie: Trie, position: number, depth: number, out: Uint8Array, at: number): number {
+function writeLeafReference(trie: Trie, position: number, depth: number, out: Uint8Array, at: number): number {
   const { bytes, items, keccak } = trie;
   const index = getItemIndex(trie, position);
   const start = items[index] ?? 0;
@@ -114,12 +146,13 @@ function writeLeaf(trie: Trie, position: number, depth: number, out: Uint8Array,
   if (typed && getPayloadStart(bytes, start) === end) throw new BlockDamaged(`item ${index} of a list is empty`);
   const size = end - start;
   const value = typed ? size : getRlpPrefixLength(size) + size;
-  const node = getNodeBuffer(trie, depth);
+  const node = getScratchBufferAtDepth(trie, depth);
   const nibbles = countKeyNibbles(index);
   let from = writeRlpPrefix(node, 0, 0xc0, getEncodedPathLength(nibbles - depth) + value);
-  from = writePath(index, depth, nibbles, 0x20, node, from);
+  from = writeHexPrefixPath(index, depth, nibbles, 0x20, node, from);
   if (!typed) from = writeRlpPrefix(node, from, 0x80, size);
-  if (size > LEAF_BYTES) return putReference(keccak, node.subarray(0, from), bytes.subarray(start, end), out, at);
+  if (size > LEAF_BYTES)
+    return writeNodeInlineOrHash(keccak, node.subarray(0, from), bytes.subarray(start, end), out, at);
   node.set(bytes.subarray(start, end), from);
-  return putReference(keccak, node.subarray(0, from + size), undefined, out, at);
+  return writeNodeInlineOrHash(keccak, node.subarray(0, from + size), undefined, out, at);
 }

@@ -23,7 +23,7 @@ export function createBlockSplitter(onBlock: OnBlock, maxBytes = MAX_BLOCK_BYTES
    * `length`: the block's total length, if its RLP prefix has been read. Allocating it up front is safe even if it is
    * wrong, because untouched memory costs nothing.
    */
-  function bufferBytes(bytes: Uint8Array, length: number | undefined): void {
+  function appendToPendingBlock(bytes: Uint8Array, length: number | undefined): void {
     const needed = Math.max(pendingLength + bytes.length, length ?? 0);
     if (needed > pending.length) {
       const larger = new Uint8Array(needed);
@@ -35,13 +35,13 @@ export function createBlockSplitter(onBlock: OnBlock, maxBytes = MAX_BLOCK_BYTES
   }
 
   /** Appends the start of `bytes` to the buffered block, and emits it if complete. Returns the bytes consumed. */
-  function completePendingBlock(bytes: Uint8Array): number {
+  function fillPendingBlockAndEmitIfComplete(bytes: Uint8Array): number {
     let taken = 0;
     while (taken < bytes.length) {
       const length = readBlockLength(pending, 0, pendingLength, offset, maxBytes);
       const wanted = (length ?? pendingLength + 1) - pendingLength;
       const part = bytes.subarray(taken, taken + wanted);
-      bufferBytes(part, length);
+      appendToPendingBlock(part, length);
       taken += part.length;
       if (length === undefined || pendingLength < length) continue;
       onBlock(pending, 0, pendingLength, offset);
@@ -54,11 +54,11 @@ export function createBlockSplitter(onBlock: OnBlock, maxBytes = MAX_BLOCK_BYTES
 
   return {
     push(bytes) {
-      let at = pendingLength > 0 ? completePendingBlock(bytes) : 0;
+      let at = pendingLength > 0 ? fillPendingBlockAndEmitIfComplete(bytes) : 0;
       if (pendingLength > 0) return;
       while (at < bytes.length) {
         const length = readBlockLength(bytes, at, bytes.length, offset, maxBytes);
-        if (length === undefined || at + length > bytes.length) return bufferBytes(bytes.subarray(at), length);
+        if (length === undefined || at + length > bytes.length) return appendToPendingBlock(bytes.subarray(at), length);
         onBlock(bytes, at, at + length, offset);
         at += length;
         offset += length;

@@ -1,11 +1,18 @@
 import type { LedgerholdError } from '../../../core/errors.ts';
 import { BlockDamaged, ChainBroken, describeUncertainHash, HashRuleUnclear, RlpInvalid } from '../errors.ts';
 import type { ChainFileReport, ChainProblem, LastBlock } from '../report.ts';
-import { createBodyChecker } from './body.ts';
+import { createBodyAgainstHeaderChecker } from './body.ts';
 import { computeBlockHash } from './hash.ts';
-import { getCandidateHashRules, type HashRule, isIstanbul, type RuleChoice } from './hash-rules.ts';
+import { getCandidateHashRules, type HashRule, hasIstanbulMixHash, type RuleChoice } from './hash-rules.ts';
 import { isSameHash, type Keccak, toHex } from './keccak.ts';
-import { type BlockLayout, createBlockLayout, FIELD, getFieldStart, readHeader, readLayout } from './layout.ts';
+import {
+  type BlockLayout,
+  createEmptyBlockLayout,
+  FIELD,
+  getFieldPayloadStart,
+  parseBlockOffsetsIntoLayout,
+  parseHeaderOffsetsIntoLayout,
+} from './layout.ts';
 
 /** Verifies a stream of blocks. Continues after damage as long as it can find the next block. */
 export interface BlockVerifier {
@@ -24,7 +31,7 @@ export type Findings = Omit<ChainFileReport, 'file' | 'compression' | 'bytes' | 
 const MAX_PROBLEMS = 16;
 
 /** What is needed of the previous block to check the next block's parent hash. */
-interface Previous {
+interface BlockSummary {
   readonly number: number;
   readonly hash: Uint8Array;
   readonly rules: readonly HashRule[];
@@ -33,13 +40,13 @@ interface Previous {
   readonly unclear: boolean;
 }
 
-type State = { -readonly [K in keyof Findings]: Findings[K] } & { previous: Previous | undefined };
+type State = { -readonly [K in keyof Findings]: Findings[K] } & { previous: BlockSummary | undefined };
 
 /** `onHeader` is called for each readable header, and may throw `RlpInvalid`. */
 export function createBlockVerifier(keccak: Keccak, choice: RuleChoice, onHeader?: OnHeader): BlockVerifier {
-  const layout = createBlockLayout();
-  const earlier = createBlockLayout();
-  const check = createBodyChecker(keccak);
+  const layout = createEmptyBlockLayout();
+  const earlier = createEmptyBlockLayout();
+  const check = createBodyAgainstHeaderChecker(keccak);
   const rules: Partial<Record<HashRule, number>> = {};
   const problems: ChainProblem[] = [];
   /** Parent hash of the newest block. */
@@ -60,20 +67,20 @@ export function createBlockVerifier(keccak: Keccak, choice: RuleChoice, onHeader
   };
 
   /** Counts the previous block's hash rule, once the next block has shown which rule applies. */
-  function confirmHashRule(hash: Uint8Array, rule: HashRule): void {
+  function countHashRuleAndSetFirstHash(hash: Uint8Array, rule: HashRule): void {
     rules[rule] = (rules[rule] ?? 0) + 1;
     if (state.first !== undefined && state.first.hash === '') state.first = { ...state.first, hash: toHex(hash) };
   }
 
   /** Checks that the current block follows the previous one. */
-  function checkParentLink(bytes: Uint8Array, { number, hash, rules: all, header, unclear }: Previous): void {
-    const parentAt = getFieldStart(bytes, layout, FIELD.parentHash);
+  function checkParentLink(bytes: Uint8Array, { number, hash, rules: all, header, unclear }: BlockSummary): void {
+    const parentAt = getFieldPayloadStart(bytes, layout, FIELD.parentHash);
     const isParentHash = (candidate: Uint8Array) => isSameHash(bytes, parentAt, candidate);
     const rule = isParentHash(hash)
       ? all[0]
       : all.slice(1).find((other) => header !== undefined && isParentHash(hashHeader(header, other)));
     const settled = rule === undefined || rule === all[0] ? hash : bytes.subarray(parentAt, parentAt + 32);
-    confirmHashRule(settled, rule ?? all[0] ?? 'keccak');
+    countHashRuleAndSetFirstHash(settled, rule ?? all[0] ?? 'keccak');
     if (layout.number !== number + 1) throw new ChainBroken(`block ${layout.number} follows block ${number}`);
     if (rule !== undefined) return;
     const declared = toHex(bytes.subarray(parentAt, parentAt + 32));
@@ -82,22 +89,22 @@ export function createBlockVerifier(keccak: Keccak, choice: RuleChoice, onHeader
   }
 
   function hashHeader(header: Uint8Array, rule: HashRule): Uint8Array {
-    readHeader(header, 0, header.length, earlier);
+    parseHeaderOffsetsIntoLayout(header, 0, header.length, earlier);
     return computeBlockHash(header, earlier, rule, keccak);
   }
 
-  function summarizeCurrentBlock(bytes: Uint8Array): Previous {
+  function summarizeCurrentBlock(bytes: Uint8Array): BlockSummary {
     const all = getCandidateHashRules(bytes, layout, choice);
     const header = all.length > 1 ? bytes.slice(layout.header, layout.headerEnd) : undefined;
-    const unclear = choice === 'auto' && all.length === 1 && isIstanbul(bytes, layout);
+    const unclear = choice === 'auto' && all.length === 1 && hasIstanbulMixHash(bytes, layout);
     const hash = computeBlockHash(bytes, layout, all[0] ?? 'keccak', keccak);
     return { number: layout.number, hash, rules: all, header, unclear };
   }
 
-  function appendBlock(bytes: Uint8Array): void {
+  function recordBlockAndCheckParent(bytes: Uint8Array): void {
     const next = summarizeCurrentBlock(bytes);
     const { previous } = state;
-    const at = getFieldStart(bytes, layout, FIELD.parentHash);
+    const at = getFieldPayloadStart(bytes, layout, FIELD.parentHash);
     // For 32 bytes, a loop is faster than creating a view and copying it.
     for (let n = 0; n < 32; n++) newestParent[n] = bytes[at + n] ?? 0;
     state.first ??= { number: layout.number, hash: '', parentHash: toHex(bytes.subarray(at, at + 32)) };
@@ -106,13 +113,14 @@ export function createBlockVerifier(keccak: Keccak, choice: RuleChoice, onHeader
   }
 
   /** Called after an unreadable block, because the following block then has no parent to be checked against. */
-  function resetPreviousBlock(): void {
-    if (state.previous !== undefined) confirmHashRule(state.previous.hash, state.previous.rules[0] ?? 'keccak');
+  function countAndForgetPreviousBlock(): void {
+    if (state.previous !== undefined)
+      countHashRuleAndSetFirstHash(state.previous.hash, state.previous.rules[0] ?? 'keccak');
     state.previous = undefined;
   }
 
   /** Runs a check, and returns whether it passed. Records block damage as a problem; rethrows other errors. */
-  function tryCheck(offset: number, at: number, work: () => void): boolean {
+  function runCheckAndRecordDamage(offset: number, at: number, work: () => void): boolean {
     try {
       work();
       return true;
@@ -131,11 +139,15 @@ export function createBlockVerifier(keccak: Keccak, choice: RuleChoice, onHeader
     getFirstProblem: () => problems[0],
     block(bytes, at, end, offset) {
       state.blocks += 1;
-      if (!tryCheck(offset, at, () => readLayout(bytes, at, end, layout))) return resetPreviousBlock();
-      if (!tryCheck(offset, at, () => appendBlock(bytes)) && state.previous?.number !== layout.number)
-        resetPreviousBlock();
-      if (onHeader !== undefined) tryCheck(offset, at, () => onHeader(bytes, layout));
-      tryCheck(offset, at, () => {
+      if (!runCheckAndRecordDamage(offset, at, () => parseBlockOffsetsIntoLayout(bytes, at, end, layout)))
+        return countAndForgetPreviousBlock();
+      if (
+        !runCheckAndRecordDamage(offset, at, () => recordBlockAndCheckParent(bytes)) &&
+        state.previous?.number !== layout.number
+      )
+        countAndForgetPreviousBlock();
+      if (onHeader !== undefined) runCheckAndRecordDamage(offset, at, () => onHeader(bytes, layout));
+      runCheckAndRecordDamage(offset, at, () => {
         const { transactions, unchecked } = check(bytes, layout);
         state.transactions += transactions;
         state.unchecked += unchecked;
@@ -144,7 +156,7 @@ export function createBlockVerifier(keccak: Keccak, choice: RuleChoice, onHeader
     report() {
       const { previous, ...found } = state;
       if (previous === undefined) return found;
-      confirmHashRule(previous.hash, previous.rules[0] ?? 'keccak');
+      countHashRuleAndSetFirstHash(previous.hash, previous.rules[0] ?? 'keccak');
       const others = previous.rules
         .slice(1)
         .map((rule) => ({ rule, hash: toHex(hashHeader(previous.header ?? previous.hash, rule)) }));
@@ -161,7 +173,7 @@ const isBlockProblem = (error: unknown): error is LedgerholdError =>
   error instanceof BlockDamaged || error instanceof ChainBroken || error instanceof HashRuleUnclear;
 
 function buildLastBlock(
-  { number, hash, rules, unclear }: Previous,
+  { number, hash, rules, unclear }: BlockSummary,
   parentHash: string,
   others: LastBlock['hashes'],
 ): LastBlock {

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 /** Maximum number of blocks in an era1 archive, and the limit of the accumulator's SSZ list. */
 export const MAX_ERA_BLOCKS = 8192;
 
-const hashParts = (...parts: readonly Uint8Array[]): Uint8Array => {
+const computeSha256OfParts = (...parts: readonly Uint8Array[]): Uint8Array => {
   const hash = createHash('sha256');
   for (const part of parts) hash.update(part);
   return hash.digest();
@@ -11,7 +11,7 @@ const hashParts = (...parts: readonly Uint8Array[]): Uint8Array => {
 
 /** Computes a block's accumulator leaf from its hash and total difficulty. */
 export const hashHeaderRecord = (hash: Uint8Array, totalDifficulty: Uint8Array): Uint8Array =>
-  hashParts(hash, totalDifficulty);
+  computeSha256OfParts(hash, totalDifficulty);
 
 /**
  * The accumulator of an era1 archive: the SSZ root of a list of `hashHeaderRecord`s (consensus-specs `ssz/simple-serialize.md`,
@@ -24,11 +24,11 @@ export function computeAccumulator(records: readonly Uint8Array[]): Uint8Array {
     const below = level;
     const none = empty;
     level = Array.from({ length: Math.ceil(below.length / 2) }, (_, n) =>
-      hashParts(below[2 * n] ?? none, below[2 * n + 1] ?? none),
+      computeSha256OfParts(below[2 * n] ?? none, below[2 * n + 1] ?? none),
     );
-    empty = hashParts(none, none);
+    empty = computeSha256OfParts(none, none);
   }
-  return hashParts(level[0] ?? empty, toUint256LittleEndian(BigInt(records.length)));
+  return computeSha256OfParts(level[0] ?? empty, toUint256LittleEndian(BigInt(records.length)));
 }
 
 export function toUint256LittleEndian(value: bigint): Uint8Array {

@@ -32,7 +32,7 @@ const MAX_LIST_BYTES = 4 * 1024 * 1024;
 
 export const isChecksumList = (head: Buffer): boolean => FIRST_LINE.test(head.toString('latin1'));
 
-export async function readChecksums(content: ByteReader, name: string): Promise<Checksums> {
+export async function readChecksumList(content: ByteReader, name: string): Promise<Checksums> {
   const text = await content.peekAtMost(MAX_LIST_BYTES + 1);
   if (text.length > MAX_LIST_BYTES) throw new ChecksumsWrong('the list is larger than 4 MiB');
   const lines = text
@@ -74,13 +74,13 @@ export function findChecksumProblems(lists: readonly Checksums[], files: readonl
   const deepestFirst = [...byFolder.keys()].toSorted((a, b) => b.length - a.length);
   const listed = Map.groupBy(files, ({ name }) => deepestFirst.find((folder) => isInsideFolder(folder, name)));
   return [...byFolder].flatMap(([folder, folderLists]) =>
-    findFolderProblems(folderLists, listed.get(folder) ?? [], files.at(-1)),
+    findUnlistedOrMissingFiles(folderLists, listed.get(folder) ?? [], files.at(-1)),
   );
 }
 
 const isInsideFolder = (folder: string, name: string): boolean => !relative(folder, resolve(name)).startsWith('..');
 
-function findFolderProblems(
+function findUnlistedOrMissingFiles(
   lists: readonly Checksums[],
   files: readonly HashedFile[],
   last = files.at(-1),

@@ -3,19 +3,19 @@ import { createByteReader } from '../../../io/compression/byte-reader.ts';
 import { isSameHash, type Keccak, toHex } from '../blocks/keccak.ts';
 import {
   type BlockLayout,
-  createBlockLayout,
+  createEmptyBlockLayout,
   FIELD,
   getFieldEnd,
-  getFieldStart,
-  readHeader,
+  getFieldPayloadStart,
+  parseHeaderOffsetsIntoLayout,
 } from '../blocks/layout.ts';
 import { createListRootHasher } from '../blocks/list-root.ts';
 import { getPayloadStart, readItemOffsets } from '../blocks/rlp.ts';
 import { ChainFileDamaged, RlpInvalid } from '../errors.ts';
 import { computeAccumulator, hashHeaderRecord, MAX_ERA_BLOCKS, toUint256LittleEndian } from './accumulator.ts';
 import { createEraRecordReader, TYPE } from './era-records.ts';
-import { assertList, expandReceipts, wrapRlpList } from './receipts.ts';
-import { decompressRecord, readRecordHead, type StoreRecord } from './records.ts';
+import { addBloomsToShortReceipts, assertExactlyOneRlpList, wrapRlpList } from './receipts.ts';
+import { decompressSnappyFramedRecord, readRecordHead, type StoreRecord } from './records.ts';
 
 /** The header fields against which a block's body, receipts and difficulty records are checked. */
 interface Header {
@@ -42,7 +42,7 @@ export async function* readEraBlocks(
   const input = createByteReader(source, createTruncationError);
   const records = createEraRecordReader(input, name);
   try {
-    const archive = createArchiveReader(keccak);
+    const archive = createEraRecordVerifier(keccak);
     await readRecordHead(input);
     while (archive.id() === undefined) {
       const block = archive.take(await records.next());
@@ -70,9 +70,9 @@ function assertNameMatchesContent(name: string, found: string | undefined): void
   throw new ChainFileDamaged(`by its name the archive is ${id}, but its content gives ${found}`);
 }
 
-function createArchiveReader(keccak: Keccak) {
+function createEraRecordVerifier(keccak: Keccak) {
   const computeRoot = createListRootHasher(keccak);
-  const layout = createBlockLayout();
+  const layout = createEmptyBlockLayout();
   const items: number[] = [];
   const headers: Header[] = [];
   /** Positions of the records of each kind. */
@@ -91,17 +91,17 @@ function createArchiveReader(keccak: Keccak) {
   const createDamageError = ({ at }: StoreRecord, what: string) => new ChainFileDamaged(`byte ${at}: ${what}`);
 
   /** Assigns the record to the first header that has no record of this kind yet, and returns that header. */
-  function matchHeader(record: StoreRecord, kind: number[], what: string): Header {
+  function assignRecordToNextHeader(record: StoreRecord, kind: number[], what: string): Header {
     const header = headers[kind.length];
     if (header === undefined) throw createDamageError(record, `${what} without a header`);
     kind.push(record.at);
     return header;
   }
 
-  function processHeader(record: StoreRecord): void {
-    const bytes = decompressRecord(record);
-    assertList(bytes);
-    readHeader(bytes, 0, bytes.length, layout);
+  function decodeAndStoreHeader(record: StoreRecord): void {
+    const bytes = decompressSnappyFramedRecord(record);
+    assertExactlyOneRlpList(bytes);
+    parseHeaderOffsetsIntoLayout(bytes, 0, bytes.length, layout);
     if (headers.length === MAX_ERA_BLOCKS)
       throw createDamageError(record, `the archive has more than ${MAX_ERA_BLOCKS} blocks`);
     positions.headers.push(record.at);
@@ -110,20 +110,20 @@ function createArchiveReader(keccak: Keccak) {
     headers.push({ number: layout.number, hash: keccak(bytes), receiptsRoot, difficulty, bytes });
   }
 
-  function processBody(record: StoreRecord): Uint8Array {
-    const header = matchHeader(record, positions.bodies, 'a body');
-    const body = decompressRecord(record);
-    assertList(body);
+  function assembleBlockFromBodyRecord(record: StoreRecord): Uint8Array {
+    const header = assignRecordToNextHeader(record, positions.bodies, 'a body');
+    const body = decompressSnappyFramedRecord(record);
+    assertExactlyOneRlpList(body);
     const block = wrapRlpList([header.bytes ?? body, body.subarray(getPayloadStart(body, 0))]);
     header.bytes = undefined;
     return block;
   }
 
-  function processReceipts(record: StoreRecord): void {
-    const { number, receiptsRoot } = matchHeader(record, positions.receipts, 'receipts');
-    const stored = decompressRecord(record);
-    assertList(stored);
-    const receipts = record.type === TYPE.receipts ? stored : expandReceipts(stored, keccak);
+  function verifyReceiptsRoot(record: StoreRecord): void {
+    const { number, receiptsRoot } = assignRecordToNextHeader(record, positions.receipts, 'receipts');
+    const stored = decompressSnappyFramedRecord(record);
+    assertExactlyOneRlpList(stored);
+    const receipts = record.type === TYPE.receipts ? stored : addBloomsToShortReceipts(stored, keccak);
     const root = computeRoot(receipts, items, readItemOffsets(receipts, 0, receipts.length, items));
     if (isSameHash(receiptsRoot, 0, root)) return;
     throw createDamageError(
@@ -133,8 +133,8 @@ function createArchiveReader(keccak: Keccak) {
   }
 
   /** The archive's first total difficulty cannot be derived, so it is trusted here. The accumulator covers it. */
-  function processTotalDifficulty(record: StoreRecord): void {
-    const { number, hash, difficulty } = matchHeader(record, positions.totals, 'a total difficulty');
+  function verifyAndAccumulateTotalDifficulty(record: StoreRecord): void {
+    const { number, hash, difficulty } = assignRecordToNextHeader(record, positions.totals, 'a total difficulty');
     const declared = BigInt(`0x0${Buffer.from(record.data).reverse().toString('hex')}`);
     const known = number === 0 ? difficulty : total === undefined ? undefined : total + difficulty;
     total = known ?? declared;
@@ -148,7 +148,7 @@ function createArchiveReader(keccak: Keccak) {
     if (difficulty > 0n) records.push(hashHeaderRecord(hash, toUint256LittleEndian(total)));
   }
 
-  function processAccumulator(record: StoreRecord): void {
+  function verifyAccumulatorRecord(record: StoreRecord): void {
     accumulator = computeAccumulator(records);
     if (record.data.equals(accumulator) && records.length > 0) return;
     throw createDamageError(
@@ -157,7 +157,7 @@ function createArchiveReader(keccak: Keccak) {
     );
   }
 
-  function processIndex(record: StoreRecord): void {
+  function verifyIndexAndSetArchiveId(record: StoreRecord): void {
     const first = headers[0];
     const last = headers.at(-1);
     const counts = Object.values(positions).map(({ length }) => length);
@@ -181,12 +181,12 @@ function createArchiveReader(keccak: Keccak) {
   }
 
   function dispatchRecord(record: StoreRecord): Uint8Array | undefined {
-    if (record.type === TYPE.header) processHeader(record);
-    else if (record.type === TYPE.body) return processBody(record);
-    else if (record.type === TYPE.receipts || record.type === TYPE.shortReceipts) processReceipts(record);
-    else if (record.type === TYPE.difficulty) processTotalDifficulty(record);
-    else if (record.type === TYPE.accumulator) processAccumulator(record);
-    else if (record.type === TYPE.index || record.type === TYPE.partsIndex) processIndex(record);
+    if (record.type === TYPE.header) decodeAndStoreHeader(record);
+    else if (record.type === TYPE.body) return assembleBlockFromBodyRecord(record);
+    else if (record.type === TYPE.receipts || record.type === TYPE.shortReceipts) verifyReceiptsRoot(record);
+    else if (record.type === TYPE.difficulty) verifyAndAccumulateTotalDifficulty(record);
+    else if (record.type === TYPE.accumulator) verifyAccumulatorRecord(record);
+    else if (record.type === TYPE.index || record.type === TYPE.partsIndex) verifyIndexAndSetArchiveId(record);
     return undefined;
   }
 
@@ -205,4 +205,4 @@ function createArchiveReader(keccak: Keccak) {
 }
 
 const copyField = (bytes: Uint8Array, layout: BlockLayout, field: number): Uint8Array =>
-  bytes.slice(getFieldStart(bytes, layout, field), getFieldEnd(layout, field));
+  bytes.slice(getFieldPayloadStart(bytes, layout, field), getFieldEnd(layout, field));

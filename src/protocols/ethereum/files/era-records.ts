@@ -32,7 +32,7 @@ export function createEraRecordReader(input: ByteReader, file: string) {
   let foreign: RecordHead | undefined;
 
   /** Returns undefined for a record of unknown type. */
-  async function readRecord(): Promise<StoreRecord | undefined> {
+  async function readAndCountRecordIfKnownType(): Promise<StoreRecord | undefined> {
     const head = await readRecordHead(input);
     const known = TYPES.has(head.type) && head.reserved === 0;
     if (!known) foreign ??= head;
@@ -43,9 +43,9 @@ export function createEraRecordReader(input: ByteReader, file: string) {
   }
 
   /** Reads to the end, and returns whether all expected records, including the index, are present. */
-  async function isArchiveComplete(): Promise<boolean> {
+  async function readToEndAndCheckCompleteness(): Promise<boolean> {
     try {
-      while (await input.hasMore()) await readRecord();
+      while (await input.hasMore()) await readAndCountRecordIfKnownType();
     } catch (error) {
       if (error instanceof ChainFileDamaged) return false;
       throw error;
@@ -61,7 +61,7 @@ export function createEraRecordReader(input: ByteReader, file: string) {
   return {
     async next(): Promise<StoreRecord> {
       for (;;) {
-        const record = await readRecord();
+        const record = await readAndCountRecordIfKnownType();
         if (record !== undefined) return record;
       }
     },
@@ -70,7 +70,7 @@ export function createEraRecordReader(input: ByteReader, file: string) {
       if (foreign === undefined) return undefined;
       const { at, type, reserved } = foreign;
       const what = `a record of type ${formatRecordType(type)}${reserved === 0 ? '' : ` with ${formatRecordType(reserved)} in its unused part`}`;
-      const complete = await isArchiveComplete();
+      const complete = await readToEndAndCheckCompleteness();
       if (!complete && count(TYPE.header) > 0 && count(TYPE.body) > 0) {
         return new ChainFileDamaged(`byte ${at}: ${what}, which era1 and ere do not have`);
       }

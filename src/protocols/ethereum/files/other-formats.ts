@@ -65,5 +65,5 @@ const TEXT: FileFormat = {
 const isText = (head: Buffer): boolean => head.length > 0 && /^(?:\ufeff)?[\t\n\r -~]+$/.test(head.toString());
 
 /** Identifies a known format other than a block export by its first bytes. Undefined if none matches. */
-export const detectOtherFormat = (head: Buffer): FileFormat | undefined =>
+export const detectUnsupportedFileFormat = (head: Buffer): FileFormat | undefined =>
   FORMATS.find(({ magic }) => head.toString('hex', 0, magic.length / 2) === magic) ?? (isText(head) ? TEXT : undefined);

@@ -3,14 +3,14 @@ import { type ByteReader, createByteReader } from '../../../io/compression/byte-
 import { decompressBzip2 } from '../../../io/compression/bzip2.ts';
 import { decompressStream, detectCompression, MAGIC_BYTES } from '../../../io/compression/decompress.ts';
 import { ArchiveDamaged, isTar, readTarFiles, TarEntryRefused } from '../../../io/compression/tar.ts';
-import { openDecompressed, readStoredBytes } from '../../../io/decompressed-file.ts';
+import { openDecompressed, streamRawFileBytes } from '../../../io/decompressed-file.ts';
 import { CompressionDamaged } from '../../../io/file-errors.ts';
 import type { Keccak } from '../blocks/keccak.ts';
 import { ChainFileDamaged } from '../errors.ts';
 import type { Compression } from '../report.ts';
-import { isDamage } from '../verify-file.ts';
-import { type Checksums, isChecksumList, readChecksums, withSha256 } from './checksums.ts';
-import { detectOtherFormat, type FileFormat, OtherForm } from './other-formats.ts';
+import { isFileContentError } from '../verify-file.ts';
+import { type Checksums, isChecksumList, readChecksumList, withSha256 } from './checksums.ts';
+import { detectUnsupportedFileFormat, type FileFormat, OtherForm } from './other-formats.ts';
 
 /** A file supplied by the user, possibly cut into parts by `split` or a similar tool. */
 export interface InputFile {
@@ -38,27 +38,28 @@ const HEAD_BYTES = 512;
  * Yields the block streams and checksum lists in a file. Detects compression and format by content, not by name.
  * Damaged input yields a part whose `blocks` throw. Rejects with `OtherForm` or `TarEntryRefused`.
  */
-export async function* readFileParts(
+export async function* readBlockStreamsAndChecksumLists(
   stored: AsyncIterable<Uint8Array>,
   name: string,
   keccak: Keccak,
 ): AsyncGenerator<Part | Checksums> {
   const { compression, content } = await openDecompressedStream(stored);
   try {
-    if (isTar(await content.peekAtMost(HEAD_BYTES))) yield* readTarParts(content, name, compression, keccak);
+    if (isTar(await content.peekAtMost(HEAD_BYTES)))
+      yield* readTarBlockStreamsAndChecksumLists(content, name, compression, keccak);
     else {
       const found = await readBlocksOrChecksums(content, name, keccak);
       yield 'sums' in found ? found : { name, compression, ...found };
     }
   } catch (error) {
-    if (!isDamage(error)) throw error;
+    if (!isFileContentError(error)) throw error;
     yield { name, compression, blocks: createFailingStream(error) };
   } finally {
     await content.close();
   }
 }
 
-async function* readTarParts(
+async function* readTarBlockStreamsAndChecksumLists(
   archive: ByteReader,
   name: string,
   outer: Compression,
@@ -71,7 +72,7 @@ async function* readTarParts(
     const part = `${name}/${packed.name.replace(/^\.\//, '')}`;
     const found = await readBlocksOrChecksums(content, part, keccak).catch((error: unknown) => {
       if (error instanceof OtherForm) throw new TarEntryRefused(error.message);
-      if (isDamage(error)) return { blocks: createFailingStream(error) };
+      if (isFileContentError(error)) return { blocks: createFailingStream(error) };
       throw error;
     });
     if ('sums' in found) yield found;
@@ -135,15 +136,15 @@ async function readBlocksOrChecksums(
   keccak: Keccak,
 ): Promise<Pick<Part, 'blocks'> | Checksums> {
   const head = await content.peekAtMost(HEAD_BYTES);
-  if (isChecksumList(head)) return readChecksums(content, name);
+  if (isChecksumList(head)) return readChecksumList(content, name);
   if (head.toString('hex', 0, ERA_MAGIC.length / 2) === ERA_MAGIC) {
-    if (isBeacon(head)) throw new OtherForm(name, BEACON);
+    if (isBeaconChainEra(head)) throw new OtherForm(name, BEACON);
     // Imported lazily, because the era reader needs a native library.
     const { readEraBlocks } = await import('./era-blocks.ts');
     const blocks = readEraBlocks(content.readRest(), keccak, name);
     return { blocks: hasLeadingHeaderRecord(head) ? blocks : prependItem(await blocks.next(), blocks) };
   }
-  const other = isTar(head) ? { is: 'a tar archive in another one', remedy: '' } : detectOtherFormat(head);
+  const other = isTar(head) ? { is: 'a tar archive in another one', remedy: '' } : detectUnsupportedFileFormat(head);
   if (other !== undefined) throw new OtherForm(name, other);
   return { blocks: content.readRest() };
 }
@@ -152,7 +153,7 @@ async function readBlocksOrChecksums(
 const ERA_MAGIC = '6532000000000000';
 
 /** The second record of an `era` file has a block of the beacon chain. */
-const isBeacon = (head: Buffer): boolean => head.length >= 10 && head.readUInt16LE(8) === 1;
+const isBeaconChainEra = (head: Buffer): boolean => head.length >= 10 && head.readUInt16LE(8) === 1;
 const BEACON: FileFormat = {
   is: 'an era archive of the beacon chain',
   remedy: 'Give the era1 or ere archives of the same network: they have its blocks.',
@@ -173,8 +174,8 @@ async function* prependItem<T>(first: IteratorResult<T, void>, rest: AsyncGenera
  */
 export async function tryReadChecksumFile({ name, paths }: InputFile, keccak: Keccak): Promise<Checksums | undefined> {
   for (const path of paths) await assertReadable(path, name);
-  for await (const part of readFileParts(
-    concatStreams(paths.map((path) => readStoredBytes(path, () => {}))),
+  for await (const part of readBlockStreamsAndChecksumLists(
+    concatStreams(paths.map((path) => streamRawFileBytes(path, () => {}))),
     name,
     keccak,
   )) {
@@ -187,10 +188,10 @@ export async function tryReadChecksumFile({ name, paths }: InputFile, keccak: Ke
 const BLOCK = /^f(?:9.{4}|a.{6}|b.{8})f9.{4}a0/;
 
 /** Whether the file starts like a block file or archive, rather than like a later part of a split file. */
-export async function hasFileSignature(file: string, name: string): Promise<boolean> {
+export async function startsLikeBlockFileOrArchive(file: string, name: string): Promise<boolean> {
   await assertReadable(file, name);
   const content = createByteReader(
-    readStoredBytes(file, () => {}),
+    streamRawFileBytes(file, () => {}),
     createTruncationError,
   );
   const head = await content.peekAtMost(HEAD_BYTES);

@@ -8,15 +8,15 @@ const BLOOM_BYTES = 256;
  * Turns the short receipts of an `ere` archive, `[type, status, gas, logs]`, into those that a block's header commits to:
  * `[status, gas, bloom, logs]`, prefixed with the type unless that is 0.
  */
-export function expandReceipts(bytes: Uint8Array, keccak: Keccak): Uint8Array {
+export function addBloomsToShortReceipts(bytes: Uint8Array, keccak: Keccak): Uint8Array {
   const items: number[] = [];
   const count = readItemOffsets(bytes, 0, bytes.length, items);
   return wrapRlpList(
-    Array.from({ length: count }, (_, n) => expandReceipt(bytes, items[n] ?? 0, items[n + 1] ?? 0, keccak)),
+    Array.from({ length: count }, (_, n) => addBloomToShortReceipt(bytes, items[n] ?? 0, items[n + 1] ?? 0, keccak)),
   );
 }
 
-function expandReceipt(bytes: Uint8Array, at: number, end: number, keccak: Keccak): Uint8Array {
+function addBloomToShortReceipt(bytes: Uint8Array, at: number, end: number, keccak: Keccak): Uint8Array {
   const parts: number[] = [];
   if (readItemOffsets(bytes, at, end, parts) !== 4) throw new RlpInvalid(at, 'a receipt must have four parts');
   const [type = 0, status = 0, gas = 0, logs = 0] = parts;
@@ -70,7 +70,7 @@ function prependRlpPrefix(base: 0x80 | 0xc0, parts: readonly Uint8Array[]): Uint
 }
 
 /** Throws `RlpInvalid` unless `bytes` is exactly one RLP list. */
-export function assertList(bytes: Uint8Array): void {
+export function assertExactlyOneRlpList(bytes: Uint8Array): void {
   if (bytes.length === 0 || !isList(bytes, 0)) throw new RlpInvalid(0, 'there is no list');
   const items: number[] = [];
   const count = readItemOffsets(bytes, 0, bytes.length, items);

@@ -44,7 +44,7 @@ const PLAIN = 1;
 const MAX_CHUNK_BYTES = 65_536;
 
 /** Decompresses a snappy-framed record. Rejects chunks without data, which decoders would skip unchecked. */
-export function decompressRecord({ data, at }: StoreRecord): Buffer {
+export function decompressSnappyFramedRecord({ data, at }: StoreRecord): Buffer {
   const createDamageError = (what: string, options?: ErrorOptions) =>
     new ChainFileDamaged(`byte ${at}: the snappy data of a record ${what}`, options);
   if (!data.subarray(0, STREAM.length).equals(STREAM)) throw createDamageError('has another beginning');
@@ -57,7 +57,9 @@ export function decompressRecord({ data, at }: StoreRecord): Buffer {
     if (type !== COMPRESSED && type !== PLAIN) throw createDamageError('has a chunk that programs skip');
     if (end > data.length || end < next + 8) throw createDamageError('ends inside a chunk');
     const part =
-      type === PLAIN ? data.subarray(next + 8, end) : decompressChunk(data.subarray(next + 8, end), createDamageError);
+      type === PLAIN
+        ? data.subarray(next + 8, end)
+        : decompressSnappyChunk(data.subarray(next + 8, end), createDamageError);
     if (part.length === 0 || part.length > MAX_CHUNK_BYTES) throw createDamageError('has a chunk of a wrong size');
     if (maskCrc(computeCrc32c(part)) !== data.readUInt32LE(next + 4))
       throw createDamageError('does not match its checksum');
@@ -69,7 +71,10 @@ export function decompressRecord({ data, at }: StoreRecord): Buffer {
   return parts.length === 1 && parts[0] !== undefined ? parts[0] : Buffer.concat(parts);
 }
 
-function decompressChunk(chunk: Buffer, createDamageError: (what: string, options?: ErrorOptions) => Error): Buffer {
+function decompressSnappyChunk(
+  chunk: Buffer,
+  createDamageError: (what: string, options?: ErrorOptions) => Error,
+): Buffer {
   // Check the declared length first, because the snappy library would allocate any size.
   if (readUncompressedLength(chunk) > MAX_CHUNK_BYTES) throw createDamageError('has a chunk of a wrong size');
   try {

@@ -1,6 +1,6 @@
 import type { ChainFileReport } from '../report.ts';
 import { OtherForm } from './other-formats.ts';
-import { hasFileSignature, type InputFile } from './parts.ts';
+import { type InputFile, startsLikeBlockFileOrArchive } from './parts.ts';
 
 /** Matches parts of a split file: `chain.rlp.aa`, `chain.rlp.gz.001`, `chain.rlp.part2`, or `split`'s default `xaa`. */
 const SPLIT_PART_NAME =
@@ -16,19 +16,19 @@ export async function groupSplitFiles(
 ): Promise<readonly InputFile[]> {
   const toSingleFile = (name: string): InputFile => ({ name, paths: [resolvePath(name)] });
   const byBaseName = Map.groupBy(names, (name) => SPLIT_PART_NAME.exec(name)?.[1]);
-  const given = (byBaseName.get(undefined) ?? []).map(toSingleFile);
+  const inputFiles = (byBaseName.get(undefined) ?? []).map(toSingleFile);
   byBaseName.delete(undefined);
   for (const [baseName = '', all] of byBaseName) {
     const [first = '', ...others] = all.toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }));
-    const begin = await Promise.all(others.map((name) => hasFileSignature(resolvePath(name), name)));
-    if (begin.every(Boolean)) given.push(...all.map(toSingleFile));
-    else given.push({ name: baseName, paths: [first, ...others].map(resolvePath) });
+    const begin = await Promise.all(others.map((name) => startsLikeBlockFileOrArchive(resolvePath(name), name)));
+    if (begin.every(Boolean)) inputFiles.push(...all.map(toSingleFile));
+    else inputFiles.push({ name: baseName, paths: [first, ...others].map(resolvePath) });
   }
-  return given;
+  return inputFiles;
 }
 
 /** Throws `OtherForm` if a damaged file is named like a part of a split file, because the split explains the damage. */
-export function assertNoPartialSplitFile(reports: readonly ChainFileReport[]): void {
+export function assertNoDamagedFileIsSplitPart(reports: readonly ChainFileReport[]): void {
   const splitPart = reports.find(
     ({ file, problems }) =>
       SPLIT_PART_NAME.test(file) &&

@@ -1,9 +1,9 @@
-import { readStoredBytes } from '../../../io/decompressed-file.ts';
+import { streamRawFileBytes } from '../../../io/decompressed-file.ts';
 import { createBlockVerifier } from '../blocks/verify-blocks.ts';
 import type { ChainFileReport } from '../report.ts';
-import { type VerifyFileOptions, verifyStream } from '../verify-file.ts';
+import { feedVerifierAndCountBytes, type VerifyFileOptions } from '../verify-file.ts';
 import { type Checksums, findChecksumProblems, type HashedFile, withSha256 } from './checksums.ts';
-import { concatStreams, type InputFile, readFileParts } from './parts.ts';
+import { concatStreams, type InputFile, readBlockStreamsAndChecksumLists } from './parts.ts';
 
 export interface InputFileOptions extends VerifyFileOptions {
   /** Whether the reports need the file's SHA-256. */
@@ -15,7 +15,7 @@ export interface InputFileOptions extends VerifyFileOptions {
  * list for its entries.
  */
 export async function verifyInputFile(
-  { name: given, paths }: InputFile,
+  { name: inputName, paths }: InputFile,
   { keccak, rule, seals: newSeals, onRead = () => {}, hash }: InputFileOptions,
 ): Promise<ChainFileReport[]> {
   const reports: ChainFileReport[] = [];
@@ -23,20 +23,20 @@ export async function verifyInputFile(
   const files: HashedFile[] = [];
   const withOptionalHash = (bytes: AsyncIterable<Uint8Array>) =>
     hash ? withSha256(bytes) : { bytes, sha256: () => undefined };
-  const stored = paths.map((path) => withOptionalHash(readStoredBytes(path, onRead)));
+  const stored = paths.map((path) => withOptionalHash(streamRawFileBytes(path, onRead)));
   const [first] = stored;
   const joined =
     first !== undefined && stored.length === 1
       ? first
       : withOptionalHash(concatStreams(stored.map(({ bytes }) => bytes)));
-  for await (const part of readFileParts(joined.bytes, given, keccak)) {
+  for await (const part of readBlockStreamsAndChecksumLists(joined.bytes, inputName, keccak)) {
     if ('sums' in part) {
       lists.push(part);
       continue;
     }
     const seals = newSeals?.();
     const verifier = createBlockVerifier(keccak, rule, seals?.readBlock);
-    const bytes = await verifyStream(part.blocks, verifier);
+    const bytes = await feedVerifierAndCountBytes(part.blocks, verifier);
     const { name, compression } = part;
     reports.push({ file: name, compression, bytes, ...verifier.report(), ...(seals && { seals: seals.getSpans() }) });
     files.push({ name, sums: collectChecksums(part) });

@@ -4,9 +4,9 @@ import { defineError } from '../../../core/errors.ts';
 export type NodeAuth<Value = string> = { readonly user: Value; readonly password: Value } | { readonly bearer: Value };
 
 /** Resolves each stored value of the credentials, such as a secret reference, with `read`. */
-export const readAuth = async <Kept>(
-  auth: NodeAuth<Kept>,
-  read: (stored: Kept) => Promise<string>,
+export const resolveAuthSecrets = async <Stored>(
+  auth: NodeAuth<Stored>,
+  read: (stored: Stored) => Promise<string>,
 ): Promise<NodeAuth> =>
   'bearer' in auth
     ? { bearer: await read(auth.bearer) }
@@ -33,7 +33,7 @@ export const NodeAddressInvalid = defineError('NodeAddressInvalid', 'usage', (no
 ]);
 
 /** Describes what is wrong with a URL and how to fix it; undefined if it is valid. Ignores user and password. */
-export function findAddressProblem(url: string): string | undefined {
+export function findHttpUrlProblem(url: string): string | undefined {
   if (/^wss?:/i.test(url)) {
     return 'blocks are read over HTTP, not WebSocket: write the http:// or https:// address (in geth: --http, port 8545)';
   }
@@ -47,7 +47,7 @@ export function findAddressProblem(url: string): string | undefined {
 
 /** Moves user and password from an address to a header. Throws `NodeAddressInvalid`. */
 export function toRpcEndpoint({ name, url, auth }: RpcAddress): RpcEndpoint {
-  const problem = findAddressProblem(url);
+  const problem = findHttpUrlProblem(url);
   if (problem !== undefined) throw new NodeAddressInvalid(name, problem);
   const [, scheme = '', userInfo, rest = ''] = /^(https?:\/\/)(?:([^/?#]*)@)?(.*)$/is.exec(url) ?? [];
   if (userInfo === undefined)

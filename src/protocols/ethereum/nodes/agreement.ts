@@ -2,7 +2,7 @@ import {
   type Answer,
   type BlockRef,
   ConsensusStalled,
-  describeAnswer,
+  describeValidatorAnswer,
   type Evidence,
   NodeBehind,
 } from '../../../core/chain/chain.ts';
@@ -36,7 +36,11 @@ const MAX_ROUNDS = 40;
  * the same block also have the same blocks before it. Rejects with `ConsensusStalled`, which has all answers, or with
  * `NodeBehind` if the monitor has no block `lowest`.
  */
-export async function findAgreedBlock(lowest: number, highest: number, props: AgreementProps): Promise<Evidence> {
+export async function findHighestAgreedBlock(
+  lowest: number,
+  highest: number,
+  props: AgreementProps,
+): Promise<Evidence> {
   const { monitor, signal, maxLookback = 10_000, confirmations = 0 } = props;
   const head = await monitor.fetchHead(signal);
   const height = await fetchConfirmedHeight(head, monitor, confirmations, signal);
@@ -47,7 +51,7 @@ export async function findAgreedBlock(lowest: number, highest: number, props: Ag
   const top = Math.max(lowest, Math.min(height, highest));
   const bottom = Math.max(lowest, top - maxLookback);
   const poll = await createValidatorPoll(props, bottom);
-  let good = await findAgreementBelowTop(top, bottom, poll);
+  let good = await findAgreedBlockInDoublingSteps(top, bottom, poll);
   if (good === undefined) throw createStalledError(poll, bottom);
   // Binary search until the block after the agreed one is known to be rejected.
   for (let low = good.end.number, high = Math.min(top + 1, poll.getLowestRejected()); high - low > 1; ) {
@@ -56,7 +60,7 @@ export async function findAgreedBlock(lowest: number, highest: number, props: Ag
     if (vote.agreed) [low, good] = [middle, vote];
     else high = middle;
   }
-  return buildEvidence(good, poll, props);
+  return buildAgreementEvidence(good, poll, props);
 }
 
 /** The newest block that may be exported: the newest final one, or one with enough blocks after it. */
@@ -82,7 +86,7 @@ interface Poll {
   countRounds(): number;
 }
 
-async function findAgreementBelowTop(top: number, bottom: number, poll: Poll): Promise<Vote | undefined> {
+async function findAgreedBlockInDoublingSteps(top: number, bottom: number, poll: Poll): Promise<Vote | undefined> {
   for (let number = top, stride = 1; ; stride *= 2) {
     const vote = await poll.queryBlock(number);
     if (vote.agreed) return vote;
@@ -95,7 +99,7 @@ async function findAgreementBelowTop(top: number, bottom: number, poll: Poll): P
 async function createValidatorPoll(props: AgreementProps, bottom: number): Promise<Poll> {
   const { validators, rule, monitor } = props;
   const needed = rule === 'all' ? validators.length : rule;
-  const excluded = new Map<string, Answer>(await findExcludedValidators(props));
+  const excluded = new Map<string, Answer>(await findSilentOrOtherChainValidators(props));
   const last = new Map<string, Answer>(excluded);
   let rounds = 1;
   let refused = Number.POSITIVE_INFINITY;
@@ -109,7 +113,7 @@ async function createValidatorPoll(props: AgreementProps, bottom: number): Promi
       const [hash] = await monitor.fetchHashes([number], props.signal);
       if (hash === undefined) throw new NodeBehind(`${monitor.name} no longer has block ${number}`, 'Run again.');
       const included = validators.filter(({ name }) => !excluded.has(name));
-      const answers = await queryValidators(included, { number, hash }, props);
+      const answers = await compareBlockWithValidators(included, { number, hash }, props);
       for (const answer of answers) {
         last.set(answer.validator, answer);
         if (answer.outcome === 'silent') excluded.set(answer.validator, answer);
@@ -125,11 +129,11 @@ async function createValidatorPoll(props: AgreementProps, bottom: number): Promi
 }
 
 /** Validators that are on another chain or did not answer. */
-async function findExcludedValidators(props: AgreementProps): Promise<[string, Answer][]> {
+async function findSilentOrOtherChainValidators(props: AgreementProps): Promise<[string, Answer][]> {
   const [hash] = await props.monitor.fetchHashes([0], props.signal);
   // A pruned node does not have block 0. Then the later blocks decide.
   if (hash === undefined) return [];
-  const answers = await queryValidators(props.validators, { number: 0, hash }, props);
+  const answers = await compareBlockWithValidators(props.validators, { number: 0, hash }, props);
   return answers.flatMap((answer): [string, Answer][] => {
     if (answer.outcome === 'differs') return [[answer.validator, { ...answer, outcome: 'another chain' }]];
     return answer.outcome === 'silent' ? [[answer.validator, answer]] : [];
@@ -138,13 +142,17 @@ async function findExcludedValidators(props: AgreementProps): Promise<[string, A
 
 type QueryProps = Pick<AgreementProps, 'clock' | 'signal' | 'patienceMs'>;
 
-export const queryValidators = (
+export const compareBlockWithValidators = (
   validators: readonly ChainNode[],
   block: BlockRef,
   props: QueryProps,
-): Promise<Answer[]> => Promise.all(validators.map((validator) => queryValidator(validator, block, props)));
+): Promise<Answer[]> => Promise.all(validators.map((validator) => compareBlockWithValidator(validator, block, props)));
 
-async function queryValidator(validator: ChainNode, { number, hash }: BlockRef, props: QueryProps): Promise<Answer> {
+async function compareBlockWithValidator(
+  validator: ChainNode,
+  { number, hash }: BlockRef,
+  props: QueryProps,
+): Promise<Answer> {
   const reply = await callWithTimeout((signal) => validator.fetchHashes([number], signal), props);
   const answer = { validator: validator.name, at: toInstant(props.clock.now()), number };
   if ('failure' in reply) return { ...answer, hash: null, outcome: 'silent', detail: reply.failure };
@@ -154,7 +162,7 @@ async function queryValidator(validator: ChainNode, { number, hash }: BlockRef, 
 }
 
 /** Nodes that fail or time out are omitted from the result. */
-export async function readHeads(nodes: readonly ChainNode[], props: QueryProps): Promise<NodeHead[]> {
+export async function fetchHeadsOfRespondingNodes(nodes: readonly ChainNode[], props: QueryProps): Promise<NodeHead[]> {
   const heads = nodes.map(async (node) => {
     const reply = await callWithTimeout((signal) => node.fetchHead(signal), props);
     return 'failure' in reply ? [] : [{ node, head: reply.value }];
@@ -172,7 +180,7 @@ async function callWithTimeout<T>(
   const forward = () => timeout.abort(signal?.reason);
   signal?.addEventListener('abort', forward, { once: true });
   try {
-    return { value: await withAbortSignal(call(timeout.signal), timeout.signal) };
+    return { value: await raceWithAbortSignal(call(timeout.signal), timeout.signal) };
   } catch (error) {
     signal?.throwIfAborted();
     if (timeout.signal.aborted) return { failure: `no answer within ${patienceMs} ms` };
@@ -186,7 +194,7 @@ async function callWithTimeout<T>(
 }
 
 /** A node that ignores the signal must not delay the others. */
-function withAbortSignal<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+function raceWithAbortSignal<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const stop = () => reject(signal.reason);
     signal.addEventListener('abort', stop, { once: true });
@@ -195,7 +203,7 @@ function withAbortSignal<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
 }
 
 /** Combines the answers that agree on the end block with the last answers of the other validators. */
-function buildEvidence({ end, answers }: Vote, poll: Poll, { rule, monitor }: AgreementProps): Evidence {
+function buildAgreementEvidence({ end, answers }: Vote, poll: Poll, { rule, monitor }: AgreementProps): Evidence {
   const agreeing = answers.filter(({ outcome }) => outcome === 'agrees');
   const others = poll
     .getLastAnswers()
@@ -212,7 +220,7 @@ const createTooFewValidatorsError = (available: number, needed: number): Consens
 
 function createStalledError({ getLastAnswers }: Pick<Poll, 'getLastAnswers'>, bottom: number): ConsensusStalled {
   return new ConsensusStalled(
-    `the validators do not agree on any block from ${bottom} on: ${getLastAnswers().map(describeAnswer).join('; ')}`,
+    `the validators do not agree on any block from ${bottom} on: ${getLastAnswers().map(describeValidatorAnswer).join('; ')}`,
     'Check the validators that differ, lack the block or do not answer. Stop at once those that commit blocks on top of an older one. If one no longer exists, remove it from the config, or set `agreement` to the number that must agree.',
   );
 }

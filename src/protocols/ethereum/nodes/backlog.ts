@@ -1,9 +1,9 @@
-import { describeAnswer, type Evidence } from '../../../core/chain/chain.ts';
+import { describeValidatorAnswer, type Evidence } from '../../../core/chain/chain.ts';
 import type { Backlog } from '../../../core/chain/observations.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { type Instant, toInstant } from '../../../core/names.ts';
 import { systemRetryTiming } from '../../retry.ts';
-import { createBlockLayout, readLayout } from '../blocks/layout.ts';
+import { createEmptyBlockLayout, parseBlockOffsetsIntoLayout } from '../blocks/layout.ts';
 import { readTimestamp, toMilliseconds } from '../blocks/timestamp.ts';
 import type { ChainNode } from './chain-node.ts';
 import type { ChainSource, NodeHead } from './chain-source.ts';
@@ -39,32 +39,37 @@ export async function findAgreedEndAndBacklog(
   const end = evidence.end.number;
   const ahead = leader !== undefined && leader.head > head ? leader : undefined;
   const causes = [
-    ...(end < target ? await describeDissenters(source, end + 1, signal) : []),
-    ...(ahead === undefined ? [] : [describeMonitor({ node: monitor, head }, ahead)]),
+    ...(end < target ? await queryAndDescribeDisagreeingValidators(source, end + 1, signal) : []),
+    ...(ahead === undefined ? [] : [describeLaggingMonitor({ node: monitor, head }, ahead)]),
   ];
   const finalityStalls = end === lowest && head > end && (await monitor.fetchFinalized(signal)) !== undefined;
   if (causes.length === 0 && end >= height && !finalityStalls) return { evidence };
-  const since = await readFirstMissingTime(head > end ? monitor : ahead?.node, monitor, evidence, signal);
+  const since = await fetchTimeOfBlockAfterAgreedEnd(head > end ? monitor : ahead?.node, monitor, evidence, signal);
   return { evidence, backlog: { newest: ahead?.head ?? head, since, causes } };
 }
 
-const describeMonitor = (monitor: NodeHead, ahead: NodeHead): string =>
+const describeLaggingMonitor = (monitor: NodeHead, ahead: NodeHead): string =>
   `${monitor.node.name} stays at block ${monitor.head}, while ${ahead.node.name} is at block ${ahead.head}`;
 
 /** The validators that do not confirm the monitor's block `number`. */
-async function describeDissenters(source: ChainSource, number: number, signal: AbortSignal): Promise<string[]> {
+async function queryAndDescribeDisagreeingValidators(
+  source: ChainSource,
+  number: number,
+  signal: AbortSignal,
+): Promise<string[]> {
   const [hash] = await source.monitor.fetchHashes([number], signal);
   const answers = hash === undefined ? [] : await source.queryValidators({ number, hash }, signal);
   return answers.flatMap((answer) => {
     if (answer.outcome === 'agrees') return [];
     if (answer.outcome === 'behind') return [`${answer.validator} stands still: it has no block ${number}`];
-    if (answer.outcome === 'differs') return [`${describeAnswer(answer)}: it is on another branch than the monitor`];
-    return [describeAnswer(answer)];
+    if (answer.outcome === 'differs')
+      return [`${describeValidatorAnswer(answer)}: it is on another branch than the monitor`];
+    return [describeValidatorAnswer(answer)];
   });
 }
 
 /** Returns the time of the block after the end. Falls back to the end block's time if `holder` cannot return it. */
-async function readFirstMissingTime(
+async function fetchTimeOfBlockAfterAgreedEnd(
   holder: ChainNode | undefined,
   monitor: ChainNode,
   { end }: Evidence,
@@ -84,9 +89,9 @@ function ignoreNodeFailure(error: unknown): undefined {
 
 /** The timestamp in a block's header, in the chain's own unit. */
 export async function readBlockTimestamp(node: ChainNode, number: number, signal?: AbortSignal): Promise<number> {
-  const layout = createBlockLayout();
+  const layout = createEmptyBlockLayout();
   for await (const block of node.streamBlocks(number, number, signal)) {
-    readLayout(block, 0, block.length, layout);
+    parseBlockOffsetsIntoLayout(block, 0, block.length, layout);
     return readTimestamp(block, layout);
   }
   throw new RangeError(`${node.name} returned nothing for block ${number}`);

@@ -1,25 +1,25 @@
 import type { RpcOutcome } from '../../../io/json-rpc.ts';
-import { createBlockRebuilder } from '../blocks/json-block.ts';
+import { createJsonToRlpBlockRebuilder } from '../blocks/json-block.ts';
 import type { Keccak } from '../blocks/keccak.ts';
-import { createBlockLayout, readLayout } from '../blocks/layout.ts';
+import { createEmptyBlockLayout, parseBlockOffsetsIntoLayout } from '../blocks/layout.ts';
 import { findItemEnd } from '../blocks/rlp.ts';
 import { type BlockMethod, isBlockNotFound, isPruned, toHexQuantity } from '../clients.ts';
 import { RlpInvalid } from '../errors.ts';
-import { callAll, type NodeConnection } from './calls.ts';
+import { callBatchSplittingIfIncomplete, type NodeConnection } from './calls.ts';
 import { AnswerUnreadable, HistoryPruned, NodeRefused, OtherBlock } from './errors.ts';
 
 /** Extracts a block's RLP from an RPC response. Undefined if the node does not have the block. */
 export type ReadBlock = (number: number, outcome: RpcOutcome, signal: AbortSignal) => Promise<Uint8Array | undefined>;
 
-export function createBlockReader(node: NodeConnection, blockMethod: BlockMethod, keccak: Keccak): ReadBlock {
-  const layout = createBlockLayout();
-  const rebuild = createBlockRebuilder(keccak);
+export function createBlockResponseDecoder(node: NodeConnection, blockMethod: BlockMethod, keccak: Keccak): ReadBlock {
+  const layout = createEmptyBlockLayout();
+  const rebuild = createJsonToRlpBlockRebuilder(keccak);
 
-  function requireBlockNumber(number: number, bytes: Uint8Array): Uint8Array {
+  function requireRlpBlockWithNumber(number: number, bytes: Uint8Array): Uint8Array {
     try {
       if (findItemEnd(bytes, 0, bytes.length) !== bytes.length)
         throw new RlpInvalid(0, 'there are more bytes than one block');
-      readLayout(bytes, 0, bytes.length, layout);
+      parseBlockOffsetsIntoLayout(bytes, 0, bytes.length, layout);
     } catch (error) {
       if (!(error instanceof RlpInvalid)) throw error;
       throw new AnswerUnreadable(
@@ -45,10 +45,10 @@ export function createBlockReader(node: NodeConnection, blockMethod: BlockMethod
     const { result } = outcome;
     if (result === null) return undefined;
     if (blockMethod.gives === 'json')
-      return requireBlockNumber(number, rebuild(result, await fetchOmmers(node, number, result, signal)));
+      return requireRlpBlockWithNumber(number, rebuild(result, await fetchOmmers(node, number, result, signal)));
     const digits = typeof result === 'string' ? result.replace(/^0x/, '') : undefined;
     if (digits === '') return undefined;
-    return requireBlockNumber(number, decodeBlockHex(node, blockMethod, number, digits));
+    return requireRlpBlockWithNumber(number, decodeBlockHex(node, blockMethod, number, digits));
   };
 }
 
@@ -78,7 +78,7 @@ async function fetchOmmers(
   if (!Array.isArray(uncles) || uncles.length > MAX_OMMERS) return [];
   const method = 'eth_getUncleByBlockNumberAndIndex';
   const calls = uncles.map((_, at) => ({ method, params: [toHexQuantity(number), toHexQuantity(at)] }));
-  return (await callAll(node, calls, signal)).map((outcome) => {
+  return (await callBatchSplittingIfIncomplete(node, calls, signal)).map((outcome) => {
     if ('result' in outcome) return outcome.result;
     throw new NodeRefused(node.name, method, outcome.error.code, outcome.error.message);
   });

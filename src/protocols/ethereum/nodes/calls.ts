@@ -12,22 +12,24 @@ export interface NodeConnection {
 }
 
 /** Sends the calls as a batch, and halves it if the node cannot answer it in full. Retries transient failures. */
-export async function callAll(
+export async function callBatchSplittingIfIncomplete(
   node: NodeConnection,
   calls: readonly RpcCall[],
   signal: AbortSignal,
 ): Promise<readonly RpcOutcome[]> {
   if (calls.length === 0) return [];
-  const batch = await withNetworkRetry(node.retryTiming, signal, () => sendBatch(node, calls, signal));
+  const batch = await withNetworkRetry(node.retryTiming, signal, () =>
+    sendBatchOrThrowIfRateLimited(node, calls, signal),
+  );
   if (batch.kind === 'answers' && batch.outcomes.every((outcome) => outcome !== undefined)) return batch.outcomes;
   const [only] = calls;
   if (calls.length === 1) throw new NotJsonRpc(node.name, `it does not answer ${only?.method}`);
   const half = calls.length >> 1;
-  const first = await callAll(node, calls.slice(0, half), signal);
-  return [...first, ...(await callAll(node, calls.slice(half), signal))];
+  const first = await callBatchSplittingIfIncomplete(node, calls.slice(0, half), signal);
+  return [...first, ...(await callBatchSplittingIfIncomplete(node, calls.slice(half), signal))];
 }
 
-async function sendBatch(
+async function sendBatchOrThrowIfRateLimited(
   { name, rpc }: NodeConnection,
   calls: readonly RpcCall[],
   signal: AbortSignal,
@@ -47,7 +49,7 @@ export function assertNotRateLimited(name: string, outcomes: readonly (RpcOutcom
 }
 
 export async function callOne(node: NodeConnection, call: RpcCall, signal: AbortSignal): Promise<RpcOutcome> {
-  const [outcome] = await callAll(node, [call], signal);
+  const [outcome] = await callBatchSplittingIfIncomplete(node, [call], signal);
   if (outcome === undefined) throw new NotJsonRpc(node.name, `it does not answer ${call.method}`);
   return outcome;
 }
@@ -89,7 +91,7 @@ export async function fetchBlockHashes(
   signal: AbortSignal,
 ): Promise<readonly (string | undefined)[]> {
   const calls = numbers.map((number) => ({ method: BY_NUMBER, params: [toHexQuantity(number), false] }));
-  const outcomes = await callAll(node, calls, signal);
+  const outcomes = await callBatchSplittingIfIncomplete(node, calls, signal);
   return outcomes.map((outcome, at) => {
     const requested = numbers[at] ?? 0;
     if ('error' in outcome) {

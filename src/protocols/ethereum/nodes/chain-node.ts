@@ -6,12 +6,12 @@ import { createKeccak256 } from '../blocks/keccak.ts';
 import {
   type BlockMethod,
   type Client,
-  getBlockMethods,
+  detectClientFromVersionText,
+  getBlockRpcMethodsInPreferenceOrder,
   isPruned,
-  isTooLarge,
-  parseClientVersion,
+  isResponseTooLarge,
 } from '../clients.ts';
-import { createBlockReader } from './block-response.ts';
+import { createBlockResponseDecoder } from './block-response.ts';
 import { callOne, fetchBlockHashes, fetchFinalizedNumber, fetchHeadNumber, type NodeConnection } from './calls.ts';
 import { type BlockSource, streamBlocksInOrder } from './raw-blocks.ts';
 
@@ -58,33 +58,35 @@ export function openChainNode(settings: ChainNodeSettings): ChainNode {
   let source: BlockSource | undefined;
   return {
     name: settings.name,
-    fetchHead: async (signal = createIdleSignal()) => await fetchHeadNumber(node, signal),
-    fetchFinalized: async (signal = createIdleSignal()) => await fetchFinalizedNumber(node, signal),
-    fetchHashes: async (numbers, signal = createIdleSignal()) => await fetchBlockHashes(node, numbers, signal),
-    async *streamBlocks(first, last, signal = createIdleSignal()) {
-      source ??= await openBlockSource(node, settings, first, signal);
+    fetchHead: async (signal = createNeverAbortedSignal()) => await fetchHeadNumber(node, signal),
+    fetchFinalized: async (signal = createNeverAbortedSignal()) => await fetchFinalizedNumber(node, signal),
+    fetchHashes: async (numbers, signal = createNeverAbortedSignal()) => await fetchBlockHashes(node, numbers, signal),
+    async *streamBlocks(first, last, signal = createNeverAbortedSignal()) {
+      source ??= await detectClientAndOpenBlockSource(node, settings, first, signal);
       yield* streamBlocksInOrder(source, first, last, signal);
     },
   };
 }
 
-const createIdleSignal = (): AbortSignal => new AbortController().signal;
+const createNeverAbortedSignal = (): AbortSignal => new AbortController().signal;
 
 /** Detects the node's client, then tries each RPC method on the first block until one works. */
-async function openBlockSource(
+async function detectClientAndOpenBlockSource(
   node: NodeConnection,
   settings: ChainNodeSettings,
   first: number,
   signal: AbortSignal,
 ): Promise<BlockSource> {
-  const version = await tryCall(() => callOne(node, { method: 'web3_clientVersion', params: [] }, signal));
+  const version = await callIgnoringNonExternalErrors(() =>
+    callOne(node, { method: 'web3_clientVersion', params: [] }, signal),
+  );
   const versionText =
     version !== undefined && 'result' in version && typeof version.result === 'string' ? version.result : '';
-  const reported = parseClientVersion(versionText);
+  const reported = detectClientFromVersionText(versionText);
   const { client, name, warn } = settings;
   if (reported !== undefined && reported !== client) warn?.(`${name} is ${reported}, but the config says ${client}`);
-  const way = await detectBlockMethod(node, getBlockMethods(reported, client), first, signal);
-  return { node, way, read: createBlockReader(node, way, await createKeccak256()) };
+  const way = await detectBlockMethod(node, getBlockRpcMethodsInPreferenceOrder(reported, client), first, signal);
+  return { node, way, read: createBlockResponseDecoder(node, way, await createKeccak256()) };
 }
 
 /**
@@ -98,7 +100,7 @@ async function detectBlockMethod(
   signal: AbortSignal,
 ): Promise<BlockMethod> {
   for (const way of methods.slice(0, -1)) {
-    const outcome = await tryCall(() => callOne(node, way.call(first), signal));
+    const outcome = await callIgnoringNonExternalErrors(() => callOne(node, way.call(first), signal));
     if (outcome !== undefined && isMethodSupported(outcome)) return way;
   }
   return methods.at(-1) ?? methods[0];
@@ -106,11 +108,11 @@ async function detectBlockMethod(
 
 const isMethodSupported = (outcome: RpcOutcome): boolean =>
   'error' in outcome
-    ? isPruned(outcome.error) || isTooLarge(outcome.error)
+    ? isPruned(outcome.error) || isResponseTooLarge(outcome.error)
     : typeof outcome.result === 'string' && outcome.result.length > '0x'.length;
 
 /** Returns undefined if a proxy in front of the node rejects the call with an HTTP status, a page or a redirect. */
-async function tryCall<T>(call: () => Promise<T>): Promise<T | undefined> {
+async function callIgnoringNonExternalErrors<T>(call: () => Promise<T>): Promise<T | undefined> {
   try {
     return await call();
   } catch (error) {

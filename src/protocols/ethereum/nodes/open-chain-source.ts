@@ -4,11 +4,16 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import { normalizeServerUrl } from '../../../core/normalize-url.ts';
 import type { Clock } from '../../../core/ports.ts';
 import { createGuardedHttp } from '../../../io/http.ts';
-import { allowOrigins, type Resolve, resolveWithSystemDns } from '../../../io/http-guard.ts';
+import { createOriginAllowlist, type Resolve, resolveWithSystemDns } from '../../../io/http-guard.ts';
 import { systemRetryTiming } from '../../retry.ts';
 import type { Client } from '../clients.ts';
 import { type RpcAddress, type RpcEndpoint, toRpcEndpoint } from './address.ts';
-import { fetchExportableHeight, findAgreedBlock, queryValidators, readHeads } from './agreement.ts';
+import {
+  compareBlockWithValidators,
+  fetchExportableHeight,
+  fetchHeadsOfRespondingNodes,
+  findHighestAgreedBlock,
+} from './agreement.ts';
 import { type ChainNode, openChainNode, RPC_BODY_BYTES } from './chain-node.ts';
 import type { ChainSource } from './chain-source.ts';
 
@@ -32,7 +37,7 @@ export async function openChainNodes(
   resolve: Resolve = resolveWithSystemDns,
 ) {
   const endpoints = (await deduplicateValidators(validators, warn, resolve)).map(toRpcEndpoint);
-  const outbound = allowOrigins([toRpcEndpoint(monitor), ...endpoints].map(({ url }) => url));
+  const outbound = createOriginAllowlist([toRpcEndpoint(monitor), ...endpoints].map(({ url }) => url));
   const http = createGuardedHttp(outbound, { maxBytes: RPC_BODY_BYTES, keepAlive: true });
   const openNode = (endpoint: RpcEndpoint) =>
     withUnavailableErrors(openChainNode({ ...endpoint, ...systemRetryTiming, client, http, warn }));
@@ -51,7 +56,7 @@ async function deduplicateValidators(
   for (const validator of validators) {
     const { name, url } = validator;
     const looksUp = byAddress.size > 0 && URL.canParse(url) && !hasIpHost(url);
-    const servers = looksUp ? await resolveServers(url, resolve) : [];
+    const servers = looksUp ? await resolveUrlToIpUrls(url, resolve) : [];
     const node = servers.find((server) => byAddress.has(server)) ?? normalizeServerUrl(url) ?? url;
     const first = names.get(node);
     if (first !== undefined) {
@@ -67,7 +72,7 @@ async function deduplicateValidators(
 const hasIpHost = (url: string): boolean => isIP(URL.parse(url)?.hostname.replace(/^\[(.*)\]$/, '$1') ?? '') !== 0;
 
 /** Returns an empty list for a hostname that cannot be resolved here, such as one that only a proxy knows. */
-async function resolveServers(url: string, resolve: Resolve): Promise<(string | undefined)[]> {
+async function resolveUrlToIpUrls(url: string, resolve: Resolve): Promise<(string | undefined)[]> {
   const target = new URL(url);
   const addresses = await resolve(target.hostname).catch(() => []);
   return addresses.map(({ address, family }) => {
@@ -90,10 +95,10 @@ export async function openChainSource(
     compression,
     fetchHeight: (signal) => fetchExportableHeight(nodes.monitor, confirmations, signal),
     agree: (lowest, highest, signal) =>
-      findAgreedBlock(lowest, highest, { ...nodes, rule: agreement, clock, signal, confirmations }),
-    queryValidators: (block, signal) => queryValidators(nodes.validators, block, { clock, signal }),
+      findHighestAgreedBlock(lowest, highest, { ...nodes, rule: agreement, clock, signal, confirmations }),
+    queryValidators: (block, signal) => compareBlockWithValidators(nodes.validators, block, { clock, signal }),
     readHeads: (names, signal) =>
-      readHeads(
+      fetchHeadsOfRespondingNodes(
         nodes.validators.filter(({ name }) => names.includes(name)),
         { clock, signal },
       ),

@@ -1,7 +1,7 @@
 import type { RpcOutcome } from '../../../io/json-rpc.ts';
 import { NotJsonRpc } from '../../../io/json-rpc-errors.ts';
 import { withNetworkRetry } from '../../retry.ts';
-import { type BlockMethod, isTooLarge } from '../clients.ts';
+import { type BlockMethod, isResponseTooLarge } from '../clients.ts';
 import { type BatchSizer, createBatchSizer } from './batch-size.ts';
 import type { ReadBlock } from './block-response.ts';
 import { assertNotRateLimited, fetchHeadNumber, type NodeConnection } from './calls.ts';
@@ -31,7 +31,7 @@ export async function* streamBlocksInOrder(
   const fillQueue = () => {
     while (queue.length < MAX_IN_FLIGHT && next <= last) {
       const count = Math.min(size.getNextSize(), last - next + 1);
-      const range = fetchRange(source, next, count, size, combinedSignal);
+      const range = fetchBlockRangeInBatches(source, next, count, size, combinedSignal);
       // The error surfaces when the range is awaited. Until then, an unhandled rejection would end the process.
       range.catch(() => {});
       queue.push(range);
@@ -50,7 +50,7 @@ export async function* streamBlocksInOrder(
   }
 }
 
-async function fetchRange(
+async function fetchBlockRangeInBatches(
   source: BlockSource,
   first: number,
   count: number,
@@ -67,7 +67,7 @@ async function fetchRange(
     await withNetworkRetry(
       source.node.retryTiming,
       signal,
-      () => fetchBatch(source, requested, received, size, signal),
+      () => fetchBlockBatchIntoMap(source, requested, received, size, signal),
       (_, isLast) => {
         size.recordRejection(requested.length);
         // Some nodes answer every batch with status 500. The last attempt asks for a single block.
@@ -81,7 +81,7 @@ async function fetchRange(
 }
 
 /** Makes one request and stores its blocks in `received`. The caller requests the missing ones again. */
-async function fetchBatch(
+async function fetchBlockBatchIntoMap(
   source: BlockSource,
   requested: readonly number[],
   received: Map<number, Uint8Array>,
@@ -96,7 +96,7 @@ async function fetchBatch(
   let tooLarge = false;
   for (const [at, number] of requested.entries()) {
     const outcome = batch.outcomes[at];
-    const over = outcome !== undefined && 'error' in outcome && isTooLarge(outcome.error);
+    const over = outcome !== undefined && 'error' in outcome && isResponseTooLarge(outcome.error);
     tooLarge ||= over;
     if (outcome === undefined || over) {
       if (requested.length === 1) throw createSingleCallError(source, outcome);

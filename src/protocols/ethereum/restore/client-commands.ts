@@ -78,7 +78,7 @@ const NO_SERVER_KEY =
  * forms. As a qlight client, here of a server that does not exist, GoQuorum accepts `--raft` and does not start Raft
  * (`cmd/geth/config.go`).
  */
-const listRaftOptions = ({ spare, work }: Isolation): string[] => [
+const buildIsolatedRaftArgs = ({ spare, work }: Isolation): string[] => [
   '--raft',
   '--raftjoinexisting',
   '1',
@@ -154,7 +154,7 @@ const quorum: ClientCommands = {
   serve: (paths, isolation) => [
     ...buildGethArgv(paths),
     ...buildGethIsolationArgs(isolation),
-    ...(isolation.mode === 'raft' ? listRaftOptions(isolation) : []),
+    ...(isolation.mode === 'raft' ? buildIsolatedRaftArgs(isolation) : []),
     // The shortest block period accepts the blocks of any network. A period in the genesis takes precedence.
     ...(isolation.mode === 'import' ? ['--istanbul.blockperiod', '1'] : []),
   ],

@@ -1,6 +1,12 @@
 import * as z from 'zod';
 import type { Keccak } from '../blocks/keccak.ts';
-import { createBlockLayout, FIELD, getFieldEnd, getFieldStart, readLayout } from '../blocks/layout.ts';
+import {
+  createEmptyBlockLayout,
+  FIELD,
+  getFieldEnd,
+  getFieldPayloadStart,
+  parseBlockOffsetsIntoLayout,
+} from '../blocks/layout.ts';
 import { encodeRlp } from '../blocks/rlp-write.ts';
 import { computeTrieRoot } from '../blocks/trie-root.ts';
 import type { Client } from '../clients.ts';
@@ -43,19 +49,19 @@ const FIELDS = [
  * this block from it. Fields that the file does not contain are not compared.
  */
 export function findGenesisDifferences(genesis: object, block: Uint8Array, keccak: Keccak): string[] {
-  const layout = createBlockLayout();
-  readLayout(block, 0, block.length, layout);
+  const layout = createEmptyBlockLayout();
+  parseBlockOffsetsIntoLayout(block, 0, block.length, layout);
   // Ethereum clients treat genesis field names as case-insensitive.
-  const given = new Map(Object.entries(genesis).map(([name, value]) => [name.toLowerCase(), value as unknown]));
+  const genesisFields = new Map(Object.entries(genesis).map(([name, value]) => [name.toLowerCase(), value as unknown]));
   const readFieldHex = (at: number) =>
-    Buffer.from(block.subarray(getFieldStart(block, layout, at), getFieldEnd(layout, at))).toString('hex');
+    Buffer.from(block.subarray(getFieldPayloadStart(block, layout, at), getFieldEnd(layout, at))).toString('hex');
   const differing = FIELDS.flatMap(([name, at, form]) => {
-    const value = given.get(name.toLowerCase());
+    const value = genesisFields.get(name.toLowerCase());
     if (value === undefined || value === null || at >= layout.fieldCount) return [];
     const { data } = form.safeParse(value);
     return data === (typeof data === 'bigint' ? BigInt(`0x0${readFieldHex(at)}`) : readFieldHex(at)) ? [] : [name];
   });
-  const root = computeStateRoot(given.get('alloc'), keccak);
+  const root = computeStateRoot(genesisFields.get('alloc'), keccak);
   return root === undefined || root === readFieldHex(FIELD.stateRoot) ? differing : [...differing, 'alloc'];
 }
 
@@ -87,7 +93,10 @@ function computeStorageRoot(storage: Readonly<Record<string, string>>, keccak: K
 const ENGINES: Readonly<Record<string, Client>> = { ibft2: 'besu', istanbul: 'quorum', ibft: 'quorum', raft: 'quorum' };
 
 /** Why a client cannot run the chain of a genesis file, even if it can create block 0 from it. */
-export function findEngineProblem({ config }: { readonly config: object }, client: Client): string | undefined {
+export function findUnsupportedConsensusProblem(
+  { config }: { readonly config: object },
+  client: Client,
+): string | undefined {
   for (const [engine, owner] of Object.entries(ENGINES)) {
     if (engine in config && owner !== client) return `is for ${owner} (config.${engine}), not for ${client}`;
   }

@@ -21,7 +21,7 @@ const DEFAULT_EPOCH = 30_000;
  * the same. Any other genesis is returned unchanged. `blockPeriodSeconds` must not be longer than the shortest time
  * between two blocks.
  */
-export function buildImportGenesis(genesis: unknown, blockPeriodSeconds = 1): ImportGenesis {
+export function convertLegacyIstanbulGenesisForImport(genesis: unknown, blockPeriodSeconds = 1): ImportGenesis {
   const parsed = Genesis.safeParse(genesis);
   if (!parsed.success) return { genesis, changed: false };
   const { istanbul, ...config } = parsed.data.config;

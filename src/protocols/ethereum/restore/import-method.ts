@@ -1,6 +1,12 @@
 import type { Client } from '../clients.ts';
-import { buildImportGenesis } from './genesis.ts';
-import { isSet, type Rules, readGenesisRules, readRules, readTransitions } from './rules.ts';
+import { convertLegacyIstanbulGenesisForImport } from './genesis.ts';
+import {
+  getLowercasedGenesisConfig,
+  isNonZeroConfigValue,
+  lowercaseKeysAndDropNulls,
+  type Rules,
+  readTransitions,
+} from './rules.ts';
 
 /** How the blocks of a chain get into its client. */
 export type ImportMethod =
@@ -17,16 +23,17 @@ export type ImportMethod =
  */
 export function chooseImportMethod(client: Client, genesis: unknown): ImportMethod {
   if (client !== 'quorum') return { kind: 'offline' };
-  const rules = readGenesisRules(genesis);
+  const rules = getLowercasedGenesisConfig(genesis);
   const toLiveImport = (why: string): ImportMethod => ({ kind: 'running', why });
-  const source = findValidatorSource(genesis);
+  const source = detectNonVotingValidatorSource(genesis);
   if (source !== undefined) return toLiveImport(`a ${source} names the validators`);
-  if (!hasEngine(rules) && hasEngineTransition(rules)) return toLiveImport('only a transition names the consensus');
-  const legacy = buildImportGenesis(genesis);
-  const changed = legacy.changed ? legacy.genesis : addBlockPeriod(genesis);
+  if (!hasEngine(rules) && hasEngineTransitionAtBlockZero(rules))
+    return toLiveImport('only a transition names the consensus');
+  const legacy = convertLegacyIstanbulGenesisForImport(genesis);
+  const changed = legacy.changed ? legacy.genesis : addOneSecondBlockPeriodIfMissing(genesis);
   if (changed === undefined) return { kind: 'offline' };
   // A second `init` is refused if it drops a past transition, or if one has `2FPlus1Enabled` (`params/config.go`).
-  return readTransitions(readGenesisRules(changed)).length > 0
+  return readTransitions(getLowercasedGenesisConfig(changed)).length > 0
     ? toLiveImport('the genesis has no block period, and the rules change at a block')
     : { kind: 'offline', genesis: changed };
 }
@@ -35,33 +42,34 @@ export function chooseImportMethod(client: Client, genesis: unknown): ImportMeth
 export const CHECKPOINT_BLOCKS = 1024;
 
 /** Returns what changes GoQuorum's validators besides votes in blocks, or undefined if nothing does. */
-export function findValidatorSource(genesis: unknown): 'contract' | 'transition' | undefined {
-  const rules = readGenesisRules(genesis);
+export function detectNonVotingValidatorSource(genesis: unknown): 'contract' | 'transition' | undefined {
+  const rules = getLowercasedGenesisConfig(genesis);
   const transitions = readTransitions(rules);
-  const sections = [rules['qbft'], rules['ibft'], ...transitions].map(readRules);
-  if (sections.some(({ validatorcontractaddress }) => isSet(validatorcontractaddress))) return 'contract';
-  return transitions.some(({ validators }) => isSet(validators)) ? 'transition' : undefined;
+  const sections = [rules['qbft'], rules['ibft'], ...transitions].map(lowercaseKeysAndDropNulls);
+  if (sections.some(({ validatorcontractaddress }) => isNonZeroConfigValue(validatorcontractaddress)))
+    return 'contract';
+  return transitions.some(({ validators }) => isNonZeroConfigValue(validators)) ? 'transition' : undefined;
 }
 
 /**
  * Sets a 1 s block period, because `import` assumes 5 s when the nodes get their period from a command-line option.
  * Returns undefined if the genesis already has a period.
  */
-function addBlockPeriod(genesis: unknown): unknown {
-  const rules = readGenesisRules(genesis);
+function addOneSecondBlockPeriodIfMissing(genesis: unknown): unknown {
+  const rules = getLowercasedGenesisConfig(genesis);
   const name = ['ibft', 'qbft'].find((each) => each in rules);
-  const engine = readRules(rules[name ?? '']);
-  if (name === undefined || isSet(engine['blockperiodseconds'])) return undefined;
+  const engine = lowercaseKeysAndDropNulls(rules[name ?? '']);
+  if (name === undefined || isNonZeroConfigValue(engine['blockperiodseconds'])) return undefined;
   return { ...(genesis as object), config: { ...rules, [name]: { ...engine, blockperiodseconds: 1 } } };
 }
 
 /** The genesis of a Raft network names no consensus: the option `--raft` does. */
-export function isRaft(client: Client, genesis: unknown): boolean {
-  const rules = readGenesisRules(genesis);
-  return client === 'quorum' && !hasEngine(rules) && !hasEngineTransition(rules);
+export function isQuorumWithoutConsensusEngine(client: Client, genesis: unknown): boolean {
+  const rules = getLowercasedGenesisConfig(genesis);
+  return client === 'quorum' && !hasEngine(rules) && !hasEngineTransitionAtBlockZero(rules);
 }
 
 const hasEngine = (rules: Rules): boolean => ['clique', 'istanbul', 'ibft', 'qbft'].some((name) => name in rules);
 
-const hasEngineTransition = (rules: Rules): boolean =>
-  readTransitions(rules).some(({ block, algorithm }) => block === 0 && isSet(algorithm));
+const hasEngineTransitionAtBlockZero = (rules: Rules): boolean =>
+  readTransitions(rules).some(({ block, algorithm }) => block === 0 && isNonZeroConfigValue(algorithm));

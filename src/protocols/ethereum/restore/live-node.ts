@@ -1,10 +1,10 @@
 import { LedgerholdError } from '../../../core/errors.ts';
 import { createGuardedHttp } from '../../../io/http.ts';
-import { allowOrigins } from '../../../io/http-guard.ts';
+import { createOriginAllowlist } from '../../../io/http-guard.ts';
 import { createJsonRpcClient } from '../../../io/json-rpc.ts';
 import { type RpcAddress, toRpcEndpoint } from '../nodes/address.ts';
 import { callOne, fetchBlockHashes, fetchHeadNumber, type NodeConnection } from '../nodes/calls.ts';
-import { readRules } from './rules.ts';
+import { lowercaseKeysAndDropNulls } from './rules.ts';
 
 /** A node that may or may not have survived. A call that fails rejects with a `LedgerholdError`. */
 export interface LiveNode {
@@ -21,7 +21,7 @@ const TIMEOUT_MS = 3_000;
 /** Makes no network call. Throws `NodeAddressInvalid`. */
 export function openLiveNode(address: RpcAddress, signal: AbortSignal): LiveNode {
   const endpoint = toRpcEndpoint(address);
-  const http = createGuardedHttp(allowOrigins([endpoint.url]), { connectMs: TIMEOUT_MS, totalMs: TIMEOUT_MS });
+  const http = createGuardedHttp(createOriginAllowlist([endpoint.url]), { connectMs: TIMEOUT_MS, totalMs: TIMEOUT_MS });
   const rpc = createJsonRpcClient({ ...endpoint, http });
   const node: NodeConnection = { name: endpoint.name, rpc, retryTiming: { pause: async () => {}, random: () => 0 } };
   return {
@@ -33,8 +33,10 @@ export function openLiveNode(address: RpcAddress, signal: AbortSignal): LiveNode
       });
       if (outcome === undefined || 'error' in outcome) return undefined;
       // With IBFT and QBFT, GoQuorum may report the config under `istanbul` instead of `eth`.
-      const protocols = Object.values(readRules(readRules(outcome.result)['protocols']));
-      return protocols.map((each) => readRules(each)['config']).find((config) => config !== undefined);
+      const protocols = Object.values(
+        lowercaseKeysAndDropNulls(lowercaseKeysAndDropNulls(outcome.result)['protocols']),
+      );
+      return protocols.map((each) => lowercaseKeysAndDropNulls(each)['config']).find((config) => config !== undefined);
     },
   };
 }

@@ -1,4 +1,4 @@
-import { createBlockLayout, readLayout } from '../blocks/layout.ts';
+import { createEmptyBlockLayout, parseBlockOffsetsIntoLayout } from '../blocks/layout.ts';
 import { getPayloadStart, isList, readItemOffsets } from '../blocks/rlp.ts';
 import { createBlockSplitter } from '../blocks/splitter.ts';
 import type { Client } from '../clients.ts';
@@ -6,7 +6,7 @@ import type { Client } from '../clients.ts';
 /** Whether a client is configured to use Tessera. `ignored`: the operator has explicitly disabled it. */
 export type TesseraLink = 'connected' | 'ignored' | 'unset';
 
-export function readTesseraLink(
+export function detectTesseraLinkSetting(
   client: Client,
   args: readonly string[],
   environment: Readonly<Record<string, string | undefined>>,
@@ -43,14 +43,14 @@ const PRIVATE_V = [37, 38];
 /** Field indexes in a legacy (untyped) transaction. Private transactions are always legacy. */
 const TRANSACTION = { to: 3, data: 5, v: 6, fields: 9 } as const;
 
-export function scanPrivateTransactions(client: Client): PrivateScanner {
-  const layout = createBlockLayout();
+export function createPrivateTransactionScanner(client: Client): PrivateScanner {
+  const layout = createEmptyBlockLayout();
   const starts: number[] = [];
   const fields: number[] = [];
   const hashes: string[] = [];
   let firstBlock: number | undefined;
 
-  function scanTransaction(bytes: Uint8Array, at: number, end: number): void {
+  function recordTransactionIfPrivate(bytes: Uint8Array, at: number, end: number): void {
     if (!isList(bytes, at) || readItemOffsets(bytes, at, end, fields) !== TRANSACTION.fields) return;
     const readField = (field: number) =>
       bytes.subarray(getPayloadStart(bytes, fields[field] ?? end), fields[field + 1]);
@@ -65,9 +65,9 @@ export function scanPrivateTransactions(client: Client): PrivateScanner {
   }
 
   const splitter = createBlockSplitter((bytes, at, end) => {
-    readLayout(bytes, at, end, layout);
+    parseBlockOffsetsIntoLayout(bytes, at, end, layout);
     const count = readItemOffsets(bytes, layout.items[1] ?? end, end, starts);
-    for (let n = 0; n < count; n++) scanTransaction(bytes, starts[n] ?? end, starts[n + 1] ?? end);
+    for (let n = 0; n < count; n++) recordTransactionIfPrivate(bytes, starts[n] ?? end, starts[n + 1] ?? end);
   });
   return {
     push: client === 'geth' ? () => {} : splitter.push,

@@ -5,23 +5,24 @@ const isObject = (value: unknown): value is object =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** Lowercases an object's keys and drops null fields. Returns an empty object for any other value. */
-export function readRules(value: unknown): Rules {
+export function lowercaseKeysAndDropNulls(value: unknown): Rules {
   if (!isObject(value)) return {};
   const fields = Object.entries(value).filter(([, each]) => each !== null);
   return Object.fromEntries(fields.map(([name, each]) => [name.toLowerCase(), each]));
 }
 
 /** The `config` of a genesis file. */
-export const readGenesisRules = (genesis: unknown): Rules => readRules(readRules(genesis)['config']);
+export const getLowercasedGenesisConfig = (genesis: unknown): Rules =>
+  lowercaseKeysAndDropNulls(lowercaseKeysAndDropNulls(genesis)['config']);
 
 /** GoQuorum's transitions. Besu has a list for each engine instead, and does not report them. */
 export function readTransitions({ transitions }: Rules): Rules[] {
-  return Array.isArray(transitions) ? transitions.map(readRules) : [];
+  return Array.isArray(transitions) ? transitions.map(lowercaseKeysAndDropNulls) : [];
 }
 
 /** False for the placeholders that GoQuorum reports for an unset option: 0, the zero address, an empty list. */
-export function isSet(value: unknown): boolean {
-  return !['', '0', 'false'].includes(normalize(value));
+export function isNonZeroConfigValue(value: unknown): boolean {
+  return !['', '0', 'false'].includes(toCanonicalConfigText(value));
 }
 
 const ENGINES = ['clique', 'istanbul', 'ibft', 'ibft2', 'qbft'];
@@ -39,56 +40,64 @@ const CLIQUE_DEFAULTS: Rules = { epochlength: 30_000, blockperiodseconds: 15, cr
  * Describes the rules of a running node (`config` in its `admin_nodeInfo`) that are missing or different in a genesis
  * file. The config is not part of block 0, so no hash reveals such a difference.
  */
-export function findMissingRules(genesis: unknown, reported: unknown): string[] {
-  const written = readGenesisRules(genesis);
-  const live = readRules(reported);
+export function findLiveRulesDifferingFromGenesis(genesis: unknown, reported: unknown): string[] {
+  const written = getLowercasedGenesisConfig(genesis);
+  const live = lowercaseKeysAndDropNulls(reported);
   // Besu knows the Petersburg fork by two names.
   const file: Rules = { petersburgblock: written['constantinoplefixblock'], ...written };
   const general = Object.entries(live).filter(
-    ([name, value]) => /(?:block|time)$/.test(name) || (SETTINGS.includes(name) && isSet(value)),
+    ([name, value]) => /(?:block|time)$/.test(name) || (SETTINGS.includes(name) && isNonZeroConfigValue(value)),
   );
   return [
-    ...compareFields('', general, file),
-    ...ENGINES.flatMap((engine) => compareEngine(engine, file, live)),
-    ...compareTransitions(readTransitions(file), readTransitions(live)),
+    ...listLiveFieldsDifferingFromFile('', general, file),
+    ...ENGINES.flatMap((engine) => listDifferingEngineSettings(engine, file, live)),
+    ...listLiveTransitionsMissingFromFile(readTransitions(file), readTransitions(live)),
   ];
 }
 
-function compareEngine(engine: string, file: Rules, live: Rules): string[] {
+function listDifferingEngineSettings(engine: string, file: Rules, live: Rules): string[] {
   if (live[engine] === undefined) return [];
   if (file[engine] === undefined) {
     // GoQuorum derives the engine's section from a transition at block 0.
-    const isImplied = readTransitions(file).some(({ algorithm }) => normalize(algorithm) === engine);
+    const isImplied = readTransitions(file).some(({ algorithm }) => toCanonicalConfigText(algorithm) === engine);
     return isImplied ? [] : [engine];
   }
-  const fields = Object.entries(readRules(live[engine])).filter(([name, value]) => isSet(value) && !LOCAL.test(name));
-  return compareFields(`${engine}.`, fields, {
+  const fields = Object.entries(lowercaseKeysAndDropNulls(live[engine])).filter(
+    ([name, value]) => isNonZeroConfigValue(value) && !LOCAL.test(name),
+  );
+  return listLiveFieldsDifferingFromFile(`${engine}.`, fields, {
     ...(engine === 'clique' && CLIQUE_DEFAULTS),
-    ...readRules(file[engine]),
+    ...lowercaseKeysAndDropNulls(file[engine]),
   });
 }
 
-function compareTransitions(file: readonly Rules[], live: readonly Rules[]): string[] {
+function listLiveTransitionsMissingFromFile(file: readonly Rules[], live: readonly Rules[]): string[] {
   return live.flatMap((transition) => {
-    const block = normalize(transition['block']);
-    const fields = Object.entries(transition).filter(([, value]) => isSet(value) || value === false);
-    const atBlock = file.filter((each) => normalize(each['block']) === block);
-    const matches = atBlock.some((each) => compareFields('', fields, each).length === 0);
+    const block = toCanonicalConfigText(transition['block']);
+    const fields = Object.entries(transition).filter(([, value]) => isNonZeroConfigValue(value) || value === false);
+    const atBlock = file.filter((each) => toCanonicalConfigText(each['block']) === block);
+    const matches = atBlock.some((each) => listLiveFieldsDifferingFromFile('', fields, each).length === 0);
     return matches ? [] : [`the transition at block ${block}`];
   });
 }
 
-function compareFields(prefix: string, live: readonly (readonly [string, unknown])[], file: Rules): string[] {
+function listLiveFieldsDifferingFromFile(
+  prefix: string,
+  live: readonly (readonly [string, unknown])[],
+  file: Rules,
+): string[] {
   return live
-    .filter(([name, value]) => normalize(value) !== normalize(file[name]))
-    .map(([name, value]) => `${prefix}${name}${typeof value === 'object' ? '' : ` ${normalize(value)}`}`);
+    .filter(([name, value]) => toCanonicalConfigText(value) !== toCanonicalConfigText(file[name]))
+    .map(([name, value]) => `${prefix}${name}${typeof value === 'object' ? '' : ` ${toCanonicalConfigText(value)}`}`);
 }
 
 /** Converts a config value to a canonical string, because clients accept and report values in several notations. */
-function normalize(value: unknown): string {
-  if (Array.isArray(value)) return value.map(normalize).join(',');
+function toCanonicalConfigText(value: unknown): string {
+  if (Array.isArray(value)) return value.map(toCanonicalConfigText).join(',');
   if (isObject(value)) {
-    const fields = Object.entries(readRules(value)).map(([name, each]) => `${name}=${normalize(each)}`);
+    const fields = Object.entries(lowercaseKeysAndDropNulls(value)).map(
+      ([name, each]) => `${name}=${toCanonicalConfigText(each)}`,
+    );
     return fields.toSorted().join(' ');
   }
   if (typeof value === 'number') return Number.isInteger(value) ? BigInt(value).toString() : String(value);

@@ -1,7 +1,7 @@
 import type { ChainRestorePlan, Survivor } from '../../../core/restore/chain-plan.ts';
 import type { Command } from '../../../core/restore/plan.ts';
 import { CLIENT_COMMANDS, type ClientPaths } from './client-commands.ts';
-import { CHECKPOINT_BLOCKS, findValidatorSource, isRaft } from './import-method.ts';
+import { CHECKPOINT_BLOCKS, detectNonVotingValidatorSource, isQuorumWithoutConsensusEngine } from './import-method.ts';
 import { type ClientShell, formatShellLine } from './restore.ts';
 
 export interface StartInput extends ClientShell {
@@ -15,64 +15,64 @@ export interface StartInput extends ClientShell {
 
 type StartSteps = NonNullable<ChainRestorePlan['start']>;
 
-const createInstruction = (what: string, why: string): Command => ({ run: `# ${what}`, why });
+const createCommentOnlyStep = (what: string, why: string): Command => ({ run: `# ${what}`, why });
 
 /** How restored nodes are started so that no committed block is lost. */
 export function listStartSteps(input: StartInput): StartSteps {
-  const sealing = listSealingSteps(input);
-  const raft = listRaftSteps(input);
+  const sealing = listBftOrCliqueStartSteps(input);
+  const raft = listRaftStartSteps(input);
   if (input.client !== 'quorum' || input.genesis !== undefined) {
-    const steps = isRaft(input.client, input.genesis) ? raft : sealing;
-    return { join: steps.join, network: [buildFindHighestStep(input), ...steps.network, LATE_NODE_STEP] };
+    const steps = isQuorumWithoutConsensusEngine(input.client, input.genesis) ? raft : sealing;
+    return { join: steps.join, network: [buildFindHighestSurvivorStep(input), ...steps.network, LATE_NODE_STEP] };
   }
-  const listAlternatives = (part: keyof StartSteps): Command[] => [
-    createInstruction('With IBFT, QBFT or Clique', 'the genesis names one of them'),
+  const listBftAndRaftAlternatives = (part: keyof StartSteps): Command[] => [
+    createCommentOnlyStep('With IBFT, QBFT or Clique', 'the genesis names one of them'),
     ...sealing[part],
-    createInstruction('With Raft, instead', 'the genesis names no consensus'),
+    createCommentOnlyStep('With Raft, instead', 'the genesis names no consensus'),
     ...raft[part],
   ];
   return {
-    join: listAlternatives('join'),
-    network: [buildFindHighestStep(input), ...listAlternatives('network'), LATE_NODE_STEP],
+    join: listBftAndRaftAlternatives('join'),
+    network: [buildFindHighestSurvivorStep(input), ...listBftAndRaftAlternatives('network'), LATE_NODE_STEP],
   };
 }
 
 /** Undefined if no node is known to be ahead of the backup. */
-function findHighestNode({ survivors }: StartInput): Survivor | undefined {
+function findHighestNodeAheadOfBackup({ survivors }: StartInput): Survivor | undefined {
   const ahead = survivors.filter(({ kind, state }) => kind === 'node' && state === 'ahead');
   return ahead.toSorted((one, other) => (other.head ?? 0) - (one.head ?? 0))[0];
 }
 
-function buildFindHighestStep(input: StartInput): Command {
+function buildFindHighestSurvivorStep(input: StartInput): Command {
   const { head } = input;
-  const highest = findHighestNode(input);
+  const highest = findHighestNodeAheadOfBackup(input);
   const known = highest === undefined ? '' : `. So far ${highest.name} is the highest, at block ${highest.head}`;
-  return createInstruction(
+  return createCommentOnlyStep(
     'First find the highest surviving node or copy',
     `ask every member for nodes, disks and copies, and give them to restore plan with --survivor URL and --compare COPY, since a node that has crashed shows fewer blocks than it has. Blocks after ${head} are lost if validators go on without them${known}`,
   );
 }
 
-const LATE_NODE_STEP = createInstruction(
+const LATE_NODE_STEP = createCommentOnlyStep(
   'Keep away every old node that turns up later',
   'start it without peers, run ledgerhold backup, and give the node to restore plan with --survivor URL. If it is on another branch, keep its directory, which is the only copy of that branch, and restore the node into a new one',
 );
 
-function listSealingSteps(input: StartInput): StartSteps {
+function listBftOrCliqueStartSteps(input: StartInput): StartSteps {
   // Besu seals whenever it has a validator key. That is safe: only one node at a time is behind, and one node alone
   // cannot commit a block.
   const canHoldBack = input.client !== 'besu';
-  const shown = findHighestNode(input)?.shown;
+  const shown = findHighestNodeAheadOfBackup(input)?.shown;
   const goal =
     shown === undefined ? 'the newest block of the highest survivor' : `at least block ${Math.max(shown, input.head)}`;
   const off = canHoldBack ? ', without --mine' : '';
   const reload =
-    input.client === 'quorum' && findValidatorSource(input.genesis) !== undefined
+    input.client === 'quorum' && detectNonVotingValidatorSource(input.genesis) !== undefined
       ? [buildReloadValidatorsStep(input)]
       : [];
   return {
     join: [
-      createInstruction(
+      createCommentOnlyStep(
         'Start the node with the options and peers of its network',
         'it gets newer blocks from them. If you restore several validators, start them one by one, each after the one before has caught up',
       ),
@@ -80,18 +80,18 @@ function listSealingSteps(input: StartInput): StartSteps {
     ],
     network: [
       ...reload,
-      createInstruction(
+      createCommentOnlyStep(
         `Start the survivors first, the highest one first${off}`,
         'they may have the only copy of the newest blocks. One that is behind the backup starts last',
       ),
-      createInstruction(`Start the restored nodes one by one${off}`, `wait until each has ${goal}`),
+      createCommentOnlyStep(`Start the restored nodes one by one${off}`, `wait until each has ${goal}`),
       ...listHiddenBlockTransferSteps(input),
       ...(canHoldBack ? [reload.length > 0 ? buildStartSealingStep(input) : RESTART_SEALING] : []),
     ],
   };
 }
 
-const RESTART_SEALING = createInstruction(
+const RESTART_SEALING = createCommentOnlyStep(
   'Only when all nodes have the same newest block, restart each validator with --mine',
   'now no block can be replaced',
 );
@@ -112,7 +112,7 @@ function buildStartSealingStep({ paths }: StartInput): Command {
  * while they are behind that reported head.
  */
 function listHiddenBlockTransferSteps(input: StartInput): Command[] {
-  const highest = findHighestNode(input);
+  const highest = findHighestNodeAheadOfBackup(input);
   if (highest?.shown === undefined) return [];
   const first = Math.max(highest.shown, input.head) + 1;
   const attach = formatShellLine([input.paths.binary, 'attach', '--exec']);
@@ -125,7 +125,7 @@ function listHiddenBlockTransferSteps(input: StartInput): Command[] {
       run: `${attach} "admin.importChain('$PWD/hidden.rlp')" "\${NODE:?}/geth.ipc"`,
       why: `set NODE to the data directory of a restored node that has reached block ${first - 1}, and repeat until this prints true. Then restart it, and the others get block ${highest.head} from it`,
     },
-    createInstruction(
+    createCommentOnlyStep(
       'Restore the crashed survivor too',
       `${highest.name} may never catch up. Once the others have block ${highest.head}, stop it, keep its directory, restore it into a new one, and start it like them`,
     ),
@@ -142,18 +142,18 @@ function buildReloadValidatorsStep({ paths }: StartInput): Command {
   };
 }
 
-function listRaftSteps(input: StartInput): StartSteps {
+function listRaftStartSteps(input: StartInput): StartSteps {
   const { binary, args } = input.paths;
   const attach = (script: string): string =>
     `${formatShellLine([binary, 'attach', '--exec'])} "${script}" "\${MEMBER:?}"`;
   const formatDatadirCommand = (variable: string, rest: string): string =>
     `${formatShellLine([binary, ...args, '--datadir'], input)} "\${${variable}:?}" ${rest}`;
-  const highest = findHighestNode(input);
+  const highest = findHighestNodeAheadOfBackup(input);
   const range = highest?.shown === undefined ? '' : ` 1 ${highest.head}`;
   const { title } = CLIENT_COMMANDS[input.client];
   return {
     join: [
-      createInstruction(
+      createCommentOnlyStep(
         'Raft: do not start the node under its old id',
         `without its Raft log ${title} exits with a panic. Set MEMBER to the IPC path or URL of a running member. Most members must be running`,
       ),
@@ -166,13 +166,13 @@ function listRaftSteps(input: StartInput): StartSteps {
         run: attach(`raft.addPeer('\${ENODE:?}')`),
         why: 'set ENODE to the node’s line in static-nodes.json, with its raftport; this prints the new id',
       },
-      createInstruction(
+      createCommentOnlyStep(
         'Start the node with its usual options and --raftjoinexisting NEW_ID',
         'it gets newer blocks from the cluster',
       ),
     ],
     network: [
-      createInstruction(
+      createCommentOnlyStep(
         'Raft: stop every node',
         'a new cluster passes on no old blocks, so nodes that start with different ones stay split. A survivor that is behind the backup does not count, and must be restored too',
       ),
@@ -188,7 +188,7 @@ function listRaftSteps(input: StartInput): StartSteps {
         run: `(cd "\${NODE:?}" && old=$(mktemp -d old-raft.XXXXXX) && mv raft-wal raft-snap quorum-raft-state "$old")`,
         why: 'for every survivor: put its Raft log aside, with NODE set to its data directory or its --raftlogdir',
       },
-      createInstruction(
+      createCommentOnlyStep(
         'Give all nodes the same static-nodes.json, and start them without --raftjoinexisting',
         'they form a new cluster. Send nothing until all show the same newest block',
       ),

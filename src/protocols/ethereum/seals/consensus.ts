@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import { ISTANBUL_MIX } from '../blocks/hash-rules.ts';
-import { createBlockLayout, readHeader } from '../blocks/layout.ts';
+import { createEmptyBlockLayout, parseHeaderOffsetsIntoLayout } from '../blocks/layout.ts';
 import { encodeRlp } from '../blocks/rlp-write.ts';
-import { readSeals } from './read-seals.ts';
+import { readSealsAndRecoverSigners } from './read-seals.ts';
 
 /** What a genesis file says about the validators, as plain data for threads. Lists are sorted by block. */
 export interface Consensus {
@@ -65,7 +65,7 @@ const Genesis = z.looseObject({ config: Config, extradata: Digits.default('') })
 
 /** Returns undefined if the value is not a genesis file, or if its consensus settings have an unknown format. */
 export function parseConsensus(genesis: unknown): Consensus | undefined {
-  const parsed = Genesis.safeParse(lowercaseKeys(genesis));
+  const parsed = Genesis.safeParse(lowercaseKeysDeepAndDropAlloc(genesis));
   if (!parsed.success) return undefined;
   const { config } = parsed.data;
   const bft = config.ibft2 ?? config.ibft ?? config.istanbul ?? config.qbft;
@@ -91,7 +91,7 @@ export function parseConsensus(genesis: unknown): Consensus | undefined {
         ? [{ block: qbftFrom - 1, origin: qbftFrom - 1, length: readEpochLength(config.qbft), countsFirstVote: false }]
         : []),
     ].toSorted(compareByBlock),
-    contracts: [{ ...(config.qbft ?? bft), block: qbftFrom }, ...transitions].flatMap(readContractSwitch),
+    contracts: [{ ...(config.qbft ?? bft), block: qbftFrom }, ...transitions].flatMap(readValidatorContractSwitch),
     sets: [{ block: 0, ...engine }, ...transitions].flatMap(({ block, validators }) =>
       validators && validators.length > 0 ? [{ block, validators: validators.toSorted() }] : [],
     ),
@@ -125,9 +125,9 @@ function readGenesisValidators({ extradata }: z.infer<typeof Genesis>, clique: b
     ISTANBUL_MIX,
     new Uint8Array(8),
   ]);
-  const layout = createBlockLayout();
-  readHeader(header, 0, header.length, layout);
-  return readSeals(header, layout, clique, STUB_TOOLS).listed;
+  const layout = createEmptyBlockLayout();
+  parseHeaderOffsetsIntoLayout(header, 0, header.length, layout);
+  return readSealsAndRecoverSigners(header, layout, clique, STUB_TOOLS).listed;
 }
 
 /** Stubs suffice, because block 0 has no seals to recover. */
@@ -152,30 +152,32 @@ function listTransitions({ transitions, ibft2, qbft }: z.infer<typeof Config>, q
 }
 
 /** Empty if the entry does not say how validators are chosen. */
-function readContractSwitch(entry: z.infer<typeof Selection> & { readonly block: number }): Consensus['contracts'] {
+function readValidatorContractSwitch(
+  entry: z.infer<typeof Selection> & { readonly block: number },
+): Consensus['contracts'] {
   const { block, validatorselectionmode: mode, validatorcontractaddress: address } = entry;
   if (mode) return [{ block, on: mode.toLowerCase() === 'contract' }];
   return /[1-9a-f]/i.test(address ?? '') ? [{ block, on: true }] : [];
 }
 
 /** Ethereum clients treat genesis field names as case-insensitive. Drops `alloc`, which is not needed here. */
-function lowercaseKeys(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(lowercaseKeys);
+function lowercaseKeysDeepAndDropAlloc(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(lowercaseKeysDeepAndDropAlloc);
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(
     Object.entries(value).map(([name, each]) => [
       name.toLowerCase(),
-      name === 'alloc' ? undefined : lowercaseKeys(each),
+      name === 'alloc' ? undefined : lowercaseKeysDeepAndDropAlloc(each),
     ]),
   );
 }
 
-const findEpochs = ({ epochs }: Consensus, number: number): Epochs | undefined =>
+const findEpochRuleAtBlock = ({ epochs }: Consensus, number: number): Epochs | undefined =>
   epochs.findLast(({ block }) => block <= number);
 
 /** Whether this block starts an epoch, which discards all pending votes. */
 export function startsEpoch(consensus: Consensus, number: number): boolean {
-  const { origin = 0, length = EPOCH } = findEpochs(consensus, number) ?? {};
+  const { origin = 0, length = EPOCH } = findEpochRuleAtBlock(consensus, number) ?? {};
   return (number - origin) % length === 0;
 }
 
@@ -183,23 +185,24 @@ export function startsEpoch(consensus: Consensus, number: number): boolean {
 const FIRST_TIMESTAMP = 1_000_000_000;
 
 /** Whether the genesis lets a contract name the validators of a block. GoQuorum switches one block later than Besu. */
-export function allowsContract({ contracts }: Consensus, number: number, timestamp: number): boolean {
+export function allowsContractSelectedValidators({ contracts }: Consensus, number: number, timestamp: number): boolean {
   const isContractActive = (at: number) =>
     contracts.findLast(({ block }) => block <= (block < FIRST_TIMESTAMP ? at : timestamp))?.on;
   return isContractActive(number) === true || isContractActive(number - 1) === true;
 }
 
 /** Whether Besu drops all votes before this block, because the genesis sets the validators, even to the same ones. */
-export const resetsValidators = (consensus: Consensus, number: number): boolean =>
-  consensus.sets.some(({ block }) => block === number) && findEpochs(consensus, number)?.countsFirstVote === false;
+export const resetsVotesAtBlock = (consensus: Consensus, number: number): boolean =>
+  consensus.sets.some(({ block }) => block === number) &&
+  findEpochRuleAtBlock(consensus, number)?.countsFirstVote === false;
 
 /** Whether the rule for the quorum may change with this block. */
-export const changesQuorum = ({ newQuorumFrom, oldQuorum }: Consensus, number: number): boolean =>
+export const changesQuorumRuleAtBlock = ({ newQuorumFrom, oldQuorum }: Consensus, number: number): boolean =>
   number === newQuorumFrom || oldQuorum.some(({ block }) => block === number);
 
 /** Whether the vote in this block counts. */
-export const countsVote = (consensus: Consensus, number: number): boolean =>
-  findEpochs(consensus, number)?.countsFirstVote === true || !startsEpoch(consensus, number);
+export const isVoteCountedAtBlock = (consensus: Consensus, number: number): boolean =>
+  findEpochRuleAtBlock(consensus, number)?.countsFirstVote === true || !startsEpoch(consensus, number);
 
 /** How many validators must commit a block. */
 export function computeQuorum({ newQuorumFrom, oldQuorum }: Consensus, number: number, validators: number): number {

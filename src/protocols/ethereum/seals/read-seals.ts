@@ -4,12 +4,12 @@ import {
   EMPTY_LIST,
   type ExtraDataLayout,
   type ExtraDataParts,
-  isIstanbul,
-  parseExtraData,
+  hasIstanbulMixHash,
+  parseBftExtraDataOffsets,
   VANITY_BYTES,
 } from '../blocks/hash-rules.ts';
 import { type Keccak, toHex } from '../blocks/keccak.ts';
-import { type BlockLayout, FIELD, getFieldEnd, getFieldStart } from '../blocks/layout.ts';
+import { type BlockLayout, FIELD, getFieldEnd, getFieldPayloadStart } from '../blocks/layout.ts';
 import { getPayloadStart, isList, readItemOffsets } from '../blocks/rlp.ts';
 import { encodeRlp } from '../blocks/rlp-write.ts';
 import { RlpInvalid } from '../errors.ts';
@@ -40,9 +40,14 @@ const ZERO_ADDRESS = `0x${'00'.repeat(ADDRESS_BYTES)}`;
 const NONE: BlockSeals = { protocol: 'none', listed: [], proposer: '', signers: [] };
 
 /** Reads the header at `layout` and recovers its signers. Throws `RlpInvalid` if a list in extra data is damaged. */
-export function readSeals(bytes: Uint8Array, layout: BlockLayout, clique: boolean, tools: SealTools): BlockSeals {
+export function readSealsAndRecoverSigners(
+  bytes: Uint8Array,
+  layout: BlockLayout,
+  clique: boolean,
+  tools: SealTools,
+): BlockSeals {
   if (clique) return readCliqueSeals(bytes, layout, tools);
-  const form = isIstanbul(bytes, layout) ? parseExtraData(bytes, layout) : undefined;
+  const form = hasIstanbulMixHash(bytes, layout) ? parseBftExtraDataOffsets(bytes, layout) : undefined;
   if (form === undefined) return NONE;
   return form.items.length === 4
     ? readLegacyIbftSeals(bytes, layout, form, tools)
@@ -51,7 +56,7 @@ export function readSeals(bytes: Uint8Array, layout: BlockLayout, clique: boolea
 
 /** Extra data: vanity, in checkpoints the signers, and the seal of one signer over everything before it. */
 function readCliqueSeals(bytes: Uint8Array, layout: BlockLayout, { keccak, recoverSigner }: SealTools): BlockSeals {
-  const start = getFieldStart(bytes, layout, FIELD.extraData);
+  const start = getFieldPayloadStart(bytes, layout, FIELD.extraData);
   const end = getFieldEnd(layout, FIELD.extraData);
   const listedBytes = end - start - VANITY_BYTES - SEAL_BYTES;
   if (listedBytes < 0 || listedBytes % ADDRESS_BYTES !== 0) return NONE;
@@ -77,7 +82,7 @@ function readLegacyIbftSeals(
   const [first = 0, sealAt = 0, sealsAt = 0, end = 0] = items;
   const listed = readAddressList(bytes, first, sealAt);
   if (layout.number === 0) return { ...NONE, protocol: 'ibft', listed };
-  const start = getFieldStart(bytes, layout, FIELD.extraData);
+  const start = getFieldPayloadStart(bytes, layout, FIELD.extraData);
   const hashHeaderPrefix = (to: number, added: Uint8Array) =>
     keccak(replaceHeaderExtraData(bytes, layout, { before: [start, start + VANITY_BYTES], kept: [first, to], added }));
   // The proposer signs the Keccak hash of the header's hash.
@@ -103,7 +108,7 @@ function readBftSeals(
   const protocol = round.length === 4 ? 'ibft2' : 'qbft';
   const listed = readAddressList(bytes, listAt, voteAt);
   if (layout.number === 0) return { ...NONE, protocol, listed };
-  const start = getFieldStart(bytes, layout, FIELD.extraData);
+  const start = getFieldPayloadStart(bytes, layout, FIELD.extraData);
   const after = protocol === 'qbft' ? EMPTY_LIST : EMPTY_BYTES;
   const hashHeader = (kept: ExtraDataParts['kept'], added: Uint8Array) =>
     keccak(replaceHeaderExtraData(bytes, layout, { before: [start, start], ...(kept && { kept }), added }));
@@ -120,7 +125,7 @@ function readBftSeals(
           const hash = hashHeader([first, roundAt], Buffer.concat([written, after]));
           return seals.some((seal) => listed.includes(recoverSigner(hash, seal) ?? ''));
         });
-  const proposer = readAddressField(bytes, layout, FIELD.coinbase);
+  const proposer = readHeaderFieldAsHex(bytes, layout, FIELD.coinbase);
   const vote = readVoteItem(bytes, voteAt, roundAt, proposer);
   return {
     protocol,
@@ -153,14 +158,14 @@ const readAddressList = (bytes: Uint8Array, at: number, end: number): string[] =
   readStringList(bytes, at, end).map(toHex);
 const readSealList = readStringList;
 
-const readAddressField = (bytes: Uint8Array, layout: BlockLayout, field: number): string =>
-  toHex(bytes.subarray(getFieldStart(bytes, layout, field), getFieldEnd(layout, field)));
+const readHeaderFieldAsHex = (bytes: Uint8Array, layout: BlockLayout, field: number): string =>
+  toHex(bytes.subarray(getFieldPayloadStart(bytes, layout, field), getFieldEnd(layout, field)));
 
 /** Clique and legacy IBFT store a vote in the header: the candidate in coinbase, and add or remove in the nonce. */
 function readHeaderVote(bytes: Uint8Array, layout: BlockLayout, by: string): { readonly vote?: Vote } {
-  const on = readAddressField(bytes, layout, FIELD.coinbase);
+  const on = readHeaderFieldAsHex(bytes, layout, FIELD.coinbase);
   if (on === ZERO_ADDRESS) return {};
-  return { vote: { by, on, add: bytes[getFieldStart(bytes, layout, FIELD.nonce)] === 0xff } };
+  return { vote: { by, on, add: bytes[getFieldPayloadStart(bytes, layout, FIELD.nonce)] === 0xff } };
 }
 
 /** QBFT and IBFT 2.0 store a vote as a separate item of extraData. */

@@ -2,14 +2,14 @@ import type { Keccak } from '../blocks/keccak.ts';
 import type { BlockLayout } from '../blocks/layout.ts';
 import { readTimestamp } from '../blocks/timestamp.ts';
 import {
-  allowsContract,
+  allowsContractSelectedValidators,
   type Consensus,
-  changesQuorum,
-  countsVote,
-  resetsValidators,
+  changesQuorumRuleAtBlock,
+  isVoteCountedAtBlock,
+  resetsVotesAtBlock,
   startsEpoch,
 } from './consensus.ts';
-import { type BlockSeals, readSeals, type SealTools } from './read-seals.ts';
+import { type BlockSeals, readSealsAndRecoverSigners, type SealTools } from './read-seals.ts';
 import { loadKeyRecovery } from './recover-key.ts';
 import { createSignerRecovery } from './signer.ts';
 import type { SealSpan } from './spans.ts';
@@ -38,18 +38,18 @@ function createSealReader(tools: SealTools, consensus: Consensus): SealReader {
   /** Clique: the last block of each signer. */
   const signed = new Map<string, number>();
 
-  function enterSpan({ protocol, listed }: BlockSeals, number: number, byContract: boolean): SealSpan {
+  function continueOrStartSpan({ protocol, listed }: BlockSeals, number: number, byContract: boolean): SealSpan {
     const last = spans.at(-1);
     const same =
       last?.last === number - 1 &&
       last.protocol === protocol &&
       last.byContract === byContract &&
       isSameList(last.listed, listed) &&
-      !resetsValidators(consensus, number);
+      !resetsVotesAtBlock(consensus, number);
     // Clique does not list its validators, so a vote may count again after any change.
     if (!same || clique) votes.clear();
     // A quorum change starts a new span, because each group of a span is checked only at its first block.
-    if (same && !changesQuorum(consensus, number) && last.vote === undefined && last.first > 0) return last;
+    if (same && !changesQuorumRuleAtBlock(consensus, number) && last.vote === undefined && last.first > 0) return last;
     const span = {
       first: number,
       last: number,
@@ -73,13 +73,13 @@ function createSealReader(tools: SealTools, consensus: Consensus): SealReader {
     return true;
   }
 
-  function addToGroup(span: SealSpan, seals: BlockSeals, number: number): void {
+  function addBlockToSealGroup(span: SealSpan, seals: BlockSeals, number: number): void {
     const { proposer, otherRound } = seals;
     const signers = seals.signers.toSorted();
     const before = clique ? signed.get(proposer) : undefined;
     if (clique) signed.set(proposer, number);
     const since = before === undefined ? undefined : number - before;
-    const isRegular = clique || hasRegularSeals(seals);
+    const isRegular = clique || hasOnlyDistinctListedSigners(seals);
     const kind = clique ? `${proposer} ${since === undefined}` : `${signers.length}`;
     const exact = isRegular ? kind : [proposer, otherRound, ...signers].join(' ');
     const isMixed = !isRegular && !groups.has(exact) && groups.size >= MAX_GROUPS;
@@ -109,36 +109,38 @@ function createSealReader(tools: SealTools, consensus: Consensus): SealReader {
     getSpans: () => spans,
     readBlock(bytes, layout) {
       const { number } = layout;
-      const seals = readSeals(bytes, layout, clique, tools);
+      const seals = readSealsAndRecoverSigners(bytes, layout, clique, tools);
       const byContract =
-        !clique && seals.listed.length === 0 && allowsContract(consensus, number, readTimestamp(bytes, layout));
-      const span = enterSpan(seals, number, byContract);
+        !clique &&
+        seals.listed.length === 0 &&
+        allowsContractSelectedValidators(consensus, number, readTimestamp(bytes, layout));
+      const span = continueOrStartSpan(seals, number, byContract);
       span.last = number;
       if (startsEpoch(consensus, number)) {
         span.startsEpoch = true;
         votes.clear();
       }
-      if (seals.vote && countsVote(consensus, number) && recordVoteIfNew(seals)) span.vote = seals.vote;
+      if (seals.vote && isVoteCountedAtBlock(consensus, number) && recordVoteIfNew(seals)) span.vote = seals.vote;
       for (const signer of new Set(seals.signers)) {
-        if (isCandidate(seals, signer)) span.sealed[signer] = (span.sealed[signer] ?? 0) + 1;
+        if (isPossibleValidator(seals, signer)) span.sealed[signer] = (span.sealed[signer] ?? 0) + 1;
       }
-      addToGroup(span, seals, number);
+      addBlockToSealGroup(span, seals, number);
     },
   };
 }
 
 /** Whether the key could be a validator, going by the header's validator list alone. */
-const isCandidate = ({ protocol, listed }: BlockSeals, key: string): boolean =>
+const isPossibleValidator = ({ protocol, listed }: BlockSeals, key: string): boolean =>
   key !== '' && (protocol === 'clique' || listed.length === 0 || listed.includes(key));
 
 /**
  * Whether the proposer and all signers are listed in the header, with no signer twice, so that only the seal count
  * remains to be checked. The header's list is compared with the active validators once per span.
  */
-const hasRegularSeals = (seals: BlockSeals): boolean =>
+const hasOnlyDistinctListedSigners = (seals: BlockSeals): boolean =>
   seals.otherRound === undefined &&
   new Set(seals.signers).size === seals.signers.length &&
-  [seals.proposer, ...seals.signers].every((key) => isCandidate(seals, key));
+  [seals.proposer, ...seals.signers].every((key) => isPossibleValidator(seals, key));
 
 const isSameList = (one: readonly string[], other: readonly string[]): boolean =>
   one.length === other.length && one.every((text, at) => text === other[at]);

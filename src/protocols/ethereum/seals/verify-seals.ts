@@ -73,7 +73,7 @@ function createSpanVerifier(consensus: Consensus, trusted: boolean) {
     validators = createValidatorSet(next);
   }
 
-  function reportUnknownValidators(number: number, text: string): ChainProblem[] {
+  function forgetValidatorsAndReportOnce(number: number, text: string): ChainProblem[] {
     validators = undefined;
     if (reportedUnknown) return [];
     reportedUnknown = true;
@@ -81,7 +81,7 @@ function createSpanVerifier(consensus: Consensus, trusted: boolean) {
   }
 
   /** Finds the validators of a span, and compares them with those that its headers list. */
-  function resolveSpanValidators({ first, protocol, listed, byContract }: SealSpan): ChainProblem[] {
+  function updateValidatorsAndReportMismatch({ first, protocol, listed, byContract }: SealSpan): ChainProblem[] {
     const isTrusted = first === 0 || trusted || ranges.at(-1)?.byContract === true;
     if (byContract) {
       validators = undefined;
@@ -89,8 +89,10 @@ function createSpanVerifier(consensus: Consensus, trusted: boolean) {
     }
     const set = consensus.sets.find(
       // The override takes effect at this block in Besu, and at the next block in GoQuorum.
-      ({ block, validators: given }) =>
-        (block === first || block === first - 1) && !appliedSets.has(block) && isSameSet(listed, new Set(given)),
+      ({ block, validators: genesisValidators }) =>
+        (block === first || block === first - 1) &&
+        !appliedSets.has(block) &&
+        isSameSet(listed, new Set(genesisValidators)),
     );
     if (set !== undefined) appliedSets.add(set.block);
     if (validators === undefined && first === 1 && consensus.validators.length > 0) {
@@ -103,13 +105,13 @@ function createSpanVerifier(consensus: Consensus, trusted: boolean) {
     if (protocol !== 'clique' && listed.length === 0) {
       // With contract-selected validators, block 0 lists none, and the contract applies from block 1 at the earliest.
       if (first === 0) return [];
-      return reportUnknownValidators(
+      return forgetValidatorsAndReportOnce(
         first,
         'its header lists no validators, and the genesis names no contract for them at this block',
       );
     }
     if (validators === undefined) {
-      return reportUnknownValidators(
+      return forgetValidatorsAndReportOnce(
         first,
         'the validators of this block follow from earlier blocks, which are not in these files',
       );
@@ -123,10 +125,21 @@ function createSpanVerifier(consensus: Consensus, trusted: boolean) {
   }
 
   /** Reports validator overrides in the genesis that the headers did not adopt. */
-  function findIgnoredValidatorSets({ first, last, protocol, listed, byContract }: SealSpan): ChainProblem[] {
+  function findUnappliedGenesisValidatorOverrides({
+    first,
+    last,
+    protocol,
+    listed,
+    byContract,
+  }: SealSpan): ChainProblem[] {
     if (protocol === 'clique' || byContract) return [];
-    return consensus.sets.flatMap(({ block, validators: given }) => {
-      if (block + 1 < first || block + 1 > last || appliedSets.has(block) || isSameSet(listed, new Set(given)))
+    return consensus.sets.flatMap(({ block, validators: genesisValidators }) => {
+      if (
+        block + 1 < first ||
+        block + 1 > last ||
+        appliedSets.has(block) ||
+        isSameSet(listed, new Set(genesisValidators))
+      )
         return [];
       return [
         toBlockProblem(block + 1, new ValidatorsUnknown('the genesis sets other validators than its header lists')),
@@ -134,7 +147,7 @@ function createSpanVerifier(consensus: Consensus, trusted: boolean) {
     });
   }
 
-  function recordRange({ first, last, protocol, groups, sealed, byContract }: SealSpan): void {
+  function mergeSpanIntoCommittedRanges({ first, last, protocol, groups, sealed, byContract }: SealSpan): void {
     const inForce = validators && [...validators.inForce].toSorted();
     const quorum =
       inForce === undefined ? null : protocol === 'clique' ? 1 : computeQuorum(consensus, first, inForce.length);
@@ -160,18 +173,18 @@ function createSpanVerifier(consensus: Consensus, trusted: boolean) {
         };
     if (!same) ranges.push(range);
     range.to = last;
-    const isCounted = (key: string) => key !== '' && (inForce?.includes(key) ?? true);
+    const isCountableSigner = (key: string) => key !== '' && (inForce?.includes(key) ?? true);
     for (const { signers } of groups) {
-      const { size } = new Set(signers.filter(isCounted));
+      const { size } = new Set(signers.filter(isCountableSigner));
       range.least = Math.min(range.least, size);
       range.most = Math.max(range.most, size);
     }
     for (const [key, blocks] of Object.entries(sealed)) {
-      if (isCounted(key)) range.sealed[key] = (range.sealed[key] ?? 0) + blocks;
+      if (isCountableSigner(key)) range.sealed[key] = (range.sealed[key] ?? 0) + blocks;
     }
   }
 
-  function findGroupProblem(group: SealGroup, { protocol, byContract }: SealSpan): string | undefined {
+  function findSealGroupProblem(group: SealGroup, { protocol, byContract }: SealSpan): string | undefined {
     // The contract's validators are unknown, so only require at least one seal, each a valid signature by a different
     // key.
     if (byContract) return findBftSealProblem(group, new Set([group.proposer, ...group.signers]), removedAt, 1);
@@ -186,13 +199,13 @@ function createSpanVerifier(consensus: Consensus, trusted: boolean) {
     span(span: SealSpan): ChainProblem[] {
       const { first, last, protocol, groups, vote } = span;
       if (protocol === 'none') return first === 0 ? [] : findUnsealedProblems(first, consensus);
-      const problems = [...resolveSpanValidators(span), ...findIgnoredValidatorSets(span)];
+      const problems = [...updateValidatorsAndReportMismatch(span), ...findUnappliedGenesisValidatorOverrides(span)];
       if (first === 0) return problems;
-      recordRange(span);
+      mergeSpanIntoCommittedRanges(span);
       for (const group of groups) {
-        const text = findGroupProblem(group, span);
+        const text = findSealGroupProblem(group, span);
         if (text !== undefined)
-          problems.push(toBlockProblem(group.first, new SealsWrong(`${text}${describeOtherBlocks(group)}`)));
+          problems.push(toBlockProblem(group.first, new SealsWrong(`${text}${describeFurtherAffectedBlocks(group)}`)));
       }
       for (const { proposer, last: at } of groups) signed.set(proposer, Math.max(at, signed.get(proposer) ?? 0));
       // Only a span's last block has a vote, so the epoch reset comes before that vote.
@@ -215,7 +228,7 @@ const toBlockProblem = (block: number, { name, message }: LedgerholdError): Chai
   block,
 });
 
-const describeOtherBlocks = ({ blocks, last, isMixed }: SealGroup): string =>
+const describeFurtherAffectedBlocks = ({ blocks, last, isMixed }: SealGroup): string =>
   blocks === 1
     ? ''
     : `; ${isMixed ? 'wrong seals also' : 'the same'} in ${formatCount(blocks - 1, 'more block')}, up to ${last}`;

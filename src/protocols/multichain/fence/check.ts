@@ -1,22 +1,27 @@
 import { formatCount } from '../../../core/format-count.ts';
 import type { NodeCheck, NodeFinding } from '../../ledger.ts';
-import { compareChains, describeComparison } from '../chain.ts';
+import { compareChainsWaitingForCatchUp, describeChainComparison } from '../chain.ts';
 import { isUnencryptedRemoteUrl } from '../endpoint.ts';
-import { describeTwin, type Risk } from '../health/risks.ts';
+import { describeSharedKeyRisk, type Risk } from '../health/risks.ts';
 import { createWalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
-import { findMissingSubscriptions, joinNames, readSubscribed } from '../subscriptions.ts';
-import { listAddresses } from '../wallet.ts';
-import { buildOtherNodeConfig, formatStandbyName, readHandshakeAddresses, readNodeState } from './other-nodes.ts';
+import { findMissingSubscriptions, joinFirstTenNames, listSubscribedStreamsAndAssets } from '../subscriptions.ts';
+import { listOwnedAndWatchedAddresses } from '../wallet.ts';
 import {
-  adviseBeforePause,
-  adviseCatchUp,
+  copyNodeConfigWithEndpoint,
+  formatStandbyName,
+  readHandshakeAddresses,
+  readPauseFlagsAndHeight,
+} from './other-nodes.ts';
+import {
+  describeForkOrLagRemedy,
   findMissingAddresses,
-  findStandbyMinerRisk,
-  listStandbyRisks,
+  findStandbyOnlyMinerKeyRisk,
+  getWarningIfPausingStandbyStallsChain,
+  listAutoCombineAndEncryptionRisks,
   type StandbyPair,
 } from './sync-standby.ts';
-import { findKeyUsedByOtherNode } from './twin.ts';
+import { findOwnAddressUsedByOtherActiveNode } from './twin.ts';
 
 /** Checks that exactly one of the node and its standby is paused, and that the standby is ready to take over. */
 export const standbyCheck: NodeCheck<MultiChainNode> = {
@@ -30,16 +35,18 @@ export const standbyCheck: NodeCheck<MultiChainNode> = {
       return [{ level: 'warn', text: `${name} has taken over, and has no standby itself`, remedy }];
     }
     const from = await createWalletRpc(node, ports);
-    const to = await createWalletRpc(buildOtherNodeConfig(node, name, node.standby), ports);
+    const to = await createWalletRpc(copyNodeConfigWithEndpoint(node, name, node.standby), ports);
     const pair = { node, from, to };
-    const { isPaused, isFrozen } = await readNodeState(to);
-    const risks = isPaused ? [await findStandbyMinerRisk(pair), ...(await listStandbyRisks(pair))] : [];
+    const { isPaused, isFrozen } = await readPauseFlagsAndHeight(to);
+    const risks = isPaused
+      ? [await findStandbyOnlyMinerKeyRisk(pair), ...(await listAutoCombineAndEncryptionRisks(pair))]
+      : [];
     return [
       ...(isUnencryptedRemoteUrl(node.standby.rpc) ? [reportUnencryptedRpc(name, node.standby.rpc)] : []),
       await checkExactlyOnePaused(pair, isPaused),
-      isFrozen ? reportFrozen(node) : await checkStandbyBlocks(pair, ports.signal),
+      isFrozen ? reportStandbyIncomingPaused(node) : await checkStandbyCaughtUp(pair, ports.signal),
       ...risks.filter((risk) => risk !== undefined).map(toWarning),
-      ...(await checkStandbyWallet(pair)),
+      ...(await findMissingStandbyAddressesAndSubscriptions(pair)),
     ];
   },
 };
@@ -50,9 +57,16 @@ export const twinCheck: NodeCheck<MultiChainNode> = {
   title: 'MultiChain keys in one node',
   run: async (node, ports) => {
     const rpc = await createWalletRpc(node, ports);
-    const owned = [...(await listAddresses(rpc)).values()].filter(({ ismine }) => ismine).map(({ address }) => address);
-    const twin = await findKeyUsedByOtherNode(node, await readHandshakeAddresses(rpc), new Set(owned), ports);
-    return twin === undefined ? [] : [{ level: 'fail', ...describeTwin(node.name, twin) }];
+    const owned = [...(await listOwnedAndWatchedAddresses(rpc)).values()]
+      .filter(({ ismine }) => ismine)
+      .map(({ address }) => address);
+    const twin = await findOwnAddressUsedByOtherActiveNode(
+      node,
+      await readHandshakeAddresses(rpc),
+      new Set(owned),
+      ports,
+    );
+    return twin === undefined ? [] : [{ level: 'fail', ...describeSharedKeyRisk(node.name, twin) }];
   },
 };
 
@@ -66,12 +80,12 @@ const reportUnencryptedRpc = (standby: string, rpc: string): NodeFinding => ({
 
 async function checkExactlyOnePaused(pair: StandbyPair, isPaused: boolean): Promise<NodeFinding> {
   const { node, from } = pair;
-  const { isPaused: isNodePaused } = await readNodeState(from);
+  const { isPaused: isNodePaused } = await readPauseFlagsAndHeight(from);
   const { name, blockchain } = node;
   const standby = formatStandbyName(node);
   if (!isPaused && !isNodePaused) {
     const text = `${name} and ${standby} are both unpaused: with the same keys, they can spend the same assets twice`;
-    const remedy = `${await adviseBeforePause(pair)}Pause the one that must not send: \`multichain-cli ${blockchain} pause mining\`. Write paused=4 into its multichain.conf.`;
+    const remedy = `${await getWarningIfPausingStandbyStallsChain(pair)}Pause the one that must not send: \`multichain-cli ${blockchain} pause mining\`. Write paused=4 into its multichain.conf.`;
     return { level: 'fail', text, remedy };
   }
   if (isPaused && isNodePaused) {
@@ -86,28 +100,28 @@ async function checkExactlyOnePaused(pair: StandbyPair, isPaused: boolean): Prom
   };
 }
 
-const reportFrozen = (node: MultiChainNode): NodeFinding => ({
+const reportStandbyIncomingPaused = (node: MultiChainNode): NodeFinding => ({
   level: 'fail',
   text: `${formatStandbyName(node)} takes no blocks, because \`incoming\` is paused: it falls behind, and must not take over`,
   remedy: `Run \`multichain-cli ${node.blockchain} resume incoming\` there. Start it with paused=4 and autocombinemaxinputs=0 in its multichain.conf.`,
 });
 
-async function checkStandbyBlocks({ node, from, to }: StandbyPair, signal: AbortSignal): Promise<NodeFinding> {
-  const comparison = await compareChains(to, from, signal);
-  const text = describeComparison(formatStandbyName(node), node.name, comparison);
+async function checkStandbyCaughtUp({ node, from, to }: StandbyPair, signal: AbortSignal): Promise<NodeFinding> {
+  const comparison = await compareChainsWaitingForCatchUp(to, from, signal);
+  const text = describeChainComparison(formatStandbyName(node), node.name, comparison);
   if (comparison.state === 'level') return { level: 'ok', text };
-  return { level: 'fail', text, remedy: `Do not let it take over. ${adviseCatchUp(comparison)}` };
+  return { level: 'fail', text, remedy: `Do not let it take over. ${describeForkOrLagRemedy(comparison)}` };
 }
 
-async function checkStandbyWallet({ node, from, to }: StandbyPair): Promise<NodeFinding[]> {
+async function findMissingStandbyAddressesAndSubscriptions({ node, from, to }: StandbyPair): Promise<NodeFinding[]> {
   const { missing } = await findMissingAddresses(from, to);
-  const { known, unknown } = await findMissingSubscriptions(to, await readSubscribed(from));
+  const { known, unknown } = await findMissingSubscriptions(to, await listSubscribedStreamsAndAssets(from));
   const subscriptions = [...known, ...unknown];
   const remedy = `Run \`ledgerhold multichain sync-standby --node ${node.name}\`, and again after each new address or subscription.`;
   return [
     ...(missing.length === 0
       ? []
       : [`${formatCount(missing.length, 'address', 'addresses')}, such as ${missing[0]?.address}`]),
-    ...(subscriptions.length === 0 ? [] : [`the subscriptions to ${joinNames(subscriptions)}`]),
+    ...(subscriptions.length === 0 ? [] : [`the subscriptions to ${joinFirstTenNames(subscriptions)}`]),
   ].map((what) => ({ level: 'warn', text: `${formatStandbyName(node)} lacks ${what}`, remedy }));
 }

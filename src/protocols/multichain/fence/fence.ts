@@ -8,19 +8,19 @@ import type { NodePorts } from '../../fetched.ts';
 import { WrongChainName } from '../errors.ts';
 import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
-import { listAddresses, queryAddresses } from '../wallet.ts';
-import { listKeyHolders } from './holders.ts';
+import { callRpcForAddressGroups, listOwnedAndWatchedAddresses } from '../wallet.ts';
+import { readNodeAndStandbyPauseStates } from './holders.ts';
 import {
-  buildOtherNodeConfig,
+  copyNodeConfigWithEndpoint,
   formatStandbyName,
   type Handshakes,
   readHandshakeAddresses,
-  readNodeState,
+  readPauseFlagsAndHeight,
 } from './other-nodes.ts';
 import type { OtherNode } from './schema.ts';
 
 /** One piece of evidence about a node that has the keys. `silenced`: the node runs, but is paused and may not send. */
-interface Observation {
+interface FenceObservation {
   readonly state: 'gone' | 'silenced' | 'active' | 'unknown';
   readonly text: string;
 }
@@ -33,21 +33,21 @@ const RPC_TIMEOUT_MS = 10_000;
  * addresses may send. Peers drop their connection to a dead node after a minute.
  */
 export const multichainFence: Fence<MultiChainNode> = {
-  listKeyHolders: listKeyHolders,
+  listKeyHolders: readNodeAndStandbyPauseStates,
   inspect: async (node, old, ports) => {
     const rpc = await createWalletRpc(node, ports, RPC_TIMEOUT_MS);
     const own = await readHandshakeAddresses(rpc);
-    const oldNodeObservation = await inspectOldNode(node, old, { rpc, own }, ports);
+    const oldNodeObservation = await checkOldNodeIsFenced(node, old, { rpc, own }, ports);
     const others = [
-      ...(await inspectEarlierRestoreTarget(node, old, rpc, ports)),
-      ...(await inspectStandby(node, ports)),
+      ...(await checkEarlierRestoreTargetIsFenced(node, old, rpc, ports)),
+      ...(await checkStandbyIsPaused(node, ports)),
     ];
     // Skip the peers: they may still be connected to a node that is paused and may not send.
     if (oldNodeObservation.state === 'silenced') return combineObservations([oldNodeObservation, ...others]);
     const peers = await queryPeersAboutOldNode(node, old, own, ports);
     return combineObservations([
       oldNodeObservation,
-      checkOldNodeConnection(old, 'the new node', 0, own),
+      checkPeerListForOldNode(old, 'the new node', 0, own),
       ...peers,
       ...others,
     ]);
@@ -57,7 +57,7 @@ export const multichainFence: Fence<MultiChainNode> = {
     const holders = new Map(named.map((each) => [each.rpc, each]));
     const unnamed = [old.at, old.heir].filter((at) => at !== undefined).filter((at) => !holders.has(at));
     return combineObservations([
-      ...(await Promise.all([...holders.values()].map((each) => inspectKeyHolder(node, each, old, ports)))),
+      ...(await Promise.all([...holders.values()].map((each) => checkNodeRunsWithOldKey(node, each, old, ports)))),
       ...(await Promise.all(
         unnamed.map((at) =>
           probeUnconfiguredNode(at, `${at} may have the keys, and the config does not name it`, ports),
@@ -71,27 +71,31 @@ export const multichainFence: Fence<MultiChainNode> = {
     // The node at the old address may be the old node itself, which must not be paused.
     if (old.at === node.rpc || (await readHandshakeAddresses(rpc)).identity !== old.identity) return undefined;
     await rpc.callOnce('pause', ['mining']);
-    if (!(await readNodeState(rpc)).isPaused) return undefined;
+    if (!(await readPauseFlagsAndHeight(rpc)).isPaused) return undefined;
     return `the new node has the old one’s key already, so its mining is paused until the restore is done`;
   },
 };
 
-function combineObservations(observations: readonly Observation[]): FenceEvidence {
-  const selectTexts = (...states: Observation['state'][]) =>
+function combineObservations(observations: readonly FenceObservation[]): FenceEvidence {
+  const selectObservationTextsByState = (...states: FenceObservation['state'][]) =>
     observations.flatMap((each) => (states.includes(each.state) ? [each.text] : []));
-  const active = selectTexts('active');
+  const active = selectObservationTextsByState('active');
   if (active.length > 0) return { state: 'active', seen: active, missing: [] };
-  const missing = selectTexts('unknown');
-  return { state: missing.length === 0 ? 'fenced' : 'unproved', seen: selectTexts('gone', 'silenced'), missing };
+  const missing = selectObservationTextsByState('unknown');
+  return {
+    state: missing.length === 0 ? 'fenced' : 'unproved',
+    seen: selectObservationTextsByState('gone', 'silenced'),
+    missing,
+  };
 }
 
 /** The standby has the same keys as the node, and may have taken over. */
-async function inspectStandby(node: MultiChainNode, ports: NodePorts): Promise<Observation[]> {
+async function checkStandbyIsPaused(node: MultiChainNode, ports: NodePorts): Promise<FenceObservation[]> {
   if (node.standby === undefined || node.standby.rpc === node.rpc) return [];
   const name = formatStandbyName(node);
   try {
-    const { isPaused } = await readNodeState(
-      await createWalletRpc(buildOtherNodeConfig(node, name, node.standby), ports, RPC_TIMEOUT_MS),
+    const { isPaused } = await readPauseFlagsAndHeight(
+      await createWalletRpc(copyNodeConfigWithEndpoint(node, name, node.standby), ports, RPC_TIMEOUT_MS),
     );
     return [
       isPaused ? { state: 'silenced', text: `${name} is paused` } : { state: 'active', text: `${name} is not paused` },
@@ -108,20 +112,20 @@ async function queryPeersAboutOldNode(
   old: OldNode,
   own: Handshakes,
   ports: NodePorts,
-): Promise<Observation[]> {
+): Promise<FenceObservation[]> {
   if (node.peers === undefined) {
     return [{ state: 'unknown', text: 'no `peers` in the config can say whether the old node is still connected' }];
   }
   return Promise.all(
-    node.peers.map(async (peer): Promise<Observation> => {
+    node.peers.map(async (peer): Promise<FenceObservation> => {
       const name = `the peer at ${peer.rpc}`;
       try {
         const handshakes = await readHandshakeAddresses(
-          await createWalletRpc(buildOtherNodeConfig(node, name, peer), ports, RPC_TIMEOUT_MS),
+          await createWalletRpc(copyNodeConfigWithEndpoint(node, name, peer), ports, RPC_TIMEOUT_MS),
         );
-        const links =
+        const newNodeConnectionCount =
           own.identity === old.identity ? own.peers.filter((each) => each === handshakes.identity).length : 0;
-        return checkOldNodeConnection(old, name, links, handshakes);
+        return checkPeerListForOldNode(old, name, newNodeConnectionCount, handshakes);
       } catch (error) {
         if (isUnreachableError(error)) return { state: 'unknown', text: `${name} does not answer` };
         throw error;
@@ -131,8 +135,13 @@ async function queryPeersAboutOldNode(
 }
 
 /** `links` is the number of connections from the old node's handshake address that belong to the new node. */
-function checkOldNodeConnection({ identity }: OldNode, who: string, links: number, { peers }: Handshakes): Observation {
-  if (peers.filter((each) => each === identity).length > links) {
+function checkPeerListForOldNode(
+  { identity }: OldNode,
+  who: string,
+  newNodeConnectionCount: number,
+  { peers }: Handshakes,
+): FenceObservation {
+  if (peers.filter((each) => each === identity).length > newNodeConnectionCount) {
     return { state: 'active', text: `${who} is connected to the old node, ${identity}` };
   }
   return peers.includes(undefined)
@@ -141,7 +150,7 @@ function checkOldNodeConnection({ identity }: OldNode, who: string, links: numbe
 }
 
 /** Applies when, for example, a node of another chain has taken over the old node's port. */
-const describeOtherChainNode = (at: string): Observation => ({
+const buildGoneObservationForOtherChain = (at: string): FenceObservation => ({
   state: 'gone',
   text: `the node at ${at} runs another chain`,
 });
@@ -153,12 +162,12 @@ const isUnreachableError = (error: unknown): boolean =>
  * Inspects the node that received the keys in an earlier restore. That node has its own handshake address, so the peers
  * cannot tell whether it is gone.
  */
-async function inspectEarlierRestoreTarget(
+async function checkEarlierRestoreTargetIsFenced(
   node: MultiChainNode,
   old: OldNode,
   rpc: WalletRpc,
   ports: NodePorts,
-): Promise<readonly Observation[]> {
+): Promise<readonly FenceObservation[]> {
   const { heir } = old;
   if (heir === undefined || [old.at, node.rpc, node.standby?.rpc].includes(heir)) return [];
   const has = `the node at ${heir} has got the same keys by an earlier restore`;
@@ -166,35 +175,35 @@ async function inspectEarlierRestoreTarget(
   if (named === undefined) {
     return [await probeUnconfiguredNode(heir, `${has}, and \`replaces\` in the config does not name it`, ports)];
   }
-  const observation = await inspectReplacedNode(node, named, old, rpc, ports);
+  const observation = await checkReplacedNodeCanSend(node, named, old, rpc, ports);
   return [observation ?? { state: 'unknown', text: `${has}, and does not answer` }];
 }
 
 /** Checks whether a node in the config is running with the old node's key. */
-async function inspectKeyHolder(
+async function checkNodeRunsWithOldKey(
   node: MultiChainNode,
   holder: OtherNode,
   old: OldNode,
   ports: NodePorts,
-): Promise<Observation> {
+): Promise<FenceObservation> {
   const { rpc: at } = holder;
   const otherRpc = await createWalletRpc(
-    buildOtherNodeConfig(node, `the node at ${at}`, holder),
+    copyNodeConfigWithEndpoint(node, `the node at ${at}`, holder),
     ports,
     RPC_TIMEOUT_MS,
   );
   try {
     // Probe once, without retries: the node is expected to be gone.
     await otherRpc.callOnce('getinfo', []);
-    const has = (await listAddresses(otherRpc)).get(old.identity)?.ismine === true;
+    const has = (await listOwnedAndWatchedAddresses(otherRpc)).get(old.identity)?.ismine === true;
     if (!has) return { state: 'gone', text: `the node at ${at} does not have the old one’s key` };
-    return at === node.standby?.rpc && (await readNodeState(otherRpc)).isPaused
+    return at === node.standby?.rpc && (await readPauseFlagsAndHeight(otherRpc)).isPaused
       ? { state: 'silenced', text: `${formatStandbyName(node)} is paused` }
       : { state: 'active', text: `the node at ${at} runs, and has the key of ${old.identity}` };
   } catch (error) {
     if (isUnreachableError(error)) return { state: 'gone', text: `nothing answers at ${at}` };
-    if (error instanceof WrongChainName) return describeOtherChainNode(at);
-    if (error instanceof RpcRefused) return probeRefusingEndpoint(at, ports);
+    if (error instanceof WrongChainName) return buildGoneObservationForOtherChain(at);
+    if (error instanceof RpcRefused) return checkRefusingEndpointIsNode(at, ports);
     throw error;
   }
 }
@@ -213,13 +222,13 @@ const findConfiguredNode = ({ replaces, standby, peers = [] }: MultiChainNode, a
  * planted the URL. A 401 response shows that a MultiChain node runs there; otherwise the result is `unknown`, with the
  * text `otherwise`.
  */
-async function probeUnconfiguredNode(at: string, otherwise: string, ports: NodePorts): Promise<Observation> {
+async function probeUnconfiguredNode(at: string, unknownText: string, ports: NodePorts): Promise<FenceObservation> {
   return (await isPasswordRequired(at, ports))
     ? {
         state: 'active',
         text: `a node runs at ${at}; name it in \`replaces\` to check whether it may send`,
       }
-    : { state: 'unknown', text: otherwise };
+    : { state: 'unknown', text: unknownText };
 }
 
 async function isPasswordRequired(at: string, { http, signal }: NodePorts): Promise<boolean> {
@@ -233,12 +242,12 @@ async function isPasswordRequired(at: string, { http, signal }: NodePorts): Prom
   }
 }
 
-async function inspectOldNode(
+async function checkOldNodeIsFenced(
   node: MultiChainNode,
   old: OldNode,
   { rpc, own }: NewNode,
   ports: NodePorts,
-): Promise<Observation> {
+): Promise<FenceObservation> {
   if (old.at === node.rpc) {
     return own.identity === old.identity
       ? { state: 'gone', text: `the node at ${old.at} is itself the one that was captured` }
@@ -248,7 +257,7 @@ async function inspectOldNode(
   if (named === undefined) {
     return probeUnconfiguredNode(old.at, `\`replaces\` in the config does not name the old node, ${old.at}`, ports);
   }
-  const observation = await inspectReplacedNode(node, named, old, rpc, ports);
+  const observation = await checkReplacedNodeCanSend(node, named, old, rpc, ports);
   return observation ?? { state: 'gone', text: `nothing answers at the old node’s address, ${old.at}` };
 }
 
@@ -256,28 +265,32 @@ async function inspectOldNode(
  * A rejected password also shows that a node is running. The refusal may come from something else, such as a web
  * server.
  */
-const probeRefusingEndpoint = async (at: string, ports: NodePorts): Promise<Observation> =>
+const checkRefusingEndpointIsNode = async (at: string, ports: NodePorts): Promise<FenceObservation> =>
   (await isPasswordRequired(at, ports))
     ? { state: 'active', text: `a node runs at ${at}, and refuses the password of the config` }
     : { state: 'unknown', text: `${at} answers, but not as a node` };
 
 /** Returns undefined if the replaced node is unreachable. */
-async function inspectReplacedNode(
+async function checkReplacedNodeCanSend(
   node: MultiChainNode,
   replaced: OtherNode,
   { identity }: OldNode,
   rpc: WalletRpc,
   ports: NodePorts,
-): Promise<Observation | undefined> {
-  const otherRpc = await createWalletRpc(buildOtherNodeConfig(node, 'the old node', replaced), ports, RPC_TIMEOUT_MS);
+): Promise<FenceObservation | undefined> {
+  const otherRpc = await createWalletRpc(
+    copyNodeConfigWithEndpoint(node, 'the old node', replaced),
+    ports,
+    RPC_TIMEOUT_MS,
+  );
   try {
     // Probe once, without retries: if the node is still running, its peers report it.
     await otherRpc.callOnce('getinfo', []);
     return await checkOldNodeCanSend(node, { identity, at: replaced.rpc }, otherRpc, rpc);
   } catch (error) {
     if (isUnreachableError(error)) return undefined;
-    if (error instanceof WrongChainName) return describeOtherChainNode(replaced.rpc);
-    if (error instanceof RpcRefused) return probeRefusingEndpoint(replaced.rpc, ports);
+    if (error instanceof WrongChainName) return buildGoneObservationForOtherChain(replaced.rpc);
+    if (error instanceof RpcRefused) return checkRefusingEndpointIsNode(replaced.rpc, ports);
     throw error;
   }
 }
@@ -293,16 +306,16 @@ async function checkOldNodeCanSend(
   old: OldNode,
   otherRpc: WalletRpc,
   rpc: WalletRpc,
-): Promise<Observation> {
-  const { isPaused } = await readNodeState(otherRpc);
-  const listed = await listAddresses(otherRpc);
+): Promise<FenceObservation> {
+  const { isPaused } = await readPauseFlagsAndHeight(otherRpc);
+  const listed = await listOwnedAndWatchedAddresses(otherRpc);
   if (listed.get(old.identity)?.ismine !== true) {
     return { state: 'gone', text: `the node at the old one’s address, ${old.at}, does not have its key` };
   }
   if (!isPaused) return { state: 'active', text: `the old node runs at ${old.at}, and is not paused` };
   const own = [...listed.values()].flatMap(({ address, ismine }) => (ismine ? [address] : []));
-  const { height } = await readNodeState(rpc);
-  const all = (await queryAddresses(rpc, 'listpermissions', own, z.array(Permission))).flat();
+  const { height } = await readPauseFlagsAndHeight(rpc);
+  const all = (await callRpcForAddressGroups(rpc, 'listpermissions', own, z.array(Permission))).flat();
   const sending = all.filter(
     ({ type, startblock, endblock }) => SEND_PERMISSIONS.has(type) && startblock <= height && height < endblock,
   );

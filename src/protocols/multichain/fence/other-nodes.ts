@@ -5,7 +5,11 @@ import type { MultiChainNode } from '../schema.ts';
 import type { OtherNode } from './schema.ts';
 
 /** Builds the config of another node on the same blockchain. `name` is used only in messages. */
-export const buildOtherNodeConfig = (node: MultiChainNode, name: string, { rpc, auth }: OtherNode): MultiChainNode => ({
+export const copyNodeConfigWithEndpoint = (
+  node: MultiChainNode,
+  name: string,
+  { rpc, auth }: OtherNode,
+): MultiChainNode => ({
   ...node,
   name: name as NodeName,
   rpc,
@@ -28,7 +32,7 @@ export interface NodeState {
   readonly height: number;
 }
 
-export async function readNodeState(rpc: WalletRpc): Promise<NodeState> {
+export async function readPauseFlagsAndHeight(rpc: WalletRpc): Promise<NodeState> {
   const { blocks, incomingpaused, miningpaused } = await rpc.call('getinfo', [], Info);
   return { isPaused: miningpaused, isFrozen: incomingpaused, height: blocks };
 }

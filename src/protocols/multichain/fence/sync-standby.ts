@@ -2,20 +2,35 @@ import * as z from 'zod';
 import { formatCount } from '../../../core/format-count.ts';
 import type { LedgerCommand, LedgerCommandPorts, LedgerCommandResult } from '../../ledger-command.ts';
 import { type AddressFormat, derivePrivateKeyAddress } from '../addresses.ts';
-import { type Comparison, compareChains, describeComparison, FORK_CAUTION, listMiners } from '../chain.ts';
+import {
+  type Comparison,
+  compareChainsWaitingForCatchUp,
+  describeChainComparison,
+  FORK_CAUTION,
+  listAddressesWithMinePermission,
+} from '../chain.ts';
 import { ChainParameters } from '../document.ts';
 import { KeyOfOtherAddress, OtherChain } from '../errors.ts';
-import { describeClearKeys, formatRisk, type Risk } from '../health/risks.ts';
-import { importWallet, RESCAN_TIMEOUT_MS, type Wallet } from '../import.ts';
+import { describeUnencryptedTargetWalletRisk, formatRisk, type Risk } from '../health/risks.ts';
+import { importMissingEntriesAndRescan, RESCAN_TIMEOUT_MS, type Wallet } from '../import.ts';
 import { parseMultisigScript } from '../multisig.ts';
 import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
-import { addSubscriptions, joinNames, readSubscribed } from '../subscriptions.ts';
-import { type ListedAddress, listAddresses } from '../wallet.ts';
-import { isEncrypted, readWalletInfo, withUnlockedWallet } from '../wallet-lock.ts';
+import {
+  joinFirstTenNames,
+  listSubscribedStreamsAndAssets,
+  subscribeToKnownMissingEntities,
+} from '../subscriptions.ts';
+import { type ListedAddress, listOwnedAndWatchedAddresses } from '../wallet.ts';
+import { isEncrypted, readWalletInfoUnlessDamaged, withUnlockedWallet } from '../wallet-lock.ts';
 import { StandbyActive, StandbyBehind, StandbyFrozen, StandbyMissing, StandbyOutOfStep } from './errors.ts';
 import { SyncStandbyJson } from './json.ts';
-import { buildOtherNodeConfig, formatStandbyName, isAutoCombineEnabled, readNodeState } from './other-nodes.ts';
+import {
+  copyNodeConfigWithEndpoint,
+  formatStandbyName,
+  isAutoCombineEnabled,
+  readPauseFlagsAndHeight,
+} from './other-nodes.ts';
 
 /** The node and its standby. */
 export interface StandbyPair {
@@ -30,22 +45,27 @@ export const syncStandby: LedgerCommand<MultiChainNode> = {
   summary: 'copy new keys, addresses and subscriptions to the standby, and verify that it has them and every block',
   run: async (node, ports) => {
     if (node.standby === undefined || node.standby.rpc === node.rpc) throw new StandbyMissing(node.name);
-    const standby = buildOtherNodeConfig(node, formatStandbyName(node), node.standby);
+    const standby = copyNodeConfigWithEndpoint(node, formatStandbyName(node), node.standby);
     const to = await createWalletRpc(standby, ports, RESCAN_TIMEOUT_MS);
-    const { isPaused, isFrozen } = await readNodeState(to);
+    const { isPaused, isFrozen } = await readPauseFlagsAndHeight(to);
     const from = await createWalletRpc(node, ports);
-    if (!isPaused) throw new StandbyActive(standby.name, node.blockchain, await adviseBeforePause({ node, from, to }));
+    if (!isPaused)
+      throw new StandbyActive(
+        standby.name,
+        node.blockchain,
+        await getWarningIfPausingStandbyStallsChain({ node, from, to }),
+      );
     const parameters = await from.call('getblockchainparams', [], ChainParameters);
     const onStandby = await to.call('getblockchainparams', [], ChainParameters);
     if (onStandby['genesis-hash'] !== parameters['genesis-hash']) {
       throw new OtherChain(standby.name, parameters['chain-name']);
     }
     if (isFrozen) throw new StandbyFrozen(standby.name, node.blockchain);
-    return await syncStandbyWallet({ node, from, to }, parameters, ports);
+    return await copyWalletAndSubscriptionsToStandby({ node, from, to }, parameters, ports);
   },
 };
 
-async function syncStandbyWallet(
+async function copyWalletAndSubscriptionsToStandby(
   pair: StandbyPair,
   format: AddressFormat,
   ports: LedgerCommandPorts,
@@ -53,10 +73,12 @@ async function syncStandbyWallet(
   const { node, from, to } = pair;
   const standby = formatStandbyName(node);
   await assertStandbyCaughtUp(pair, ports);
-  const warnings = (await listStandbyRisks(pair)).map(formatRisk);
+  const warnings = (await listAutoCombineAndEncryptionRisks(pair)).map(formatRisk);
   for (const warning of warnings) ports.warn(warning);
-  const { all, keys, others } = await withUnlockedWallet(node, from, ports, () => copyWallet(pair, format));
-  const { known, unknown } = await addSubscriptions(to, await readSubscribed(from));
+  const { all, keys, others } = await withUnlockedWallet(node, from, ports, () =>
+    copyMissingAddressesToStandby(pair, format),
+  );
+  const { known, unknown } = await subscribeToKnownMissingEntities(to, await listSubscribedStreamsAndAssets(from));
   // Compare the chains again, because the import's rescan can take hours.
   const level = await assertStandbyCaughtUp(pair, ports);
   const blocks = { node: level.otherHeight, standby: level.height };
@@ -64,10 +86,10 @@ async function syncStandbyWallet(
   const data = { node: node.name, addresses: all, copied, blocks, warnings };
   const text = [
     `${standby} has all ${all} addresses of ${node.name}. Copied now: ${formatCount(keys, 'key')}, ${formatCount(others, 'other address', 'other addresses')}, ${formatCount(known.length, 'subscription')}.`,
-    `${describeComparison(standby, node.name, level)}.`,
+    `${describeChainComparison(standby, node.name, level)}.`,
   ];
   if (unknown.length === 0) return { code: 'IN_SYNC', data: data, text };
-  const missing = `It cannot subscribe to what it does not know yet: ${joinNames(unknown)}. Run this again after the next block.`;
+  const missing = `It cannot subscribe to what it does not know yet: ${joinFirstTenNames(unknown)}. Run this again after the next block.`;
   return { code: 'NOT_IN_SYNC', data: { ...data, missing }, text: [...text, missing], status: 'unknown' };
 }
 
@@ -75,15 +97,15 @@ async function assertStandbyCaughtUp(
   { node, from, to }: StandbyPair,
   { signal }: LedgerCommandPorts,
 ): Promise<Comparison> {
-  const comparison = await compareChains(to, from, signal);
+  const comparison = await compareChainsWaitingForCatchUp(to, from, signal);
   if (comparison.state === 'level') return comparison;
   throw new StandbyOutOfStep(
-    describeComparison(formatStandbyName(node), node.name, comparison),
-    adviseCatchUp(comparison),
+    describeChainComparison(formatStandbyName(node), node.name, comparison),
+    describeForkOrLagRemedy(comparison),
   );
 }
 
-export const adviseCatchUp = ({ state }: Comparison): string =>
+export const describeForkOrLagRemedy = ({ state }: Comparison): string =>
   state === 'forked'
     ? `${FORK_CAUTION} If the node’s branch is the one to keep, stop the standby, and set it up in a new data folder.`
     : 'Check that it has peers (`getpeerinfo`) and an unlocked wallet, and wait until it has caught up.';
@@ -92,10 +114,10 @@ export const adviseCatchUp = ({ state }: Comparison): string =>
  * Reports addresses that may mine and whose key only the standby has. They can stall the chain, because
  * `mining-diversity` counts every address that may mine, even one that never does. Undefined if there are none.
  */
-export async function findStandbyMinerRisk({ node, from, to }: StandbyPair): Promise<Risk | undefined> {
-  const ofNode = await listAddresses(from);
-  const ofStandby = await listAddresses(to);
-  const miners = await listMiners(from);
+export async function findStandbyOnlyMinerKeyRisk({ node, from, to }: StandbyPair): Promise<Risk | undefined> {
+  const ofNode = await listOwnedAndWatchedAddresses(from);
+  const ofStandby = await listOwnedAndWatchedAddresses(to);
+  const miners = await listAddressesWithMinePermission(from);
   const owned = miners.filter(
     (address) => ofStandby.get(address)?.ismine === true && ofNode.get(address)?.ismine !== true,
   );
@@ -108,34 +130,35 @@ export async function findStandbyMinerRisk({ node, from, to }: StandbyPair): Pro
 }
 
 /** Returns advice to put before a remedy that pauses the standby, or an empty string if pausing is safe. */
-export async function adviseBeforePause(pair: StandbyPair): Promise<string> {
-  if ((await readNodeState(pair.from)).isPaused) {
+export async function getWarningIfPausingStandbyStallsChain(pair: StandbyPair): Promise<string> {
+  if ((await readPauseFlagsAndHeight(pair.from)).isPaused) {
     return `Do not pause the standby yet: ${pair.node.name} is paused, so the chain would stop. If the standby has taken over, swap the two in the config. Otherwise, when ${pair.node.name} has every block, do the following and then resume its mining: `;
   }
-  const risk = await findStandbyMinerRisk(pair);
+  const risk = await findStandbyOnlyMinerKeyRisk(pair);
   return risk === undefined ? '' : `Do not pause the standby yet: ${formatRisk(risk)} When it is confirmed: `;
 }
 
 /**
  * Lists the risks of copying keys to the standby: it may send transactions by itself, or store the keys unencrypted.
  */
-export async function listStandbyRisks({ node, from, to }: StandbyPair): Promise<Risk[]> {
+export async function listAutoCombineAndEncryptionRisks({ node, from, to }: StandbyPair): Promise<Risk[]> {
   const standby = formatStandbyName(node);
-  const losesEncryption = isEncrypted(await readWalletInfo(from)) && !isEncrypted(await readWalletInfo(to));
+  const losesEncryption =
+    isEncrypted(await readWalletInfoUnlessDamaged(from)) && !isEncrypted(await readWalletInfoUnlessDamaged(to));
   const combining = {
     text: `${standby} can send by itself: it combines the outputs of its addresses, which ${node.name} may spend at the same time`,
     remedy: 'Write paused=4 and autocombinemaxinputs=0 into its multichain.conf, and restart it.',
   };
   return [
     ...((await isAutoCombineEnabled(to)) ? [combining] : []),
-    ...(losesEncryption ? [describeClearKeys(node.name, standby, node.blockchain)] : []),
+    ...(losesEncryption ? [describeUnencryptedTargetWalletRisk(node.name, standby, node.blockchain)] : []),
   ];
 }
 
 /** Addresses created during a round are copied in the next one. */
 const MAX_COPY_ROUNDS = 3;
 
-async function copyWallet(
+async function copyMissingAddressesToStandby(
   { node, from, to }: StandbyPair,
   format: AddressFormat,
 ): Promise<{ readonly all: number; readonly keys: number; readonly others: number }> {
@@ -144,7 +167,7 @@ async function copyWallet(
   let { all, missing } = await findMissingAddresses(from, to);
   for (let round = 0; round < MAX_COPY_ROUNDS; round += 1) {
     // Import even if nothing is missing: an interrupted copy may still need its rescan.
-    const { keys, others } = await importWallet(
+    const { keys, others } = await importMissingEntriesAndRescan(
       standby,
       to,
       await exportWalletEntries(node.name, from, missing, format),
@@ -167,8 +190,8 @@ export async function findMissingAddresses(
   from: WalletRpc,
   to: WalletRpc,
 ): Promise<{ readonly all: number; readonly missing: readonly ListedAddress[] }> {
-  const master = await listAddresses(from);
-  const onStandby = await listAddresses(to);
+  const master = await listOwnedAndWatchedAddresses(from);
+  const onStandby = await listOwnedAndWatchedAddresses(to);
   const missing = [...master.values()].filter(({ address, ismine, hex }) => {
     const known = onStandby.get(address);
     return known === undefined || (ismine && !known.ismine) || (hex !== undefined && known.hex === undefined);

@@ -2,7 +2,7 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import type { NodePorts } from '../../fetched.ts';
 import { createWalletRpc, type RpcNode, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
-import { type Handshakes, readHandshakeAddresses, readNodeState } from './other-nodes.ts';
+import { type Handshakes, readHandshakeAddresses, readPauseFlagsAndHeight } from './other-nodes.ts';
 import type { OtherNode } from './schema.ts';
 
 export type TwinNode = RpcNode & Pick<MultiChainNode, 'standby' | 'replaces'>;
@@ -14,22 +14,22 @@ const RPC_TIMEOUT_MS = 5_000;
  * Returns an address of this node that another active node uses in handshakes, such as an old master that was
  * restarted. On chains where anyone can connect, peers send no address, so only the node in `replaces` can be detected.
  */
-export async function findKeyUsedByOtherNode(
+export async function findOwnAddressUsedByOtherActiveNode(
   node: TwinNode,
   { peers }: Handshakes,
   ownedAddresses: ReadonlySet<string>,
   ports: NodePorts,
 ): Promise<string | undefined> {
   const twins = peers.filter((address) => address !== undefined && ownedAddresses.has(address));
-  const standby = twins.length === 0 ? undefined : await inspectOtherNode(node, node.standby, ports);
+  const standby = twins.length === 0 ? undefined : await tryReadIdentityAndPauseState(node, node.standby, ports);
   const [twin] = twins.filter((address) => standby?.isPaused !== true || address !== standby.identity);
   if (twin !== undefined) return twin;
-  const old = await inspectOtherNode(node, node.replaces, ports);
+  const old = await tryReadIdentityAndPauseState(node, node.replaces, ports);
   return old !== undefined && !old.isPaused && ownedAddresses.has(old.identity) ? old.identity : undefined;
 }
 
 /** Returns undefined if the config has no such node, or the node is unreachable. */
-async function inspectOtherNode(
+async function tryReadIdentityAndPauseState(
   node: RpcNode,
   other: OtherNode | undefined,
   ports: NodePorts,
@@ -39,7 +39,10 @@ async function inspectOtherNode(
     const rpc: WalletRpc = await createWalletRpc({ ...node, ...other }, ports, RPC_TIMEOUT_MS);
     // Probe first without retries, so that an unreachable node fails fast.
     await rpc.callOnce('getblockcount', []);
-    return { identity: (await readHandshakeAddresses(rpc)).identity, isPaused: (await readNodeState(rpc)).isPaused };
+    return {
+      identity: (await readHandshakeAddresses(rpc)).identity,
+      isPaused: (await readPauseFlagsAndHeight(rpc)).isPaused,
+    };
   } catch (error) {
     if (error instanceof LedgerholdError) return undefined;
     throw error;

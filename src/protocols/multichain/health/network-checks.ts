@@ -1,13 +1,13 @@
 import type { NodePorts } from '../../fetched.ts';
 import type { NodeCheck, NodeFinding } from '../../ledger.ts';
-import { listMiners } from '../chain.ts';
-import { buildOtherNodeConfig, readHandshakeAddresses, readNodeState } from '../fence/other-nodes.ts';
+import { listAddressesWithMinePermission } from '../chain.ts';
+import { copyNodeConfigWithEndpoint, readHandshakeAddresses, readPauseFlagsAndHeight } from '../fence/other-nodes.ts';
 import { createWalletRpc, isNodeReachable, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
-import { findOffChainStreams, joinNames, readSubscribed } from '../subscriptions.ts';
-import { listAddresses } from '../wallet.ts';
-import { readWalletInfo } from '../wallet-lock.ts';
-import { describeNoPeer, describeStoppedMiner } from './risks.ts';
+import { findOffChainStreams, joinFirstTenNames, listSubscribedStreamsAndAssets } from '../subscriptions.ts';
+import { listOwnedAndWatchedAddresses } from '../wallet.ts';
+import { readWalletInfoUnlessDamaged } from '../wallet-lock.ts';
+import { describeBackupStopsMinerRisk, describeNoPeer } from './risks.ts';
 
 /** Checks that other nodes hold what a keys-only set omits: the chain and the off-chain items. */
 export const peersCheck: NodeCheck<MultiChainNode> = {
@@ -20,7 +20,7 @@ export const peersCheck: NodeCheck<MultiChainNode> = {
     if (peers.length === 0) return [{ level: 'warn', ...describeNoPeer(node.name) }];
     return [
       { level: 'ok', text: `${node.name}: peers that can give the chain back: ${peers.length}` },
-      ...(await checkOffChainItems(node, rpc, ports)),
+      ...(await warnOfUnreplicatedOffChainStreams(node, rpc, ports)),
     ];
   },
 };
@@ -28,22 +28,26 @@ export const peersCheck: NodeCheck<MultiChainNode> = {
 /** Short, because a user is waiting for `doctor`. */
 const RPC_TIMEOUT_MS = 10_000;
 
-async function checkOffChainItems(node: MultiChainNode, rpc: WalletRpc, ports: NodePorts): Promise<NodeFinding[]> {
+async function warnOfUnreplicatedOffChainStreams(
+  node: MultiChainNode,
+  rpc: WalletRpc,
+  ports: NodePorts,
+): Promise<NodeFinding[]> {
   let unreplicated = await findOffChainStreams(rpc);
   const others = [node.standby, ...(node.peers ?? [])].filter((other) => other !== undefined);
   for (const other of others.filter(({ rpc: at }) => at !== node.rpc)) {
     if (unreplicated.length === 0) break;
     const otherRpc = await createWalletRpc(
-      buildOtherNodeConfig(node, `the node at ${other.rpc}`, other),
+      copyNodeConfigWithEndpoint(node, `the node at ${other.rpc}`, other),
       ports,
       RPC_TIMEOUT_MS,
     );
     if (!(await isNodeReachable(otherRpc))) continue;
-    const { streams } = await readSubscribed(otherRpc);
+    const { streams } = await listSubscribedStreamsAndAssets(otherRpc);
     unreplicated = unreplicated.filter(({ id }) => !streams.some(({ createtxid }) => createtxid === id));
   }
   if (unreplicated.length === 0) return [];
-  const text = `${node.name} has off-chain items that no set holds, and no node of the config subscribes to: in ${joinNames(unreplicated)}`;
+  const text = `${node.name} has off-chain items that no set holds, and no node of the config subscribes to: in ${joinFirstTenNames(unreplicated)}`;
   const remedy = `Run \`multichain-cli ${node.blockchain} subscribe STREAM\` on another node, and name that one under \`peers\`.`;
   return [{ level: 'warn', text, remedy }];
 }
@@ -55,10 +59,10 @@ export const miningCheck: NodeCheck<MultiChainNode> = {
   run: async (node, ports) => {
     const rpc = await createWalletRpc(node, ports);
     // `getinfo` fails on a damaged wallet, which `walletCheck` already reports.
-    if ((await readWalletInfo(rpc)) === undefined) return [];
-    const { isPaused, isFrozen } = await readNodeState(rpc);
-    const listed = await listAddresses(rpc);
-    const miners = await listMiners(rpc);
+    if ((await readWalletInfoUnlessDamaged(rpc)) === undefined) return [];
+    const { isPaused, isFrozen } = await readPauseFlagsAndHeight(rpc);
+    const listed = await listOwnedAndWatchedAddresses(rpc);
+    const miners = await listAddressesWithMinePermission(rpc);
     const ownedMiners = miners.filter((address) => listed.get(address)?.ismine === true);
     // With a standby, one of the two nodes must be paused. `standbyCheck` covers that case.
     const isAlone = node.standby === undefined || node.standby.rpc === node.rpc;
@@ -70,7 +74,7 @@ export const miningCheck: NodeCheck<MultiChainNode> = {
     if (ownedMiners.length > 0 && isPaused && isAlone)
       findings.push(reportPausedMiner(node, ownedMiners.length === miners.length));
     if (ownedMiners.length > 0 && node.state !== undefined)
-      findings.push({ level: 'warn', ...describeStoppedMiner(node.name) });
+      findings.push({ level: 'warn', ...describeBackupStopsMinerRisk(node.name) });
     return findings;
   },
 };

@@ -5,8 +5,8 @@ import { WalletDamaged, WalletNotWritten } from '../errors.ts';
 import { createWalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { RestartLocksWallet } from '../state/errors.ts';
-import { assertRestartable } from '../state/replica.ts';
-import { assertFolderShared } from '../wallet-files.ts';
+import { assertWalletUsableAfterRestart } from '../state/replica.ts';
+import { assertNodeCanWriteToFolder } from '../wallet-files.ts';
 
 /**
  * Drops `state` or `walletFolder` from the node's config if they cannot be captured now, so that the keys still are.
@@ -29,9 +29,11 @@ export async function omitUncapturable(node: MultiChainNode, ports: NodePorts): 
   };
   const keepsState =
     state !== undefined &&
-    (await isCapturable('state', async () => assertRestartable(node, await createWalletRpc(node, ports), ports)));
+    (await isCapturable('state', async () =>
+      assertWalletUsableAfterRestart(node, await createWalletRpc(node, ports), ports),
+    ));
   const keepsFiles =
     walletFolder !== undefined &&
-    (await isCapturable('copies of the wallet', () => assertFolderShared(node, walletFolder, ports)));
+    (await isCapturable('copies of the wallet', () => assertNodeCanWriteToFolder(node, walletFolder, ports)));
   return { node: { ...rest, ...(keepsState && { state }), ...(keepsFiles && { walletFolder }) }, omitted };
 }

@@ -4,7 +4,7 @@ import type { Manifest } from '../../../core/sets/manifest.ts';
  * Lists the manual steps for a component that `restore --only` has written to a file. Every component contains keys,
  * and a node that gets them starts mining immediately, from whatever block it has.
  */
-export function listFileSteps(component: string, facts: Manifest['facts']): readonly string[] {
+export function listManualStepsForRestoredFile(component: string, facts: Manifest['facts']): readonly string[] {
   const cli = `multichain-cli ${facts['keys.chain'] ?? 'CHAIN'}`;
   const [height, hash] = facts['keys.block']?.split(' ') ?? [];
   const hasBlock =

@@ -1,21 +1,26 @@
 import * as z from 'zod';
 import type { NodePorts } from '../../fetched.ts';
 import {
-  compareChains,
-  describeComparison,
-  listMiners,
-  locateBlock,
-  pollBriefly,
+  checkBlockOnActiveChain,
+  compareChainsWaitingForCatchUp,
+  describeChainComparison,
+  listAddressesWithMinePermission,
+  pollUntilAcceptedOrReturnLast,
   readTip,
   selectMiners,
 } from '../chain.ts';
 import { ChainParameters, type KeysDocument } from '../document.ts';
 import { KeysOfOtherNode, OtherChain, WalletLocked } from '../errors.ts';
-import { buildOtherNodeConfig, formatStandbyName, readNodeState } from '../fence/other-nodes.ts';
-import { describeClearKeys, describeStoppedMiner, formatRisk, type Risk } from '../health/risks.ts';
+import { copyNodeConfigWithEndpoint, formatStandbyName, readPauseFlagsAndHeight } from '../fence/other-nodes.ts';
+import {
+  describeBackupStopsMinerRisk,
+  describeUnencryptedTargetWalletRisk,
+  formatRisk,
+  type Risk,
+} from '../health/risks.ts';
 import { createWalletRpc, isNodeReachable, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
-import { isEncrypted, isLocked, readWalletInfo } from '../wallet-lock.ts';
+import { isEncrypted, isLocked, readWalletInfoUnlessDamaged } from '../wallet-lock.ts';
 import { SetBlockMissing, SurvivorAhead, SurvivorForked } from './errors.ts';
 
 export interface Preflight {
@@ -39,24 +44,24 @@ export async function preflightRestore(node: MultiChainNode, set: KeysDocument, 
   if (parameters['genesis-hash'] !== set.parameters['genesis-hash']) {
     throw new OtherChain(node.name, set.parameters['chain-name']);
   }
-  const wallet = await readWalletInfo(rpc);
+  const wallet = await readWalletInfoUnlessDamaged(rpc);
   if (isLocked(wallet) && node.walletPassphrase === undefined) throw new WalletLocked(node.name);
   const chainWarnings = [
-    ...(await checkSetBlock(node, rpc, set, ports)),
-    ...(await checkConnectedPeers(node, rpc, ports)),
-    ...(await checkConfiguredNodes(node, rpc, ports)),
+    ...(await assertNodeHasSetBlockUnlessLost(node, rpc, set, ports)),
+    ...(await assertNoPeerAheadAndListWarnings(node, rpc, ports)),
+    ...(await assertLevelWithConfiguredNodesAndListUnreachable(node, rpc, ports)),
   ];
-  const miners = [...selectMiners(set.permissions), ...(await listMiners(rpc))];
+  const miners = [...selectMiners(set.permissions), ...(await listAddressesWithMinePermission(rpc))];
   const canMine = parameters['anyone-can-mine'] === true || miners.some((address) => held.has(address));
   // A damaged wallet does not say whether it is encrypted.
   const wasEncrypted =
     isEncrypted(set.wallet) || (set.wallet.keypoolsize === undefined && node.walletPassphrase !== undefined);
   const warnings = [
     ...(wasEncrypted && !isEncrypted(wallet)
-      ? [describeClearKeys('the old node', 'the new node', node.blockchain)]
+      ? [describeUnencryptedTargetWalletRisk('the old node', 'the new node', node.blockchain)]
       : []),
     ...(canMine && chainWarnings.length > 0 ? [describeLongerChainRisk(node.name, chainWarnings)] : []),
-    ...(canMine && node.state !== undefined ? [describeStoppedMiner(node.name)] : []),
+    ...(canMine && node.state !== undefined ? [describeBackupStopsMinerRisk(node.name)] : []),
   ].map(formatRisk);
   return { canMine, chainWarnings, warnings };
 }
@@ -66,15 +71,15 @@ const describeLongerChainRisk = (node: string, chainWarnings: readonly string[])
   remedy: 'The restore pauses its mining, and says when to resume it.',
 });
 
-async function checkSetBlock(
+async function assertNodeHasSetBlockUnlessLost(
   node: MultiChainNode,
   rpc: WalletRpc,
   { lastBlock }: KeysDocument,
   { signal }: NodePorts,
 ): Promise<string[]> {
   const isGivenUp = node.lostBlock === lastBlock.hash;
-  const locate = () => locateBlock(rpc, lastBlock);
-  const blockStatus = await pollBriefly(signal, locate, (found) => found === 'present' || isGivenUp);
+  const locate = () => checkBlockOnActiveChain(rpc, lastBlock);
+  const blockStatus = await pollUntilAcceptedOrReturnLast(signal, locate, (found) => found === 'present' || isGivenUp);
   if (blockStatus === 'present') return [];
   if (isGivenUp) return [`it lacks block ${lastBlock.height} of the set`];
   const found = blockStatus === 'forked' ? blockStatus : (await readTip(rpc)).height;
@@ -87,17 +92,21 @@ async function checkSetBlock(
  */
 const Peer = z.looseObject({ startingheight: z.int().default(0), synced_headers: z.int().default(-1) });
 
-async function checkConnectedPeers(node: MultiChainNode, rpc: WalletRpc, { signal }: NodePorts): Promise<string[]> {
+async function assertNoPeerAheadAndListWarnings(
+  node: MultiChainNode,
+  rpc: WalletRpc,
+  { signal }: NodePorts,
+): Promise<string[]> {
   const peers = (await rpc.call('getpeerinfo', [], z.array(Peer))).filter((peer) => peer.startingheight >= 0);
   if (peers.length === 0) return ['it has no peer'];
   const otherHeight = Math.max(...peers.flatMap((peer) => [peer.startingheight, peer.synced_headers]));
   const readHeight = async () => (await readTip(rpc)).height;
-  const height = await pollBriefly(signal, readHeight, (found) => found >= otherHeight);
+  const height = await pollUntilAcceptedOrReturnLast(signal, readHeight, (found) => found >= otherHeight);
   if (height < otherHeight) {
-    const comparison = describeComparison(node.name, 'one of its peers', { state: 'behind', height, otherHeight });
+    const comparison = describeChainComparison(node.name, 'one of its peers', { state: 'behind', height, otherHeight });
     throw new SurvivorAhead(comparison, node.blockchain);
   }
-  return (await readNodeState(rpc)).isFrozen ? ['it takes no blocks while `incoming` is paused'] : [];
+  return (await readPauseFlagsAndHeight(rpc)).isFrozen ? ['it takes no blocks while `incoming` is paused'] : [];
 }
 
 /** Short, because a running node responds immediately. */
@@ -106,12 +115,16 @@ const RPC_TIMEOUT_MS = 10_000;
 /**
  * Compares the chain with the other nodes in the config, which may have survived without connecting to the new node.
  */
-async function checkConfiguredNodes(node: MultiChainNode, rpc: WalletRpc, ports: NodePorts): Promise<string[]> {
-  const old = node.replaces && buildOtherNodeConfig(node, 'the old node', node.replaces);
+async function assertLevelWithConfiguredNodesAndListUnreachable(
+  node: MultiChainNode,
+  rpc: WalletRpc,
+  ports: NodePorts,
+): Promise<string[]> {
+  const old = node.replaces && copyNodeConfigWithEndpoint(node, 'the old node', node.replaces);
   const others = [
     ...(old === undefined ? [] : [old]),
-    ...(node.peers ?? []).map((peer) => buildOtherNodeConfig(node, `the peer at ${peer.rpc}`, peer)),
-    ...(node.standby === undefined ? [] : [buildOtherNodeConfig(node, formatStandbyName(node), node.standby)]),
+    ...(node.peers ?? []).map((peer) => copyNodeConfigWithEndpoint(node, `the peer at ${peer.rpc}`, peer)),
+    ...(node.standby === undefined ? [] : [copyNodeConfigWithEndpoint(node, formatStandbyName(node), node.standby)]),
   ].filter((other) => other.rpc !== node.rpc);
   const chainWarnings: string[] = [];
   for (const other of others) {
@@ -120,9 +133,9 @@ async function checkConfiguredNodes(node: MultiChainNode, rpc: WalletRpc, ports:
       if (other !== old) chainWarnings.push(`${other.name} does not answer`);
       continue;
     }
-    const comparison = await compareChains(rpc, otherRpc, ports.signal);
+    const comparison = await compareChainsWaitingForCatchUp(rpc, otherRpc, ports.signal);
     if (comparison.state === 'level') continue;
-    const text = describeComparison(node.name, other.name, comparison);
+    const text = describeChainComparison(node.name, other.name, comparison);
     throw comparison.state === 'forked' ? new SurvivorForked(text) : new SurvivorAhead(text, node.blockchain);
   }
   return chainWarnings;

@@ -2,11 +2,16 @@ import { formatCount } from '../../../core/format-count.ts';
 import type { NodePorts } from '../../fetched.ts';
 import { readTip } from '../chain.ts';
 import { type Balance, type KeysDocument, parseKeysDocument } from '../document.ts';
-import { readNodeState } from '../fence/other-nodes.ts';
-import { importWallet, RESCAN_TIMEOUT_MS } from '../import.ts';
+import { readPauseFlagsAndHeight } from '../fence/other-nodes.ts';
+import { importMissingEntriesAndRescan, RESCAN_TIMEOUT_MS } from '../import.ts';
 import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
-import { addSubscriptions, findOffChainStreams, joinNames, type Subscription } from '../subscriptions.ts';
+import {
+  findOffChainStreams,
+  joinFirstTenNames,
+  type Subscription,
+  subscribeToKnownMissingEntities,
+} from '../subscriptions.ts';
 import { readBalances } from '../wallet.ts';
 import { withUnlockedWallet } from '../wallet-lock.ts';
 import { preflightRestore } from './preflight.ts';
@@ -26,8 +31,10 @@ export async function restoreKeys(
   const rpc = await createWalletRpc(node, ports, RESCAN_TIMEOUT_MS);
   // Pause first: a node that gets the only miner's key starts mining immediately, even without peers.
   if (canMine && chainWarnings.length > 0) await rpc.callOnce('pause', ['mining']);
-  const { keys, others, size } = await withUnlockedWallet(node, rpc, ports, () => importWallet(node.name, rpc, set));
-  const { known: added, unknown } = await addSubscriptions(rpc, set);
+  const { keys, others, size } = await withUnlockedWallet(node, rpc, ports, () =>
+    importMissingEntriesAndRescan(node.name, rpc, set),
+  );
+  const { known: added, unknown } = await subscribeToKnownMissingEntities(rpc, set);
   const known = set.keys.length + set.watchOnly.length + set.scripts.length;
   const unavailable = (await findOffChainStreams(rpc)).filter((stream) => stream.unavailable > 0);
   return {
@@ -43,28 +50,28 @@ export async function restoreKeys(
     subscriptions: `${added.length} added`,
     ...(unknown.length > 0 && { missing: describeUnknownSubscriptions(unknown) }),
     ...(unavailable.length > 0 && {
-      offChain: `items of ${joinNames(unavailable)} are not available yet: they come back only from a peer that has subscribed`,
+      offChain: `items of ${joinFirstTenNames(unavailable)} are not available yet: they come back only from a peer that has subscribed`,
     }),
-    chain: describeHeight((await readTip(rpc)).height, set.lastBlock.height),
-    balances: await compareBalances(rpc, set),
-    ...(await describePause(node, rpc, chainWarnings)),
+    chain: describeHeightRelativeToCapture((await readTip(rpc)).height, set.lastBlock.height),
+    balances: await describeBalanceChangesSinceCapture(rpc, set),
+    ...(await fetchPauseStateAndResumeAdvice(node, rpc, chainWarnings)),
   };
 }
 
-const describeHeight = (now: number, then: number): string =>
+const describeHeightRelativeToCapture = (now: number, then: number): string =>
   now < then
     ? `at block ${now}, ${then - now} before the capture: the transactions of those blocks are missing`
     : `at block ${now}, ${now - then} after the capture`;
 
 const describeUnknownSubscriptions = (unknown: readonly Subscription[]): string =>
-  `subscriptions to what the node does not know yet (${unknown.length}): ${joinNames(unknown)}. Run this again when it has caught up, and before its first backup`;
+  `subscriptions to what the node does not know yet (${unknown.length}): ${joinFirstTenNames(unknown)}. Run this again when it has caught up, and before its first backup`;
 
-async function describePause(
+async function fetchPauseStateAndResumeAdvice(
   { blockchain }: MultiChainNode,
   rpc: WalletRpc,
   chainWarnings: readonly string[],
 ): Promise<Record<string, string>> {
-  const { isPaused, isFrozen } = await readNodeState(rpc);
+  const { isPaused, isFrozen } = await readPauseFlagsAndHeight(rpc);
   const cli = `multichain-cli ${blockchain}`;
   const resume = `\`${cli} resume mining\`, and remove \`paused\` from its options`;
   const mining =
@@ -78,17 +85,22 @@ async function describePause(
 }
 
 /** A difference in balances is reported but is not an error, because the chain may have advanced since the capture. */
-async function compareBalances(rpc: WalletRpc, { balances, lastBlock, ...set }: KeysDocument): Promise<string> {
+async function describeBalanceChangesSinceCapture(
+  rpc: WalletRpc,
+  { balances, lastBlock, ...set }: KeysDocument,
+): Promise<string> {
   const addresses = [...set.keys, ...set.watchOnly, ...set.scripts].map(({ address }) => address);
   const now = await readBalances(rpc, addresses);
-  const differing = addresses.filter((address) => formatAmounts(now[address]) !== formatAmounts(balances[address]));
+  const differing = addresses.filter(
+    (address) => toComparableBalanceText(now[address]) !== toComparableBalanceText(balances[address]),
+  );
   const when = `at the capture (block ${lastBlock.height})`;
   return differing.length === 0
     ? `of all ${addresses.length} addresses as ${when}`
     : `of ${formatCount(differing.length, 'address', 'addresses')} other than ${when}, such as ${differing[0]}`;
 }
 
-const formatAmounts = (balance: Balance = []): string =>
+const toComparableBalanceText = (balance: Balance = []): string =>
   balance
     .map(({ assetref = '', qty }) => `${assetref} ${qty}`)
     .sort()

@@ -9,10 +9,10 @@ export const WALLET_PATH = 'wallet.dat';
 /** The addresses in each node's last copied wallet, for the capture of the keys that follows in the same process. */
 const copied = new WeakMap<object, readonly string[]>();
 
-export const getCopiedAddresses = (node: object): readonly string[] => copied.get(node) ?? [];
+export const getCachedWalletAddresses = (node: object): readonly string[] => copied.get(node) ?? [];
 
-/** Reads a stopped node's `wallet.dat` and caches its addresses for `getCopiedAddresses`. Undefined for another format. */
-export async function readCopiedWalletAddresses(
+/** Reads a stopped node's `wallet.dat` and caches its addresses for `getCachedWalletAddresses`. Undefined for another format. */
+export async function readAndCacheWalletAddresses(
   node: object,
   folder: string,
   format: PublicAddressFormat,

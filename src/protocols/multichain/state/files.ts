@@ -2,7 +2,7 @@ import type { BigIntStats } from 'node:fs';
 import { open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { getErrorMessage } from '../../../core/errors.ts';
-import { freeChunk } from '../../../io/chunks.ts';
+import { detachChunkBuffer } from '../../../io/chunks.ts';
 import type { ArtifactChunk } from '../../fetched.ts';
 import { StateNotReadable } from './errors.ts';
 import { createTarPadding, encodeTarHeader, isTarPathSupported, TAR_END } from './tar.ts';
@@ -35,7 +35,7 @@ interface FolderEntry {
 /**
  * Splits a stopped node's files into chunks of one tar archive. The last chunk starts with the metadata file `record`.
  */
-export async function listArchiveChunks(
+export async function splitDataFolderIntoTarChunks(
   folder: string,
   record: { readonly path: string; readonly bytes: Uint8Array },
 ): Promise<ArtifactChunk[]> {
@@ -57,7 +57,7 @@ export async function listArchiveChunks(
       .map((each) => ({ same: getFileFingerprint(each), bytes: () => streamTarEntry(folder, each) })),
     {
       bytes: () =>
-        streamFinalChunk(
+        streamRecordAndSmallFilesAsTar(
           folder,
           record,
           found.filter((each) => !isLarge(each)),
@@ -86,7 +86,7 @@ async function listEntriesRecursively(folder: string, path: string): Promise<Fol
   return found;
 }
 
-async function* streamFinalChunk(
+async function* streamRecordAndSmallFilesAsTar(
   folder: string,
   { path, bytes }: { readonly path: string; readonly bytes: Uint8Array },
   found: readonly FolderEntry[],
@@ -112,7 +112,7 @@ const BLOCK = 256 * 1024;
 async function* streamFileBytes(path: string, size: number): AsyncGenerator<Uint8Array, void> {
   const file = await withStateReadError(path, open(path));
   const spare = [0, 1].map(() => Buffer.allocUnsafeSlow(Math.min(BLOCK, size)));
-  const read = async (at: number): Promise<Buffer> => {
+  const readNextFileBlock = async (at: number): Promise<Buffer> => {
     const buffer = spare.shift() ?? Buffer.allocUnsafeSlow(BLOCK);
     const { bytesRead } = await withStateReadError(path, file.read(buffer, 0, Math.min(buffer.length, size - at), at));
     if (bytesRead === 0) throw new StateNotReadable(path, 'it has become shorter');
@@ -121,15 +121,15 @@ async function* streamFileBytes(path: string, size: number): AsyncGenerator<Uint
   };
   let ahead: Promise<Buffer> | undefined;
   try {
-    for (let at = 0, next = read(0); at < size; ) {
+    for (let at = 0, next = readNextFileBlock(0); at < size; ) {
       const bytes = await next;
       at += bytes.length;
-      if (at < size) ahead = next = read(at);
+      if (at < size) ahead = next = readNextFileBlock(at);
       yield bytes;
     }
   } finally {
     await ahead?.catch(() => undefined);
-    for (const buffer of spare) freeChunk(buffer);
+    for (const buffer of spare) detachChunkBuffer(buffer);
     await file.close();
   }
 }

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { tryParseJson } from '../../../core/json.ts';
 import type { Reading } from '../../../core/sets/positions.ts';
 import type { ContentReader } from '../../protocol.ts';
-import { buildCopiedKeysCounter, ChainParameters, KEY_COUNT } from '../document.ts';
+import { buildKeyCountScopedByAddresses, ChainParameters, KEY_COUNT } from '../document.ts';
 import { extractOwnedAddresses, WALLET_PATH } from './copied-wallet.ts';
 import { REQUIRED_ENTRIES } from './files.ts';
 import { createTarReader, TarDamaged, type TarEntry } from './tar.ts';
@@ -45,7 +45,7 @@ export const toStateReading = (
     { name: 'height', unit: 'block', value: String(height), source: 'getlastblockinfo' },
     ownedAddresses === undefined
       ? { name: KEY_COUNT, unit: 'offset', value: String(keys), source: 'listaddresses' }
-      : buildCopiedKeysCounter(ownedAddresses, 'wallet.dat'),
+      : buildKeyCountScopedByAddresses(ownedAddresses, 'wallet.dat'),
   ],
 });
 
@@ -55,7 +55,7 @@ interface StateReader {
 }
 
 /** Creates a streaming reader that checks that an archive is complete and has every file a node needs. */
-function createStateReader(): StateReader {
+function createStateArchiveValidator(): StateReader {
   const missing = new Set(REQUIRED_ENTRIES);
   const retained: Record<string, Buffer[]> = { [RECORD_PATH]: [], [WALLET_PATH]: [] };
   let file: Buffer[] | undefined;
@@ -81,7 +81,7 @@ function createStateReader(): StateReader {
   };
 }
 
-const toUnknownReading = (error: unknown): Reading => {
+const toUnknownReadingIfTarDamaged = (error: unknown): Reading => {
   if (error instanceof TarDamaged) return { status: 'unknown', reason: error.message };
   throw error;
 };
@@ -89,22 +89,22 @@ const toUnknownReading = (error: unknown): Reading => {
 export const STATE_READINGS: Readonly<Record<string, ContentReader>> = {
   [STATE_CONTENT]: Object.assign(
     (bytes: Uint8Array): Reading => {
-      const reader = createStateReader();
+      const reader = createStateArchiveValidator();
       try {
         reader.push(bytes);
         return reader.end();
       } catch (error) {
-        return toUnknownReading(error);
+        return toUnknownReadingIfTarDamaged(error);
       }
     },
     {
       stream: async (bytes: AsyncIterable<Uint8Array>): Promise<Reading> => {
-        const reader = createStateReader();
+        const reader = createStateArchiveValidator();
         try {
           for await (const chunk of bytes) reader.push(chunk);
           return reader.end();
         } catch (error) {
-          return toUnknownReading(error);
+          return toUnknownReadingIfTarDamaged(error);
         }
       },
     },

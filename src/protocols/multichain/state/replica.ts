@@ -1,24 +1,24 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
-import { findLockHolder, isLocked } from '../../../io/services/file-locks.ts';
+import { findLockHolderPid, isLocked } from '../../../io/services/file-locks.ts';
 import type { NodePorts, ServicePorts, StoppableService } from '../../fetched.ts';
 import { WalletDamaged } from '../errors.ts';
-import { getGate } from '../gate.ts';
+import { getGateConfig } from '../gate.ts';
 import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
-import { isEncrypted, LONG_UNLOCK_SECONDS, readWalletInfo, withUnlockedWallet } from '../wallet-lock.ts';
+import { isEncrypted, LONG_UNLOCK_SECONDS, readWalletInfoUnlessDamaged, withUnlockedWallet } from '../wallet-lock.ts';
 import { ReplicaNotHere, ReplicaNotStarted, ReplicaNotStopped, RestartLocksWallet } from './errors.ts';
-import type { State } from './schema.ts';
+import type { ReplicaConfig } from './schema.ts';
 
 /** The node holds an fcntl lock on this file until its last byte is written. */
-const getLockPath = ({ folder }: State): string => join(folder, '.lock');
+const getLockPath = ({ folder }: ReplicaConfig): string => join(folder, '.lock');
 
-export const isRunning = (state: State): Promise<boolean> => isLocked(getLockPath(state));
+export const isDataFolderLocked = (state: ReplicaConfig): Promise<boolean> => isLocked(getLockPath(state));
 
 /** Rejects with `ReplicaNotHere` unless a local process holds the lock. Otherwise its exit could not be detected. */
-export async function assertReplicaRunsLocally({ name }: MultiChainNode, state: State): Promise<void> {
-  const seen = await isRunning(state).catch((error: unknown) => {
+export async function assertReplicaRunsLocally({ name }: MultiChainNode, state: ReplicaConfig): Promise<void> {
+  const seen = await isDataFolderLocked(state).catch((error: unknown) => {
     throw new ReplicaNotHere(name, state.folder, getErrorMessage(error));
   });
   if (!seen) throw new ReplicaNotHere(name, state.folder, `no process here holds ${getLockPath(state)}`);
@@ -28,22 +28,30 @@ export async function assertReplicaRunsLocally({ name }: MultiChainNode, state: 
  * Rejects with `WalletDamaged` or `RestartLocksWallet` if the node would not work after a restart, or if its passphrase
  * is wrong.
  */
-export async function assertRestartable(node: MultiChainNode, rpc: WalletRpc, ports: NodePorts): Promise<void> {
-  const wallet = await readWalletInfo(rpc);
+export async function assertWalletUsableAfterRestart(
+  node: MultiChainNode,
+  rpc: WalletRpc,
+  ports: NodePorts,
+): Promise<void> {
+  const wallet = await readWalletInfoUnlessDamaged(rpc);
   if (wallet === undefined) throw new WalletDamaged(node.name);
   if (!isEncrypted(wallet)) return;
   if (node.walletPassphrase === undefined) throw new RestartLocksWallet(node.name);
   // Test the passphrase, without changing whether or for how long the wallet is unlocked.
-  await withUnlockedWallet(node, rpc, ports, () => unlockWallet(node, ports, wallet.unlocked_until));
+  await withUnlockedWallet(node, rpc, ports, () => unlockWalletUntilPreviousExpiry(node, ports, wallet.unlocked_until));
   // The damage of an encrypted wallet may show only after its first unlock.
-  if ((await readWalletInfo(rpc)) === undefined) throw new WalletDamaged(node.name);
+  if ((await readWalletInfoUnlessDamaged(rpc)) === undefined) throw new WalletDamaged(node.name);
 }
 
 /** `until` is the wallet's `unlocked_until` before the stop. It is undefined when recovering from a killed run. */
-async function unlockWallet(node: MultiChainNode, ports: NodePorts, until: number | undefined): Promise<void> {
+async function unlockWalletUntilPreviousExpiry(
+  node: MultiChainNode,
+  ports: NodePorts,
+  until: number | undefined,
+): Promise<void> {
   if (node.walletPassphrase === undefined || until === 0) return;
   const rpc = await createWalletRpc(node, ports);
-  if (!isEncrypted(await readWalletInfo(rpc))) return;
+  if (!isEncrypted(await readWalletInfoUnlessDamaged(rpc))) return;
   const seconds = until === undefined ? LONG_UNLOCK_SECONDS : Math.ceil(until - ports.now().getTime() / 1000);
   if (seconds > 0) await rpc.callOnce('walletpassphrase', [await ports.secret(node.walletPassphrase), seconds]);
 }
@@ -55,64 +63,67 @@ const RPC_TIMEOUT_MS = 5_000;
 const START_RETRY_MS = 5_000;
 
 /** Returns functions that stop and start a replica with the commands in the config. */
-export const createReplicaControls = (node: MultiChainNode, state: State): StoppableService => {
+export const createReplicaControls = (node: MultiChainNode, state: ReplicaConfig): StoppableService => {
   /** Whether a node process may have been asked to stop. True at first, because a killed run may have done so. */
   let isStopRequested = (_process: string): boolean => true;
   let unlockedUntil: number | undefined;
-  const gate = getGate(node);
+  const gate = getGateConfig(node);
   return {
     stop: async (ports) => {
       isStopRequested = () => false;
       if (node.walletPassphrase !== undefined) {
-        unlockedUntil = (await readWalletInfo(await createWalletRpc(node, ports)))?.unlocked_until;
+        unlockedUntil = (await readWalletInfoUnlessDamaged(await createWalletRpc(node, ports)))?.unlocked_until;
       }
       if (gate !== undefined) await ports.run(gate.close, state.stopWithin);
-      const stoppedProcess = await findLockHolder(getLockPath(state));
+      const stoppedProcess = await findLockHolderPid(getLockPath(state));
       isStopRequested = (process) => process === stoppedProcess;
       await ports.run(state.stop, state.stopWithin);
       const end = performance.now() + state.stopWithin * 1000;
-      while (await isRunning(state)) {
+      while (await isDataFolderLocked(state)) {
         if (performance.now() > end) throw new ReplicaNotStopped(node.name, state.stopWithin, state.stop);
         await sleep(POLL_INTERVAL_MS, undefined, { signal: ports.signal });
       }
     },
     start: async (ports) => {
-      await waitForReplicaExit(state, isStopRequested);
+      await waitForPendingStopOrTimeout(state, isStopRequested);
       await startReplicaAndWait(node, state, ports);
-      await unlockWallet(node, ports, unlockedUntil);
+      await unlockWalletUntilPreviousExpiry(node, ports, unlockedUntil);
       if (gate !== undefined) await ports.run(gate.open, state.startWithin);
     },
   };
 };
 
 /** Waits for a pending stop to take effect. A node that still runs after `stopWithin` is treated as never stopped. */
-async function waitForReplicaExit(state: State, isStopRequested: (process: string) => boolean): Promise<void> {
+async function waitForPendingStopOrTimeout(
+  state: ReplicaConfig,
+  isStopRequested: (process: string) => boolean,
+): Promise<void> {
   const end = performance.now() + state.stopWithin * 1000;
   while (performance.now() < end) {
-    const process = await findLockHolder(getLockPath(state));
+    const process = await findLockHolderPid(getLockPath(state));
     if (process === undefined || !isStopRequested(process)) return;
     await sleep(POLL_INTERVAL_MS);
   }
 }
 
-async function startReplicaAndWait(node: MultiChainNode, state: State, ports: ServicePorts): Promise<void> {
+async function startReplicaAndWait(node: MultiChainNode, state: ReplicaConfig, ports: ServicePorts): Promise<void> {
   const end = performance.now() + state.startWithin * 1000;
   let startAt = 0;
   let failure: unknown;
   for (; performance.now() < end; await sleep(POLL_INTERVAL_MS)) {
-    if (!(await isRunning(state)) && performance.now() >= startAt) {
+    if (!(await isDataFolderLocked(state)) && performance.now() >= startAt) {
       failure = await catchLedgerholdError(ports.run(state.start, state.startWithin));
       startAt = performance.now() + START_RETRY_MS;
     }
-    const rpcError = await probeNodeRpc(node, ports);
-    if (rpcError === undefined && (await isRunning(state))) return;
+    const rpcError = await findRpcProbeError(node, ports);
+    if (rpcError === undefined && (await isDataFolderLocked(state))) return;
     failure ??= rpcError;
   }
   throw new ReplicaNotStarted(node.name, getErrorMessage(failure), { cause: failure });
 }
 
 /** Returns the error of a test call to the node, or undefined if the node responds. */
-async function probeNodeRpc(node: MultiChainNode, ports: ServicePorts): Promise<LedgerholdError | undefined> {
+async function findRpcProbeError(node: MultiChainNode, ports: ServicePorts): Promise<LedgerholdError | undefined> {
   const rpc = await createWalletRpc(node, ports, RPC_TIMEOUT_MS);
   return catchLedgerholdError(rpc.callOnce('getblockcount', []));
 }

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { Seconds } from '../../values.ts';
 import { Command, Gate } from '../gate.ts';
 
-const State = z.strictObject({
+const ReplicaConfig = z.strictObject({
   folder: z
     .string()
     .regex(/^\//, { error: 'write an absolute path, such as /home/multichain/.multichain/my-chain' })
@@ -13,11 +13,11 @@ const State = z.strictObject({
   stopWithin: Seconds.default(300).describe('How long the node may take to stop, such as 5 minutes'),
   startWithin: Seconds.default(600).describe('How long the node may take to respond after a start, such as 10 minutes'),
 });
-export type State = z.infer<typeof State>;
+export type ReplicaConfig = z.infer<typeof ReplicaConfig>;
 
 /** Config fields of a replica whose full state is captured. */
 export const stateFields = {
-  state: State.optional().describe(
+  state: ReplicaConfig.optional().describe(
     'Only for a replica: each run stops it, stores its whole data folder, and starts it again',
   ),
 };

@@ -6,19 +6,19 @@ import type { NodeCheck } from '../../ledger.ts';
 import { Block, ChainParameters, KeysDocument } from '../document.ts';
 import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
-import { listAddresses } from '../wallet.ts';
-import { readCopiedWalletAddresses } from './copied-wallet.ts';
-import { listArchiveChunks } from './files.ts';
+import { listOwnedAndWatchedAddresses } from '../wallet.ts';
+import { readAndCacheWalletAddresses } from './copied-wallet.ts';
+import { splitDataFolderIntoTarChunks } from './files.ts';
 import { CopiedAddressFormat, RECORD_PATH, STATE_CONTENT, type StateRecord, toStateReading } from './reading.ts';
-import { assertReplicaRunsLocally, assertRestartable, createReplicaControls } from './replica.ts';
-import { withRestartGuard } from './restart-guard.ts';
-import type { State } from './schema.ts';
+import { assertReplicaRunsLocally, assertWalletUsableAfterRestart, createReplicaControls } from './replica.ts';
+import { runAndFailIfNodeRestarted } from './restart-guard.ts';
+import type { ReplicaConfig } from './schema.ts';
 
 /** Returns the component that captures a stopped replica's data folder, or none if the config has no `state`. */
-export const listStateComponents = (node: MultiChainNode): readonly Fetched[] =>
-  node.state === undefined ? [] : [createStateComponent(node, node.state)];
+export const listDataFolderComponentIfConfigured = (node: MultiChainNode): readonly Fetched[] =>
+  node.state === undefined ? [] : [createDataFolderComponent(node, node.state)];
 
-function createStateComponent(node: MultiChainNode, state: State): Fetched {
+function createDataFolderComponent(node: MultiChainNode, state: ReplicaConfig): Fetched {
   const source = { kind: 'multichain', at: node.rpc };
   return {
     component: 'state',
@@ -26,36 +26,42 @@ function createStateComponent(node: MultiChainNode, state: State): Fetched {
     onAws: { elsewhere: source },
     call: `stop ${node.name} (${state.stop}), copy ${state.folder}, start it again (${state.start})`,
     halts: createReplicaControls(node, state),
-    capture: (ports) => captureState(node, state, ports),
+    capture: (ports) => stopNodeAndCaptureDataFolder(node, state, ports),
   };
 }
 
 /** The response of `getinfo`. */
 const Info = z.looseObject({ version: z.string() });
 
-async function captureState(node: MultiChainNode, state: State, ports: LocalFetchPorts): Promise<Captured> {
+async function stopNodeAndCaptureDataFolder(
+  node: MultiChainNode,
+  state: ReplicaConfig,
+  ports: LocalFetchPorts,
+): Promise<Captured> {
   const startedAt = toInstant(ports.now());
   const rpc = await createWalletRpc(node, ports);
-  await assertRestartable(node, rpc, ports);
+  await assertWalletUsableAfterRestart(node, rpc, ports);
   const { version } = await rpc.call('getinfo', [], Info);
-  const reported = await fetchStateRecord(node, rpc);
+  const reported = await fetchTipIdentityAndKeyCount(node, rpc);
   const parameters = await rpc.call('getblockchainparams', [], ChainParameters);
   await assertReplicaRunsLocally(node, state);
-  const copy = async () => {
+  const archiveDataFolder = async () => {
     const since = performance.now();
-    const ownedAddresses = await readCopiedWalletAddresses(node, state.folder, parameters);
+    const ownedAddresses = await readAndCacheWalletAddresses(node, state.folder, parameters);
     const record: StateRecord =
       ownedAddresses === undefined
         ? reported
         : { ...reported, keys: ownedAddresses.length, form: CopiedAddressFormat.parse(parameters) };
-    const chunks = await listArchiveChunks(state.folder, {
+    const chunks = await splitDataFolderIntoTarChunks(state.folder, {
       path: RECORD_PATH,
       bytes: Buffer.from(JSON.stringify(record)),
     });
     const artifact = await ports.storeChunks(chunks, { name: '.tar', content: STATE_CONTENT });
     return { artifact, own: ownedAddresses, record, copying: performance.now() - since };
   };
-  const { value, milliseconds } = await ports.withServiceStopped(() => withRestartGuard(node, state, copy));
+  const { value, milliseconds } = await ports.withServiceStopped(() =>
+    runAndFailIfNodeRestarted(node, state, archiveDataFolder),
+  );
   const after = await rpc.call('getlastblockinfo', [], Block);
   return {
     startedAt,
@@ -73,10 +79,12 @@ async function captureState(node: MultiChainNode, state: State, ports: LocalFetc
   };
 }
 
-async function fetchStateRecord({ blockchain }: MultiChainNode, rpc: WalletRpc): Promise<StateRecord> {
+async function fetchTipIdentityAndKeyCount({ blockchain }: MultiChainNode, rpc: WalletRpc): Promise<StateRecord> {
   const { handshakelocal } = await rpc.call('getruntimeparams', [], KeysDocument.shape.runtime);
   const { height, hash } = await rpc.call('getlastblockinfo', [], Block);
-  const keys = [...(await listAddresses(rpc)).values()].filter(({ ismine, isscript }) => ismine && !isscript).length;
+  const keys = [...(await listOwnedAndWatchedAddresses(rpc)).values()].filter(
+    ({ ismine, isscript }) => ismine && !isscript,
+  ).length;
   const format = 'ledgerhold/multichain-state/1';
   return { format, chain: blockchain, height, hash, identity: handshakelocal || null, keys };
 }
@@ -88,7 +96,7 @@ const replicaCheck: NodeCheck<MultiChainNode> = {
   run: async (node, ports) => {
     if (node.state === undefined) return [];
     await assertReplicaRunsLocally(node, node.state);
-    await assertRestartable(node, await createWalletRpc(node, ports), ports);
+    await assertWalletUsableAfterRestart(node, await createWalletRpc(node, ports), ports);
     return [{ level: 'ok', text: `${node.name}: runs in ${node.state.folder}, and its end will be seen` }];
   },
 };

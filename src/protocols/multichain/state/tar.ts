@@ -34,33 +34,34 @@ export const createTarPadding = (size: number): Uint8Array => new Uint8Array(cou
  */
 export function encodeTarHeader({ path, size, mode, modifiedAt }: TarEntry): Uint8Array {
   const header = Buffer.alloc(TAR_BLOCK_BYTES);
-  const put = (field: keyof typeof TAR_FIELDS, text: string) => header.write(text, TAR_FIELDS[field][0], 'utf8');
+  const writeHeaderField = (field: keyof typeof TAR_FIELDS, text: string) =>
+    header.write(text, TAR_FIELDS[field][0], 'utf8');
   const formatOctal = (value: number, digits: number) => value.toString(8).padStart(digits, '0');
-  const split = splitPath(path);
+  const split = splitUstarPrefixAndName(path);
   if (split === undefined) throw new RangeError(`${path} is too long for an archive`);
   const { prefix, name } = split;
-  put('name', name);
-  put('prefix', prefix);
-  put('mode', formatOctal(mode, 7));
+  writeHeaderField('name', name);
+  writeHeaderField('prefix', prefix);
+  writeHeaderField('mode', formatOctal(mode, 7));
   // The owner is left out: whoever unpacks the archive owns the files.
   header.write(formatOctal(0, 7), 108);
   header.write(formatOctal(0, 7), 116);
-  if (size < 8 ** 11) put('size', formatOctal(size, 11));
+  if (size < 8 ** 11) writeHeaderField('size', formatOctal(size, 11));
   else {
     header[TAR_FIELDS.size[0]] = 0x80;
     header.writeBigUInt64BE(BigInt(size), TAR_FIELDS.size[0] + 4);
   }
-  put('time', formatOctal(Math.floor(modifiedAt.getTime() / 1000), 11));
-  put('type', path.endsWith('/') ? '5' : '0');
-  put('magic', 'ustar\x0000');
-  put('sum', `${formatOctal(computeTarChecksum(header), 6)}\0 `);
+  writeHeaderField('time', formatOctal(Math.floor(modifiedAt.getTime() / 1000), 11));
+  writeHeaderField('type', path.endsWith('/') ? '5' : '0');
+  writeHeaderField('magic', 'ustar\x0000');
+  writeHeaderField('sum', `${formatOctal(computeTarChecksum(header), 6)}\0 `);
   return header;
 }
 
-export const isTarPathSupported = (path: string): boolean => splitPath(path) !== undefined;
+export const isTarPathSupported = (path: string): boolean => splitUstarPrefixAndName(path) !== undefined;
 
 /** Splits a long path at a slash into ustar's prefix and name fields. Undefined if no split fits both. */
-function splitPath(path: string): { readonly prefix: string; readonly name: string } | undefined {
+function splitUstarPrefixAndName(path: string): { readonly prefix: string; readonly name: string } | undefined {
   const bytes = (text: string) => Buffer.byteLength(text);
   if (bytes(path) <= TAR_FIELDS.name[1]) return { prefix: '', name: path };
   for (let at = path.indexOf('/'); at > 0 && at < path.length - 1; at = path.indexOf('/', at + 1)) {
@@ -88,7 +89,7 @@ export function createTarReader(
   let remaining = 0;
   let padding = 0;
   let emptyBlocks = 0;
-  const read = () => {
+  const processHeaderOrEndBlock = () => {
     if (block.every((byte) => byte === 0)) {
       emptyBlocks += 1;
       return;
@@ -117,7 +118,7 @@ export function createTarReader(
           block.set(bytes.subarray(at, at + count), filled);
           filled = (filled + count) % TAR_BLOCK_BYTES;
           at += count;
-          if (filled === 0) read();
+          if (filled === 0) processHeaderOrEndBlock();
         }
       }
     },

@@ -5,7 +5,7 @@
 const FIRST_RECORD = Buffer.from('\0\0\0\0\x0d\x04\x0cwalletdbsize', 'latin1');
 
 /** Returns how many bytes of the file are in use, or undefined if it has another format. */
-export const readWalletSize = (wallet: Buffer): number | undefined =>
+export const readUsedByteCount = (wallet: Buffer): number | undefined =>
   wallet.length >= FIRST_RECORD.length + 4 && wallet.subarray(0, FIRST_RECORD.length).equals(FIRST_RECORD)
     ? wallet.readUInt32LE(FIRST_RECORD.length)
     : undefined;
@@ -15,7 +15,7 @@ export const readWalletSize = (wallet: Buffer): number | undefined =>
  * Returns undefined if the wallet is truncated or has another format.
  */
 export function extractOwnedPublicKeys(wallet: Buffer): Buffer[] | undefined {
-  const size = readWalletSize(wallet);
+  const size = readUsedByteCount(wallet);
   if (size === undefined || size > wallet.length) return undefined;
   const owned = new Set<string>();
   const reserve = new Set<string>();

@@ -3,7 +3,7 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import type { Http } from '../../../io/http.ts';
 import { type Auth, createTokenProvider } from '../../../io/oauth.ts';
 import type { NodePorts } from '../../fetched.ts';
-import { toAuth } from '../../login.ts';
+import { toAuthWithLazySecret } from '../../login.ts';
 import type { SpliceNode } from '../schema.ts';
 import { ApiUnknown } from './errors.ts';
 
@@ -17,11 +17,14 @@ export interface ValidatorApi {
 }
 
 /** Throws `ApiUnknown` if the config has no `identities.url` or `identities.auth`. */
-export function getValidatorApi({ name, identities }: SpliceNode, { secret }: Pick<NodePorts, 'secret'>): ValidatorApi {
+export function requireValidatorApiConfig(
+  { name, identities }: SpliceNode,
+  { secret }: Pick<NodePorts, 'secret'>,
+): ValidatorApi {
   const { url, auth } = identities;
   if (url === undefined || auth === undefined) throw new ApiUnknown(name);
   const origins = 'unsafe' in auth ? [url] : [url, auth.tokenUrl];
-  return { url: url.replace(/\/+$/, ''), auth: toAuth(auth, secret), origins };
+  return { url: url.replace(/\/+$/, ''), auth: toAuthWithLazySecret(auth, secret), origins };
 }
 
 export const fetchAccessToken = (
@@ -51,7 +54,7 @@ export async function fetchValidatorVersion(
 /** The first version that recovers a network by rolling it forward, and not by data snapshots. */
 const MIN_ROLL_FORWARD_VERSION = [0, 6, 2] as const;
 
-export function canRollForward(version: string): boolean {
+export function supportsRollForwardRecovery(version: string): boolean {
   const parts = version.split('.').map((part) => Number.parseInt(part, 10));
   for (const [at, minimum] of MIN_ROLL_FORWARD_VERSION.entries()) {
     const part = parts[at] ?? 0;

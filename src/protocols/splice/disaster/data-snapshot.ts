@@ -2,13 +2,13 @@ import { toInstant } from '../../../core/names.ts';
 import type { LedgerCommand, LedgerCommandOptions, LedgerCommandPorts } from '../../ledger-command.ts';
 import { ForeignParticipant } from '../identities-errors.ts';
 import type { SpliceNode } from '../schema.ts';
-import { getValidatorApi } from './api.ts';
+import { requireValidatorApiConfig } from './api.ts';
 import type { DumpFacts } from './dump.ts';
 import { NameRefused, TimeRefused } from './errors.ts';
-import { fetchSnapshot } from './fetch-snapshot.ts';
+import { downloadAndStoreSnapshot } from './fetch-snapshot.ts';
 import { DataSnapshotJson } from './json.ts';
-import { queryNewestEvent } from './positions.ts';
-import { describeStateTime, getSnapshotName, type Health, type SnapshotRecord } from './records.ts';
+import { queryNewestEventTime } from './positions.ts';
+import { formatStateTimeWithMismatchWarning, getSnapshotName, type Health, type SnapshotRecord } from './records.ts';
 
 /**
  * Up to Splice 0.6.1, a lost network restarts from a past time, and each validator supplies its state as of that time.
@@ -28,25 +28,30 @@ export const dataSnapshot: LedgerCommand<SpliceNode> = {
   ],
   run: async (node, ports) => {
     const { options, records, now, person } = ports;
-    const confirmed = parseConfirmedTime(String(options['at']), now());
+    const confirmed = validatePastUtcTimestamp(String(options['at']), now());
     const migrationId = parseMigrationId(options['migrationId']);
-    const health = await checkParticipantHealth(confirmed, ports);
+    const health = await checkParticipantReachedConfirmedTime(confirmed, ports);
     if (health.status === 'behind') ports.warn(health.seen);
     const takenAt = toInstant(now());
     const name = getSnapshotName({ node: node.name, takenAt });
     const registered = node.participant ?? findParticipantId(await ports.findNewestSet());
-    const api = getValidatorApi(node, ports);
+    const api = requireValidatorApiConfig(node, ports);
     // Check the keys before the long download, because a missing key would lose the state or leave it without a record.
     await records.prepare();
     ports.note(`asking ${api.url} for its state of ${confirmed}; that can take many minutes`);
     const request = { at: confirmed, isForced: options['force'] === true, migrationId };
     const store = (dump: AsyncIterable<Uint8Array>) =>
       records.store(`${name}.dump`, withProgressNotes(dump, ports), 'splice-migration-dump-json');
-    const check = ({ participant }: DumpFacts) => {
+    const assertExpectedParticipant = ({ participant }: DumpFacts) => {
       if (registered !== undefined && participant !== registered)
         throw new ForeignParticipant(api.url, participant, registered);
     };
-    const { stored, facts } = await fetchSnapshot(api, request, { store, check }, ports);
+    const { stored, facts } = await downloadAndStoreSnapshot(
+      api,
+      request,
+      { store, check: assertExpectedParticipant },
+      ports,
+    );
     const { participant, stateOf, migrationId: next, synchronizer, version } = facts;
     const record: SnapshotRecord = {
       format: 'ledgerhold/splice-data-snapshot/1',
@@ -79,7 +84,7 @@ function formatSnapshotSummary(
     `The state of ${node} at ${confirmed} is in the vault, encrypted and signed.`,
     '',
     `  participant    ${participant}`,
-    `  state of       ${describeStateTime(record)}`,
+    `  state of       ${formatStateTimeWithMismatchWarning(record)}`,
     `  holds          ${(dump.plain.size / 1e6).toFixed(1)} MB; users: ${users}, packages: ${packages}`,
     `  migration id   ${migrationId}, for the new network`,
     `  health then    ${health.status}: ${health.seen}`,
@@ -91,7 +96,7 @@ function formatSnapshotSummary(
 /** The time is passed on exactly as typed, because the super validators specify it down to nanoseconds. */
 const UTC_TIME_PATTERN = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?Z$/;
 
-function parseConfirmedTime(text: string, now: Date): string {
+function validatePastUtcTimestamp(text: string, now: Date): string {
   const time = UTC_TIME_PATTERN.test(text) ? new Date(text.replace(/(\.\d{3})\d+/, '$1')) : undefined;
   if (time === undefined) throw new TimeRefused(text, 'it is not a time in UTC with seconds and Z');
   const isReal = !Number.isNaN(time.getTime()) && time.toISOString().startsWith(text.slice(0, 19));
@@ -100,15 +105,15 @@ function parseConfirmedTime(text: string, now: Date): string {
   return text;
 }
 
-function parseMigrationId(given: LedgerCommandOptions[string]): string | undefined {
-  if (given === undefined) return undefined;
-  if (!/^\d{1,9}$/.test(String(given))) throw new NameRefused('--migration-id', String(given));
-  return String(given);
+function parseMigrationId(optionValue: LedgerCommandOptions[string]): string | undefined {
+  if (optionValue === undefined) return undefined;
+  if (!/^\d{1,9}$/.test(String(optionValue))) throw new NameRefused('--migration-id', String(optionValue));
+  return String(optionValue);
 }
 
 /** A participant that has received later events has also seen everything up to the confirmed time. */
-async function checkParticipantHealth(confirmed: string, ports: LedgerCommandPorts): Promise<Health> {
-  const newest = await queryNewestEvent(ports);
+async function checkParticipantReachedConfirmedTime(confirmed: string, ports: LedgerCommandPorts): Promise<Health> {
+  const newest = await queryNewestEventTime(ports);
   if ('unknown' in newest) return { status: 'unknown', seen: newest.unknown };
   const until = newest.at.toISOString();
   return newest.at.getTime() >= Date.parse(confirmed)

@@ -48,7 +48,7 @@ export function buildStartCommand(compose: Compose, defaults: StartOptions, more
 }
 
 /** Whether the config's start command includes its arguments, judged by the presence of `-s`. */
-export const hasFullStartCommand = ({ start }: Compose): boolean => hasOption(start, '-s');
+export const hasSponsorOptionInStartCommand = ({ start }: Compose): boolean => hasOption(start, '-s');
 
 export const hasOption = (start: string, option: string): boolean =>
   new RegExp(`(?:^|\\s)${option}(?:\\s|$)`).test(start);

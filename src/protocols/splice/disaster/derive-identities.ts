@@ -62,7 +62,7 @@ export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
       return {
         code: 'IDENTITIES_WRITTEN',
         data: data,
-        text: formatDerivedIdentities(title, file, facts, formatRecoverCommand(node, file, ports)),
+        text: formatIdentitiesWrittenMessage(title, file, facts, formatRecoverCommand(node, file, ports)),
       };
     } finally {
       body.fill(0);
@@ -73,13 +73,13 @@ export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
 const FROM_SNAPSHOT =
   'Restore the snapshot to a new instance, dump the participant’s database there with `pg_dump -Fc`, and give that file: --from FILE.';
 
-interface Source {
+interface IdentityRowSource {
   readonly rows: AsyncIterable<DumpedRow>;
   /** Describes the source in messages. */
   readonly title: string;
 }
 
-async function openIdentityRows({ components }: SpliceNode, ports: DumpCommandPorts): Promise<Source> {
+async function openIdentityRows({ components }: SpliceNode, ports: DumpCommandPorts): Promise<IdentityRowSource> {
   const { from } = ports.options;
   if (from === 'database') {
     return { rows: ports.readDatabaseRows(PARTICIPANT, IDENTITY_TABLES), title: 'the participant’s database' };
@@ -109,7 +109,7 @@ function formatRecoverCommand(
   return formatCommand(`splice recover --node ${name} --from ${quoteShellPath(file)}${keys}`);
 }
 
-function formatDerivedIdentities(
+function formatIdentitiesWrittenMessage(
   title: string,
   file: string,
   { id, kmsKeys }: IdentitiesFacts,

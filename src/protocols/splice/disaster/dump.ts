@@ -44,8 +44,8 @@ export async function* extractMigrationDump(
   onFacts: (facts: DumpFacts) => void,
 ): AsyncGenerator<Uint8Array, void> {
   const outline = new Outline('data_snapshot', fail);
-  for await (const bytes of response) yield* outline.read(bytes);
-  const bytes = outline.end();
+  for await (const bytes of response) yield* outline.consumeAndExtractFieldBytes(bytes);
+  const bytes = outline.getOutlineBytes();
   try {
     onFacts(parseDumpFacts(bytes, fail));
   } finally {

@@ -3,7 +3,7 @@ import { withRetry } from '../../../io/retry.ts';
 import type { NodePorts } from '../../fetched.ts';
 import { createJitteredPause, type RetryTiming, systemRetryTiming } from '../../retry.ts';
 import { NotAnAdministrator, ValidatorFailed } from '../identities-errors.ts';
-import { canRollForward, fetchAccessToken, fetchValidatorVersion, type ValidatorApi } from './api.ts';
+import { fetchAccessToken, fetchValidatorVersion, supportsRollForwardRecovery, type ValidatorApi } from './api.ts';
 import { type DumpFacts, extractMigrationDump } from './dump.ts';
 import {
   NotASnapshot,
@@ -41,7 +41,7 @@ interface DumpHandlers<T> {
  * Downloads the participant's state at a past time, and stores the migration dump that it contains. Retries transient
  * failures, and rejects immediately on others.
  */
-export async function fetchSnapshot<T>(
+export async function downloadAndStoreSnapshot<T>(
   api: ValidatorApi,
   request: SnapshotRequest,
   handlers: DumpHandlers<T>,
@@ -57,7 +57,7 @@ export async function fetchSnapshot<T>(
       headers: { authorization: `Bearer ${await fetchAccessToken(api, http, ports)}` },
       signal: ports.signal,
       consumeBody: async (body) => {
-        result = await storeSnapshotBody(body, endpoint, handlers);
+        result = await extractAndStoreMigrationDump(body, endpoint, handlers);
       },
     });
     if (result !== undefined) return result;
@@ -77,7 +77,7 @@ function buildSnapshotQuery({ at, isForced, migrationId }: SnapshotRequest): URL
   });
 }
 
-async function storeSnapshotBody<T>(
+async function extractAndStoreMigrationDump<T>(
   body: AsyncIterable<Uint8Array>,
   endpoint: string,
   { store, check }: DumpHandlers<T>,
@@ -123,7 +123,7 @@ async function diagnoseSnapshotFailure(
   if (status === 429 || status >= 500) return new ValidatorFailed(endpoint, status);
   if (![404, 405, 410].includes(status)) return new NotASnapshot(endpoint, `the status is ${status}`);
   const version = await fetchValidatorVersion(api, http, signal);
-  return version !== undefined && canRollForward(version)
+  return version !== undefined && supportsRollForwardRecovery(version)
     ? new SnapshotsEnded(api.url, version)
     : new SnapshotNotServed(endpoint, status);
 }

@@ -47,7 +47,7 @@ export class Outline {
   }
 
   /** Consumes a chunk, and returns the parts of it that belong to the field's value. */
-  read(bytes: Uint8Array): Uint8Array[] {
+  consumeAndExtractFieldBytes(bytes: Uint8Array): Uint8Array[] {
     const passed: Uint8Array[] = [];
     // Start offsets of the bytes not yet copied to the outline, and of the bytes to pass through.
     let from = 0;
@@ -81,7 +81,7 @@ export class Outline {
   }
 
   /** Returns the outline. The caller must zero it after use, because it may contain keys. */
-  end(): Buffer {
+  getOutlineBytes(): Buffer {
     return this.#kept.subarray(0, this.#size);
   }
 

@@ -56,13 +56,13 @@ export async function resolvePartyHint(
 const APP = 'validator-app';
 const TABLES = ['store_descriptors'];
 
-interface Source {
+interface StoreRowSource {
   /** Describes the source in messages. */
   readonly where: string;
   readonly rows: AsyncIterable<DumpedRow>;
 }
 
-async function openAppDump({ components }: SpliceNode, ports: DumpCommandPorts): Promise<Source> {
+async function openAppDump({ components }: SpliceNode, ports: DumpCommandPorts): Promise<StoreRowSource> {
   const [component = APP] = Object.entries(components).find(([name, { role = name }]) => role === APP) ?? [];
   const { set, bytes } = await ports.openComponent(component);
   const where = `${component} of ${formatSetId(set.node, set.seq)}`;
@@ -70,7 +70,7 @@ async function openAppDump({ components }: SpliceNode, ports: DumpCommandPorts):
   return { where, rows: ports.readDumpRows(bytes, TABLES) };
 }
 
-const openAppDatabase = (ports: DumpCommandPorts): Source => ({
+const openAppDatabase = (ports: DumpCommandPorts): StoreRowSource => ({
   where: 'the validator app’s database',
   rows: ports.readDatabaseRows(APP, TABLES),
 });
@@ -78,13 +78,13 @@ const openAppDatabase = (ports: DumpCommandPorts): Source => ({
 /** Matches the store of the validator's own party, not those of users' wallets. Source: `DbValidatorStore.scala`. */
 const ValidatorStore = z.object({ name: z.literal('DbValidatorStore'), party: z.string() });
 
-interface Hints {
+interface PartyHintSearchResult {
   readonly hints: readonly string[];
   /** Where the hints were read, or why there are none. */
   readonly found: string;
 }
 
-async function readPartyHints(namespace: string, open: () => Promise<Source>): Promise<Hints> {
+async function readPartyHints(namespace: string, open: () => Promise<StoreRowSource>): Promise<PartyHintSearchResult> {
   try {
     const { where, rows } = await open();
     const hints = new Set<string>();

@@ -6,7 +6,7 @@ import {
   buildStartCommand,
   type Compose,
   formatSteps,
-  hasFullStartCommand,
+  hasSponsorOptionInStartCommand,
   type Kubernetes,
   SPLICE_FOLDER,
   type Step,
@@ -14,7 +14,7 @@ import {
 } from './deployment.ts';
 import { PlaceSnapshotJson } from './json.ts';
 import { PUBLIC_KEY } from './options.ts';
-import { describeStateTime, findNewestSnapshot, type SnapshotRecord } from './records.ts';
+import { findNewestSnapshot, formatStateTimeWithMismatchWarning, type SnapshotRecord } from './records.ts';
 
 /** Where the validator app expects the migration dump, in both compose and Kubernetes. */
 const DUMP_PATH = '/domain-upgrade-dump/domain_migration_dump.json';
@@ -52,9 +52,9 @@ export const placeSnapshot: LedgerCommand<SpliceNode> = {
       `The state of ${node.name} at ${confirmed} is in ${file}.`,
       'It is not encrypted, and has private keys: whoever reads it can act as the validator.',
       '',
-      `  state of       ${describeStateTime(record)}`,
+      `  state of       ${formatStateTimeWithMismatchWarning(record)}`,
       `  taken          ${takenAt} by ${record.by}`,
-      `  Splice then    ${describeSnapshotVersion(record)}`,
+      `  Splice then    ${describeVersionAndCompatibilityLimit(record)}`,
       `  health then    ${health.status}: ${health.seen}`,
       `  migration id   ${migrationId}`,
       '',
@@ -67,7 +67,7 @@ export const placeSnapshot: LedgerCommand<SpliceNode> = {
 };
 
 /** The version limits come from Splice's release notes for 0.5.8 and 0.6.2. */
-function describeSnapshotVersion({ version = 'unknown' }: SnapshotRecord): string {
+function describeVersionAndCompatibilityLimit({ version = 'unknown' }: SnapshotRecord): string {
   const isOld = version.startsWith('0.4.');
   return `${version}. Splice ${isOld ? '0.5.8' : '0.6.2'} and later cannot start from this state`;
 }
@@ -82,8 +82,8 @@ function buildMigrationSteps(
   const remove = formatCommand(`splice remove-snapshot --node ${record.node} --at ${record.confirmed}`);
   const steps =
     kubernetes === undefined
-      ? buildComposeSteps(compose ?? SPLICE_FOLDER, record, file, remove)
-      : buildKubernetesSteps(kubernetes, record, file, remove);
+      ? buildComposeMigrationSteps(compose ?? SPLICE_FOLDER, record, file, remove)
+      : buildKubernetesMigrationSteps(kubernetes, record, file, remove);
   return [
     ...steps,
     {
@@ -99,10 +99,12 @@ const PUT = 'While the validator still runs, put the file where it looks for it.
 /** Writes the file as the app's own user, so that only the app can read it. */
 const RECEIVE = `sh -c ${quoteShellArg(`umask 077 && cat > ${DUMP_PATH}`)}`;
 
-function buildComposeSteps(compose: Compose, record: SnapshotRecord, file: string, remove: string): Step[] {
+function buildComposeMigrationSteps(compose: Compose, record: SnapshotRecord, file: string, remove: string): Step[] {
   const { migrationId } = record;
   const validator = 'docker compose exec -T validator';
-  const usual = hasFullStartCommand(compose) ? compose : { ...compose, start: `${compose.start} ITS_USUAL_ARGUMENTS` };
+  const usual = hasSponsorOptionInStartCommand(compose)
+    ? compose
+    : { ...compose, start: `${compose.start} ITS_USUAL_ARGUMENTS` };
   const start = buildStartCommand(usual, {}, ['-o', '', '-m', String(migrationId), '-M']);
   return [
     {
@@ -124,7 +126,12 @@ function buildComposeSteps(compose: Compose, record: SnapshotRecord, file: strin
   ];
 }
 
-function buildKubernetesSteps(kubernetes: Kubernetes, record: SnapshotRecord, file: string, remove: string): Step[] {
+function buildKubernetesMigrationSteps(
+  kubernetes: Kubernetes,
+  record: SnapshotRecord,
+  file: string,
+  remove: string,
+): Step[] {
   const { migrationId } = record;
   const name = kubernetes.deployments.find((each) => each.includes('validator')) ?? 'validator-app';
   const app = quoteShellArg(`deployment/${name}`);

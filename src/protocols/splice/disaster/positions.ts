@@ -10,7 +10,9 @@ type OrUnknown<T> = T | { readonly unknown: string };
 const RECEIVED: FactQuery = { table: 'common_sequenced_events', as: 'received', columns: [], max: 'ts' };
 
 /** The newest event that the participant has received from the network, or why it is unknown. */
-export async function queryNewestEvent({ queryFacts }: LedgerCommandPorts): Promise<OrUnknown<{ readonly at: Date }>> {
+export async function queryNewestEventTime({
+  queryFacts,
+}: LedgerCommandPorts): Promise<OrUnknown<{ readonly at: Date }>> {
   const result = await queryFacts('participant', [RECEIVED]);
   if ('unknown' in result) return result;
   const at = findNewestEventTime(result.facts);

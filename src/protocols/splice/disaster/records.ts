@@ -33,7 +33,7 @@ export const SnapshotRecord = z.strictObject({
 export type SnapshotRecord = z.infer<typeof SnapshotRecord>;
 
 /** The time of the state, and a warning if that is not the confirmed one. */
-export const describeStateTime = ({ stateOf, confirmed }: SnapshotRecord): string =>
+export const formatStateTimeWithMismatchWarning = ({ stateOf, confirmed }: SnapshotRecord): string =>
   Date.parse(stateOf) === Date.parse(confirmed)
     ? stateOf
     : `${stateOf}, which is NOT the confirmed time: ask the super validators before you use it`;
@@ -45,12 +45,12 @@ export const getSnapshotName = ({ node, takenAt }: Pick<SnapshotRecord, 'node' |
 const getSnapshotPrefix = (node: string): string => `data-snapshots/${node}/`;
 
 /** Removes trailing zeros from the fraction of a second: `12:02.000Z` becomes `12:02Z`. */
-const normalizeTimestamp = (text: string): string => text.replace(/(\.\d*?)0+Z$/, '$1Z').replace('.Z', 'Z');
+const trimFractionalZeros = (text: string): string => text.replace(/(\.\d*?)0+Z$/, '$1Z').replace('.Z', 'Z');
 
-const matchesConfirmedTime = ({ confirmed }: SnapshotRecord, time: string | undefined): boolean =>
-  time === undefined || normalizeTimestamp(confirmed) === normalizeTimestamp(time);
+const passesTimeFilter = ({ confirmed }: SnapshotRecord, wantedTime: string | undefined): boolean =>
+  wantedTime === undefined || trimFractionalZeros(confirmed) === trimFractionalZeros(wantedTime);
 
-const selectBaseNames = (names: readonly string[], ending: string): string[] =>
+const selectAndStripExtension = (names: readonly string[], ending: string): string[] =>
   names.filter((name) => name.endsWith(ending)).map((name) => name.slice(0, -ending.length));
 
 /** The newest snapshot of a node, for `confirmed` if that is given. Rejects with `NoSnapshot`. */
@@ -60,10 +60,10 @@ export async function findNewestSnapshot(
   confirmed: string | undefined,
 ): Promise<SnapshotRecord> {
   const others: string[] = [];
-  for (const name of selectBaseNames(await records.listNames(getSnapshotPrefix(node)), '.json').toReversed()) {
+  for (const name of selectAndStripExtension(await records.listNames(getSnapshotPrefix(node)), '.json').toReversed()) {
     const record = await records.readSigned(`${name}.json`, SnapshotRecord);
     if (record === undefined) continue;
-    if (matchesConfirmedTime(record, confirmed)) return record;
+    if (passesTimeFilter(record, confirmed)) return record;
     others.push(record.confirmed);
   }
   throw new NoSnapshot(node, confirmed, others);
@@ -75,24 +75,24 @@ const DAY = 24 * 3600 * 1000;
  * Lists a node's snapshots for the confirmed time, plus dumps without a record that an interrupted run left more than a
  * day ago. Rejects with `NoSnapshot` if there are none.
  */
-export async function listRemovableSnapshots(
+export async function listMatchingSnapshotsAndOrphanedDumps(
   records: LedgerRecords,
   node: NodeName,
   { confirmed, now }: { readonly confirmed: string; readonly now: Date },
 ): Promise<readonly string[]> {
   const names = await records.listNames(getSnapshotPrefix(node));
-  const recorded = selectBaseNames(names, '.json');
+  const recorded = selectAndStripExtension(names, '.json');
   const others: string[] = [];
   const found: string[] = [];
   for (const name of recorded) {
     // Not `readSigned`: an interrupted removal leaves a record without its signature.
     const record = await records.read(`${name}.json`, SnapshotRecord);
     if (record === undefined) continue;
-    if (matchesConfirmedTime(record, confirmed)) found.push(name);
+    if (passesTimeFilter(record, confirmed)) found.push(name);
     else others.push(record.confirmed);
   }
   const yesterday = getSnapshotName({ node, takenAt: toInstant(new Date(now.getTime() - DAY)) });
-  found.push(...selectBaseNames(names, '.dump').filter((name) => !recorded.includes(name) && name < yesterday));
+  found.push(...selectAndStripExtension(names, '.dump').filter((name) => !recorded.includes(name) && name < yesterday));
   if (found.length === 0) throw new NoSnapshot(node, confirmed, others);
   return found;
 }

@@ -1,5 +1,5 @@
 import { formatSetId, toInstant } from '../../../core/names.ts';
-import { describeAbsence, findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
+import { describeAbsentIdentities, findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import { quoteShellArg, quoteShellPath } from '../../../core/shell-quote.ts';
 import { sha256 } from '../../../io/digest.ts';
@@ -12,8 +12,8 @@ import {
   type Compose,
   explainPlaceholders,
   formatSteps,
-  hasFullStartCommand,
   hasOption,
+  hasSponsorOptionInStartCommand,
   type Kubernetes,
   parsePartyHint,
   SPLICE_FOLDER,
@@ -52,7 +52,7 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
   run: async (node, ports) => {
     const newId = parseNameOption(ports, 'newId', '--new-id');
     const hint = parseNameOption(ports, 'partyHint', '--party-hint');
-    const source = await loadIdentities(node, ports);
+    const source = await loadIdentitiesFromFileOrSet(node, ports);
     try {
       const { dump, set, from } = source;
       const facts = parseIdentitiesFacts(dump, sha256, (why) => {
@@ -98,7 +98,7 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
 };
 
 /** Unencrypted identities. */
-interface Source {
+interface LoadedIdentities {
   readonly dump: Buffer;
   /** Names the set or file in messages. */
   readonly from: string;
@@ -110,11 +110,11 @@ interface Source {
 }
 
 /** Rejects with `NoIdentities`, or if the `--to` file already exists. */
-async function loadIdentities({ name }: SpliceNode, ports: LedgerCommandPorts): Promise<Source> {
-  const given = getStringOption(ports, 'from');
+async function loadIdentitiesFromFileOrSet({ name }: SpliceNode, ports: LedgerCommandPorts): Promise<LoadedIdentities> {
+  const fromPath = getStringOption(ports, 'from');
   const to = getStringOption(ports, 'to');
-  if (given !== undefined) {
-    const { path, bytes } = await ports.readUserFile(given, MAX_BYTES);
+  if (fromPath !== undefined) {
+    const { path, bytes } = await ports.readUserFile(fromPath, MAX_BYTES);
     assertNoByteOrderMark(path, bytes);
     return { dump: bytes, from: path, chooseFile: async () => path, prepareFile: async () => path };
   }
@@ -124,17 +124,24 @@ async function loadIdentities({ name }: SpliceNode, ports: LedgerCommandPorts): 
   const absence = newest && findIdentitiesAbsence(newest);
   if (getStringOption(ports, 'set') === undefined) {
     if (newest === undefined) throw new NoIdentities(name, 'the vault has none that can be read');
-    if (absence !== undefined && absence.lastIn === undefined) throw new NoIdentities(name, describeAbsence(absence));
+    if (absence !== undefined && absence.lastIn === undefined)
+      throw new NoIdentities(name, describeAbsentIdentities(absence));
   }
   const { set, bytes } = await ports.openComponent('identities');
   const dump = await readAllBytes(bytes);
-  const chooseFile = (newName: string) => ports.resolveNewFilePath(to ?? `identities-${newName}.json`);
-  const prepareFile = async (newName: string): Promise<string> => {
-    const file = await chooseFile(newName);
+  const resolveIdentitiesFilePath = (newName: string) => ports.resolveNewFilePath(to ?? `identities-${newName}.json`);
+  const writeIdentitiesFile = async (newName: string): Promise<string> => {
+    const file = await resolveIdentitiesFilePath(newName);
     await ports.writeSecret(file, toSingleChunkStream(dump));
     return file;
   };
-  return { dump, from: formatSetId(set.node, set.seq), set, chooseFile, prepareFile };
+  return {
+    dump,
+    from: formatSetId(set.node, set.seq),
+    set,
+    chooseFile: resolveIdentitiesFilePath,
+    prepareFile: writeIdentitiesFile,
+  };
 }
 
 /** The new participant gets the file unchanged, so it must be plain UTF-8. */
@@ -205,8 +212,8 @@ function buildRecoverySteps(node: SpliceNode, recovery: Recovery): Step[] {
   const removeCommand = `rm ${quoteShellPath(recovery.file)}`;
   const deploymentSteps =
     kubernetes === undefined
-      ? buildComposeSteps(node, compose ?? SPLICE_FOLDER, recovery)
-      : buildKubernetesSteps(kubernetes, recovery);
+      ? buildComposeRecoverySteps(node, compose ?? SPLICE_FOLDER, recovery)
+      : buildKubernetesRecoverySteps(kubernetes, recovery);
   const participant = node.participant === undefined ? '' : `, and participant: ${recovery.taken.id}`;
   return [
     ...deploymentSteps.before,
@@ -223,7 +230,7 @@ function buildRecoverySteps(node: SpliceNode, recovery: Recovery): Step[] {
   ];
 }
 
-interface Steps {
+interface DeploymentRecoverySteps {
   readonly before: readonly Step[];
   /** What the operator must do before the `forget` commands. Appended to the step's title. */
   readonly first: string;
@@ -234,20 +241,20 @@ interface Steps {
 const EMPTY_DATABASES =
   'Give the new participant and its app empty databases on a new server: Splice may refuse to create one beside the old one. Keep the old ones.';
 
-function buildComposeSteps(
+function buildComposeRecoverySteps(
   { identities }: SpliceNode,
   compose: Compose,
   { taken: reserved, party, file, migrationId = '' }: Recovery,
-): Steps {
+): DeploymentRecoverySteps {
   const name = parseParticipantId(reserved.id).name;
   const hasUnsafeAuth = identities.auth !== undefined && 'unsafe' in identities.auth;
   const defaults = {
-    ...(!hasFullStartCommand(compose) && !hasUnsafeAuth && { '-a': null }),
+    ...(!hasSponsorOptionInStartCommand(compose) && !hasUnsafeAuth && { '-a': null }),
     '-s': 'SPONSOR_SV_URL',
     '-p': party.hint,
     // Leave a full start command as it is: newer scripts need no -m, and name the database after it. A set from a
     // network that uses serials has no numeric migration id.
-    ...(!hasFullStartCommand(compose) && { '-m': /^\d+$/.test(migrationId) ? migrationId : 'MIGRATION_ID' }),
+    ...(!hasSponsorOptionInStartCommand(compose) && { '-m': /^\d+$/.test(migrationId) ? migrationId : 'MIGRATION_ID' }),
   };
   // The script uses the last -p. The one in the config may be another hint, or a variable that is unset here.
   const hasOtherHint = hasOption(compose.start, '-p') && parsePartyHint(compose.start) !== party.hint;
@@ -270,7 +277,10 @@ function buildComposeSteps(
 
 const SECRET = 'participant-bootstrap-dump';
 
-function buildKubernetesSteps(kubernetes: Kubernetes, { taken: reserved, party, file }: Recovery): Steps {
+function buildKubernetesRecoverySteps(
+  kubernetes: Kubernetes,
+  { taken: reserved, party, file }: Recovery,
+): DeploymentRecoverySteps {
   const name = parseParticipantId(reserved.id).name;
   const control = buildKubectlPrefix(kubernetes);
   const all = kubernetes.deployments.map((each) => quoteShellArg(`deployment/${each}`)).join(' ');

@@ -11,7 +11,7 @@ import type {
 import { systemRetryTiming } from '../../retry.ts';
 import { fetchScanFacts } from '../scan.ts';
 import type { SpliceNode } from '../schema.ts';
-import { canRollForward, fetchValidatorVersion } from './api.ts';
+import { fetchValidatorVersion, supportsRollForwardRecovery } from './api.ts';
 import { formatSteps } from './deployment.ts';
 import { SuccessorRefused, TooOldToRollForward, WatchRefused } from './errors.ts';
 import { RollForwardJson } from './json.ts';
@@ -32,11 +32,11 @@ export const rollForward: LedgerCommand<SpliceNode> = {
   ],
   run: async (node, ports) => {
     const seconds = parseWatchSeconds(ports.options['watch']);
-    const given = parseSuccessorId(ports.options['successor']);
-    const version = await fetchSupportedVersion(node, ports);
+    const optionValue = parseSuccessorId(ports.options['successor']);
+    const version = await fetchVersionAndRejectIfTooOld(node, ports);
     const announced = await fetchAnnouncedSuccessor(node, ports);
-    const successor = given ?? announced.successor;
-    const caughtUp = await watchParticipantEvents(ports, seconds, successor);
+    const successor = optionValue ?? announced.successor;
+    const caughtUp = await waitAndCheckNoNewEvents(ports, seconds, successor);
     const { now } = caughtUp;
     if (
       now !== undefined &&
@@ -50,14 +50,14 @@ export const rollForward: LedgerCommand<SpliceNode> = {
 
 interface RollForwardStatus {
   readonly version: string | undefined;
-  readonly announced: Announced;
-  readonly caughtUp: CaughtUp;
+  readonly announced: SuccessorAnnouncement;
+  readonly caughtUp: CatchUpStatus;
   readonly successor: string | undefined;
 }
 
 function buildRollForwardResult({ name }: SpliceNode, found: RollForwardStatus): LedgerCommandResult {
   const { version, announced, caughtUp, successor } = found;
-  const { code, status, message } = computeVerdict(found);
+  const { code, status, message } = computeRollForwardVerdict(found);
   // Hide the steps while catching up: running them too early loses the events that have not arrived yet.
   const shouldPrintSteps = successor !== undefined && code !== 'ROLLED_FORWARD' && code !== 'CATCHING_UP';
   const steps = shouldPrintSteps ? buildRollForwardSteps(caughtUp.now, successor) : [];
@@ -86,7 +86,7 @@ function buildRollForwardResult({ name }: SpliceNode, found: RollForwardStatus):
 
 type Verdict = Pick<LedgerCommandResult, 'code' | 'status'> & { readonly message: string };
 
-function computeVerdict({ announced, caughtUp, successor }: RollForwardStatus): Verdict {
+function computeRollForwardVerdict({ announced, caughtUp, successor }: RollForwardStatus): Verdict {
   const { state, now } = caughtUp;
   if (successor === undefined) {
     return announced.isUnknown
@@ -138,17 +138,17 @@ function buildRollForwardSteps(now: string | undefined, successor: string) {
 }
 
 /** Rejects with `TooOldToRollForward` before Splice 0.6.2. Resolves to undefined if the version is unknown. */
-async function fetchSupportedVersion(
+async function fetchVersionAndRejectIfTooOld(
   { identities: { url } }: SpliceNode,
   { http, signal }: LedgerCommandPorts,
 ): Promise<string | undefined> {
   if (url === undefined) return undefined;
   const version = await fetchValidatorVersion({ url: url.replace(/\/+$/, '') }, http([url]), signal);
-  if (version !== undefined && !canRollForward(version)) throw new TooOldToRollForward(url, version);
+  if (version !== undefined && !supportsRollForwardRecovery(version)) throw new TooOldToRollForward(url, version);
   return version;
 }
 
-interface Announced {
+interface SuccessorAnnouncement {
   readonly successor: string | undefined;
   readonly message: string;
   /** Scan did not respond or is not configured, so a successor may still exist. */
@@ -163,8 +163,11 @@ const RollForward = z.object({
   rollForwardLsu: z.object({ successorPhysicalSynchronizerId: z.string().regex(PHYSICAL) }).nullish(),
 });
 
-async function fetchAnnouncedSuccessor({ scan }: SpliceNode, { http, signal }: LedgerCommandPorts): Promise<Announced> {
-  const toUnknownAnnouncement = (message: string, serial = 'unknown'): Announced => ({
+async function fetchAnnouncedSuccessor(
+  { scan }: SpliceNode,
+  { http, signal }: LedgerCommandPorts,
+): Promise<SuccessorAnnouncement> {
+  const toUnknownAnnouncement = (message: string, serial = 'unknown'): SuccessorAnnouncement => ({
     successor: undefined,
     message,
     isUnknown: true,
@@ -187,7 +190,7 @@ async function fetchAnnouncedSuccessor({ scan }: SpliceNode, { http, signal }: L
   }
 }
 
-interface CaughtUp {
+interface CatchUpStatus {
   readonly state: 'yes' | 'no' | 'unknown';
   readonly message: string;
   /** The synchronizer that the participant follows. */
@@ -196,11 +199,11 @@ interface CaughtUp {
 }
 
 /** Following Splice's documentation, a participant counts as caught up once no new events arrive. */
-async function watchParticipantEvents(
+async function waitAndCheckNoNewEvents(
   ports: LedgerCommandPorts,
   seconds: number,
   successor: string | undefined,
-): Promise<CaughtUp> {
+): Promise<CatchUpStatus> {
   const before = await queryActiveSynchronizer(ports, successor);
   if ('unknown' in before) return { state: 'unknown', message: `unknown: ${before.unknown}` };
   ports.note(`watching the participant for ${formatCount(seconds, 'second')}`);
@@ -208,10 +211,14 @@ async function watchParticipantEvents(
   const after = await queryActiveSynchronizer(ports, successor);
   return 'unknown' in after
     ? { state: 'unknown', message: `unknown: ${after.unknown}` }
-    : compareEventSamples(before, after, seconds);
+    : deriveCatchUpStatusFromSamples(before, after, seconds);
 }
 
-function compareEventSamples(before: ActiveSynchronizer, after: ActiveSynchronizer, seconds: number): CaughtUp {
+function deriveCatchUpStatusFromSamples(
+  before: ActiveSynchronizer,
+  after: ActiveSynchronizer,
+  seconds: number,
+): CatchUpStatus {
   const { synchronizer: now, newest } = after;
   const isStill = before.synchronizer === now && before.microseconds === after.microseconds;
   const last = `the newest event is of ${newest.toISOString()}`;
@@ -220,14 +227,14 @@ function compareEventSamples(before: ActiveSynchronizer, after: ActiveSynchroniz
     : { state: 'no', message: `no: events still come, and ${last}`, now, newest };
 }
 
-function parseWatchSeconds(given: LedgerCommandOptions[string]): number {
-  const text = String(given ?? 30);
+function parseWatchSeconds(optionValue: LedgerCommandOptions[string]): number {
+  const text = String(optionValue ?? 30);
   if (!/^\d{1,4}$/.test(text)) throw new WatchRefused(text);
   return Number(text);
 }
 
-function parseSuccessorId(given: LedgerCommandOptions[string]): string | undefined {
-  if (given === undefined) return undefined;
-  if (!PHYSICAL.test(String(given))) throw new SuccessorRefused(String(given), undefined);
-  return String(given);
+function parseSuccessorId(optionValue: LedgerCommandOptions[string]): string | undefined {
+  if (optionValue === undefined) return undefined;
+  if (!PHYSICAL.test(String(optionValue))) throw new SuccessorRefused(String(optionValue), undefined);
+  return String(optionValue);
 }

@@ -21,9 +21,9 @@ export type Fail = (why: string, remedy?: string) => never;
  * validator app exports from a running participant, except that it has no app version.
  */
 export async function buildIdentitiesFromRows(rows: AsyncIterable<DumpedRow>, fail: Fail): Promise<IdentitiesDump> {
-  const databases = await groupRowsByDatabase(rows);
+  const databases = await groupIdentityRowsByDatabaseAndTable(rows);
   const nodes = [...databases].filter(
-    ([, stored]) => stored[NODE]?.length === 1 && listOwnerToKeyMappings(stored).length === 1,
+    ([, stored]) => stored[NODE]?.length === 1 && listActiveOwnerToKeyMappings(stored).length === 1,
   );
   const [[, stored] = [undefined, undefined], another] = nodes;
   if (stored === undefined) return fail(explainMissingIdentities([...databases.values()]));
@@ -40,7 +40,7 @@ export async function buildIdentitiesFromRows(rows: AsyncIterable<DumpedRow>, fa
 
 type RowsByTable = Partial<Record<string, FactRow[]>>;
 
-async function groupRowsByDatabase(rows: AsyncIterable<DumpedRow>): Promise<Map<string, RowsByTable>> {
+async function groupIdentityRowsByDatabaseAndTable(rows: AsyncIterable<DumpedRow>): Promise<Map<string, RowsByTable>> {
   const databases = new Map<string, RowsByTable>();
   for await (const { database, table, row } of rows) {
     const stored = databases.get(database) ?? {};
@@ -76,7 +76,7 @@ const AUTHORIZED = 'Authorized';
 const TOPOLOGY_STORES = '3';
 
 /** The valid transactions that say which keys the participant uses. Splice needs exactly one. */
-const listOwnerToKeyMappings = (stored: RowsByTable): readonly FactRow[] =>
+const listActiveOwnerToKeyMappings = (stored: RowsByTable): readonly FactRow[] =>
   (stored[TOPOLOGY] ?? []).filter(
     (row) =>
       row['transaction_type'] === OWNER_TO_KEY &&

@@ -6,7 +6,7 @@ import { Command } from 'commander';
 import type { CliContext, HandlerFactory } from '../../../../src/cli/command.ts';
 import { defineReplica } from '../../../../src/cli/commands/lightning/replica.ts';
 import { connectReplica } from '../../../../src/features/lightning/connect.ts';
-import { computePin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
+import { computePublicKeyPin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
 import { generateAgeIdentity } from '../../../../src/io/age.ts';
 import { addsChannel, toyWrites } from '../../../features/lightning/log/toy-writes.ts';
 
@@ -38,7 +38,14 @@ async function started(args: readonly string[]) {
 describe('lightning replica', () => {
   test('says under which address and pin nodes find it, and keeps its key', async () => {
     const key = generatePrivateKey();
-    const args = ['--node', `alice=${'0'.repeat(64)}`, '--node', `alice=${computePin(key)}`, '--listen', '127.0.0.1:0'];
+    const args = [
+      '--node',
+      `alice=${'0'.repeat(64)}`,
+      '--node',
+      `alice=${computePublicKeyPin(key)}`,
+      '--listen',
+      '127.0.0.1:0',
+    ];
     const first = await started(args);
     const alice = await connectReplica({ host: '127.0.0.1', port: first.port, pin: first.pin, key, node: 'alice' });
     expect(await alice.status()).toMatchObject({ node: 'alice', lease: 1 });
@@ -57,7 +64,7 @@ describe('lightning replica', () => {
     const { identity, recipient } = await generateAgeIdentity();
     writeFileSync(join(cwd, 'identity.txt'), identity);
     const key = generatePrivateKey();
-    const shared = ['--node', `alice=${computePin(key)}`, '--listen', '127.0.0.1:0', '--vault', 'vault'];
+    const shared = ['--node', `alice=${computePublicKeyPin(key)}`, '--listen', '127.0.0.1:0', '--vault', 'vault'];
     await expect(started(shared)).rejects.toThrow('--vault needs --recipient');
     const args = [...shared, '--recipient', recipient];
     await expect(started([...args, '--reference', 'bob=1'])).rejects.toThrow('--reference cannot wait for a vault');

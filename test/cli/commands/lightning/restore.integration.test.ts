@@ -6,7 +6,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { toStatusResult } from '../../../../src/cli/commands/lightning/status.ts';
 import { connectReplica, type Replica } from '../../../../src/features/lightning/connect.ts';
-import { computePin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
+import { computePublicKeyPin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
 import { readSettings } from '../../../../src/features/lightning/plugin/settings.ts';
 import { Spool } from '../../../../src/features/lightning/plugin/spool.ts';
 import type { ReplicaStatus } from '../../../../src/features/lightning/ports.ts';
@@ -53,7 +53,7 @@ const setUp = async (machine: string) => {
     '--node',
     'shop',
     '--replica',
-    `127.0.0.1:${port}=${computePin(replicaKey)}`,
+    `127.0.0.1:${port}=${computePublicKeyPin(replicaKey)}`,
   );
   pins.push(String(pin));
 };
@@ -156,7 +156,7 @@ describe('lightning restore', () => {
       await old.allowSpool();
       await setUp('new');
       const foreign = Spool.open(join(cwd, 'usb/shop'));
-      foreign.setKnownReplica(computePin(generatePrivateKey()));
+      foreign.saveOrClearReplicaPin(computePublicKeyPin(generatePrivateKey()));
       for (const version of versions) foreign.add(addsChannel(version), 1e6);
       foreign.close();
       expect(await on('new', 'restore', '--spool', 'usb')).toMatchObject({

@@ -17,10 +17,10 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { Command } from 'commander';
 import type { CliContext, CommandResult, HandlerFactory } from '../../../../src/cli/command.ts';
-import { defineCheck } from '../../../../src/cli/commands/lightning/check.ts';
+import { definePreStartCheckCommand } from '../../../../src/cli/commands/lightning/check.ts';
 import { defineSetup } from '../../../../src/cli/commands/lightning/setup.ts';
 import { connectReplica } from '../../../../src/features/lightning/connect.ts';
-import { computePin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
+import { computePublicKeyPin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
 import { readSettings, SETTINGS_FILE } from '../../../../src/features/lightning/plugin/settings.ts';
 import type { ReplicaServer } from '../../../../src/features/lightning/replica/server.ts';
 import { deriveNodeId } from '../../../../src/protocols/lightning/secret.ts';
@@ -68,7 +68,7 @@ describe('lightning setup and check', () => {
     await run(defineSetup, '--node', 'alice');
     const { key: nodeKey } = await readSettings(folder);
     replica = await startReplica({ folder: join(home, 'replica'), key, nodeKey });
-    await run(defineSetup, '--replica', `127.0.0.1:${replica.port}=${computePin(key)}`);
+    await run(defineSetup, '--replica', `127.0.0.1:${replica.port}=${computePublicKeyPin(key)}`);
     writePlugin(answering(['shutdown']));
   };
   const writePlugin = (script: string): void => {
@@ -122,21 +122,21 @@ describe('lightning setup and check', () => {
 
   test('check lets a new node start, and one that was killed in its newest change', async () => {
     await setUp();
-    expect(await run(defineCheck)).toMatchObject({
+    expect(await run(definePreStartCheckCommand)).toMatchObject({
       exit: 0,
       code: 'GUARDED',
       data: { folder, problems: [], open: [] },
     });
     await store(3);
     database(2);
-    expect(await run(defineCheck)).toMatchObject({ exit: 0, data: { open: [] } });
+    expect(await run(definePreStartCheckCommand)).toMatchObject({ exit: 0, data: { open: [] } });
   });
 
   test('check compares every row, and names the first that differs', async () => {
     await setUp();
     const { replica: address, ...own } = await readSettings(folder);
     if (address === undefined) throw new Error('no replica');
-    expect(await run(defineCheck, '--rows')).toMatchObject({ exit: 0 });
+    expect(await run(definePreStartCheckCommand, '--rows')).toMatchObject({ exit: 0 });
     const node = await connectReplica({ ...address, ...own });
     const file = new DatabaseSync(join(folder, 'lightningd.sqlite3'));
     for (const write of toyWrites(4)) {
@@ -145,18 +145,21 @@ describe('lightning setup and check', () => {
     }
     await node.append(addsChannel(5, 'not committed'));
     const open = [expect.stringMatching(/was killed before it had version 5.*lightning snapshot/)];
-    expect(await run(defineCheck, '--rows')).toMatchObject({ exit: 0, data: { open } });
+    expect(await run(definePreStartCheckCommand, '--rows')).toMatchObject({ exit: 0, data: { open } });
     for (const statement of addsChannel(5, 'not committed').statements) file.exec(statement);
     await node.close();
-    expect(await run(defineCheck, '--rows')).toMatchObject({ exit: 0, data: { problems: [], open: [] } });
+    expect(await run(definePreStartCheckCommand, '--rows')).toMatchObject({
+      exit: 0,
+      data: { problems: [], open: [] },
+    });
     file.exec("UPDATE channels SET state = 'old' WHERE id >= 2");
     file.close();
-    expect(await run(defineCheck)).toMatchObject({ exit: 0 });
+    expect(await run(definePreStartCheckCommand)).toMatchObject({ exit: 0 });
     const problems = [expect.stringContaining("differs from the replica's in channels, where id = 2")];
-    expect(await run(defineCheck, '--rows')).toMatchObject({ exit: 1, data: { problems } });
+    expect(await run(definePreStartCheckCommand, '--rows')).toMatchObject({ exit: 1, data: { problems } });
     expect(readdirSync(folder).filter((name) => name.startsWith('ledgerhold-check-'))).toEqual([]);
     const lightningd = createServer().listen(join(folder, 'lightning-rpc'));
-    await expect(run(defineCheck, '--rows')).rejects.toMatchObject({ name: 'NodeRuns' });
+    await expect(run(definePreStartCheckCommand, '--rows')).rejects.toMatchObject({ name: 'NodeRuns' });
     lightningd.close();
   });
 
@@ -171,7 +174,7 @@ describe('lightning setup and check', () => {
     writer.exec('PRAGMA synchronous = OFF; BEGIN; UPDATE vars SET intval = 1');
     copyFileSync(`${killed}-journal`, `${file}-journal`);
     writer.close();
-    expect(await run(defineCheck)).toMatchObject({
+    expect(await run(definePreStartCheckCommand)).toMatchObject({
       exit: 0,
       data: { open: [expect.stringMatching(/was not closed.*`ledgerhold lightning snapshot`/)] },
     });
@@ -181,7 +184,7 @@ describe('lightning setup and check', () => {
     await setUp();
     await replica?.close();
     replica = undefined;
-    expect(await run(defineCheck)).toMatchObject({
+    expect(await run(definePreStartCheckCommand)).toMatchObject({
       exit: 0,
       data: { open: [expect.stringContaining('cannot be reached')] },
     });
@@ -190,7 +193,7 @@ describe('lightning setup and check', () => {
   test('check refuses a wrong pin, because waiting does not change it', async () => {
     await setUp();
     await run(defineSetup, '--replica', `127.0.0.1:${replica?.port}=${'ab'.repeat(32)}`);
-    expect(await run(defineCheck)).toMatchObject({
+    expect(await run(definePreStartCheckCommand)).toMatchObject({
       exit: 1,
       data: { problems: [expect.stringContaining('has another key')] },
     });
@@ -203,7 +206,10 @@ describe('lightning setup and check', () => {
     await setUp();
     await store(3);
     database(version);
-    expect(await run(defineCheck)).toMatchObject({ exit: 1, data: { problems: [expect.stringMatching(problem)] } });
+    expect(await run(definePreStartCheckCommand)).toMatchObject({
+      exit: 1,
+      data: { problems: [expect.stringMatching(problem)] },
+    });
   });
 
   test('check refuses a node that was restored elsewhere, and names one that is ahead of the restored one', async () => {
@@ -214,9 +220,11 @@ describe('lightning setup and check', () => {
     const restore = await connectReplica({ ...address, ...own, lease: 0 });
     await restore.takeOver();
     await restore.close();
-    expect((await run(defineCheck)).data['problems']).toEqual(['this node was restored on another machine']);
+    expect((await run(definePreStartCheckCommand)).data['problems']).toEqual([
+      'this node was restored on another machine',
+    ]);
     database(4);
-    expect((await run(defineCheck)).data['problems']).toEqual([
+    expect((await run(definePreStartCheckCommand)).data['problems']).toEqual([
       expect.stringMatching(/with version 3, and this database has version 4. Keep it/),
     ]);
   });
@@ -228,7 +236,10 @@ describe('lightning setup and check', () => {
   ])('check refuses a config with %j', async (config, problem) => {
     await setUp();
     writeFileSync(join(folder, 'config'), config);
-    expect(await run(defineCheck)).toMatchObject({ exit: 1, data: { problems: [expect.stringMatching(problem)] } });
+    expect(await run(definePreStartCheckCommand)).toMatchObject({
+      exit: 1,
+      data: { problems: [expect.stringMatching(problem)] },
+    });
   });
 
   test.each([
@@ -238,14 +249,17 @@ describe('lightning setup and check', () => {
   ])('check refuses a plugin that %s', async (_what, script, problem) => {
     await setUp();
     writePlugin(script);
-    expect(await run(defineCheck)).toMatchObject({ exit: 1, data: { problems: [expect.stringMatching(problem)] } });
+    expect(await run(definePreStartCheckCommand)).toMatchObject({
+      exit: 1,
+      data: { problems: [expect.stringMatching(problem)] },
+    });
   });
 
   test('check refuses a Node.js that is too old for the plugin', async () => {
     await setUp();
     const old = `data:text/javascript,Object.defineProperty(process.versions,"node",{value:"22.9.0"})`;
     writePlugin(`#!/bin/sh\nexec ${process.execPath} --import '${old}' ${PLUGIN}\n`);
-    expect((await run(defineCheck)).data['problems']).toEqual([
+    expect((await run(definePreStartCheckCommand)).data['problems']).toEqual([
       expect.stringMatching(/needs Node.js >=22.15, and .* is 22.9.0/),
     ]);
   });
@@ -261,7 +275,7 @@ describe('lightning setup and check', () => {
     const check = async (bytes?: Buffer, ...args: string[]) => {
       rmSync(join(folder, 'hsm_secret'), { force: true });
       if (bytes !== undefined) writeFileSync(join(folder, 'hsm_secret'), bytes);
-      const { problems, open } = (await run(defineCheck, '--', ...args)).data;
+      const { problems, open } = (await run(definePreStartCheckCommand, '--', ...args)).data;
       return { problems, open };
     };
     const refused = (problem: RegExp) => ({ problems: [expect.stringMatching(problem)], open: [] });
@@ -279,7 +293,7 @@ describe('lightning setup and check', () => {
   test('check refuses a plugin that is disabled, and PostgreSQL', async () => {
     await setUp();
     appendFileSync(join(folder, 'config'), 'disable-plugin=ledgerhold-lightning-plugin.js\nwallet=postgres://x\n');
-    const { data } = await run(defineCheck);
+    const { data } = await run(definePreStartCheckCommand);
     expect(data['problems']).toEqual([`${folder}/config:2 disables the plugin`, expect.stringContaining('PostgreSQL')]);
   });
 
@@ -288,7 +302,7 @@ describe('lightning setup and check', () => {
     const config = readFileSync(join(folder, 'config'), 'utf8');
     const check = async (text: string, ...args: string[]) => {
       writeFileSync(join(folder, 'config'), text);
-      return (await run(defineCheck, '--', ...args)).data['problems'];
+      return (await run(definePreStartCheckCommand, '--', ...args)).data['problems'];
     };
     expect(await check(`clear-plugins\n${config}`)).toEqual([]);
     expect(await check(`${config}clear-plugins\n`)).toEqual([
@@ -298,7 +312,7 @@ describe('lightning setup and check', () => {
   });
 
   test('check refuses a start before setup', async () => {
-    expect((await run(defineCheck, '--', '--network=regtest')).data['problems']).toContainEqual(
+    expect((await run(definePreStartCheckCommand, '--', '--network=regtest')).data['problems']).toContainEqual(
       expect.stringContaining('there is no such file'),
     );
   });

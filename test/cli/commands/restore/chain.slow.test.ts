@@ -6,9 +6,9 @@ import { zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { NetworkName } from '../../../../src/core/names.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
-import { claimVaultFormat } from '../../../../src/vault/format.ts';
-import { readNewestDrill } from '../../../../src/vault/sets/drills.ts';
-import { loadTrustedKeys } from '../../../../src/vault/trust.ts';
+import { initOrAssertVaultNetwork } from '../../../../src/vault/format.ts';
+import { readNewestDrillIfTrusted } from '../../../../src/vault/sets/drills.ts';
+import { loadPinnedAndEndorsedKeys } from '../../../../src/vault/trust.ts';
 import { installToyClient } from '../../../support/chain/toy-client.ts';
 import { createHistoryFixture, type HistoryFixture } from '../../../support/chain/toy-history.ts';
 import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
@@ -29,7 +29,7 @@ async function vaultNamed(name: string): Promise<string> {
     await mkdir(join(file, '..'), { recursive: true });
     await writeFile(file, bytes);
   }
-  await claimVaultFormat(createFolderVault(join(folder, name)), NetworkName.parse('acme'));
+  await initOrAssertVaultNetwork(createFolderVault(join(folder, name)), NetworkName.parse('acme'));
   return join(folder, name);
 }
 
@@ -332,8 +332,8 @@ nodes:
       0,
       { code: 'DRILL_PASSED', set: 'consortium/3', record: 'drills/consortium/00000001.json' },
     ]);
-    const trust = await loadTrustedKeys(createFolderVault(join(folder, 'vault')), [world.keys.publicKey]);
-    const record = await readNewestDrill(createFolderVault(join(folder, 'vault')), 'consortium', trust);
+    const trust = await loadPinnedAndEndorsedKeys(createFolderVault(join(folder, 'vault')), [world.keys.publicKey]);
+    const record = await readNewestDrillIfTrusted(createFolderVault(join(folder, 'vault')), 'consortium', trust);
     expect(record?.steps.map(({ name }) => name)).toEqual([
       'prove the history',
       'make an empty chain',

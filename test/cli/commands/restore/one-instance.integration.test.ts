@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { extractCopyReadings } from '../../../../lambdas/drill-check/evaluate.ts';
+import { extractRestoredSnapshotReadings } from '../../../../lambdas/drill-check/evaluate.ts';
 import { loadDrillTargets } from '../../../../lambdas/drill-targets.ts';
 import { run as retainNode } from '../../../../lambdas/retain-node/run.ts';
 import { createRdsCopier } from '../../../../src/aws/snapshots/copier.ts';
@@ -14,11 +14,11 @@ import type { Vault } from '../../../../src/core/vault.ts';
 import { createFolderJanitor } from '../../../../src/local/folder-vault.ts';
 import { getProtocol } from '../../../../src/protocols/registry.ts';
 import { copySnapshots } from '../../../../src/vault/copies/copy-snapshots.ts';
-import { copyVault } from '../../../../src/vault/copies/copy-vault.ts';
-import { listMissingCopies } from '../../../../src/vault/copies/missing-copies.ts';
-import { findUsableSnapshots } from '../../../../src/vault/copies/usable-copy.ts';
+import { copyMissingVaultObjects } from '../../../../src/vault/copies/copy-vault.ts';
+import { listUncopiedSnapshots } from '../../../../src/vault/copies/missing-copies.ts';
+import { findSnapshotsRestorableInLocation } from '../../../../src/vault/copies/usable-copy.ts';
 import { readManifest } from '../../../../src/vault/manifests.ts';
-import { verifySet } from '../../../../src/vault/sets/verify-set.ts';
+import { verifySetReceiptsOrderAndPositions } from '../../../../src/vault/sets/verify-set.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { createFakeRds } from '../../../fakes/snapshots/rds.ts';
 import { holdStatus } from '../../../fakes/snapshots/world.ts';
@@ -122,14 +122,18 @@ describe('a validator with both databases on one server in RDS', () => {
       shareWith: SECOND_LOCATION.account,
     });
     const second = new MemoryVault();
-    await copyVault(vault, second);
+    await copyMissingVaultObjects(vault, second);
     const ports = { vault, second, copier, clock: { now }, journal: { note: () => {}, failure: () => {} } };
-    const lacking = await listMissingCopies(vault, second, 100);
+    const lacking = await listUncopiedSnapshots(vault, second, 100);
     expect(await copySnapshots(lacking, ports)).toMatchObject({ going: 1, faults: [] });
     expect(await copySnapshots(lacking, ports)).toMatchObject({ copied: 1, faults: [] });
-    expect(await listMissingCopies(vault, second, 100)).toEqual([]);
+    expect(await listUncopiedSnapshots(vault, second, 100)).toEqual([]);
     const [copy] = there.world.snapshots.values();
-    const { snapshots, uncopied } = await findUsableSnapshots(second, await readFirstSet(network), SECOND_LOCATION);
+    const { snapshots, uncopied } = await findSnapshotsRestorableInLocation(
+      second,
+      await readFirstSet(network),
+      SECOND_LOCATION,
+    );
     const snapshot = { id: copy?.shape.DBSnapshotIdentifier, tags: snapshots[1]?.snapshot.tags };
     expect({ snapshots, uncopied }).toMatchObject({ snapshots: [{ snapshot }, { snapshot }], uncopied: [] });
     expect(toTagRecord(copy?.shape.TagList)).toMatchObject(snapshot.tags ?? { missing: 'tags' });
@@ -145,7 +149,7 @@ describe('a validator with both databases on one server in RDS', () => {
         : { status: 'refused', reason: 'another' };
     const protocol = { ...getProtocol('splice'), positions: { queries: [], read } };
     const databases = { postgres: {}, app: { 'validator-app': [] }, ledger: { participant: [] } };
-    expect(targets.map((target) => extractCopyReadings(set, protocol, target, databases))).toMatchObject([
+    expect(targets.map((target) => extractRestoredSnapshotReadings(set, protocol, target, databases))).toMatchObject([
       [
         { component: 'participant', database: 'ledger' },
         { component: 'validator-app', database: 'app' },
@@ -162,7 +166,11 @@ describe('a validator with both databases on one server in RDS', () => {
       const receipt = StartReceipt.parse(JSON.parse(Buffer.from(bytes).toString()));
       return toCanonicalBytes({ ...receipt, source: { kind: 'rds', at: 'rds:instance:other' } });
     };
-    const { findings } = await verifySet({ ...vault, get }, await readFirstSet(network), getProtocol);
+    const { findings } = await verifySetReceiptsOrderAndPositions(
+      { ...vault, get },
+      await readFirstSet(network),
+      getProtocol,
+    );
     expect(findings).toContainEqual(
       expect.objectContaining({ code: 'ORDER_VIOLATED', text: expect.stringContaining('is not that of its source') }),
     );

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { createSnapshotCopies } from '../../../../src/aws/snapshots/restores.ts';
+import { createSnapshotRestorer } from '../../../../src/aws/snapshots/restores.ts';
 import { RestorePlan } from '../../../../src/core/restore/plan.ts';
 import { restoreSnapshots } from '../../../../src/features/restore/apply/snapshots.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
@@ -63,7 +63,7 @@ describe('restore plan after the loss of a Region', () => {
       lookupProtocol: getProtocol,
       fencedBy: 'a test',
       publicKeys: [await readFile(join(folder, 'public-key.pem'), 'utf8')],
-      copies: createSnapshotCopies(world.there.client()),
+      copies: createSnapshotRestorer(world.there.client()),
       readLogWindow: async () => undefined,
       queryPositions: async () => undefined,
       clock: { now: () => new Date(clock.now) },

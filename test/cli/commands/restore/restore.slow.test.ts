@@ -8,7 +8,7 @@ import type { LeftoverDatabase } from '../../../../src/core/restore/leftover-dat
 import { RestorePlan } from '../../../../src/core/restore/plan.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { createKeyFileSigner } from '../../../../src/local/key-file-signer.ts';
-import { recordRestore } from '../../../../src/vault/restores.ts';
+import { appendRestoreEntryForPlan } from '../../../../src/vault/restores.ts';
 import { type CliFixture, readText, startCliFixture } from '../../../support/cli/world.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
@@ -200,7 +200,13 @@ describeHere('restore and drill, as one types them', () => {
     const signer = await createKeyFileSigner(join(world.folder, 'signing-key.pem'));
     const [at, until] = [0, 3_600_000].map((more) => Instant.parse(new Date(Date.now() + more).toISOString()));
     if (at === undefined || until === undefined) throw new Error('no time');
-    await recordRestore(vault, signer, plan, { act: 'approved', at, until, user: 'somebody', by: 'somebody else' });
+    await appendRestoreEntryForPlan(vault, signer, plan, {
+      act: 'approved',
+      at,
+      until,
+      user: 'somebody',
+      by: 'somebody else',
+    });
     expect(await two(...apply)).toMatchObject({ status: 5, json: { code: 'FENCE_MISSING' } });
     await writeFile(join(world.folder, 'changed.json'), JSON.stringify({ ...plan, loses: [] }));
     expect(await two('apply', 'changed.json', '--fenced')).toMatchObject(missing);

@@ -6,7 +6,7 @@ import { Instant } from '../../../../src/core/names.ts';
 import { RestorePlan } from '../../../../src/core/restore/plan.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { createKeyFileSigner } from '../../../../src/local/key-file-signer.ts';
-import { recordRestore } from '../../../../src/vault/restores.ts';
+import { appendRestoreEntryForPlan } from '../../../../src/vault/restores.ts';
 import {
   addUser,
   buildActAsRight,
@@ -44,7 +44,7 @@ const planned = async (out: string) =>
 async function recordRestored(file: string): Promise<void> {
   const plan = RestorePlan.parse(JSON.parse(await readText(world, file)));
   const signer = await createKeyFileSigner(join(world.folder, 'signing-key.pem'));
-  await recordRestore(createFolderVault(join(world.folder, 'vault')), signer, plan, {
+  await appendRestoreEntryForPlan(createFolderVault(join(world.folder, 'vault')), signer, plan, {
     act: 'restored',
     at: Instant.parse(new Date().toISOString()),
     user: 'olga',

@@ -3,14 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { openS3Vault } from '../../../../src/aws/open.ts';
-import { createDeployedCaptures } from '../../../../src/aws/sets/deployed-captures.ts';
+import { createCaptureDispatcher } from '../../../../src/aws/sets/deployed-captures.ts';
 import { createRdsSource, createRdsTracker } from '../../../../src/aws/snapshots/captures.ts';
 import { getBackupMachineName } from '../../../../src/core/deployed-names.ts';
 import { buildStateMachineArn } from '../../../../src/core/executions.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
-import { copyVault } from '../../../../src/vault/copies/copy-vault.ts';
+import { copyMissingVaultObjects } from '../../../../src/vault/copies/copy-vault.ts';
 import { startFaultyS3 } from '../../../fakes/aws/faulty-s3.ts';
 import {
   type FakeExecution,
@@ -76,7 +76,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     const steps = createToySteps({ vault, keys, protocol: canton, now }, JSON.parse(execution.input).run);
     const reach = { rds: served.client, vault, clock: { now } };
     const ids: Readonly<Record<string, string>> = { app: 'app-db', participant: 'ledger-db' };
-    steps.ports.captures = createDeployedCaptures({
+    steps.ports.captures = createCaptureDispatcher({
       ends: { rds: createRdsTracker(reach) },
       findSource: (_, component) => createRdsSource({ kind: 'instance', id: ids[component] ?? '' }, reach),
     });
@@ -182,7 +182,9 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
         missing: [missing('s3://second/ does not have bank', 'within an hour')],
       });
       const to = openS3Vault({ bucket: 'second', region: 'eu-west-1' });
-      await copyVault(createFolderVault(join(cwd, 'vault')), to, { signal: new AbortController().signal });
+      await copyMissingVaultObjects(createFolderVault(join(cwd, 'vault')), to, {
+        signal: new AbortController().signal,
+      });
       const uncopied = (component: string) => missing(`the snapshot of ${component} is not copied yet`, 'take hours');
       expect(await json('rotation', 'status')).toMatchObject({
         exit: 4,

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { createKeyFile } from '../../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { appendEvent, queryValue, startVolumeDatabases } from '../../../support/sets/volume-databases.ts';
@@ -51,7 +51,7 @@ describeWithPostgres('a key rotation of a database on a volume', () => {
     await mkdir(inCluster('claims'), { recursive: true });
     await mkdir(inCluster('snapshots'));
     await symlink(server.socketDir, inCluster('claims/pg-data'));
-    await createKeyFile(join(cwd, 'signing-key.pem'));
+    await generateSigningKeyFile(join(cwd, 'signing-key.pem'));
     const kubectl = `#!/bin/sh\nexec '${process.execPath}' '${resolve('test/io/volumes/kubectl.mjs')}' "$@"\n`;
     await writeFile(join(cwd, 'kubectl'), kubectl, { mode: 0o755 });
     await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { NetworkName, NodeName } from '../../../../src/core/names.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
-import { createKeyFile } from '../../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
 import { getLeaseKey } from '../../../../src/vault/layout.ts';
 import { type CliOptions, runCli } from '../../../support/cli/cli.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
@@ -70,7 +70,7 @@ ${more}`,
   beforeAll(async () => {
     server = await startThrowawayPostgres();
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-rotation-'));
-    await createKeyFile(join(cwd, 'signing-key.pem'));
+    await generateSigningKeyFile(join(cwd, 'signing-key.pem'));
     const admin = await connectPostgres(server.url('postgres'));
     for (const component of COMPONENTS) {
       await admin.query(`CREATE DATABASE ${component}`);

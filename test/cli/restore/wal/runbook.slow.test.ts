@@ -9,7 +9,7 @@ import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
 import type { Command } from '../../../../src/core/restore/plan.ts';
 import { requireToolFolder } from '../../../../src/io/postgres/tool-folder.ts';
 import { reserveFreePorts } from '../../../../src/io/process/supervised-program.ts';
-import { createKeyFile } from '../../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { hasBackrest } from '../../../support/postgres/archived.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
@@ -108,7 +108,7 @@ nodes: [{ name: bank, protocol: canton, components: { participant: { postgres: $
     const PATH = `${tools.folder}:${process.env['PATH']}`;
     env = { PATH, HOME: folder, PGUSER: 'postgres', PGBACKREST_CONFIG: join(folder, 'pgbackrest.conf') };
     await configure(join(folder, 'main'));
-    await createKeyFile(join(folder, 'signing-key.pem'));
+    await generateSigningKeyFile(join(folder, 'signing-key.pem'));
     const settings = {
       listen_addresses: '127.0.0.1',
       unix_socket_directories: folder,

@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import type { CaptureOrder } from '../../../../src/core/ports.ts';
-import { parseFollowedNotes } from '../../../../src/core/sets/following.ts';
+import { parseChainCoverageNotes } from '../../../../src/core/sets/following.ts';
 import type { Captured } from '../../../../src/core/sets/receipts.ts';
 import { ChainNotSealed, withChainHeadNote } from '../../../../src/features/backup/capture/after-chain.ts';
-import { verifyChainCoverage } from '../../../../src/vault/sets/verify-chain-coverage.ts';
+import { verifyChainManifestsCitedByReceipts } from '../../../../src/vault/sets/verify-chain-coverage.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { CHAIN_NODE, createHistoryFixture } from '../../../support/chain/toy-history.ts';
 import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
@@ -19,7 +19,9 @@ const capture = (take: () => Promise<void> = async () => {}) => ({
   },
 });
 const receipts = (notes: Record<string, string>) =>
-  new Map([['tessera', { end: { value: { notes } } }]]) as unknown as Parameters<typeof verifyChainCoverage>[1];
+  new Map([['tessera', { end: { value: { notes } } }]]) as unknown as Parameters<
+    typeof verifyChainManifestsCitedByReceipts
+  >[1];
 
 describe('a capture after a chain', () => {
   test('notes the history that was sealed before it began, not one that was sealed meanwhile', async () => {
@@ -32,9 +34,14 @@ describe('a capture after a chain', () => {
     };
     const { notes } = await withChainHeadNote(CHAIN_NODE, world.vault, capture(goesOn)).take(order, watch);
     expect(notes).toMatchObject({ kept: 'yes' });
-    expect(parseFollowedNotes(notes)).toMatchObject({ chain: 'consortium', seq: 1, block: 5, hash: chain.hashes[5] });
+    expect(parseChainCoverageNotes(notes)).toMatchObject({
+      chain: 'consortium',
+      seq: 1,
+      block: 5,
+      hash: chain.hashes[5],
+    });
     const later = await withChainHeadNote(CHAIN_NODE, world.vault, capture()).take(order, watch);
-    expect(parseFollowedNotes(later.notes)).toMatchObject({ seq: 2, block: 8 });
+    expect(parseChainCoverageNotes(later.notes)).toMatchObject({ seq: 2, block: 8 });
   });
 
   test('is refused before its first byte while nothing of the chain is sealed', async () => {
@@ -56,14 +63,14 @@ describe('which blocks a set of payloads covers', () => {
 
   test('is told by verify where the history says the same', async () => {
     const { vault, notes } = await noted();
-    expect(await verifyChainCoverage(vault, receipts(notes))).toEqual([
+    expect(await verifyChainManifestsCitedByReceipts(vault, receipts(notes))).toEqual([
       expect.objectContaining({
         level: 'note',
         code: 'PAYLOADS_COVERED',
         text: expect.stringContaining('blocks 0 to 5'),
       }),
     ]);
-    expect(await verifyChainCoverage(vault, receipts({ kept: 'yes' }))).toEqual([]);
+    expect(await verifyChainManifestsCitedByReceipts(vault, receipts({ kept: 'yes' }))).toEqual([]);
   });
 
   test.each([
@@ -73,14 +80,14 @@ describe('which blocks a set of payloads covers', () => {
     ['no number', { 'covers-to-block': 'many' }],
   ])('is violated where it names %s', async (_, change) => {
     const { vault, notes } = await noted();
-    expect(await verifyChainCoverage(vault, receipts({ ...notes, ...change }))).toMatchObject([
+    expect(await verifyChainManifestsCitedByReceipts(vault, receipts({ ...notes, ...change }))).toMatchObject([
       { level: 'violation', code: 'CHAIN_NOT_FOLLOWED' },
     ]);
   });
 
   test('is unknown where the history is not in the vault', async () => {
     const { notes } = await noted();
-    expect(await verifyChainCoverage(new MemoryVault(), receipts(notes))).toMatchObject([
+    expect(await verifyChainManifestsCitedByReceipts(new MemoryVault(), receipts(notes))).toMatchObject([
       { level: 'unknown', code: 'CHAIN_ABSENT' },
     ]);
   });

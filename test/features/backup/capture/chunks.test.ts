@@ -8,8 +8,8 @@ import { readReusableChunks, storeChunks } from '../../../../src/features/backup
 import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../../src/io/age.ts';
 import { sha256 } from '../../../../src/io/digest.ts';
 import type { ArtifactChunk } from '../../../../src/protocols/fetched.ts';
-import { openArtifact } from '../../../../src/vault/artifact.ts';
-import { copyVault } from '../../../../src/vault/copies/copy-vault.ts';
+import { openDecodedArtifactStream } from '../../../../src/vault/artifact.ts';
+import { copyMissingVaultObjects } from '../../../../src/vault/copies/copy-vault.ts';
 import { readManifest, readReceipts } from '../../../../src/vault/manifests.ts';
 import { expireSet } from '../../../../src/vault/sets/expire.ts';
 import { applyRetention, planRetention } from '../../../../src/vault/sets/retain.ts';
@@ -78,7 +78,7 @@ async function read(vault: MemoryVault, seq: number): Promise<string> {
   const [artifact] = end?.value.artifacts ?? [];
   if (artifact === undefined) throw new Error('no artifact');
   const pieces: string[] = [];
-  for await (const bytes of openArtifact(vault, artifact, createAgeDecryption(identity)))
+  for await (const bytes of openDecodedArtifactStream(vault, artifact, createAgeDecryption(identity)))
     pieces.push(Buffer.from(bytes).toString());
   return pieces.join('');
 }
@@ -181,7 +181,7 @@ describe('an artifact in pieces', () => {
     const vault = new MemoryVault();
     const second = new MemoryVault();
     await backup(vault, 0, { a: 'aaa', log: 'x' });
-    await copyVault(vault, second);
+    await copyMissingVaultObjects(vault, second);
     expect(await proof(second)).toEqual({ status: 'proven', codes: [] });
   });
 });

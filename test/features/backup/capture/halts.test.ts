@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { CaptureFailed } from '../../../../src/core/sets/receipts.ts';
 import {
   type HaltPorts,
-  restartHaltedServices,
+  restartAbandonedServices,
   withServiceStopped,
 } from '../../../../src/features/backup/capture/halts.ts';
 import type { ServicePorts, StoppableService } from '../../../../src/protocols/fetched.ts';
@@ -74,7 +74,7 @@ describe('a service that is stopped for some work', () => {
     );
     await expect(both).rejects.toMatchObject({ name: 'HaltedElsewhere' });
     expect([first.done, second.done]).toEqual([STOPPED_AND_STARTED, []]);
-    expect(await restartHaltedServices(ports, () => first)).toEqual([]);
+    expect(await restartAbandonedServices(ports, () => first)).toEqual([]);
   });
 
   test('that does not start is tried again by the next process, and by this one', async () => {
@@ -92,13 +92,13 @@ describe('a service that is stopped for some work', () => {
     await expect(withServiceStopped(of, next, ports, signal, async () => {})).rejects.toMatchObject(down);
     expect(next.done).toEqual([]);
     expect(JSON.parse(await readFile(join(folder, 'replica-state.json'), 'utf8'))).toMatchObject({ holder: null });
-    expect(await restartHaltedServices(ports, () => service({ start: true }))).toMatchObject([
+    expect(await restartAbandonedServices(ports, () => service({ start: true }))).toMatchObject([
       { node: 'replica', error: why },
     ]);
     const each = service();
     const begun: string[] = [];
     expect(
-      await restartHaltedServices(
+      await restartAbandonedServices(
         ports,
         () => each,
         ({ node }) => begun.push(node),
@@ -110,13 +110,15 @@ describe('a service that is stopped for some work', () => {
     await expect(withServiceStopped(of, service({ start: true }), ports, signal, full)).rejects.toMatchObject({
       message: `${why.message}; before that: the disk is full`,
     });
-    await restartHaltedServices(ports, () => service());
+    await restartAbandonedServices(ports, () => service());
   });
 });
 
 describe('a service that a killed process has left stopped', () => {
   const here = async (pid: string, boot?: string) => {
-    const [host, thisBoot, namespace] = (await import('../../../../src/local/holder.ts')).createHolderId().split('/');
+    const [host, thisBoot, namespace] = (await import('../../../../src/local/holder.ts'))
+      .createLeaseHolderId()
+      .split('/');
     return [host, boot ?? thisBoot, namespace, pid, '1', 'nonce'].join('/');
   };
 
@@ -125,18 +127,20 @@ describe('a service that a killed process has left stopped', () => {
     ['before the machine was started again', 'another-boot'],
   ])('is started, %s', async (_when, boot) => {
     await leaveNote(await here('999999999', boot));
-    expect(await restartHaltedServices(ports, () => service())).toMatchObject([{ at: '2026-11-21T07:00:00.000Z' }]);
+    expect(await restartAbandonedServices(ports, () => service())).toMatchObject([{ at: '2026-11-21T07:00:00.000Z' }]);
     expect(await readdir(folder)).toEqual([]);
   });
 
   test('on another machine is left alone', async () => {
     await leaveNote('elsewhere/boot/pid:[1]/1/1/nonce');
-    expect(await restartHaltedServices(ports, () => service())).toEqual([]);
+    expect(await restartAbandonedServices(ports, () => service())).toEqual([]);
   });
 
   test('is named if the config has forgotten it', async () => {
     await leaveNote(null);
-    expect(await restartHaltedServices(ports, () => undefined)).toMatchObject([{ error: { name: 'HaltForgotten' } }]);
+    expect(await restartAbandonedServices(ports, () => undefined)).toMatchObject([
+      { error: { name: 'HaltForgotten' } },
+    ]);
     expect(await readdir(folder)).toHaveLength(1);
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { Reading } from '../../../../src/core/sets/positions.ts';
-import { createPositionReader } from '../../../../src/features/backup/capture/positions.ts';
+import { createValidatingPositionReader } from '../../../../src/features/backup/capture/positions.ts';
 import { toyProtocol } from '../../../support/sets/toy-sets.ts';
 
 const known: Reading = { status: 'known', role: 'ledger', identity: 'PAR::a::1220', counters: [] };
@@ -14,24 +14,24 @@ const part = { component: 'main', role: 'ledger' };
 
 describe('createPositionReader', () => {
   test('gives what the protocol reads, doubt included', async () => {
-    expect(await createPositionReader(protocol(known), part, undefined)(ask)).toBe(known);
+    expect(await createValidatingPositionReader(protocol(known), part, undefined)(ask)).toBe(known);
     const doubt = { status: 'unknown', reason: 'no such table' } as const;
-    expect(await createPositionReader(protocol(doubt), part, 'PAR::b::1220')(ask)).toBe(doubt);
+    expect(await createValidatingPositionReader(protocol(doubt), part, 'PAR::b::1220')(ask)).toBe(doubt);
   });
 
   test('refuses a database that surely is another’s', async () => {
     const refused = { status: 'refused', reason: 'it is empty' } as const;
-    await expect(createPositionReader(protocol(refused), part, undefined)(ask)).rejects.toMatchObject({
+    await expect(createValidatingPositionReader(protocol(refused), part, undefined)(ask)).rejects.toMatchObject({
       name: 'WrongDatabase',
       kind: 'violation',
     });
-    await expect(createPositionReader(protocol(known), part, 'PAR::b::1220')(ask)).rejects.toMatchObject({
+    await expect(createValidatingPositionReader(protocol(known), part, 'PAR::b::1220')(ask)).rejects.toMatchObject({
       name: 'ForeignDatabase',
     });
   });
 
   test('holds the registered id only against roles whose identity is compared', async () => {
     const app = { component: 'app', role: 'app' };
-    expect(await createPositionReader(protocol(known), app, 'PAR::b::1220')(ask)).toBe(known);
+    expect(await createValidatingPositionReader(protocol(known), app, 'PAR::b::1220')(ask)).toBe(known);
   });
 });

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { PendingSnapshot } from '../../../../src/core/sets/volumes.ts';
-import { snapshotClaims } from '../../../../src/features/backup/capture/volumes.ts';
+import { snapshotKubernetesVolumes } from '../../../../src/features/backup/capture/volumes.ts';
 import type { ClaimedVolume } from '../../../../src/protocols/volumes.ts';
 
 let folder = '';
@@ -24,7 +24,7 @@ function cut(volumes: Readonly<Record<string, ClaimedVolume>>, begun: PendingSna
   const attempt = { network: 'acme', node: 'node-1', slot: 'slot-1', fence: 1 };
   const { signal } = new AbortController();
   const onBegun = (snapshot: PendingSnapshot) => void begun.push(snapshot);
-  return snapshotClaims(new Map(Object.entries(volumes)), { attempt, environment, signal, onBegun });
+  return snapshotKubernetesVolumes(new Map(Object.entries(volumes)), { attempt, environment, signal, onBegun });
 }
 
 test('components on one volume share a snapshot', async () => {

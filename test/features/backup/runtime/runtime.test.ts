@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { LedgerholdError } from '../../../../src/core/errors.ts';
 import { defineStep } from '../../../../src/core/step.ts';
 import type { LocalStep } from '../../../../src/features/backup/runtime/local-step.ts';
-import { createRuntime, defineLocalStep } from '../../../../src/features/backup/runtime/runtime.ts';
+import { createLocalWorkflowRuntime, defineLocalStep } from '../../../../src/features/backup/runtime/runtime.ts';
 
 class Busy extends LedgerholdError {
   override readonly name = 'Busy';
@@ -68,7 +68,10 @@ describe('a run', () => {
       A: task('a', { Parameters: { 'who.$': '$$.Execution.Id', 'n.$': '$.n' }, Next: 'B' }),
       B: task('b', { Parameters: { 'from.$': '$.a.out' }, End: true }),
     });
-    const run = createRuntime({ definition, steps: steps({ a: (i) => ({ out: [i.who, i.n] }), b: (i) => i.from }) });
+    const run = createLocalWorkflowRuntime({
+      definition,
+      steps: steps({ a: (i) => ({ out: [i.who, i.n] }), b: (i) => i.from }),
+    });
     expect(await run.run({ n: 0 }, options)).toEqual({ n: 0, a: { out: ['run-1', 0] }, b: ['run-1', 0] });
   });
 
@@ -81,7 +84,10 @@ describe('a run', () => {
       throw calls.length < 2 ? busy() : error;
     };
     const failures: unknown[] = [];
-    const run = createRuntime({ definition, steps: steps({ a: fail, tell: ({ failure }) => failures.push(failure) }) });
+    const run = createLocalWorkflowRuntime({
+      definition,
+      steps: steps({ a: fail, tell: ({ failure }) => failures.push(failure) }),
+    });
     await expect(run.run({}, options)).rejects.toBe(error);
     expect(calls).toHaveLength(2);
     expect(failures).toEqual([
@@ -92,13 +98,13 @@ describe('a run', () => {
   test('ends with an error that nothing catches as it was thrown', async () => {
     const error = broken();
     const definition = machine('A', { A: task('a', { End: true }) });
-    const run = createRuntime({ definition, steps: steps({ a: () => Promise.reject(error) }) });
+    const run = createLocalWorkflowRuntime({ definition, steps: steps({ a: () => Promise.reject(error) }) });
     await expect(run.run({}, options)).rejects.toBe(error);
   });
 
   test('waits as long as the state says', async () => {
     const States = { W: { Type: 'Wait', SecondsPath: '$.s', Next: 'A' }, A: task('a', { End: true }) };
-    const run = createRuntime({ definition: machine('W', States), steps: steps({ a: () => Date.now() }) });
+    const run = createLocalWorkflowRuntime({ definition: machine('W', States), steps: steps({ a: () => Date.now() }) });
     const before = Date.now();
     const { a } = (await run.run({ s: 1 }, options)) as { a: number };
     expect(a - before).toBeGreaterThan(900);
@@ -116,7 +122,7 @@ describe('what a step is given and gives', () => {
     });
     const A = task('a', { Parameters: { 'n.$': '$.n' }, End: true });
     const of = (answer: unknown) =>
-      createRuntime({
+      createLocalWorkflowRuntime({
         definition: machine('A', { A }),
         steps: { a: defineLocalStep(strict, async () => answer as never) },
       });
@@ -137,7 +143,7 @@ describe('what a step is given and gives', () => {
     });
     const calls: string[] = [];
     const of = (a: unknown) =>
-      createRuntime({
+      createLocalWorkflowRuntime({
         definition,
         steps: steps({ a: () => a, b: () => calls.push('b'), tell: () => calls.push('tell') }),
       }).run({ half }, options);
@@ -155,7 +161,10 @@ describe('what a step is given and gives', () => {
 
   test('is what JSON can carry, as on AWS', async () => {
     const definition = machine('A', { A: task('a', { End: true }) });
-    const run = createRuntime({ definition, steps: steps({ a: () => ({ at: new Date(0), gone: undefined }) }) });
+    const run = createLocalWorkflowRuntime({
+      definition,
+      steps: steps({ a: () => ({ at: new Date(0), gone: undefined }) }),
+    });
     expect(await run.run({}, options)).toEqual({ a: { at: '1970-01-01T00:00:00.000Z' } });
   });
 });
@@ -178,7 +187,7 @@ describe('a task that takes too long', () => {
       running -= 1;
     };
     const tell = ({ failure }: Given) => expect([running, failure.Error]).toEqual([0, 'States.Timeout']);
-    const run = createRuntime({ definition, steps: steps({ a: slow, tell }) });
+    const run = createLocalWorkflowRuntime({ definition, steps: steps({ a: slow, tell }) });
     await expect(run.run({}, options)).rejects.toMatchObject({ name: 'StepTimedOut' });
     expect({ running, most, calls }).toEqual({ running: 0, most: 1, calls: 2 });
   });
@@ -195,7 +204,7 @@ describe('a Map', () => {
     const definition = machine('M', {
       M: forEach(1, { Work: task('work', { End: true }) }, { Catch: undefined, End: true }),
     });
-    await createRuntime({ definition, steps: steps({ work }) }).run({ items: ['a', 'b'] }, options);
+    await createLocalWorkflowRuntime({ definition, steps: steps({ work }) }).run({ items: ['a', 'b'] }, options);
     expect(log).toEqual(['> a', '< a', '> b', '< b']);
   });
 
@@ -213,7 +222,7 @@ describe('a Map', () => {
       M: forEach(3, { Work: task('work', { End: true }) }, { Catch: undefined, End: true }),
     });
     const items = [0, null, '', false, 'e', 'f', 'g'];
-    await createRuntime({ definition, steps: steps({ work }) }).run({ items }, options);
+    await createLocalWorkflowRuntime({ definition, steps: steps({ work }) }).run({ items }, options);
     expect(most).toBe(3);
     expect(seen).toEqual(items.map((value, index) => ({ value, index })));
   });
@@ -230,7 +239,7 @@ describe('a Map', () => {
     };
     const States = { Work: task('work', { Next: 'More' }), More: task('more', { End: true }) };
     const definition = machine('M', { M: forEach(2, States, { End: true }), ...told });
-    const run = createRuntime({
+    const run = createLocalWorkflowRuntime({
       definition,
       steps: steps({ work, more: () => log.push('more'), tell: () => log.push('tell') }),
     });
@@ -253,7 +262,7 @@ describe('an abort', () => {
       throw new Error('aborted');
     };
     const definition = machine('M', { M: forEach(1, { Work: task('work', { End: true }) }, { End: true }), ...told });
-    const run = createRuntime({ definition, steps: steps({ work, tell: () => log.push('tell') }) });
+    const run = createLocalWorkflowRuntime({ definition, steps: steps({ work, tell: () => log.push('tell') }) });
     await expect(run.run({ items: ['a', 'b'] }, { ...options, signal: stop.signal })).rejects.toBe(reason);
     expect(log).toEqual(['> a', '< a', 'tell']);
   });
@@ -261,7 +270,7 @@ describe('an abort', () => {
   test('ends a Wait at once', async () => {
     const States = { W: { Type: 'Wait', SecondsPath: '$.s', Next: 'A' }, A: task('a', { End: true }) };
     const stop = new AbortController();
-    const run = createRuntime({ definition: machine('W', States), steps: steps({ a: () => 1 }) });
+    const run = createLocalWorkflowRuntime({ definition: machine('W', States), steps: steps({ a: () => 1 }) });
     setTimeout(() => stop.abort(new Error('Ctrl-C')), 20);
     await expect(run.run({ s: 300 }, { ...options, signal: stop.signal })).rejects.toThrow('Ctrl-C');
   });
@@ -273,7 +282,7 @@ describe('an abort', () => {
     };
     const log: string[] = [];
     const a = (_: unknown, signal: AbortSignal) => sleep(5_000, undefined, { signal });
-    const run = createRuntime({ definition, steps: steps({ a, tell: () => log.push('tell') }) });
+    const run = createLocalWorkflowRuntime({ definition, steps: steps({ a, tell: () => log.push('tell') }) });
     await expect(run.run({}, options)).rejects.toMatchObject({ name: 'RunTimedOut' });
     expect(log).toEqual(['tell']);
   });
@@ -285,13 +294,13 @@ describe('a definition and its steps', () => {
     ['a task without a step', { a: () => 1 }, 'no step for the task b'],
     ['a step without a task', { a: () => 1, b: () => 1, c: () => 1 }, 'no task for the step c'],
   ])('are refused with %s', (_, runs, message) => {
-    expect(() => createRuntime({ definition, steps: steps(runs) })).toThrow(message);
+    expect(() => createLocalWorkflowRuntime({ definition, steps: steps(runs) })).toThrow(message);
   });
 
   test('are refused with the contract of another step', () => {
     const run = async () => 1;
     expect(() =>
-      createRuntime({
+      createLocalWorkflowRuntime({
         definition,
         steps: { a: defineLocalStep(contract('a'), run), b: defineLocalStep(contract('c'), run) },
       }),
@@ -299,8 +308,8 @@ describe('a definition and its steps', () => {
   });
 
   test('are refused with anything that the engine would do in its own way', () => {
-    expect(() => createRuntime({ definition: { ...definition, QueryLanguage: 'JSONata' }, steps: {} })).toThrow(
-      'QueryLanguage',
-    );
+    expect(() =>
+      createLocalWorkflowRuntime({ definition: { ...definition, QueryLanguage: 'JSONata' }, steps: {} }),
+    ).toThrow('QueryLanguage');
   });
 });

@@ -3,7 +3,7 @@ import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { createBackupStacks } from '../../../../lib/backup-stacks.ts';
 import { UNBUNDLED } from '../../../../lib/step-lambda.ts';
-import { parseForDeployment } from '../../../../src/config/for-deployment.ts';
+import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
 import {
   getFixedDashboardName,
   listFixedRoleNames,
@@ -32,7 +32,7 @@ test.each([
   ['in the first Region', CONFIG],
   ['in a further Region', CONFIG.replace('region: eu-central-1 }', 'region: eu-central-1, regionInNames: true }')],
 ])('every dashboard, role and secret with a name of its own is looked for %s', (_where, text) => {
-  const config = parseForDeployment('ledgerhold.yaml', text);
+  const config = parseConfigForCdkDeploy('ledgerhold.yaml', text);
   const app = new App({ context: { [UNBUNDLED]: true } });
   const templates = createBackupStacks(app, config).map((stack) => Template.fromStack(stack));
   const named = (type: string, property: string): string[] =>

@@ -6,10 +6,10 @@ import {
   S3Client,
 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { readBucketLocks } from '../../../../src/aws/account-before-deploy.ts';
-import { parseForDeployment } from '../../../../src/config/for-deployment.ts';
+import { fetchDefaultAndFormatFileLockModes } from '../../../../src/aws/account-before-deploy.ts';
+import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
 import type { DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
-import { createLockCheck } from '../../../../src/features/doctor/deploy/lock.ts';
+import { createRetainedObjectLockCheck } from '../../../../src/features/doctor/deploy/lock.ts';
 import { describeWithEmulator } from '../../../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../../../support/emulators/ministack.ts';
 
@@ -43,8 +43,8 @@ aws:
   ${objectLock}
 nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a }, mediator: { rds: b } } }]
 `;
-    const config = parseForDeployment('ledgerhold.yaml', text);
-    const check = createLockCheck(async () => (place) => readBucketLocks(place, s3));
+    const config = parseConfigForCdkDeploy('ledgerhold.yaml', text);
+    const check = createRetainedObjectLockCheck(async () => (place) => fetchDefaultAndFormatFileLockModes(place, s3));
     const findings = await check.run({ config, nodes: [] } as unknown as DeployContext);
     return findings.map((finding) => `${finding.level} ${finding.text}`);
   }

@@ -4,12 +4,12 @@ import { CreateAliasCommand, CreateKeyCommand, KMSClient } from '@aws-sdk/client
 import { CreateSecretCommand, DeleteSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { CreateStateMachineCommand, DeleteStateMachineCommand, SFNClient } from '@aws-sdk/client-sfn';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { openAccountNames } from '../../../../src/aws/account-before-deploy.ts';
+import { createResourceExistenceChecks } from '../../../../src/aws/account-before-deploy.ts';
 import { createDashboardExistsCheck } from '../../../../src/aws/dashboards.ts';
-import { parseForDeployment } from '../../../../src/config/for-deployment.ts';
+import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
 import type { Finding } from '../../../../src/features/doctor/check.ts';
-import { collectFindingsIfPermitted, type DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
-import { createNamesCheck } from '../../../../src/features/doctor/deploy/names.ts';
+import { catchAccessDeniedAsWarning, type DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
+import { createNameAvailabilityCheck } from '../../../../src/features/doctor/deploy/names.ts';
 import { describeWithEmulator } from '../../../support/emulators/emulator.ts';
 import { type Ministack, startMinistack } from '../../../support/emulators/ministack.ts';
 
@@ -46,12 +46,12 @@ describeWithEmulator('ministack', 'the names of a network in an account', (pytho
 
   function found(credentials = ministack.connection.credentials): Promise<readonly Finding[]> {
     const connection = { ...ministack.connection, credentials };
-    const check = createNamesCheck(async (region) => ({
-      ...openAccountNames(region, connection),
+    const check = createNameAvailabilityCheck(async (region) => ({
+      ...createResourceExistenceChecks(region, connection),
       hasDashboard: createDashboardExistsCheck(region, connection),
     }));
-    const config = parseForDeployment('ledgerhold.yaml', CONFIG);
-    return collectFindingsIfPermitted(() => check.run({ config, nodes: [] } as unknown as DeployContext));
+    const config = parseConfigForCdkDeploy('ledgerhold.yaml', CONFIG);
+    return catchAccessDeniedAsWarning(() => check.run({ config, nodes: [] } as unknown as DeployContext));
   }
 
   test('are free, taken, being deleted, or the deployed network’s own', async () => {

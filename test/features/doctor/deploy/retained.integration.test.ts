@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
 import { RetainedUnusable } from '../../../../src/aws/retained.ts';
-import { parseForDeployment } from '../../../../src/config/for-deployment.ts';
+import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
 import { NetworkName } from '../../../../src/core/names.ts';
 import { VaultUnavailable } from '../../../../src/core/vault.ts';
 import type { DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
-import { collectFindingsIfPermitted } from '../../../../src/features/doctor/deploy/check.ts';
-import { createRetainedCheck } from '../../../../src/features/doctor/deploy/retained.ts';
-import { claimVaultFormat } from '../../../../src/vault/format.ts';
+import { catchAccessDeniedAsWarning } from '../../../../src/features/doctor/deploy/check.ts';
+import { createRetainedResourcesCheck } from '../../../../src/features/doctor/deploy/retained.ts';
+import { initOrAssertVaultNetwork } from '../../../../src/vault/format.ts';
 import { updateMember } from '../../../../src/vault/members/members.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 
@@ -21,7 +21,7 @@ aws: { account: '111111111111', region: eu-central-1${retained} }
 nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a }, mediator: { rds: b } } }]
 ${more}
 `;
-  return { config: parseForDeployment('ledgerhold.yaml', text), nodes: [] } as unknown as DeployContext;
+  return { config: parseConfigForCdkDeploy('ledgerhold.yaml', text), nodes: [] } as unknown as DeployContext;
 };
 
 /** A bucket: a vault for each prefix; the empty one has all keys. */
@@ -36,7 +36,7 @@ function bucket() {
   };
   const vaultOf = async (network: string) => {
     const vault = new MemoryVault();
-    await claimVaultFormat(vault, NetworkName.parse(network));
+    await initOrAssertVaultNetwork(vault, NetworkName.parse(network));
     vaults.set(network, vault);
     return vault;
   };
@@ -51,10 +51,13 @@ async function said(
   look: () => Promise<typeof LEFT> = async () => LEFT,
   isDeployed = false,
 ) {
-  const findings = await collectFindingsIfPermitted(() =>
-    createRetainedCheck({ open, discoverResources: look, findSecrets: look, isDeployed: async () => isDeployed }).run(
-      given,
-    ),
+  const findings = await catchAccessDeniedAsWarning(() =>
+    createRetainedResourcesCheck({
+      open,
+      discoverResources: look,
+      findSecrets: look,
+      isDeployed: async () => isDeployed,
+    }).run(given),
   );
   return findings.map(({ level, text, remedy }) => [level, text, remedy ?? ''].join(' '));
 }

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { readBucketState } from '../../../../src/aws/bucket-state.ts';
+import { fetchBucketProtectionSettings } from '../../../../src/aws/bucket-state.ts';
 import { createS3Client } from '../../../../src/aws/s3/client.ts';
-import { parseForDeployment } from '../../../../src/config/for-deployment.ts';
-import { collectFindingsIfPermitted, type DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
-import { createSecondBucketCheck } from '../../../../src/features/doctor/deploy/second-vault.ts';
+import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
+import { catchAccessDeniedAsWarning, type DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
+import { createSecondBucketNameCheck } from '../../../../src/features/doctor/deploy/second-vault.ts';
 import { type FaultyS3, startFaultyS3 } from '../../../fakes/aws/faulty-s3.ts';
 
 const NODE = 'nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a }, mediator: { rds: b } } }]';
@@ -17,13 +17,13 @@ afterEach(() => s3.stop());
 
 async function said(account: string): Promise<string[]> {
   const second = `secondVault: { s3: { bucket: acme-second, region: eu-west-1, account: '${account}' } }`;
-  const config = parseForDeployment('ledgerhold.yaml', `network: acme\n${AWS}\n${second}\n${NODE}\n`);
+  const config = parseConfigForCdkDeploy('ledgerhold.yaml', `network: acme\n${AWS}\n${second}\n${NODE}\n`);
   const credentials = { accessKeyId: 'key', secretAccessKey: 'secret' };
   const client = createS3Client({ endpoint: s3.endpoint, region: 'eu-west-1', credentials });
-  const check = createSecondBucketCheck(async () => ({ bucket, account: owner }) => {
-    return readBucketState({ client, bucket, ...(owner !== undefined && { account: owner }) });
+  const check = createSecondBucketNameCheck(async () => ({ bucket, account: owner }) => {
+    return fetchBucketProtectionSettings({ client, bucket, ...(owner !== undefined && { account: owner }) });
   });
-  const found = await collectFindingsIfPermitted(() => check.run({ config } as unknown as DeployContext));
+  const found = await catchAccessDeniedAsWarning(() => check.run({ config } as unknown as DeployContext));
   return found.map(({ level, text }) => `${level} ${text}`);
 }
 

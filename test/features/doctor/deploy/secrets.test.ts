@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { parseForDeployment } from '../../../../src/config/for-deployment.ts';
+import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
 import { SecretsUnavailable } from '../../../../src/core/sets/identities-secret.ts';
 import type { DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
 import type { AccountNames } from '../../../../src/features/doctor/deploy/names.ts';
-import { createSecretsCheck } from '../../../../src/features/doctor/deploy/secrets.ts';
+import { createReferencedSecretsExistCheck } from '../../../../src/features/doctor/deploy/secrets.ts';
 
 const arn = (name: string, { region = 'eu-central-1', account = '1' } = {}) =>
   `arn:aws:secretsmanager:${region}:${account.repeat(12)}:secret:${name}-AbCdEf`;
@@ -20,8 +20,8 @@ nodes:
     monitor: { rpc: 'https://rpc.example.com' }
     validators: [{ name: a, rpc: { secretsManager: '${rpc}' } }]
 `;
-  const config = parseForDeployment('ledgerhold.yaml', text);
-  const findings = await createSecretsCheck(async () => ({ secret })).run({
+  const config = parseConfigForCdkDeploy('ledgerhold.yaml', text);
+  const findings = await createReferencedSecretsExistCheck(async () => ({ secret })).run({
     config,
     nodes: [],
   } as unknown as DeployContext);

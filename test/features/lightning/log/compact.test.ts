@@ -2,8 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { compactLogs } from '../../../../src/features/lightning/log/compact.ts';
-import { getLogPath, listLogFiles } from '../../../../src/features/lightning/log/files.ts';
+import { compactLogsIntoSnapshot } from '../../../../src/features/lightning/log/compact.ts';
+import { getLogPath, listNewestSnapshotAndLogs } from '../../../../src/features/lightning/log/files.ts';
 import { Journal } from '../../../../src/features/lightning/log/journal.ts';
 import { rebuildDatabase } from '../../../../src/features/lightning/log/rebuild.ts';
 import type { Write } from '../../../../src/features/lightning/ports.ts';
@@ -15,7 +15,7 @@ afterEach(() => void jest.restoreAllMocks());
 /** The version of the newest state, and how many rows this table has in it. */
 function rebuilt({ root, folder }: LogHere, table: string): { version: number; rows: number } {
   const to = join(root, 'rebuilt');
-  const version = rebuildDatabase({ folder, files: listLogFiles(folder), to });
+  const version = rebuildDatabase({ folder, files: listNewestSnapshotAndLogs(folder), to });
   using database = new DatabaseSync(to);
   return { version, rows: database.prepare(`SELECT * FROM ${table}`).all().length };
 }
@@ -57,7 +57,7 @@ test('a snapshot has nothing of the next log, also if an attempt on a full disk 
     const finished = await log.rotate();
     for (const version of [4, 5, 6]) await add(log, addsChannel(version));
     await log.flush();
-    await compactLogs(finished);
+    await compactLogsIntoSnapshot(finished);
   });
   expect(await here.newest()).toBe(6);
   expect(rebuilt(here, 'channels')).toEqual({ version: 6, rows: 5 });

@@ -2,12 +2,12 @@ import { closeSync, cpSync, openSync, readFileSync, rmSync, statSync, truncateSy
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { readBatches } from '../../../../src/features/lightning/log/batch.ts';
-import { filterCurrentRecords } from '../../../../src/features/lightning/log/current.ts';
-import { getLogPath, listLogFiles } from '../../../../src/features/lightning/log/files.ts';
+import { decodeConsecutiveBatches } from '../../../../src/features/lightning/log/batch.ts';
+import { dropReplacedWrites } from '../../../../src/features/lightning/log/current.ts';
+import { getLogPath, listNewestSnapshotAndLogs } from '../../../../src/features/lightning/log/files.ts';
 import { Journal } from '../../../../src/features/lightning/log/journal.ts';
 import { WriteLog } from '../../../../src/features/lightning/log/log.ts';
-import { readRecords } from '../../../../src/features/lightning/log/read.ts';
+import { readRecordsUntilIncomplete } from '../../../../src/features/lightning/log/read.ts';
 import { decodeStatements, type LogRecord, RECORD } from '../../../../src/features/lightning/log/record.ts';
 import type { Write } from '../../../../src/features/lightning/ports.ts';
 import { add, LogHere } from './log-here.ts';
@@ -24,13 +24,13 @@ const step = fc.oneof(
 /** What a restore would play: the writes, by version. */
 function played(folder: string): [number, string[]][] {
   function* records(): Generator<LogRecord> {
-    for (const number of listLogFiles(folder).logs) {
+    for (const number of listNewestSnapshotAndLogs(folder).logs) {
       const fd = openSync(getLogPath(folder, number), 'r');
-      yield* readRecords(fd);
+      yield* readRecordsUntilIncomplete(fd);
       closeSync(fd);
     }
   }
-  return [...filterCurrentRecords(records())]
+  return [...dropReplacedWrites(records())]
     .filter(({ kind }) => kind === RECORD.write)
     .map((record) => [record.version, decodeStatements(record)]);
 }
@@ -38,9 +38,9 @@ function played(folder: string): [number, string[]][] {
 /** Cuts each log somewhere after what was synced in it: the journal still has everything from there on. */
 function lose({ root, folder }: LogHere, part: number): void {
   rmSync(join(folder, 'acknowledged'), { force: true });
-  const files = [0, 1].map((n) => readBatches(readFileSync(join(root, `journal-${n}`))).batches);
+  const files = [0, 1].map((n) => decodeConsecutiveBatches(readFileSync(join(root, `journal-${n}`))).batches);
   const entries = files.flat().flatMap((batch) => batch.entries);
-  for (const number of listLogFiles(folder).logs) {
+  for (const number of listNewestSnapshotAndLogs(folder).logs) {
     const starts = entries.filter(({ file }) => file === `node/${number}.log`).map(({ position }) => position);
     const { size } = statSync(getLogPath(folder, number));
     const synced = Math.min(size, ...starts);

@@ -4,7 +4,10 @@ import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { copyInSteps, removeInSteps } from '../../../../src/features/lightning/log/in-steps.ts';
+import {
+  copyFileWithPeriodicSync,
+  unlinkAndTruncateGradually,
+} from '../../../../src/features/lightning/log/in-steps.ts';
 
 const MEGABYTE = 1024 * 1024;
 
@@ -19,7 +22,7 @@ test('a copy has every byte, whatever is left of the last step', () => {
   const to = join(folder, 'to');
   for (const size of [0, 1, 4 * MEGABYTE, 4 * MEGABYTE + 1]) {
     writeFileSync(from, randomBytes(size));
-    copyInSteps(from, to);
+    copyFileWithPeriodicSync(from, to);
     expect(readFileSync(to).equals(readFileSync(from))).toBe(true);
   }
 });
@@ -28,7 +31,7 @@ test('a removed file loses its name first, so that whoever reads it can tell tha
   const path = join(folder, 'old');
   writeFileSync(path, Buffer.alloc(33 * MEGABYTE));
   await using reader = await open(path);
-  const removal = removeInSteps(path);
+  const removal = unlinkAndTruncateGradually(path);
   for (let { size } = await reader.stat(); size === 33 * MEGABYTE; ) ({ size } = await reader.stat());
   expect((await reader.stat()).nlink).toBe(0);
   await removal;

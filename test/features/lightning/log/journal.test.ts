@@ -2,7 +2,7 @@ import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { encodeBatch, readBatches } from '../../../../src/features/lightning/log/batch.ts';
+import { decodeConsecutiveBatches, encodeBatch } from '../../../../src/features/lightning/log/batch.ts';
 import { LogHere } from './log-here.ts';
 import { addsChannel, toyWrites } from './toy-writes.ts';
 
@@ -21,16 +21,16 @@ describe('the batches of a journal', () => {
         // What was there before: nothing, or an older epoch.
         const old = isOld ? encoded(batch(1, 2, 'y'.repeat(6000))) : Buffer.alloc(last.length);
         const torn = Buffer.concat([before, last.subarray(0, at), old.subarray(at)]);
-        expect(readBatches(torn)).toEqual({ batches: [batch(3, 0), batch(3, 1)], beyond: undefined });
+        expect(decodeConsecutiveBatches(torn)).toEqual({ batches: [batch(3, 0), batch(3, 1)], beyond: undefined });
       }),
     );
-    expect(readBatches(Buffer.concat([before, last])).batches).toHaveLength(3);
+    expect(decodeConsecutiveBatches(Buffer.concat([before, last])).batches).toHaveLength(3);
   });
 
   test('a missing one is found by those after it', () => {
     const whole = encoded(batch(3, 0), batch(3, 1), batch(3, 2));
     whole[4096 + 60] = 0xff;
-    expect(readBatches(whole)).toEqual({ batches: [batch(3, 0)], beyond: 3 });
+    expect(decodeConsecutiveBatches(whole)).toEqual({ batches: [batch(3, 0)], beyond: 3 });
   });
 });
 

@@ -1,7 +1,7 @@
 import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { resetLog } from '../../../../src/features/lightning/log/reset.ts';
+import { startNewLogFromDatabase } from '../../../../src/features/lightning/log/reset.ts';
 import { add, LogHere } from './log-here.ts';
 import { addsChannel, toyWrites } from './toy-writes.ts';
 
@@ -71,11 +71,11 @@ describe('a log', () => {
     await here.write([]);
     const database = join(here.folder, 'uploaded');
     writeFileSync(database, '');
-    expect(() => resetLog(here.folder, database, 2)).toThrow(
+    expect(() => startNewLogFromDatabase(here.folder, database, 2)).toThrow(
       /has version 2, but the replica has acknowledged version 3/,
     );
-    expect(() => resetLog(here.folder, database, 1, true)).toThrow(/has version 1/);
-    resetLog(here.folder, database, 3);
+    expect(() => startNewLogFromDatabase(here.folder, database, 1, true)).toThrow(/has version 1/);
+    startNewLogFromDatabase(here.folder, database, 3);
     expect(await here.newest()).toBe(3);
   });
 });

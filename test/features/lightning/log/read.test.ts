@@ -2,7 +2,7 @@ import { closeSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from '@jest/globals';
-import { type LogEnd, readRecords } from '../../../../src/features/lightning/log/read.ts';
+import { type LogEnd, readRecordsUntilIncomplete } from '../../../../src/features/lightning/log/read.ts';
 import { encodeRecord, RECORD } from '../../../../src/features/lightning/log/record.ts';
 import { packStatements } from '../../../../src/features/lightning/statements.ts';
 import { toyWrites } from './toy-writes.ts';
@@ -21,7 +21,7 @@ function read(bytes: Buffer): LogEnd & { versions: number[] } {
   writeFileSync(file, bytes);
   const fd = openSync(file, 'r');
   const versions: number[] = [];
-  const records = readRecords(fd);
+  const records = readRecordsUntilIncomplete(fd);
   for (let next = records.next(); ; next = records.next()) {
     if (next.done === true) {
       closeSync(fd);

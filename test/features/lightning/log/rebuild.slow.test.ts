@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { listLogFiles } from '../../../../src/features/lightning/log/files.ts';
+import { listNewestSnapshotAndLogs } from '../../../../src/features/lightning/log/files.ts';
 import { rebuildDatabase } from '../../../../src/features/lightning/log/rebuild.ts';
 import { LogHere } from './log-here.ts';
 import { contentOf, RECORDINGS, recordedDatabase, recordedWrites } from './recordings.ts';
@@ -15,7 +15,9 @@ describeRecorded('what lightningd 26.06.6 has written (LEDGERHOLD_FIXTURES)', ()
     using here = new LogHere();
     const to = join(here.root, 'rebuilt.sqlite');
     await here.write(recordings.flatMap(recordedWrites));
-    expect(rebuildDatabase({ folder: here.folder, files: listLogFiles(here.folder), to })).toBe(await here.newest());
+    expect(rebuildDatabase({ folder: here.folder, files: listNewestSnapshotAndLogs(here.folder), to })).toBe(
+      await here.newest(),
+    );
     expect(contentOf(to)).toEqual(contentOf(recordedDatabase(database, join(here.root, 'real.sqlite'))));
   });
 });

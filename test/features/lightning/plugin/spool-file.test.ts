@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { encodeRecord, RECORD } from '../../../../src/features/lightning/log/record.ts';
-import { inspectSpool, readSpooledRecords, Spool } from '../../../../src/features/lightning/plugin/spool.ts';
+import { readSpooledRecords, readSpoolSummary, Spool } from '../../../../src/features/lightning/plugin/spool.ts';
 import { packStatements } from '../../../../src/features/lightning/statements.ts';
 
 const MANY = 1e6;
@@ -31,7 +31,7 @@ describe('a spool', () => {
     for (let cut = 1; cut < bytes.length; cut += 1) {
       writeFileSync(log, whole);
       appendFileSync(log, bytes.subarray(0, cut));
-      expect(inspectSpool(folder)).toMatchObject({ changes: 2, versions: { first: 7, newest: 8 } });
+      expect(readSpoolSummary(folder)).toMatchObject({ changes: 2, versions: { first: 7, newest: 8 } });
       const spool = Spool.open(folder);
       spool.add(write(9), MANY);
       spool.close();
@@ -47,7 +47,7 @@ describe('a spool', () => {
     changed[50] = 0;
     for (const damaged of [whole.subarray(0, whole.length - 1), whole.subarray(0, whole.length / 2), changed]) {
       writeFileSync(log, damaged);
-      expect(() => inspectSpool(folder)).toThrow('is damaged');
+      expect(() => readSpoolSummary(folder)).toThrow('is damaged');
       expect(() => Spool.open(folder)).toThrow(
         expect.objectContaining({ remedy: expect.stringContaining('snapshot') }),
       );
@@ -58,12 +58,12 @@ describe('a spool', () => {
     const spool = Spool.open(folder);
     spool.add(write(0xffff_ffff), MANY);
     const sent: number[] = [];
-    for (const { version } of spool.drain()) {
+    for (const { version } of spool.yieldRecordsThenClear()) {
       if (version !== 1) spool.add(write((version + 1) >>> 0), MANY);
       sent.push(version);
     }
     expect(sent).toEqual([0xffff_ffff, 0, 1]);
-    expect(inspectSpool(folder)).toMatchObject({ changes: 0, size: 0 });
+    expect(readSpoolSummary(folder)).toMatchObject({ changes: 0, size: 0 });
     spool.add(write(40), MANY);
     expect(() => spool.add(write(42), MANY)).toThrow('does not follow version 40');
     spool.close();

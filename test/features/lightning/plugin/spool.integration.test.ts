@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { performHandshake } from '../../../../src/features/lightning/plugin/open-replica.ts';
-import { getSpoolFolder, inspectSpool } from '../../../../src/features/lightning/plugin/spool.ts';
+import { sendReportAndDrainSpool } from '../../../../src/features/lightning/plugin/open-replica.ts';
+import { getSpoolFolder, readSpoolSummary } from '../../../../src/features/lightning/plugin/spool.ts';
 import { Spooling, type SpoolPolicy } from '../../../../src/features/lightning/plugin/spooling.ts';
 import type { Worker } from '../../../../src/features/lightning/plugin/supervisor.ts';
 import type { NodeReport } from '../../../../src/features/lightning/ports.ts';
@@ -37,7 +37,7 @@ describe('a node that may go on without its replica', () => {
     const startWorker = (isCompared: boolean): Worker => {
       const spooling = new Spooling(async () => ({ folder, replica: 'its pin', policy }), isCompared);
       const open = async (_life: unknown, report: NodeReport) =>
-        performHandshake(await current.connect(), spooling, report);
+        sendReportAndDrainSpool(await current.connect(), spooling, report);
       worker = startInProcessWorker({ open, pause: () => sleep(1), spooling });
       return worker;
     };
@@ -72,11 +72,11 @@ describe('a node that may go on without its replica', () => {
     await node.pragma('PRAGMA foreign_keys = OFF;');
     await node.change([INVOICE]);
     expect(node.log.join()).toMatch(/ALARM: this node continues without its replica/);
-    expect(inspectSpool(folder)).toMatchObject({ changes: 3, versions: { first: 2, newest: 3 } });
+    expect(readSpoolSummary(folder)).toMatchObject({ changes: 3, versions: { first: 2, newest: 3 } });
     await replica.start();
     await logged('the replica has every change again');
     await node.change([INVOICE]);
-    expect(inspectSpool(folder)).toMatchObject({ changes: 0 });
+    expect(readSpoolSummary(folder)).toMatchObject({ changes: 0 });
     expect(await restored()).toEqual(dumpDatabaseContents(node.database));
   });
 
@@ -90,7 +90,7 @@ describe('a node that may go on without its replica', () => {
     // Only the replica knows whether this database is an old copy.
     const changed = node.change([INVOICE]);
     await logged('After a start it always waits');
-    expect(inspectSpool(folder)).toMatchObject({ changes: 2, versions: { newest: 3 } });
+    expect(readSpoolSummary(folder)).toMatchObject({ changes: 2, versions: { newest: 3 } });
     await replica.start();
     await changed;
     expect(await restored()).toEqual(dumpDatabaseContents(node.database));
@@ -125,7 +125,7 @@ describe('a node that may go on without its replica', () => {
     await replica.stop();
     const changed = node.change([INVOICE]);
     await logged('this node waits');
-    expect(inspectSpool(folder)).toMatchObject({ changes: 0 });
+    expect(readSpoolSummary(folder)).toMatchObject({ changes: 0 });
     await replica.start();
     await changed;
   });
@@ -161,7 +161,7 @@ describe('a node that may go on without its replica', () => {
     await node.start();
     await node.change([INVOICE]);
     expect(node.version).toBe(4);
-    expect(inspectSpool(folder)).toMatchObject({ changes: 0 });
+    expect(readSpoolSummary(folder)).toMatchObject({ changes: 0 });
     node.kill();
   });
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, describe, expect, test } from '@jest/globals';
 import { connectReplica, type Replica } from '../../../../src/features/lightning/connect.ts';
-import { computePin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
+import { computePublicKeyPin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
 import { RECORDINGS, recordedDatabase, recordedWrites } from '../log/recordings.ts';
 import { addsChannel, toyWrites } from '../log/toy-writes.ts';
@@ -28,7 +28,7 @@ async function killable(options: ChildOptions, key: string): Promise<{ child: Ch
   const child = fork(join(import.meta.dirname, 'child.ts'), { execArgv: [] });
   child.send(options);
   const [port] = (await once(child, 'message')) as [number];
-  const address = { host: '127.0.0.1', port, pin: computePin(options.key) };
+  const address = { host: '127.0.0.1', port, pin: computePublicKeyPin(options.key) };
   return { child, alice: await connectReplica({ ...address, key, node: 'alice', lease: 1 }) };
 }
 
@@ -54,7 +54,7 @@ describe('where other tools lose a node’s state', () => {
   test('the reference plugin and Litestream lose the last writes in a crash', async () => {
     const key = generatePrivateKey();
     const own = generatePrivateKey();
-    const options = { folder: join(scratch, 'killed'), key: own, pin: computePin(key) };
+    const options = { folder: join(scratch, 'killed'), key: own, pin: computePublicKeyPin(key) };
     const writes = toyWrites(101);
     let stored = 0;
     for (let round = 0; round < 5; round += 1) {

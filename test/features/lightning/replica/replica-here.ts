@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connectReplica, type Replica, type ReplicaOptions } from '../../../../src/features/lightning/connect.ts';
-import { computePin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
+import { computePublicKeyPin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
 import {
   type ReplicaServer,
   type ReplicaServerOptions,
@@ -33,7 +33,7 @@ export class ReplicaHere implements AsyncDisposable {
 
   /** Again with the same folder, after `stop`. */
   async start(): Promise<void> {
-    const pins = [computePin(this.#nodeKey)];
+    const pins = [computePublicKeyPin(this.#nodeKey)];
     const nodes = new Map([
       ['alice', pins],
       ['bob', pins],
@@ -56,7 +56,7 @@ export class ReplicaHere implements AsyncDisposable {
   }
 
   async connect(options: Partial<ReplicaOptions> = {}): Promise<Replica> {
-    const address = { host: '127.0.0.1', port: this.#port, pin: computePin(this.#key) };
+    const address = { host: '127.0.0.1', port: this.#port, pin: computePublicKeyPin(this.#key) };
     const connection = await connectReplica({ ...address, key: this.#nodeKey, node: 'alice', lease: 1, ...options });
     this.#connections.push(connection);
     return connection;

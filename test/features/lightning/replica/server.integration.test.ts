@@ -103,9 +103,9 @@ describe('a replica', () => {
       verifyEvery: 1e9,
       warn: () => {},
     });
-    node.allowSpool(1);
-    await expect(node.takeOver(false)).rejects.toThrow('only its spool has its newest changes');
-    expect(await node.takeOver(true)).toBe(2);
+    node.setSpoolFlag(1);
+    await expect(node.raiseLeaseForRestore(false)).rejects.toThrow('only its spool has its newest changes');
+    expect(await node.raiseLeaseForRestore(true)).toBe(2);
     await node.close();
     journal.close();
     rmSync(folder, { recursive: true });

@@ -6,11 +6,14 @@ import fc from 'fast-check';
 import type { Sha256 } from '../../../../src/core/names.ts';
 import { TargetAway } from '../../../../src/features/lightning/errors.ts';
 import {
-  decideRestore,
+  decideIfNewestStateRestorable,
   type RestoreSourceName,
   type SourceReport,
 } from '../../../../src/features/lightning/restore/decide.ts';
-import { type RestoreOptions, restoreNewest } from '../../../../src/features/lightning/restore/restore.ts';
+import {
+  type RestoreOptions,
+  takeOverAndRestoreNewestDatabase,
+} from '../../../../src/features/lightning/restore/restore.ts';
 
 describe('what may be restored', () => {
   const anywhere = fc.oneof(
@@ -32,7 +35,7 @@ describe('what may be restored', () => {
           { place: 'spool', ...spool },
           { place: 'vault', ...vault },
         ];
-        const judged = decideRestore(said, lost);
+        const judged = decideIfNewestStateRestorable(said, lost);
         if (judged.kind !== 'newest') return;
         expect(spool).not.toHaveProperty('away');
         for (const each of said) {
@@ -48,8 +51,11 @@ describe('what may be restored', () => {
       { place: 'replica', newest: 7 },
       { place: 'spool', first, newest: 12 },
     ];
-    expect(decideRestore(said(8), [])).toEqual({ kind: 'newest', version: 12 });
-    expect(decideRestore(said(9), [])).toMatchObject({ kind: 'gone', why: expect.stringContaining('rolled back') });
+    expect(decideIfNewestStateRestorable(said(8), [])).toEqual({ kind: 'newest', version: 12 });
+    expect(decideIfNewestStateRestorable(said(9), [])).toMatchObject({
+      kind: 'gone',
+      why: expect.stringContaining('rolled back'),
+    });
   });
 
   test('is right after the version has begun again at 0', () => {
@@ -57,8 +63,8 @@ describe('what may be restored', () => {
       { place: 'replica', newest: replica },
       { place: 'vault', newest: vault },
     ];
-    expect(decideRestore(said(1, 0xffff_ffff), [])).toEqual({ kind: 'newest', version: 1 });
-    expect(decideRestore(said(0xffff_ffff, 1), [])).toMatchObject({ kind: 'gone' });
+    expect(decideIfNewestStateRestorable(said(1, 0xffff_ffff), [])).toEqual({ kind: 'newest', version: 1 });
+    expect(decideIfNewestStateRestorable(said(0xffff_ffff, 1), [])).toMatchObject({ kind: 'gone' });
   });
 });
 
@@ -75,7 +81,13 @@ describe('a restore that is cut off', () => {
     const usual = { newest: async () => 7, status: async () => status, takeOver: async () => 2, close: async () => {} };
     const connect = async () => ({ ...usual, ...replica });
     const to = join(folder, 'lightningd.sqlite3');
-    return restoreNewest({ connect, others: [], lost: [], to, saveLease: async () => {} } as unknown as RestoreOptions);
+    return takeOverAndRestoreNewestDatabase({
+      connect,
+      others: [],
+      lost: [],
+      to,
+      saveLease: async () => {},
+    } as unknown as RestoreOptions);
   };
   const download = (version: number) => async (file: string) => {
     writeFileSync(file, 'database');

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Vault } from '../../../../src/core/vault.ts';
 import { connectReplica, type Replica } from '../../../../src/features/lightning/connect.ts';
-import { computePin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
+import { computePublicKeyPin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
 import { loadOrCreateKey } from '../../../../src/features/lightning/replica/replica-folder.ts';
 import type { ReplicaServer } from '../../../../src/features/lightning/replica/server.ts';
 import type { LogWriter } from '../../../../src/features/lightning/vault/log.ts';
@@ -36,7 +36,7 @@ export class MachinesHere implements AsyncDisposable {
     const server = await serveVaultReplica({
       folder,
       key,
-      nodes: new Map([['alice', [computePin(this.#nodeKey)]]]),
+      nodes: new Map([['alice', [computePublicKeyPin(this.#nodeKey)]]]),
       host: '127.0.0.1',
       port: 0,
       compactAt: 1e9,
@@ -55,7 +55,7 @@ export class MachinesHere implements AsyncDisposable {
   }
 
   connect(machine: string, lease = 1): Promise<Replica> {
-    const pin = computePin(loadOrCreateKey(join(this.#folder, machine)));
+    const pin = computePublicKeyPin(loadOrCreateKey(join(this.#folder, machine)));
     const address = { host: '127.0.0.1', port: this.#running.get(machine)?.port ?? 0, pin };
     return connectReplica({ ...address, key: this.#nodeKey, node: 'alice', lease });
   }

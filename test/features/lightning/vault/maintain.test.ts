@@ -6,12 +6,15 @@ import type { Sha256 } from '../../../../src/core/names.ts';
 import type { Signer } from '../../../../src/core/ports.ts';
 import type { Link } from '../../../../src/features/lightning/vault/entry.ts';
 import { readNewestEntry } from '../../../../src/features/lightning/vault/log.ts';
-import { maintainVault, type VaultMaintenanceOptions } from '../../../../src/features/lightning/vault/maintain.ts';
+import {
+  shipWritesAndVerifyVault,
+  type VaultMaintenanceOptions,
+} from '../../../../src/features/lightning/vault/maintain.ts';
 import { rebuildFromVault } from '../../../../src/features/lightning/vault/rebuild.ts';
-import { readVaultCheck } from '../../../../src/features/lightning/vault/report.ts';
-import { findResumePoint } from '../../../../src/features/lightning/vault/resume.ts';
+import { readLastVaultCheckResult } from '../../../../src/features/lightning/vault/report.ts';
+import { findShippingResumePoint } from '../../../../src/features/lightning/vault/resume.ts';
 import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../../src/io/age.ts';
-import { createKeyFile, createKeyFileSigner } from '../../../../src/local/key-file-signer.ts';
+import { createKeyFileSigner, generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
 import { getLightningKey } from '../../../../src/vault/layout.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { add, LogHere } from '../log/log-here.ts';
@@ -26,7 +29,7 @@ let signedBy: Sha256;
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'ledgerhold-keep-'));
   age = await generateAgeIdentity();
-  await createKeyFile(join(folder, 'key.pem'));
+  await generateSigningKeyFile(join(folder, 'key.pem'));
   signer = await createKeyFileSigner(join(folder, 'key.pem'));
   signedBy = await signer.fingerprint();
 });
@@ -61,12 +64,12 @@ class Shipped implements Disposable {
   }
 
   async keep(): Promise<void> {
-    this.newest = await maintainVault(this.#upkeep, this.newest);
+    this.newest = await shipWritesAndVerifyVault(this.#upkeep, this.newest);
   }
 
   /** As after a restart. */
   async resume(key = signedBy): Promise<void> {
-    this.newest = await findResumePoint(this.#upkeep, key);
+    this.newest = await findShippingResumePoint(this.#upkeep, key);
     await this.keep();
   }
 
@@ -132,7 +135,7 @@ describe('the entries in a vault', () => {
     else shipped.vault.objects.get(key)?.fill(0, 700, 701);
     await shipped.checkLater();
     expect(shipped.warnings[0]).toMatch(message);
-    expect(readVaultCheck(shipped.here.folder)?.damage).toEqual({
+    expect(readLastVaultCheckResult(shipped.here.folder)?.damage).toEqual({
       entries: [expect.stringMatching(message)],
       foundAt: shipped.now.toISOString(),
       mendedAt: shipped.now.toISOString(),
@@ -153,7 +156,7 @@ describe('the entries in a vault', () => {
     shipped.vault.objects.set(key, damage(shipped.vault.objects.get(key) ?? new Uint8Array()));
     await shipped.resume();
     expect(shipped.warnings[0]).toContain(message);
-    expect(readVaultCheck(shipped.here.folder)?.damage?.mendedAt).toBe(shipped.now.toISOString());
+    expect(readLastVaultCheckResult(shipped.here.folder)?.damage?.mendedAt).toBe(shipped.now.toISOString());
     expect(await versionIn(shipped.vault, last + 1)).toBe(last);
     await shipped.resume();
     await shipped.checkLater();

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import type { Entry } from '../../../../src/features/lightning/vault/entry.ts';
 import { rebuildFromVault } from '../../../../src/features/lightning/vault/rebuild.ts';
-import { shipNext } from '../../../../src/features/lightning/vault/ship.ts';
+import { uploadNextEntry } from '../../../../src/features/lightning/vault/ship.ts';
 import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../../src/io/age.ts';
-import { createKeyFile, createKeyFileSigner } from '../../../../src/local/key-file-signer.ts';
+import { createKeyFileSigner, generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { add, LogHere } from '../log/log-here.ts';
 import { contentOf, RECORDINGS, recordedDatabase, recordedWrites } from '../log/recordings.ts';
@@ -21,7 +21,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 (RECORDINGS === undefined ? describe.skip : describe)('recordings of lightningd (LEDGERHOLD_FIXTURES)', () => {
   test.each(['c-A', 'd-B'])('%s: the vault leads to the real database, with every rowid', async (name) => {
     const { identity, recipient } = await generateAgeIdentity();
-    await createKeyFile(join(folder, 'key.pem'));
+    await generateSigningKeyFile(join(folder, 'key.pem'));
     const signer = await createKeyFileSigner(join(folder, 'key.pem'));
     using here = new LogHere();
     const vault = new MemoryVault();
@@ -30,7 +30,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
     const writer = { vault, node, signer, encryption: createAgeEncryption([recipient]), clock };
     let newest: Entry | undefined;
     const ship = async () => {
-      newest = (await shipNext(here.folder, writer, newest)) ?? newest;
+      newest = (await uploadNextEntry(here.folder, writer, newest)) ?? newest;
     };
     const version = await here.with(async (log) => {
       for (const [at, write] of recordedWrites(name).entries()) {

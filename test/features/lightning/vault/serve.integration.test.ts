@@ -6,7 +6,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { VaultUnavailable } from '../../../../src/core/vault.ts';
 import type { Replica } from '../../../../src/features/lightning/connect.ts';
-import { buildNextEntry, putEntry, readEntry, readNewestEntry } from '../../../../src/features/lightning/vault/log.ts';
+import {
+  buildNextEncryptedEntry,
+  putEntryIfAbsent,
+  readNewestEntry,
+  readVerifiedEntry,
+} from '../../../../src/features/lightning/vault/log.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { addsChannel, toyWrites } from '../log/toy-writes.ts';
 import { MachinesHere } from './machine-here.ts';
@@ -109,9 +114,9 @@ describe('a vault that the node waits for', () => {
     const payload = Buffer.alloc(4096);
     payload.writeUInt16BE(4096, 16);
     payload.writeUInt32BE(2, 28);
-    expect((await readEntry({ vault, node: 'alice' }, 1))?.header.kind).toBe('database');
+    expect((await readVerifiedEntry({ vault, node: 'alice' }, 1))?.header.kind).toBe('database');
     const piece = { kind: 'database', version: 12, replica: { log: 9, position: 4096 }, beginsState: true } as const;
-    await putEntry(writer, await buildNextEntry(writer, newest, { ...piece, payload }));
+    await putEntryIfAbsent(writer, await buildNextEncryptedEntry(writer, newest, { ...piece, payload }));
     const fresh = await machines.restore('new');
     expect(await statesAt(fresh, 'restored')).toEqual(states(2, 13));
     expect(machines.warnings).toEqual([]);

@@ -8,11 +8,11 @@ import type { Sha256 } from '../../../../src/core/names.ts';
 import type { Signer } from '../../../../src/core/ports.ts';
 import { renameTablesForInspection } from '../../../../src/features/lightning/restore/readable.ts';
 import type { Entry } from '../../../../src/features/lightning/vault/entry.ts';
-import { type LogWriter, readEntry, readNewestEntry } from '../../../../src/features/lightning/vault/log.ts';
+import { type LogWriter, readNewestEntry, readVerifiedEntry } from '../../../../src/features/lightning/vault/log.ts';
 import { rebuildFromVault } from '../../../../src/features/lightning/vault/rebuild.ts';
-import { shipNext } from '../../../../src/features/lightning/vault/ship.ts';
+import { uploadNextEntry } from '../../../../src/features/lightning/vault/ship.ts';
 import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../../src/io/age.ts';
-import { createKeyFile, createKeyFileSigner } from '../../../../src/local/key-file-signer.ts';
+import { createKeyFileSigner, generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
 import { getLightningKey } from '../../../../src/vault/layout.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { addsChannel, toyWrites } from '../log/toy-writes.ts';
@@ -25,7 +25,7 @@ let signedBy: Sha256;
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'ledgerhold-ship-'));
   age = await generateAgeIdentity();
-  await createKeyFile(join(folder, 'key.pem'));
+  await generateSigningKeyFile(join(folder, 'key.pem'));
   signer = await createKeyFileSigner(join(folder, 'key.pem'));
   signedBy = await signer.fingerprint();
 });
@@ -43,7 +43,7 @@ const writerTo = (vault: MemoryVault): LogWriter => ({
 async function shipTo(version: number, replica: ReplicaHere, vault: MemoryVault): Promise<Entry> {
   for (;;) {
     const newest = await readNewestEntry({ vault, node: 'alice', signedBy });
-    const next = await shipNext(join(replica.folder, 'alice'), writerTo(vault), newest);
+    const next = await uploadNextEntry(join(replica.folder, 'alice'), writerTo(vault), newest);
     // A replica brings its journal to the log a little later.
     if (next === undefined && newest?.header.version === version) return newest;
     if (next === undefined) await sleep(10);
@@ -66,7 +66,7 @@ describe('a vault beside a replica', () => {
   test('gets every change that was acknowledged, and gives the same database back', async () => {
     await using replica = await ReplicaHere.start();
     const vault = new MemoryVault();
-    expect(await shipNext(join(replica.folder, 'alice'), writerTo(vault), undefined)).toBeUndefined();
+    expect(await uploadNextEntry(join(replica.folder, 'alice'), writerTo(vault), undefined)).toBeUndefined();
     const alice = await replica.connect();
     for (const write of toyWrites(4)) await alice.append(write);
     expect((await shipTo(4, replica, vault)).header.base).toBe(1);
@@ -103,7 +103,9 @@ describe('a vault beside a replica', () => {
       const changed = Buffer.from(bytes);
       changed[at] = (changed[at] ?? 0) ^ 1;
       vault.objects.set(key, changed);
-      await expect(readEntry({ vault, node: 'alice', signedBy }, 1)).rejects.toMatchObject({ name: 'EntryDamaged' });
+      await expect(readVerifiedEntry({ vault, node: 'alice', signedBy }, 1)).rejects.toMatchObject({
+        name: 'EntryDamaged',
+      });
     }
   });
 
@@ -118,9 +120,9 @@ describe('a vault beside a replica', () => {
     const newest = await shipTo(5, replica, vault);
     await shipTo(3, older, new MemoryVault());
     const log = join(older.folder, 'alice');
-    await expect(shipNext(log, writerTo(vault), undefined)).rejects.toMatchObject({ name: 'OtherShipper' });
+    await expect(uploadNextEntry(log, writerTo(vault), undefined)).rejects.toMatchObject({ name: 'OtherShipper' });
     const rewound = { ...newest, header: { ...newest.header, replica: { log: 1, position: 0 } } };
-    await expect(shipNext(log, writerTo(vault), rewound)).rejects.toMatchObject({ name: 'ReplicaSetBack' });
+    await expect(uploadNextEntry(log, writerTo(vault), rewound)).rejects.toMatchObject({ name: 'ReplicaSetBack' });
   });
 });
 

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { buildEbsSteps } from '../../../../src/features/restore/plan/volumes/ebs-steps.ts';
+import { buildEbsVolumeReplacementCommands } from '../../../../src/features/restore/plan/volumes/ebs-steps.ts';
 
 const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/11111111-1111-1111-1111-111111111111';
 const volume = {
@@ -15,7 +15,12 @@ const volume = {
 
 test('the old EBS volume is detached only after snapshot, key and the new one were seen', () => {
   const of = { volume, old: volume.id, snapshot: 'snap-00000001', components: ['participant'], isServer: true };
-  const steps = buildEbsSteps({ ...of, file: 'new volume.txt', token: 'plan-0', name: 'participant of node-1/1' });
+  const steps = buildEbsVolumeReplacementCommands({
+    ...of,
+    file: 'new volume.txt',
+    token: 'plan-0',
+    name: 'participant of node-1/1',
+  });
   const commands = steps.map(({ run }) => run).filter((run) => !run.startsWith('#'));
   expect(commands).toEqual([
     expect.stringMatching(`^aws kms describe-key --key-id ${KEY} .*grep -x Enabled$`),

@@ -2,9 +2,12 @@ import { expect, test } from '@jest/globals';
 import { ComponentName, NodeName } from '../../../../src/core/names.ts';
 import type { FailoverPlan } from '../../../../src/core/replication/failover-plan.ts';
 import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import { recordFailoverMoves, recordRestoreMoves } from '../../../../src/features/restore/plan/guard/moves.ts';
+import {
+  recordAddressesReplacedByFailover,
+  recordAddressesReplacedByRestore,
+} from '../../../../src/features/restore/plan/guard/moves.ts';
 import { tryRecordRestore } from '../../../../src/features/restore/plan/record.ts';
-import { getNode } from '../../../../src/features/shared/config.ts';
+import { requireNamedOrOnlyNode } from '../../../../src/features/shared/config.ts';
 import type { PreparedNode } from '../../../../src/features/shared/nodes.ts';
 import { getProtocol } from '../../../../src/protocols/registry.ts';
 import { loadTestContext } from '../../../support/context.ts';
@@ -62,8 +65,8 @@ test.each([
   const plan = { network: 'acme', node: 'bank', components: [planned] } as unknown as RestorePlan;
   const record = async () => {
     const context = await openContext(network);
-    const prepared = { node: getNode(context.ctx.config, 'bank'), databases: new Map() };
-    await recordRestoreMoves(context, plan, prepared as unknown as PreparedNode);
+    const prepared = { node: requireNamedOrOnlyNode(context.ctx.config, 'bank'), databases: new Map() };
+    await recordAddressesReplacedByRestore(context, plan, prepared as unknown as PreparedNode);
     return context;
   };
 
@@ -84,7 +87,7 @@ test('after a failover, runs refuse the old primary in any spelling, until a fai
   const failOver = (from: string, to: string) => {
     const address = (host: string) => `postgres://${host}.internal:5432/ledger`;
     const plan = { moves: [{ id: 'bank/participant', from: address(from), to: address(to) }] };
-    return recordFailoverMoves(ctx, plan as unknown as FailoverPlan, [BANK]);
+    return recordAddressesReplacedByFailover(ctx, plan as unknown as FailoverPlan, [BANK]);
   };
   await failOver('primary', 'standby');
   expect(await endOfRun(network)).toBe('SourceReplaced');

@@ -4,7 +4,7 @@ import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
 import type { Manifest } from '../../../../src/core/sets/manifest.ts';
 import { CLAIM_FACT, VOLUME_FACT } from '../../../../src/core/sets/volumes.ts';
 import { EBS_FACT, type EbsVolume } from '../../../../src/core/sets/volumes-ebs.ts';
-import { addVolumeSteps } from '../../../../src/features/restore/plan/volumes/steps.ts';
+import { addVolumeReplacementSteps } from '../../../../src/features/restore/plan/volumes/steps.ts';
 
 const region = 'eu-central-1';
 const captured: EbsVolume = {
@@ -28,7 +28,7 @@ function commands(components: readonly string[], volume?: object): string[] {
   const parts = components.map((component) => ({ component }));
   const plan = { id: 'plan', set: 'node-1/1', components: parts, deployment: { stop: [] } };
   const node = { name: 'node-1', protocol: 'canton', components: { participant: { postgres: { volume } } } };
-  const { deployment } = addVolumeSteps(
+  const { deployment } = addVolumeReplacementSteps(
     plan as unknown as RestorePlan,
     { seq: 1, facts } as unknown as Manifest,
     volume && (node as unknown as SetNode),

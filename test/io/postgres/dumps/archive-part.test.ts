@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { openArchive } from '../../../../src/io/postgres/dumps/archive-part.ts';
-import { readDump } from '../../../../src/io/postgres/dumps/reader.ts';
+import { openCustomFormatArchive } from '../../../../src/io/postgres/dumps/archive-part.ts';
+import { readDumpSummaryAndFacts } from '../../../../src/io/postgres/dumps/reader.ts';
 import { writeArchive } from '../../../support/archive-writer.ts';
 import { collect, splitIntoChunks } from '../../../support/bytes.ts';
 
@@ -22,7 +22,7 @@ describe('a part of an archive', () => {
     'is an archive of version 1.%i again, with other SQL where that was asked for',
     async (minor) => {
       const whole = writeArchive({ minor, compression: 'none', entries });
-      const archive = await openArchive(splitIntoChunks(whole, 100));
+      const archive = await openCustomFormatArchive(splitIntoChunks(whole, 100));
       expect(archive.head.entries.map(({ owner, needs }) => [owner, needs])).toEqual(
         entries.map(() => ['owner', [7, 8]]),
       );
@@ -34,14 +34,14 @@ describe('a part of an archive', () => {
         { entry: rows },
       ];
       const part = await collect(archive.streamEntries(wanted));
-      const again = await openArchive(splitIntoChunks(part, 100));
+      const again = await openCustomFormatArchive(splitIntoChunks(part, 100));
       expect(again.head.entries.map(({ tag, sql }) => [tag, sql])).toEqual([
         ['ENCODING', entries[0]?.sql],
         ['box', `SELECT 1;\n${entries[1]?.sql}`],
         ['box', ''],
       ]);
       await again.close();
-      const { facts } = await readDump('pg_dump-custom', splitIntoChunks(part, 100), [
+      const { facts } = await readDumpSummaryAndFacts('pg_dump-custom', splitIntoChunks(part, 100), [
         { table: 'box', columns: ['id'] },
       ]);
       expect(facts).toEqual({ box: [{ schema: 'app', status: 'rows', rows: [{ id: '7' }] }] });
@@ -57,7 +57,7 @@ describe('a part of an archive', () => {
         open = false;
       }
     };
-    const archive = await openArchive(source());
+    const archive = await openCustomFormatArchive(source());
     expect(open).toBe(true);
     await archive.close();
     expect(open).toBe(false);

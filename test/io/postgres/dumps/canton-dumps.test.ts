@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { readDump } from '../../../../src/io/postgres/dumps/reader.ts';
+import { readDumpSummaryAndFacts } from '../../../../src/io/postgres/dumps/reader.ts';
 import { DumpDamaged } from '../../../../src/io/postgres/errors.ts';
 import { splitIntoChunks } from '../../../support/bytes.ts';
 
@@ -28,12 +28,16 @@ describeWithFixtures('dumps of a real Canton network', () => {
     const recorded = (JSON.parse(load('positions.json').toString()) as Record<string, Record<string, Positions>>)[
       set
     ]?.[node];
-    const { facts, summary } = await readDump('pg_dump-custom', splitIntoChunks(load(`${set}-${node}.dump`), 65_536), [
-      { table: 'lapi_parameters', columns: ['ledger_end', 'participant_id'] },
-      { table: 'common_sequenced_events', columns: [], max: 'ts' },
-      { table: 'sequencer_watermarks', columns: [], max: 'watermark_ts' },
-      { table: 'seq_block_height', columns: [], max: 'height' },
-    ]);
+    const { facts, summary } = await readDumpSummaryAndFacts(
+      'pg_dump-custom',
+      splitIntoChunks(load(`${set}-${node}.dump`), 65_536),
+      [
+        { table: 'lapi_parameters', columns: ['ledger_end', 'participant_id'] },
+        { table: 'common_sequenced_events', columns: [], max: 'ts' },
+        { table: 'sequencer_watermarks', columns: [], max: 'watermark_ts' },
+        { table: 'seq_block_height', columns: [], max: 'height' },
+      ],
+    );
     const one = (field: string, value: number | null | undefined) =>
       value === null || value === undefined ? [] : [{ [field]: String(value) }];
     const answer = (rows: unknown[]) => [{ schema: 'public', status: 'rows', rows }];
@@ -49,6 +53,6 @@ describeWithFixtures('dumps of a real Canton network', () => {
   test('are damaged when a third is missing', async () => {
     const bytes = load('a-participant.dump');
     const missing = splitIntoChunks(bytes.subarray(0, (bytes.length * 2) / 3), 65_536);
-    await expect(readDump('pg_dump-custom', missing)).rejects.toThrow(DumpDamaged);
+    await expect(readDumpSummaryAndFacts('pg_dump-custom', missing)).rejects.toThrow(DumpDamaged);
   });
 });

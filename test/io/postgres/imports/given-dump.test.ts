@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { openArchive } from '../../../../src/io/postgres/dumps/archive-part.ts';
-import { readGivenDump } from '../../../../src/io/postgres/imports/given-dump.ts';
-import { scanSql } from '../../../../src/io/postgres/imports/scan-sql.ts';
+import { openCustomFormatArchive } from '../../../../src/io/postgres/dumps/archive-part.ts';
+import { readAndVerifyDumpFile } from '../../../../src/io/postgres/imports/given-dump.ts';
+import { splitPlainDumpIntoParts } from '../../../../src/io/postgres/imports/scan-sql.ts';
 import { convertFile } from '../../../support/postgres/imported.ts';
 
 const header = (name: string, type: string): string =>
@@ -31,7 +31,7 @@ describe('a plain dump for the vault', () => {
     const comment = "COMMENT ON TABLE public.t IS 'it''s\n\\connect other\n';\n";
     const body = `${TABLE}${header('TABLE t', 'COMMENT')}${comment}${ROWS}`;
     const bytes = await convert(dump(body, 'DROP DATABASE ledger;\n'));
-    const { head } = await openArchive(Readable.from([bytes]));
+    const { head } = await openCustomFormatArchive(Readable.from([bytes]));
     expect(head.entries).toMatchObject([
       { kind: 'ENCODING' },
       { kind: 'TABLE', id: 2, owner: 'node', section: 'before', sql: 'CREATE TABLE public.t (\n    a text\n);\n' },
@@ -50,13 +50,13 @@ describe('a plain dump for the vault', () => {
   ])('keeps the zone %s of its time, unless it is ambiguous', async (zone, offset) => {
     await writeFile(join(folder, 'dump'), dump(TABLE, `-- Started on 2026-11-21 08:00:00 ${zone}\n`));
     const options = { queries: [], environment: {}, signal: AbortSignal.any([]) };
-    expect((await readGivenDump(join(folder, 'dump'), options)).createdAt).toBe(`2026-11-21T08:00:00${offset}`);
+    expect((await readAndVerifyDumpFile(join(folder, 'dump'), options)).createdAt).toBe(`2026-11-21T08:00:00${offset}`);
   });
 
   test('is split in the same way wherever its pieces end', async () => {
     const bytes = Buffer.from(dump(TABLE + ROWS));
     const scan = async (pieces: readonly Buffer[]): Promise<string> => {
-      const parts = await Array.fromAsync(scanSql(Readable.from(pieces)));
+      const parts = await Array.fromAsync(splitPlainDumpIntoParts(Readable.from(pieces)));
       return parts
         .map((part) => (part.kind === 'rows' ? part.bytes.toString() : `<${part.kind} ${part.text}>`))
         .join('');

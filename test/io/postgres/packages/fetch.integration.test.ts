@@ -7,7 +7,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/gl
 import { configureProxyFromEnv } from '../../../../src/aws/proxy-handler.ts';
 import { sha256 } from '../../../../src/io/digest.ts';
 import {
-  fetchPostgres,
+  installPostgresUnlessCached,
   type PostgresRelease,
   selectPostgresRelease,
 } from '../../../../src/io/postgres/packages/fetch.ts';
@@ -67,15 +67,15 @@ describe('PostgreSQL from conda-forge', () => {
   test('is unpacked into the cache, whole, and fetched once', async () => {
     const folder = join(root, 'good/postgres/server-16.2');
     const good = options('good');
-    expect(await fetchPostgres(offer, good)).toEqual({ folder, kept: false });
+    expect(await installPostgresUnlessCached(offer, good)).toEqual({ folder, kept: false });
     expect(await readdir(folder)).toEqual(['bin']);
-    expect(await fetchPostgres(offer, good)).toEqual({ folder, kept: true });
+    expect(await installPostgresUnlessCached(offer, good)).toEqual({ folder, kept: true });
     expect(await kept('good')).toEqual(['server-16.2']);
     expect(asked).toEqual([`/t/token/conda-forge/${PATH}`, '/store/1?signed']);
   });
 
   test('knows the folder that it lies in, and its strings stay where they were', async () => {
-    const { folder } = await fetchPostgres(offer, options('$&ä'));
+    const { folder } = await installPostgresUnlessCached(offer, options('$&ä'));
     const [before, after] = await Promise.all(
       [join(root, 'files'), folder].map((each) => readFile(join(each, 'bin/postgres'))),
     );
@@ -87,7 +87,10 @@ describe('PostgreSQL from conda-forge', () => {
 
   test('is the same for two who fetch it at once', async () => {
     const both = options('both');
-    const [one, other] = await Promise.all([fetchPostgres(offer, both), fetchPostgres(offer, both)]);
+    const [one, other] = await Promise.all([
+      installPostgresUnlessCached(offer, both),
+      installPostgresUnlessCached(offer, both),
+    ]);
     expect(one.folder).toBe(other.folder);
     expect(await kept('both')).toEqual(['server-16.2']);
     await access(join(one.folder, 'bin/postgres'));
@@ -98,13 +101,13 @@ describe('PostgreSQL from conda-forge', () => {
     configureProxyFromEnv({ HTTP_PROXY: `http://127.0.0.1:${proxy.port}` });
     // Nobody listens there but by way of the proxy.
     const outside = `http://127.0.0.9:${mirror.port}`;
-    await fetchPostgres(offer, options('proxied', `${outside}/t/token`));
+    await installPostgresUnlessCached(offer, options('proxied', `${outside}/t/token`));
     expect(proxy.asked).toEqual([`GET ${outside}/t/token/conda-forge/${PATH}`, `GET ${outside}/store/1?signed`]);
   });
 
   test('of other bytes than those that are known is refused, and nothing of it is kept', async () => {
     const packages = offer.packages.map((each) => ({ ...each, sha256: sha256(Buffer.from('others')) }));
-    await expect(fetchPostgres({ ...offer, packages }, options('changed'))).rejects.toMatchObject({
+    await expect(installPostgresUnlessCached({ ...offer, packages }, options('changed'))).rejects.toMatchObject({
       name: 'PostgresPackageChanged',
       kind: 'violation',
     });
@@ -115,7 +118,7 @@ describe('PostgreSQL from conda-forge', () => {
     ['a mirror without it', () => `${mirror.origin}/t/other`, `${PATH} of 127.0.0.1:PORT: it answers 404`],
     ['a mirror that is no URL', () => 'mirror.bank', 'CONDA_CHANNEL_ALIAS does not start with https:// or http://'],
   ])('fails by %s, and says so without the token', async (_, channels, why) => {
-    await expect(fetchPostgres(offer, options('none', channels()))).rejects.toMatchObject({
+    await expect(installPostgresUnlessCached(offer, options('none', channels()))).rejects.toMatchObject({
       name: 'PostgresNotFetched',
       message: `PostgreSQL was not installed: ${why.replace('PORT', String(mirror.port))}`,
     });
@@ -125,7 +128,7 @@ describe('PostgreSQL from conda-forge', () => {
   test('leaves nothing where it is interrupted', async () => {
     const interrupt = new AbortController();
     const slow = { ...options('slow', `${mirror.origin}/slow`), signal: interrupt.signal };
-    const fetched = fetchPostgres(offer, slow);
+    const fetched = installPostgresUnlessCached(offer, slow);
     while (asked.length === 0) await new Promise(setImmediate);
     interrupt.abort(new Error('Ctrl-C'));
     await expect(fetched).rejects.toThrow('Ctrl-C');

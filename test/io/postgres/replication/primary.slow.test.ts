@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import type { Primary } from '../../../../src/core/replication/posture.ts';
 import { parseConnection } from '../../../../src/io/postgres/connection.ts';
-import { readPrimary } from '../../../../src/io/postgres/replication/primary.ts';
+import { queryPrimaryReplicationStatus } from '../../../../src/io/postgres/replication/primary.ts';
 import { startThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
 import { REPLICATES, startStandby } from '../../../support/postgres/standby.ts';
@@ -18,7 +18,7 @@ async function read(url: string): Promise<Primary> {
   const connection = parseConnection({ url });
   const session = await openSession(connection, { environment: process.env });
   try {
-    return await readPrimary(session, connection);
+    return await queryPrimaryReplicationStatus(session, connection);
   } finally {
     await session.close();
   }

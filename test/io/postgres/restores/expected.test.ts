@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import type { TocEntry } from '../../../../src/io/postgres/dumps/archive-toc.ts';
 import { predictOmissions } from '../../../../src/io/postgres/restores/expected.ts';
-import { listPreflightItems } from '../../../../src/io/postgres/restores/preflight.ts';
+import { listManualRestoreSteps } from '../../../../src/io/postgres/restores/preflight.ts';
 import type { ServerFacts } from '../../../../src/io/postgres/servers/facts.ts';
 
 const nowhere = { start: 0, end: 0 };
@@ -140,10 +140,10 @@ COMMENT ON VIEW map IS 'x';`,
       'postgres as the owner of one object: ALTER TABLE "b" OWNER TO "postgres";',
     ]);
     const owned = { database: 'CREATE DATABASE app OWNER ledger TEMPLATE template0;' };
-    expect(listPreflightItems(owned, facts(false), 'app').map(({ make }) => make)).toEqual([
+    expect(listManualRestoreSteps(owned, facts(false), 'app').map(({ make }) => make)).toEqual([
       'GRANT "ledger" TO "node";',
     ]);
-    expect(listPreflightItems(owned, facts(true), 'app')).toEqual([]);
+    expect(listManualRestoreSteps(owned, facts(true), 'app')).toEqual([]);
   });
 });
 
@@ -155,7 +155,7 @@ describe('what a plan foresees by a receipt', () => {
   };
 
   test('is what to run before, and what to make afterwards', () => {
-    const told = listPreflightItems(notes, { ...facts(false), mayCreateDatabases: false }, 'app');
+    const told = listManualRestoreSteps(notes, { ...facts(false), mayCreateDatabases: false }, 'app');
     expect(told.map(({ when, what }) => `${when}: ${what}`)).toEqual([
       'before: the permission CREATEDB',
       'before: the role auditor',
@@ -177,7 +177,7 @@ describe('what a plan foresees by a receipt', () => {
       'ALTER ROLE app SET search_path TO ledger;',
     ];
     const undumped = "CREATE SUBSCRIPTION feed CONNECTION '…' PUBLICATION everything;";
-    const told = listPreflightItems({ roles: roles.join('\n'), undumped }, facts(true), 'app');
+    const told = listManualRestoreSteps({ roles: roles.join('\n'), undumped }, facts(true), 'app');
     expect(told.map(({ make }) => make)).toEqual([
       'CREATE ROLE app LOGIN;',
       'GRANT node TO app;',
@@ -188,12 +188,12 @@ describe('what a plan foresees by a receipt', () => {
   });
 
   test('names every role where the server does not answer, and nothing by an older receipt', () => {
-    expect(listPreflightItems(notes, undefined, 'app').map(({ what }) => what)).toEqual([
+    expect(listManualRestoreSteps(notes, undefined, 'app').map(({ what }) => what)).toEqual([
       'the role auditor',
       'the role node',
       'EXTENSION pg_stat_statements',
     ]);
-    expect(listPreflightItems({}, undefined, 'app')).toEqual([]);
-    expect(listPreflightItems({}, facts(true), 'app')).toEqual([]);
+    expect(listManualRestoreSteps({}, undefined, 'app')).toEqual([]);
+    expect(listManualRestoreSteps({}, facts(true), 'app')).toEqual([]);
   });
 });

@@ -6,9 +6,12 @@ import fc from 'fast-check';
 import type { Client } from 'pg';
 import type { FactQuery, Facts } from '../../../../src/core/sets/facts.ts';
 import { parseConnection } from '../../../../src/io/postgres/connection.ts';
-import { readDump } from '../../../../src/io/postgres/dumps/reader.ts';
+import { readDumpSummaryAndFacts } from '../../../../src/io/postgres/dumps/reader.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { beginSnapshot, createFactsQuerier } from '../../../../src/io/postgres/sessions/query-facts.ts';
+import {
+  beginReadOnlySnapshotTransaction,
+  createFactsQuerier,
+} from '../../../../src/io/postgres/sessions/query-facts.ts';
 import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
 import { splitIntoChunks } from '../../../support/bytes.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
@@ -34,7 +37,7 @@ describeWithPostgres('questions to a database', () => {
     const source = { url: server.url('postgres'), ...(via === undefined ? {} : { via, tools: server.tools }) };
     const session = await openSession(parseConnection(source), options);
     try {
-      await beginSnapshot(session);
+      await beginReadOnlySnapshotTransaction(session);
       return await createFactsQuerier(session)(queries);
     } finally {
       await session.close();
@@ -43,7 +46,7 @@ describeWithPostgres('questions to a database', () => {
   const byDump = async (queries: readonly FactQuery[], content: string, ...args: string[]): Promise<Facts> => {
     const settings = { encoding: 'buffer', maxBuffer: 64_000_000 } as const;
     const { stdout } = await run(join(server.tools, 'pg_dump'), [...args, '-d', server.url('postgres')], settings);
-    return (await readDump(content, splitIntoChunks(stdout, 50_000), queries)).facts;
+    return (await readDumpSummaryAndFacts(content, splitIntoChunks(stdout, 50_000), queries)).facts;
   };
   const everyWay = (queries: readonly FactQuery[]): Promise<Facts[]> =>
     Promise.all([

@@ -2,8 +2,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { type Archive, readArchive } from '../../../../src/io/postgres/wal/archive.ts';
-import { openBackrest } from '../../../../src/io/postgres/wal/backrest.ts';
+import { type Archive, readArchiveRecoverableSpans } from '../../../../src/io/postgres/wal/archive.ts';
+import { createPgBackRestClient } from '../../../../src/io/postgres/wal/backrest.ts';
 import { type FakeArchive, formatSegmentName, writeFakeBackrest } from '../../../support/postgres/fake-backrest.ts';
 
 const at = (seconds: number): number => Date.UTC(2026, 0, 1) + seconds * 1000;
@@ -18,7 +18,9 @@ describe('an archive of pgBackRest', () => {
 
   async function read(archive: FakeArchive): Promise<Archive> {
     await writeFakeBackrest(folder, archive);
-    return readArchive(openBackrest({ stanza: 'main', via: [] }, { PATH: `${folder}:/usr/bin:/bin` }));
+    return readArchiveRecoverableSpans(
+      createPgBackRestClient({ stanza: 'main', via: [] }, { PATH: `${folder}:/usr/bin:/bin` }),
+    );
   }
 
   test('reaches from its first good backup to its last commit, also across folders', async () => {
@@ -96,7 +98,9 @@ describe('an archive of pgBackRest', () => {
   });
 
   test('cannot be read where pgBackRest is not installed', async () => {
-    const reading = readArchive(openBackrest({ stanza: 'main', via: [] }, { PATH: join(folder, 'none') }));
+    const reading = readArchiveRecoverableSpans(
+      createPgBackRestClient({ stanza: 'main', via: [] }, { PATH: join(folder, 'none') }),
+    );
     await expect(reading).rejects.toMatchObject({
       name: 'ArchiveUnusable',
       message: expect.stringContaining('ENOENT'),

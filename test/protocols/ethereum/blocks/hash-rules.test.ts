@@ -3,7 +3,10 @@ import { beforeAll, describe, expect, test } from '@jest/globals';
 import { computeBlockHash } from '../../../../src/protocols/ethereum/blocks/hash.ts';
 import { getCandidateHashRules, type HashRule } from '../../../../src/protocols/ethereum/blocks/hash-rules.ts';
 import { createKeccak256, type Keccak, toHex } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
-import { createBlockLayout, readHeader } from '../../../../src/protocols/ethereum/blocks/layout.ts';
+import {
+  createEmptyBlockLayout,
+  parseHeaderOffsetsIntoLayout,
+} from '../../../../src/protocols/ethereum/blocks/layout.ts';
 import { BlockDamaged } from '../../../../src/protocols/ethereum/errors.ts';
 
 let keccak: Keccak;
@@ -46,16 +49,16 @@ function header({
 }
 
 function hashBy(encoded: Uint8Array, rule?: HashRule): string {
-  const layout = createBlockLayout();
-  readHeader(encoded, 0, encoded.length, layout);
+  const layout = createEmptyBlockLayout();
+  parseHeaderOffsetsIntoLayout(encoded, 0, encoded.length, layout);
   return toHex(
     computeBlockHash(encoded, layout, rule ?? getCandidateHashRules(encoded, layout, 'auto')[0] ?? 'keccak', keccak),
   );
 }
 
 function rules(encoded: Uint8Array): readonly HashRule[] {
-  const layout = createBlockLayout();
-  readHeader(encoded, 0, encoded.length, layout);
+  const layout = createEmptyBlockLayout();
+  parseHeaderOffsetsIntoLayout(encoded, 0, encoded.length, layout);
   return getCandidateHashRules(encoded, layout, 'auto');
 }
 

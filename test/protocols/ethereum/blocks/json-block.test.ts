@@ -1,7 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { createBlockRebuilder, type RebuildBlock } from '../../../../src/protocols/ethereum/blocks/json-block.ts';
+import {
+  createJsonToRlpBlockRebuilder,
+  type RebuildBlock,
+} from '../../../../src/protocols/ethereum/blocks/json-block.ts';
 import { createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
 import { encodeRlp, type RlpItem } from '../../../../src/protocols/ethereum/blocks/rlp-write.ts';
 import { createBlockSplitter } from '../../../../src/protocols/ethereum/blocks/splitter.ts';
@@ -18,7 +21,7 @@ import {
 
 let rebuild: RebuildBlock;
 beforeAll(async () => {
-  rebuild = createBlockRebuilder(await createKeccak256());
+  rebuild = createJsonToRlpBlockRebuilder(await createKeccak256());
 });
 
 /** Each block, and what its node would show. */

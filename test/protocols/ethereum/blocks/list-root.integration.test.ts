@@ -2,7 +2,11 @@ import { type Input, RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { createKeccak256, type Keccak } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
-import { countKeyNibbles, getKeyNibble, toItemIndex } from '../../../../src/protocols/ethereum/blocks/list-keys.ts';
+import {
+  countKeyNibbles,
+  getKeyNibble,
+  toItemIndexFromKeyOrder,
+} from '../../../../src/protocols/ethereum/blocks/list-keys.ts';
 import { createListRootHasher, type ListRoot } from '../../../../src/protocols/ethereum/blocks/list-root.ts';
 import { readItemOffsets } from '../../../../src/protocols/ethereum/blocks/rlp.ts';
 import { BlockDamaged } from '../../../../src/protocols/ethereum/errors.ts';
@@ -63,7 +67,7 @@ describe('the keys of a list', () => {
 
   test('ascend with their position, and none is left out', () => {
     for (const count of [1, 2, 127, 128, 129, 300]) {
-      const order = Array.from({ length: count }, (_, position) => toItemIndex(position, count));
+      const order = Array.from({ length: count }, (_, position) => toItemIndexFromKeyOrder(position, count));
       expect(order.toSorted((a, b) => a - b)).toEqual(Array.from({ length: count }, (_, n) => n));
       expect(order.map(key).toSorted(Buffer.compare)).toEqual(order.map(key));
     }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { findAddressProblem, toRpcEndpoint } from '../../../../src/protocols/ethereum/nodes/address.ts';
+import { findHttpUrlProblem, toRpcEndpoint } from '../../../../src/protocols/ethereum/nodes/address.ts';
 import { dumpError } from '../../../support/said.ts';
 
 const basic = (text: string) => `Basic ${Buffer.from(text).toString('base64')}`;
@@ -52,6 +52,6 @@ describe('the address of a node', () => {
     ['ftp://node.example.com', 'begins with http://'],
     ['http://', 'not a valid URL'],
   ])('%s is told from others, with what to write', (url, problem) => {
-    expect(findAddressProblem(url)).toContain(problem);
+    expect(findHttpUrlProblem(url)).toContain(problem);
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { NodeUnavailable } from '../../../../src/core/chain/chain.ts';
-import { type AgreementProps, findAgreedBlock } from '../../../../src/protocols/ethereum/nodes/agreement.ts';
+import { type AgreementProps, findHighestAgreedBlock } from '../../../../src/protocols/ethereum/nodes/agreement.ts';
 import type { ChainNode } from '../../../../src/protocols/ethereum/nodes/chain-node.ts';
 
 const clock = { now: () => new Date('2026-11-01T00:00:00Z') };
@@ -41,7 +41,7 @@ const asked = (monitor: ChainNode, validators: readonly ChainNode[], more: Parti
 
 describe('agreement', () => {
   test('ends at the monitor’s height where all say the same, and keeps what each said', async () => {
-    const evidence = await findAgreedBlock(0, 1e9, asked(node('m', 100), [node('a', 100), node('b', 120)]));
+    const evidence = await findHighestAgreedBlock(0, 1e9, asked(node('m', 100), [node('a', 100), node('b', 120)]));
     expect(evidence).toMatchObject({ end: { number: 100, hash: hash(0, 100) }, rule: 'all', monitor: 'm' });
     expect(evidence.answers).toMatchObject([
       { validator: 'a', number: 100, outcome: 'agrees' },
@@ -51,20 +51,20 @@ describe('agreement', () => {
 
   test('takes what the chain calls final, and never more than was asked for', async () => {
     const final = { ...node('m', 100), fetchFinalized: async () => 64 };
-    expect((await findAgreedBlock(0, 1e9, asked(final, [node('a', 100)]))).end.number).toBe(64);
-    expect((await findAgreedBlock(0, 10, asked(final, [node('a', 100)]))).end.number).toBe(10);
+    expect((await findHighestAgreedBlock(0, 1e9, asked(final, [node('a', 100)]))).end.number).toBe(64);
+    expect((await findHighestAgreedBlock(0, 10, asked(final, [node('a', 100)]))).end.number).toBe(10);
   });
 
   test('walks back to the highest block that all have alike, and names who differs above it', async () => {
     const validators = [node('a', 10_000), node('b', 10_000, 5_001, 7), node('c', 9_990)];
-    const evidence = await findAgreedBlock(0, 1e9, asked(node('m', 10_000), validators));
+    const evidence = await findHighestAgreedBlock(0, 1e9, asked(node('m', 10_000), validators));
     expect(evidence.end.number).toBe(5_000);
     expect(evidence.rounds).toBeLessThanOrEqual(40);
   });
 
   test('seven validators that differ in the last 5,000 blocks take at most 40 rounds', async () => {
     const validators = Array.from({ length: 7 }, (_, n) => node(`v${n}`, 1_000_000, 1_000_000 - 5_000 + n * 13, n + 1));
-    const evidence = await findAgreedBlock(0, 1e9, asked(node('m', 1_000_000), validators));
+    const evidence = await findHighestAgreedBlock(0, 1e9, asked(node('m', 1_000_000), validators));
     expect(evidence.end.number).toBe(994_999);
     expect(evidence.rounds).toBeLessThanOrEqual(40);
   });
@@ -75,7 +75,7 @@ describe('agreement', () => {
       [failing('broken'), 'broken NodeUnavailable'],
       [node('stranger', 100, 0, 9), 'stranger is on another chain'],
     ] as const) {
-      const stalled = findAgreedBlock(0, 1e9, asked(node('m', 100), [node('a', 100), odd]));
+      const stalled = findHighestAgreedBlock(0, 1e9, asked(node('m', 100), [node('a', 100), odd]));
       await expect(stalled).rejects.toMatchObject({
         name: 'ConsensusStalled',
         message: expect.stringContaining(words),
@@ -85,20 +85,20 @@ describe('agreement', () => {
 
   test('where some may be missing, the others agree, and the evidence says who was not among them', async () => {
     const validators = [node('a', 100), node('b', 100), silent('quiet'), node('stranger', 100, 0, 9)];
-    const { end, answers } = await findAgreedBlock(0, 1e9, asked(node('m', 100), validators, { rule: 2 }));
+    const { end, answers } = await findHighestAgreedBlock(0, 1e9, asked(node('m', 100), validators, { rule: 2 }));
     expect(end.number).toBe(100);
     const words = new Set(answers.map(({ validator, outcome }) => `${validator} ${outcome}`));
     expect(words).toEqual(new Set(['a agrees', 'b agrees', 'quiet silent', 'stranger another chain']));
   });
 
   test('finds nothing below the lowest block that was asked for, and says who said what', async () => {
-    const stalled = findAgreedBlock(60, 1e9, asked(node('m', 100), [node('a', 100), node('fork', 100, 50, 3)]));
+    const stalled = findHighestAgreedBlock(60, 1e9, asked(node('m', 100), [node('a', 100), node('fork', 100, 50, 3)]));
     const message = expect.stringContaining(`fork has ${hash(3, 60)} for block 60`);
     await expect(stalled).rejects.toMatchObject({ name: 'ConsensusStalled', message });
   });
 
   test('a monitor that is behind the history is told apart from a stall', async () => {
-    await expect(findAgreedBlock(101, 1e9, asked(node('m', 100), [node('a', 200)]))).rejects.toMatchObject({
+    await expect(findHighestAgreedBlock(101, 1e9, asked(node('m', 100), [node('a', 200)]))).rejects.toMatchObject({
       name: 'NodeBehind',
     });
   });
@@ -118,7 +118,7 @@ describe('agreement', () => {
         const rule = Math.max(1, validators.length - missing);
         const nodes = validators.map((each, n) => node(`v${n}`, each.head, each.splits, n + 1));
         const reach = validators.map((each) => Math.min(head, each.head, each.splits - 1)).toSorted((a, b) => b - a);
-        const { end, rounds } = await findAgreedBlock(0, 1e9, asked(node('m', head), nodes, { rule }));
+        const { end, rounds } = await findHighestAgreedBlock(0, 1e9, asked(node('m', head), nodes, { rule }));
         expect(end.number).toBe(reach[rule - 1]);
         expect(rounds).toBeLessThanOrEqual(40);
       }),

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { createGuardedHttp, type Http } from '../../../../src/io/http.ts';
-import { allowOrigins } from '../../../../src/io/http-guard.ts';
+import { createOriginAllowlist } from '../../../../src/io/http-guard.ts';
 import type { Client } from '../../../../src/protocols/ethereum/clients.ts';
 import { openChainNode } from '../../../../src/protocols/ethereum/nodes/chain-node.ts';
 import type { BlockFault } from '../../../fakes/chain/block-faults.ts';
@@ -146,7 +146,7 @@ describe('blocks of a node', () => {
   /** A node whose requests are seen as they are made and answered. */
   function seen({ fake }: ObservedNode) {
     const state = { open: 0, most: 0, signals: [] as (AbortSignal | undefined)[] };
-    const plain = createGuardedHttp(allowOrigins([fake.url]));
+    const plain = createGuardedHttp(createOriginAllowlist([fake.url]));
     const http: Http = async (url, call) => {
       state.open += 1;
       state.most = Math.max(state.most, state.open);

@@ -1,5 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { readTesseraLink, scanPrivateTransactions } from '../../../../src/protocols/ethereum/restore/private-state.ts';
+import {
+  createPrivateTransactionScanner,
+  detectTesseraLinkSetting,
+} from '../../../../src/protocols/ethereum/restore/private-state.ts';
 import { buildToyChain, buildToyTransactions } from '../../../support/chain/writer.ts';
 
 const HASH = new Uint8Array(64).fill(7);
@@ -17,7 +20,7 @@ test.each([
 ] as const)('for %s, whether a transaction with %s is private', async (client, _, to, v, isPrivate) => {
   const transactions = [...buildToyTransactions(2), [0, 0, 21_000, to, 0, HASH, v, 1, 1]];
   const { blocks } = await buildToyChain([{}, { transactions: buildToyTransactions(3) }, { transactions }]);
-  const scanner = scanPrivateTransactions(client);
+  const scanner = createPrivateTransactionScanner(client);
   const bytes = Buffer.concat(blocks);
   for (let at = 0; at < bytes.length; at += 100) scanner.push(bytes.subarray(at, at + 100));
   expect([scanner.getFirstBlock(), scanner.getHashes()]).toEqual(
@@ -34,5 +37,5 @@ test.each([
   ['besu', ['--privacy-enabled=false'], { PRIVATE_CONFIG: 'tm.ipc' }, 'unset'],
   ['besu', ['--privacy-enabled'], {}, 'connected'],
 ] as const)('the Tessera of %s with %j and %j is %s', (client, args, environment, link) => {
-  expect(readTesseraLink(client, args, environment)).toBe(link);
+  expect(detectTesseraLinkSetting(client, args, environment)).toBe(link);
 });

@@ -6,7 +6,7 @@ import type { PlannedChainFile } from '../../../../src/core/restore/chain-plan.t
 import { createLastBlockTracker } from '../../../../src/protocols/ethereum/blocks/last-block.ts';
 import type { Client } from '../../../../src/protocols/ethereum/clients.ts';
 import { CLIENT_COMMANDS } from '../../../../src/protocols/ethereum/restore/client-commands.ts';
-import { buildImportGenesis } from '../../../../src/protocols/ethereum/restore/genesis.ts';
+import { convertLegacyIstanbulGenesisForImport } from '../../../../src/protocols/ethereum/restore/genesis.ts';
 import { buildManualRestoreSteps, groupImportBatches } from '../../../../src/protocols/ethereum/restore/restore.ts';
 import { describeWithRecordings, getRecordingPath } from '../../../support/chain/fixtures.ts';
 
@@ -90,7 +90,7 @@ describe('the genesis to import with', () => {
 
   test('has the period of legacy IBFT where GoQuorum reads it, and is the same otherwise', () => {
     const genesis = { nonce: '0x0', extraData: '0x00', config: { ...config, istanbul: { epoch: 50, policy: 1 } } };
-    expect(buildImportGenesis(genesis, 2)).toEqual({
+    expect(convertLegacyIstanbulGenesisForImport(genesis, 2)).toEqual({
       changed: true,
       genesis: { ...genesis, config: { ...config, ibft: { epochlength: 50, blockperiodseconds: 2, policy: 1 } } },
     });
@@ -108,7 +108,7 @@ describe('the genesis to import with', () => {
       },
     ],
   ])('says of an old network %s where GoQuorum reads it', (_, istanbul, engine) => {
-    expect(buildImportGenesis({ config: { ...config, istanbul } })).toEqual({
+    expect(convertLegacyIstanbulGenesisForImport({ config: { ...config, istanbul } })).toEqual({
       changed: true,
       genesis: { config: { ...config, ...engine } },
     });
@@ -117,7 +117,9 @@ describe('the genesis to import with', () => {
   test('keeps the transitions that are there, and all in the order of their blocks', () => {
     const early = { block: 3, contractsizelimit: 64 };
     const late = { block: 20, blockperiodseconds: 2 };
-    const { genesis } = buildImportGenesis({ config: { istanbul: { testQBFTBlock: 9 }, transitions: [early, late] } });
+    const { genesis } = convertLegacyIstanbulGenesisForImport({
+      config: { istanbul: { testQBFTBlock: 9 }, transitions: [early, late] },
+    });
     const transitions = [early, { block: 9, algorithm: 'qbft' }, late];
     expect(genesis).toMatchObject({ config: { transitions } });
   });
@@ -128,7 +130,7 @@ describe('the genesis to import with', () => {
     ['what has a period already', { config: { ...config, istanbul: { epoch: 1 }, ibft: { blockperiodseconds: 2 } } }],
     ['what is no genesis', ['nothing']],
   ])('%s comes back as it was', (_name, genesis) => {
-    expect(buildImportGenesis(genesis)).toEqual({ genesis, changed: false });
+    expect(convertLegacyIstanbulGenesisForImport(genesis)).toEqual({ genesis, changed: false });
   });
 });
 
@@ -136,7 +138,7 @@ describeWithRecordings('the recorded legacy IBFT network', () => {
   const json = (name: string) => JSON.parse(readFileSync(getRecordingPath(`private-chains/ibft/${name}`), 'utf8'));
 
   test('gets the genesis that it was really restored with, but for what has the same meaning left out', () => {
-    const { genesis, changed } = buildImportGenesis(json('genesis.json'));
+    const { genesis, changed } = convertLegacyIstanbulGenesisForImport(json('genesis.json'));
     const {
       requesttimeoutseconds: _,
       validatorcontractaddress: __,

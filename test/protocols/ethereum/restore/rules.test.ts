@@ -1,6 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
-import { chooseImportMethod, isRaft } from '../../../../src/protocols/ethereum/restore/import-method.ts';
-import { findMissingRules } from '../../../../src/protocols/ethereum/restore/rules.ts';
+import {
+  chooseImportMethod,
+  isQuorumWithoutConsensusEngine,
+} from '../../../../src/protocols/ethereum/restore/import-method.ts';
+import { findLiveRulesDifferingFromGenesis } from '../../../../src/protocols/ethereum/restore/rules.ts';
 
 const NOBODY = `0x${'0'.repeat(40)}`;
 const SOMEBODY = `0x${'aB'.repeat(20)}`;
@@ -36,7 +39,7 @@ describe('the rules that a genesis lacks', () => {
     ['Besu’s older name of a fork', { constantinopleFixBlock: 4 }, { petersburgBlock: 4 }],
     ['Besu’s defaults for Clique', { clique: {} }, { clique: { epochLength: 30_000, blockPeriodSeconds: 15 } }],
   ])('are none where the node only reports %s', (_, file, live) => {
-    expect(findMissingRules(genesis(file), reportedByQuorum(live))).toEqual([]);
+    expect(findLiveRulesDifferingFromGenesis(genesis(file), reportedByQuorum(live))).toEqual([]);
   });
 
   test.each([
@@ -53,7 +56,7 @@ describe('the rules that a genesis lacks', () => {
     [{}, { ibft2: {} }, 'ibft2'],
     [{}, { maxCodeSizeConfig: [{ block: 0, size: 64 }] }, 'maxcodesizeconfig'],
   ])('of %j beside a node with %j are %s', (file, live, missing) => {
-    expect(findMissingRules(genesis(file), reportedByQuorum(live))).toEqual([missing]);
+    expect(findLiveRulesDifferingFromGenesis(genesis(file), reportedByQuorum(live))).toEqual([missing]);
   });
 });
 
@@ -68,7 +71,7 @@ describe('the way into GoQuorum', () => {
   ])('of %j is a running node', (config, why) => {
     expect(chooseImportMethod('quorum', { config })).toEqual({ kind: 'running', why: expect.stringContaining(why) });
     expect(chooseImportMethod('besu', { config })).toEqual({ kind: 'offline' });
-    expect(isRaft('quorum', { config })).toBe(false);
+    expect(isQuorumWithoutConsensusEngine('quorum', { config })).toBe(false);
   });
 
   test.each([
@@ -77,7 +80,10 @@ describe('the way into GoQuorum', () => {
     [{ transitions: [{ block: 9, contractsizelimit: 64 }] }, true],
   ])('of %j is the import with that genesis; Raft: %s', (config, raft) => {
     expect(chooseImportMethod('quorum', { config })).toEqual({ kind: 'offline' });
-    expect([isRaft('quorum', { config }), isRaft('geth', { config })]).toEqual([raft, false]);
+    expect([
+      isQuorumWithoutConsensusEngine('quorum', { config }),
+      isQuorumWithoutConsensusEngine('geth', { config }),
+    ]).toEqual([raft, false]);
   });
 
   test('of a genesis without a block period is the import with the shortest one', () => {

@@ -6,13 +6,13 @@ import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
 import { CLIENT_COMMANDS, type ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { getChainFileKey } from '../../../../vault/layout.ts';
 import { PlanOutdated } from '../errors.ts';
-import { findCompatibleClient } from './compatible-client.ts';
+import { requireCompatibleClientBinary } from './compatible-client.ts';
 import { ClientFailed, DatadirNotEmpty } from './errors.ts';
 import {
   assertTesseraLink,
   type ChainRestore,
-  type RestoreAttempt,
   type RestoredChain,
+  type RestoreStepRunner,
   restoreChain,
 } from './restore.ts';
 import { assertHistoryVerified, type HistoryOptions, readValidHistory, type ValidHistory } from './valid-history.ts';
@@ -39,7 +39,7 @@ export interface CheckedPlan {
  * `PrivateStateMissing`, `PlanOutdated`, `SetNotProven` or `HistoryDamaged`.
  */
 export async function checkChainPlan(plan: ChainRestorePlan, options: ChainApplyOptions): Promise<CheckedPlan> {
-  const binary = await findCompatibleClient(plan.client, options.places, options.environment);
+  const binary = await requireCompatibleClientBinary(plan.client, options.places, options.environment);
   if ((await listFolderEntries(options.places.datadir)).length > 0) throw new DatadirNotEmpty(options.places.datadir);
   if (options.hasTessera) assertTesseraLink({ ...options, client: plan.client }, `${plan.node} has a Tessera`);
   return { binary, ...(await readPlannedRecords(plan, options)) };
@@ -56,11 +56,11 @@ export async function applyChainPlan(
 ): Promise<RestoredChain> {
   const { datadir } = options.places;
   const work = join(datadir, WORK_FOLDER);
-  await claimDatadir(datadir, work);
+  await createDatadirAndClaimWorkFolder(datadir, work);
   try {
     const restored = await restoreChain(
       { ...options, places: { ...options.places, binary }, work, client, records },
-      createStepRunner(options.onStep ?? (() => {})),
+      createReportingStepRunner(options.onStep ?? (() => {})),
     );
     if (restored === undefined) throw new TypeError('a restore that neither failed nor ended');
     await rm(work, { recursive: true, force: true });
@@ -91,7 +91,7 @@ async function listFolderEntries(folder: string): Promise<string[]> {
 }
 
 /** Creating `work` acts as a lock: if several restores start at the same time, only one continues. */
-async function claimDatadir(datadir: string, work: string): Promise<void> {
+async function createDatadirAndClaimWorkFolder(datadir: string, work: string): Promise<void> {
   try {
     // Not recursive: on a file system that allows no new folders, Node would try for ever.
     await mkdir(datadir, { mode: 0o700 }).catch((error) => {
@@ -116,13 +116,13 @@ async function readPlannedRecords(
   const history = await readValidHistory(plan.node, options, plan.earlierBranch && plan.seq);
   if (plan.accepted.length === 0) assertHistoryVerified(history);
   const records = history.records.slice(0, plan.files.length);
-  if (!matchesHistory(plan, history, records)) {
+  if (!doesPlanMatchHistory(plan, history, records)) {
     throw new PlanOutdated(`the history of ${plan.node} has changed`);
   }
   return { records, newest: history.records.at(-1)?.end.number ?? plan.head.number };
 }
 
-function matchesHistory(
+function doesPlanMatchHistory(
   { seq, manifest, head, files }: ChainRestorePlan,
   history: ValidHistory,
   records: readonly ChainRecord[],
@@ -142,8 +142,8 @@ function matchesHistory(
 }
 
 /** Reports each step when it begins and ends. The first failure ends the restore. */
-const createStepRunner =
-  (report: (text: string) => void): RestoreAttempt =>
+const createReportingStepRunner =
+  (report: (text: string) => void): RestoreStepRunner =>
   async (name, work) => {
     report(name);
     const { value, text } = await work();

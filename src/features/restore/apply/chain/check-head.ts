@@ -16,7 +16,7 @@ const NAMES = { number: 'number', hash: 'hash', stateRoot: 'state root' } as con
  * Starts the client without connections to other nodes, asks for its newest block, checks that the state of this block is
  * there, and stops the client. Rejects with `RestoredChainDiffers` or `ClientFailed`.
  */
-export function checkHead(
+export function startClientAndVerifyHead(
   chain: ChainClient,
   expected: Omit<RestoredHead, 'client'>,
   raft: boolean,
@@ -35,13 +35,13 @@ export function checkHead(
 }
 
 async function readHead(call: CallClient): Promise<RestoredHead> {
-  const query = async (method: string, ...params: readonly unknown[]) => {
+  const callOrThrow = async (method: string, ...params: readonly unknown[]) => {
     const outcome = await call(method, ...params);
     if ('result' in outcome) return outcome.result;
     throw new ClientFailed(`the client does not answer ${method}`, outcome.error.message);
   };
-  const client = await query('web3_clientVersion');
-  const block = await query('eth_getBlockByNumber', 'latest', false);
+  const client = await callOrThrow('web3_clientVersion');
+  const block = await callOrThrow('eth_getBlockByNumber', 'latest', false);
   if (typeof block !== 'object' || block === null) throw new ClientFailed('the client has no blocks', '');
   const { number, hash, stateRoot } = block as Record<string, unknown>;
   return { number: Number(number), hash: String(hash), stateRoot: String(stateRoot), client: String(client) };

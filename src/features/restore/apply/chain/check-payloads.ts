@@ -1,7 +1,7 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isRaft } from '../../../../protocols/ethereum/restore/import-method.ts';
-import { readGenesisRules, readRules } from '../../../../protocols/ethereum/restore/rules.ts';
+import { isQuorumWithoutConsensusEngine } from '../../../../protocols/ethereum/restore/import-method.ts';
+import { getLowercasedGenesisConfig, lowercaseKeysAndDropNulls } from '../../../../protocols/ethereum/restore/rules.ts';
 import { type ChainClient, initChain } from './client.ts';
 import { withRunningClient } from './running-client.ts';
 
@@ -9,18 +9,18 @@ import { withRunningClient } from './running-client.ts';
  * Whether GoQuorum's Tessera is known to have none of these payloads. GoQuorum assumes that a missing payload belongs
  * to other parties, so an import with an empty Tessera succeeds and builds no private state. False if the query fails.
  */
-export async function isMissingAllPayloads(
+export async function isTesseraMissingAllPayloads(
   chain: ChainClient,
   genesis: unknown,
   hashes: readonly string[],
 ): Promise<boolean> {
-  const rules = readGenesisRules(genesis);
+  const rules = getLowercasedGenesisConfig(genesis);
   // With several private states, an answer is for one tenant only.
   if (chain.client !== 'quorum' || hashes.length === 0 || rules['ismps'] === true) return false;
   // Uses a separate, empty chain: a Raft node cannot both reach Tessera and keep Raft's port closed.
-  const config = isRaft(chain.client, genesis) ? { ...rules, istanbul: {} } : rules;
+  const config = isQuorumWithoutConsensusEngine(chain.client, genesis) ? { ...rules, istanbul: {} } : rules;
   const places = { ...chain.places, datadir: join(chain.work, 'payloads'), genesis: join(chain.work, 'payloads.json') };
-  await writeFile(places.genesis, JSON.stringify({ ...readRules(genesis), config }));
+  await writeFile(places.genesis, JSON.stringify({ ...lowercaseKeysAndDropNulls(genesis), config }));
   try {
     await initChain({ ...chain, places });
     return await withRunningClient({ ...chain, places }, 'query', async (call) => {

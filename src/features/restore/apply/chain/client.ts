@@ -17,7 +17,7 @@ export interface ChainClient {
 }
 
 /** The path of the program, which may be a name on PATH. Rejects with `ClientMissing`. */
-export async function findClient(program: string, environment: NodeJS.ProcessEnv): Promise<string> {
+export async function requireClientBinary(program: string, environment: NodeJS.ProcessEnv): Promise<string> {
   const folders = program.includes('/') ? [''] : (environment['PATH'] ?? '').split(delimiter);
   for (const folder of folders) {
     const path = folder === '' ? program : join(folder, program);
@@ -34,27 +34,29 @@ export async function findClient(program: string, environment: NodeJS.ProcessEnv
 export async function initChain(chain: ChainClient): Promise<void> {
   const { init, title } = CLIENT_COMMANDS[chain.client];
   if (init === undefined) return;
-  const end = await runClient(init(chain.places), chain);
-  if (end.status !== 0) throw new ClientFailed(`${title} does not accept the genesis`, describeFailure(end));
+  const end = await runClientUntilExit(init(chain.places), chain);
+  if (end.status !== 0) throw new ClientFailed(`${title} does not accept the genesis`, summarizeErrorOutput(end));
 }
 
 /** Errors of the machine, which say nothing about the blocks. */
 export const MACHINE_ERROR = /no space left|cannot allocate|out of memory/i;
 
 /** Rejects with `ImportRefused`, or with `ClientFailed` if the machine is the cause. */
-export async function importFile(chain: ChainClient, file: string, blocks: string): Promise<void> {
-  const end = await runClient(CLIENT_COMMANDS[chain.client].importFile(chain.places, file), chain);
+export async function importFile(chain: ChainClient, file: string, blockRangeLabel: string): Promise<void> {
+  const end = await runClientUntilExit(CLIENT_COMMANDS[chain.client].importFile(chain.places, file), chain);
   if (end.status === 0) return;
-  const output = describeFailure(end);
+  const output = summarizeErrorOutput(end);
   const machine = MACHINE_ERROR.test(output) || end.signal !== null || end.status === 127;
-  throw machine ? new ClientFailed(`${blocks} were not imported`, output) : new ImportRefused(blocks, output);
+  throw machine
+    ? new ClientFailed(`${blockRangeLabel} were not imported`, output)
+    : new ImportRefused(blockRangeLabel, output);
 }
 
 /** Ends the program when `signal` aborts. */
-async function runClient(argv: readonly string[], chain: ChainClient): Promise<ProgramEnd> {
+async function runClientUntilExit(argv: readonly string[], chain: ChainClient): Promise<ProgramEnd> {
   const { signal } = chain;
   signal?.throwIfAborted();
-  const program = startSupervisedProgram(argv, getEnvironment(chain));
+  const program = startSupervisedProgram(argv, buildClientEnvironment(chain));
   const stop = () => void program.stop();
   signal?.addEventListener('abort', stop, { once: true });
   try {
@@ -66,13 +68,13 @@ async function runClient(argv: readonly string[], chain: ChainClient): Promise<P
   }
 }
 
-export const getEnvironment = ({ client, environment }: ChainClient): NodeJS.ProcessEnv => ({
+export const buildClientEnvironment = ({ client, environment }: ChainClient): NodeJS.ProcessEnv => ({
   ...CLIENT_COMMANDS[client].environment,
   ...environment,
 });
 
 /** The lines with errors, else the last lines of the output. */
-export function describeFailure({ stderr: output, status, signal }: ProgramEnd): string {
+export function summarizeErrorOutput({ stderr: output, status, signal }: ProgramEnd): string {
   const lines = output.split('\n').filter((line) => line.trim() !== '');
   const errorLines = lines.filter((line) => /\b(?:error|fatal|invalid|failed|exception)\b/i.test(line));
   const summary = (errorLines.length > 0 ? errorLines : lines).slice(-3).join(' / ');

@@ -1,11 +1,11 @@
 import { runProgram } from '../../../../io/process/program.ts';
 import type { ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import {
+  isProofOfStakeOnlyGeth,
   LAST_PRE_POS_GETH,
-  needsOldGeth,
-  requiresProofOfStake,
+  needsPreMergeGeth,
 } from '../../../../protocols/ethereum/restore/geth-versions.ts';
-import { findClient } from './client.ts';
+import { requireClientBinary } from './client.ts';
 import { ClientTooNew } from './errors.ts';
 import { readGenesis } from './restore.ts';
 
@@ -20,15 +20,15 @@ export async function queryGethVersion(binary: string, environment: NodeJS.Proce
 }
 
 /** The path of the client's program. Rejects with `ClientMissing`; with `ClientTooNew` if it does not support the chain. */
-export async function findCompatibleClient(
+export async function requireCompatibleClientBinary(
   client: string,
   { binary: named, genesis }: Pick<ClientPaths, 'binary' | 'genesis'>,
   environment: NodeJS.ProcessEnv,
 ): Promise<string> {
-  const binary = await findClient(named, environment);
-  if (client !== 'geth' || !needsOldGeth(await readGenesis(genesis))) return binary;
+  const binary = await requireClientBinary(named, environment);
+  if (client !== 'geth' || !needsPreMergeGeth(await readGenesis(genesis))) return binary;
   const version = await queryGethVersion(binary, environment);
-  if (version !== undefined && requiresProofOfStake(version))
+  if (version !== undefined && isProofOfStakeOnlyGeth(version))
     throw new ClientTooNew(binary, version, LAST_PRE_POS_GETH);
   return binary;
 }

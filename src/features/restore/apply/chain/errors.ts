@@ -40,11 +40,11 @@ export const ClientTooNew = defineError('ClientTooNew', 'usage', (binary: string
 
 /** Another node or copy shows that this restore would lose blocks or split the network. */
 export const RestoreConflict = defineError('RestoreConflict', 'refused', (conflicts: readonly Conflict[]) => {
-  const list = (field: keyof Conflict, separator: string) =>
+  const joinDistinctValues = (field: keyof Conflict, separator: string) =>
     [...new Set(conflicts.map((each) => each[field]))].join(separator);
   return [
-    `${list('why', '; ')}; nothing was restored`,
-    `${list('remedy', ' ')} To restore in spite of this: --accept ${list('hazard', ' ')}.`,
+    `${joinDistinctValues('why', '; ')}; nothing was restored`,
+    `${joinDistinctValues('remedy', ' ')} To restore in spite of this: --accept ${joinDistinctValues('hazard', ' ')}.`,
   ];
 });
 

@@ -6,7 +6,7 @@ import { isMethodUnavailable, toHexQuantity } from '../../../../protocols/ethere
 import { CHECKPOINT_BLOCKS } from '../../../../protocols/ethereum/restore/import-method.ts';
 import { type ChainClient, MACHINE_ERROR } from './client.ts';
 import { ClientFailed, ImportRefused } from './errors.ts';
-import { type CallClient, type RunningClient, startClient } from './running-client.ts';
+import { type CallClient, type RunningClient, startIsolatedClient } from './running-client.ts';
 
 /**
  * GoQuorum reads new validators, from a contract or a transition, only when it looks at a block's parent a second time
@@ -30,7 +30,7 @@ export interface RunningImport {
  * forgets the validators. From the last checkpoint on it keeps every state, so that it can read them again when it is
  * started as a node.
  */
-export function openRunningImport(chain: ChainClient, last: number, oneByOne: boolean): RunningImport {
+export function createRunningClientImporter(chain: ChainClient, last: number, oneByOne: boolean): RunningImport {
   const part = join(chain.work, 'call.rlp');
   const checkpoint = last - (last % CHECKPOINT_BLOCKS);
   const archive = { ...chain, places: { ...chain.places, args: [...chain.places.args, '--gcmode', 'archive'] } };
@@ -40,8 +40,8 @@ export function openRunningImport(chain: ChainClient, last: number, oneByOne: bo
     client = undefined;
   }
   /** Imports the blocks that end with `number`. */
-  async function importCall(blocks: readonly Uint8Array[], number: number): Promise<void> {
-    client ??= await startClient(number > checkpoint ? archive : chain, 'import');
+  async function importBlocksInOneCall(blocks: readonly Uint8Array[], number: number): Promise<void> {
+    client ??= await startIsolatedClient(number > checkpoint ? archive : chain, 'import');
     await writeFile(part, Buffer.concat(blocks), { mode: 0o600 });
     const name = blocks.length === 1 ? `block ${number}` : `blocks ${number - blocks.length + 1} to ${number}`;
     await importWithRetry(client.call, part, name);
@@ -60,11 +60,11 @@ export function openRunningImport(chain: ChainClient, last: number, oneByOne: bo
       blocks.push(block);
       bytes += block.length;
       if (!oneByOne && bytes < CALL_BYTES && number !== checkpoint) continue;
-      await importCall(blocks, number);
+      await importBlocksInOneCall(blocks, number);
       blocks = [];
       bytes = 0;
     }
-    if (blocks.length > 0) await importCall(blocks, number);
+    if (blocks.length > 0) await importBlocksInOneCall(blocks, number);
   }
   return { importFile, close };
 }

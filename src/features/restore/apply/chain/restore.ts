@@ -11,24 +11,24 @@ import { createLastBlockTracker } from '../../../../protocols/ethereum/blocks/la
 import { verifyRangeFile } from '../../../../protocols/ethereum/export-range.ts';
 import {
   chooseImportMethod,
-  findValidatorSource,
+  detectNonVotingValidatorSource,
   type ImportMethod,
-  isRaft,
+  isQuorumWithoutConsensusEngine,
 } from '../../../../protocols/ethereum/restore/import-method.ts';
 import {
+  createPrivateTransactionScanner,
+  detectTesseraLinkSetting,
   type PrivateScanner,
-  readTesseraLink,
-  scanPrivateTransactions,
 } from '../../../../protocols/ethereum/restore/private-state.ts';
 import { groupImportBatches } from '../../../../protocols/ethereum/restore/restore.ts';
-import { isDamage } from '../../../../protocols/ethereum/verify-file.ts';
-import { createChainFileError, openChainFile } from '../../../../vault/chain/file.ts';
+import { isFileContentError } from '../../../../protocols/ethereum/verify-file.ts';
+import { createDamagedChainFileError, openChainFile } from '../../../../vault/chain/file.ts';
 import { getChainFileKey } from '../../../../vault/layout.ts';
-import { checkHead, type RestoredHead } from './check-head.ts';
-import { isMissingAllPayloads } from './check-payloads.ts';
+import { type RestoredHead, startClientAndVerifyHead } from './check-head.ts';
+import { isTesseraMissingAllPayloads } from './check-payloads.ts';
 import { type ChainClient, importFile, initChain } from './client.ts';
 import { ClientFailed, PrivateStateMissing } from './errors.ts';
-import { openRunningImport } from './import-running.ts';
+import { createRunningClientImporter } from './import-running.ts';
 
 /** The blocks to restore. */
 export interface ChainRestore extends ChainClient {
@@ -43,7 +43,7 @@ export interface ChainRestore extends ChainClient {
 }
 
 /** Runs one step. The result's `text` is for display. Resolves to undefined if this step or an earlier one failed. */
-export type RestoreAttempt = <T>(
+export type RestoreStepRunner = <T>(
   name: string,
   work: () => Promise<{ readonly value: T; readonly text: string }>,
 ) => Promise<T | undefined>;
@@ -63,25 +63,29 @@ export interface RestoredChain {
  * Creates an empty chain, imports the files in order, and checks the client's head. The client gets a file only after
  * it was verified. Rejects with a class of `errors.ts`, `ArtifactDamaged`, or the error of a block.
  */
-export async function restoreChain(job: ChainRestore, attempt: RestoreAttempt): Promise<RestoredChain | undefined> {
+export async function restoreChain(job: ChainRestore, runStep: RestoreStepRunner): Promise<RestoredChain | undefined> {
   await mkdir(job.work, { recursive: true });
-  const prepared = await attempt('make an empty chain', async () => {
-    const value = await prepareImport(job);
+  const prepared = await runStep('make an empty chain', async () => {
+    const value = await prepareImportMethodAndGenesis(job);
     await initChain({ ...value, places: { ...value.places, genesis: value.importGenesis } });
     return { value, text: job.places.binary };
   });
   if (prepared === undefined) return undefined;
-  const stateRoot = await importRecords(prepared, attempt);
+  const stateRoot = await importChainFilesInBatches(prepared, runStep);
   if (prepared.importGenesis !== prepared.places.genesis) {
-    await attempt('set the network’s rules', async () => ({
+    await runStep('set the network’s rules', async () => ({
       value: await initChain(prepared),
       text: job.places.genesis,
     }));
   }
-  const privateState = await checkPrivateState(prepared, attempt);
-  return attempt('check the head', async () => {
+  const privateState = await determinePrivateStateOutcome(prepared, runStep);
+  return runStep('check the head', async () => {
     const expected = { ...getLastBlock(job.records), stateRoot: stateRoot ?? '' };
-    const head = await checkHead(prepared, expected, isRaft(job.client, prepared.genesis));
+    const head = await startClientAndVerifyHead(
+      prepared,
+      expected,
+      isQuorumWithoutConsensusEngine(job.client, prepared.genesis),
+    );
     const text = `block ${head.number}, ${head.hash}, state root ${head.stateRoot}, by ${head.client}`;
     return {
       value: { head, privateState },
@@ -91,10 +95,10 @@ export async function restoreChain(job: ChainRestore, attempt: RestoreAttempt): 
 }
 
 /** Resolves to the state root of the last block, unless a step has failed. */
-async function importRecords(job: PreparedImport, attempt: RestoreAttempt): Promise<string | undefined> {
-  const oneByOne = findValidatorSource(job.genesis) !== undefined;
+async function importChainFilesInBatches(job: PreparedImport, runStep: RestoreStepRunner): Promise<string | undefined> {
+  const oneByOne = detectNonVotingValidatorSource(job.genesis) !== undefined;
   const running =
-    job.method === 'running' ? openRunningImport(job, getLastBlock(job.records).number, oneByOne) : undefined;
+    job.method === 'running' ? createRunningClientImporter(job, getLastBlock(job.records).number, oneByOne) : undefined;
   let stateRoot: string | undefined;
   try {
     for (const { files, blockBytes } of groupImportBatches(job.records, job.batchBytes ?? BATCH_BYTES)) {
@@ -102,8 +106,8 @@ async function importRecords(job: PreparedImport, attempt: RestoreAttempt): Prom
       const blocks = `blocks ${first} to ${getLastBlock(files).number}`;
       const importBlocks = (file: string) =>
         running === undefined ? importFile(job, file, blocks) : running.importFile(file, first);
-      stateRoot = await attempt(`import ${blocks}`, async () => {
-        const value = await importBatch(files, job, importBlocks);
+      stateRoot = await runStep(`import ${blocks}`, async () => {
+        const value = await verifyAndImportBatch(files, job, importBlocks);
         return { value, text: `${formatCount(files.length, 'file')}, ${formatBytes(blockBytes)} of blocks` };
       });
     }
@@ -122,11 +126,17 @@ interface PreparedImport extends ChainRestore {
   readonly scanner: PrivateScanner;
 }
 
-async function prepareImport(job: ChainRestore): Promise<PreparedImport> {
+async function prepareImportMethodAndGenesis(job: ChainRestore): Promise<PreparedImport> {
   const genesis = job.client === 'quorum' ? await readGenesis(job.places.genesis) : undefined;
-  const places = { ...job.places, genesis: await makeGenesisReadable(job) };
+  const places = { ...job.places, genesis: await ensurePlainUtf8Genesis(job) };
   const method = chooseImportMethod(job.client, genesis);
-  const prepared = { ...job, places, genesis, method: method.kind, scanner: scanPrivateTransactions(job.client) };
+  const prepared = {
+    ...job,
+    places,
+    genesis,
+    method: method.kind,
+    scanner: createPrivateTransactionScanner(job.client),
+  };
   if (method.kind === 'running' || method.genesis === undefined) return { ...prepared, importGenesis: places.genesis };
   const importGenesis = join(job.work, 'import-genesis.json');
   await writeFile(importGenesis, JSON.stringify(method.genesis, undefined, 2));
@@ -143,18 +153,18 @@ export function assertTesseraLink(
   }: Pick<ChainRestore, 'client' | 'places' | 'environment' | 'acceptsNoPrivateState'>,
   why: string,
 ): void {
-  if (acceptsNoPrivateState || readTesseraLink(client, places.args, environment) !== 'unset') return;
+  if (acceptsNoPrivateState || detectTesseraLinkSetting(client, places.args, environment) !== 'unset') return;
   const missing = client === 'besu' ? '--privacy-enabled is not among the options' : 'PRIVATE_CONFIG is not set';
   throw new PrivateStateMissing(`${why}, and ${missing}`, client);
 }
 
-async function checkPrivateState(job: PreparedImport, attempt: RestoreAttempt): Promise<PrivateState> {
+async function determinePrivateStateOutcome(job: PreparedImport, runStep: RestoreStepRunner): Promise<PrivateState> {
   const hashes = job.scanner.getHashes();
   if (hashes.length === 0 && !job.hasTessera) return 'none';
-  if (readTesseraLink(job.client, job.places.args, job.environment) !== 'connected') return 'left-out';
+  if (detectTesseraLinkSetting(job.client, job.places.args, job.environment) !== 'connected') return 'left-out';
   if (hashes.length === 0 || job.client !== 'quorum') return 'restored';
-  const state = await attempt<PrivateState>('check the private payloads', async () => {
-    if (!(await isMissingAllPayloads(job, job.genesis, hashes)))
+  const state = await runStep<PrivateState>('check the private payloads', async () => {
+    if (!(await isTesseraMissingAllPayloads(job, job.genesis, hashes)))
       return { value: 'restored', text: 'imported with Tessera' };
     const text = `Tessera has the payload of none of ${formatCount(hashes.length, 'private transaction')}`;
     if (job.acceptsNoPrivateState) return { value: 'left-out', text };
@@ -170,7 +180,7 @@ function getLastBlock(records: readonly ChainRecord[]): BlockRef {
 }
 
 /** The genesis file in a form that clients read. A converted copy is written to the temporary folder. */
-async function makeGenesisReadable({ places, work }: ChainRestore): Promise<string> {
+async function ensurePlainUtf8Genesis({ places, work }: ChainRestore): Promise<string> {
   const file = join(work, 'genesis.json');
   const bytes = await readFile(places.genesis).catch(() => undefined);
   const text = bytes === undefined ? '' : decodeText(bytes);
@@ -189,21 +199,21 @@ export async function readGenesis(file: string): Promise<unknown> {
   }
 }
 
-async function importBatch(
+async function verifyAndImportBatch(
   records: readonly ChainRecord[],
   job: PreparedImport,
   importBlocks: (file: string) => Promise<void>,
 ): Promise<string> {
   const path = join(job.work, 'blocks.rlp');
   const seen = createLastBlockTracker();
-  const inspect = (bytes: Uint8Array) => {
+  const scanBlockBytes = (bytes: Uint8Array) => {
     seen.push(bytes);
     job.scanner.push(bytes);
   };
   try {
     const target = await open(path, 'w', 0o600);
     try {
-      for (const record of records) await writeVerifiedBlocks(record, job, target, inspect);
+      for (const record of records) await writeVerifiedBlocks(record, job, target, scanBlockBytes);
     } finally {
       await target.close();
     }
@@ -224,7 +234,7 @@ async function writeVerifiedBlocks(
   onBytes: (bytes: Uint8Array) => void,
 ): Promise<void> {
   const { blocks, getStoredDigest } = openChainFile(vault, node, file);
-  async function* writeBlocks(): AsyncGenerator<Uint8Array> {
+  async function* writeAndYieldBlocks(): AsyncGenerator<Uint8Array> {
     for await (const bytes of blocks) {
       signal?.throwIfAborted();
       onBytes(bytes);
@@ -234,11 +244,13 @@ async function writeVerifiedBlocks(
   }
   const expected = { start: start.number, end: end.number, parentHash: start.parentHash, endHash: end.hash };
   const key = getChainFileKey(node, file.name);
-  await verifyRangeFile(writeBlocks(), expected, await createKeccak256()).catch((error: unknown) => {
+  await verifyRangeFile(writeAndYieldBlocks(), expected, await createKeccak256()).catch((error: unknown) => {
     // Any damage in the file has the same remedy: another copy of it.
-    throw isDamage(error) && error.name !== 'ArtifactDamaged' ? createChainFileError(key, error.message) : error;
+    throw isFileContentError(error) && error.name !== 'ArtifactDamaged'
+      ? createDamagedChainFileError(key, error.message)
+      : error;
   });
   const { size, sha256 } = getStoredDigest();
-  if (size !== file.size) throw createChainFileError(key, `it has ${size} bytes, not ${file.size}`);
-  if (sha256 !== file.sha256) throw createChainFileError(key, 'its SHA-256 is different');
+  if (size !== file.size) throw createDamagedChainFileError(key, `it has ${size} bytes, not ${file.size}`);
+  if (sha256 !== file.sha256) throw createDamagedChainFileError(key, 'its SHA-256 is different');
 }

@@ -7,7 +7,7 @@ import { createJsonRpcClient, type RpcOutcome } from '../../../../io/json-rpc.ts
 import type { ProgramEnd } from '../../../../io/process/program.ts';
 import { reserveFreePorts, startSupervisedProgram } from '../../../../io/process/supervised-program.ts';
 import { CLIENT_COMMANDS, type Isolation } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import { type ChainClient, describeFailure, getEnvironment } from './client.ts';
+import { buildClientEnvironment, type ChainClient, summarizeErrorOutput } from './client.ts';
 import { ClientFailed } from './errors.ts';
 
 /** Calls a method of the running client. Rejects with `ClientFailed` if the client has ended. */
@@ -23,13 +23,13 @@ export interface RunningClient {
   stop(): Promise<void>;
 }
 
-/** Runs the client while `use` works with it. Rejects like `startClient`. */
+/** Runs the client while `use` works with it. Rejects like `startIsolatedClient`. */
 export async function withRunningClient<T>(
   chain: ChainClient,
   mode: Isolation['mode'],
   use: (call: CallClient) => Promise<T>,
 ): Promise<T> {
-  const client = await startClient(chain, mode);
+  const client = await startIsolatedClient(chain, mode);
   try {
     return await use(client.call);
   } finally {
@@ -38,14 +38,14 @@ export async function withRunningClient<T>(
 }
 
 /** Starts the client without contact to other nodes, and waits until it answers. Rejects with `ClientFailed`. */
-export async function startClient(chain: ChainClient, mode: Isolation['mode']): Promise<RunningClient> {
+export async function startIsolatedClient(chain: ChainClient, mode: Isolation['mode']): Promise<RunningClient> {
   const [port = 0, spare = 0] = await reserveFreePorts(2);
   const { serve, isolation } = CLIENT_COMMANDS[chain.client];
   const config = join(chain.work, 'isolated.toml');
   if (isolation !== undefined) await writeFile(config, isolation);
   const program = startSupervisedProgram(
     serve(chain.places, { rpc: port, spare, config, work: chain.work, mode }),
-    getEnvironment(chain),
+    buildClientEnvironment(chain),
   );
   let end: ProgramEnd | undefined;
   void program.ended.then((ended) => (end = ended));
@@ -57,7 +57,9 @@ export async function startClient(chain: ChainClient, mode: Isolation['mode']): 
       chain.signal?.throwIfAborted();
       // A connection breaks a moment before the program's end is known.
       await sleep(PAUSE_MS);
-      throw end === undefined ? error : new ClientFailed('the client ended instead of answering', describeFailure(end));
+      throw end === undefined
+        ? error
+        : new ClientFailed('the client ended instead of answering', summarizeErrorOutput(end));
     });
     const outcome = batch.kind === 'answers' ? batch.outcomes[0] : undefined;
     if (outcome === undefined) throw new ClientFailed(`the client does not answer ${method}`, '');

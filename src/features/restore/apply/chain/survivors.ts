@@ -24,44 +24,44 @@ const MAX_STEP = 2 ** 32;
  * After a crash, geth and GoQuorum go back to the last block whose state was saved, and call that their newest. They
  * keep the later blocks, and return them by number.
  */
-async function findLastStored(branch: Branch): Promise<number> {
-  const has = async (number: number) => (await branch.readHash(number)) !== undefined;
+async function findHighestStoredBlockNumber(branch: Branch): Promise<number> {
+  const hasBlock = async (number: number) => (await branch.readHash(number)) !== undefined;
   let last = await branch.readHead();
   let step = 1;
-  for (; step < MAX_STEP && (await has(last + step)); step *= 2) last += step;
-  for (step /= 2; step >= 1; step /= 2) if (await has(last + step)) last += step;
+  for (; step < MAX_STEP && (await hasBlock(last + step)); step *= 2) last += step;
+  for (step /= 2; step >= 1; step /= 2) if (await hasBlock(last + step)) last += step;
   return last;
 }
 
 /** Compares a node or a copy with the blocks to restore. If it cannot be read, its state is `unknown`. */
-export async function compareSurvivor(
+export async function compareSurvivorWithBackup(
   { name, kind }: Pick<Survivor, 'name' | 'kind'>,
   open: () => Promise<Branch>,
   restored: Branch,
 ): Promise<Survivor> {
   try {
     const other = await open();
-    const head = await findLastStored(other);
+    const head = await findHighestStoredBlockNumber(other);
     // Read again, because a running chain has grown meanwhile.
     const shown = await other.readHead();
     const end = await restored.readHead();
     const hidden = shown < head ? `; as after a crash, it shows only the blocks up to ${shown}` : '';
-    const report = (state: Survivor['state'], text: string): Survivor => {
+    const buildSurvivor = (state: Survivor['state'], text: string): Survivor => {
       return { name, kind, state, head, ...(shown < head && { shown }), text: `${name} ${text}${hidden}` };
     };
     const shared = Math.min(head, end);
     for (const number of [0, shared]) {
       const hash = await other.readHash(number);
-      if (hash === undefined) return report('unknown', `is at block ${head}, but does not show block ${number}`);
+      if (hash === undefined) return buildSurvivor('unknown', `is at block ${head}, but does not show block ${number}`);
       if (hash === (await restored.readHash(number))) continue;
       return number === 0
-        ? report('other-chain', 'is on another chain: its block 0 differs')
-        : report('other-branch', `is at block ${head} of another branch: its block ${number} differs`);
+        ? buildSurvivor('other-chain', 'is on another chain: its block 0 differs')
+        : buildSurvivor('other-branch', `is at block ${head} of another branch: its block ${number} differs`);
     }
-    if (head === end) return report('same', `is at block ${head}, like the backup`);
+    if (head === end) return buildSurvivor('same', `is at block ${head}, like the backup`);
     return head > end
-      ? report('ahead', `is at block ${head}, ${head - end} ahead of the backup`)
-      : report('behind', `is at block ${head}, ${end - head} behind the backup`);
+      ? buildSurvivor('ahead', `is at block ${head}, ${head - end} ahead of the backup`)
+      : buildSurvivor('behind', `is at block ${head}, ${end - head} behind the backup`);
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     return {
@@ -77,14 +77,14 @@ export async function compareSurvivor(
  * Survivors that are ahead of the backup may have split after it. Marks those that are not on the branch of the highest.
  * `open` takes a position in `survivors`.
  */
-export async function compareWithHighest(
+export async function markSurvivorsOffHighestBranch(
   survivors: readonly Survivor[],
   open: (index: number) => Promise<Branch> | undefined,
 ): Promise<Survivor[]> {
   const [highest] = survivors
     .filter(({ state }) => state === 'ahead')
     .toSorted((a, b) => (b.head ?? 0) - (a.head ?? 0));
-  const readHash = async (survivor: Survivor, number: number) => {
+  const tryReadBlockHash = async (survivor: Survivor, number: number) => {
     try {
       return await (await open(survivors.indexOf(survivor)))?.readHash(number);
     } catch (error) {
@@ -95,8 +95,8 @@ export async function compareWithHighest(
   return mapConcurrent(survivors, async (each): Promise<Survivor> => {
     const { name, state, head = 0 } = each;
     if (highest === undefined || each === highest || state !== 'ahead') return each;
-    const own = await readHash(each, head);
-    const other = await readHash(highest, head);
+    const own = await tryReadBlockHash(each, head);
+    const other = await tryReadBlockHash(highest, head);
     if (own === undefined || other === undefined || own === other) return each;
     const text = `${name} and ${highest.name} are both ahead of the backup, on different branches: their block ${head} differs`;
     return { ...each, state: 'other-branch', text };

@@ -2,13 +2,13 @@ import { type ChainManifest, type ChainRecord, HistoryDamaged } from '../../../.
 import { formatSetId } from '../../../../core/names.ts';
 import type { Finding } from '../../../../core/proof.ts';
 import type { Vault } from '../../../../core/vault.ts';
-import { toPayloadNodeName } from '../../../../protocols/ethereum/payloads.ts';
+import { toTesseraNodeName } from '../../../../protocols/ethereum/payloads.ts';
 import { getCanonicalRecords, readHistory } from '../../../../vault/chain/history.ts';
 import { verifyHistory } from '../../../../vault/chain/verify-history.ts';
 import type { Document } from '../../../../vault/documents.ts';
 import { readVaultFormat } from '../../../../vault/format.ts';
-import { listVaultNodes, NoSuchSet } from '../../../../vault/manifests.ts';
-import { loadTrustedKeys } from '../../../../vault/trust.ts';
+import { listVaultSubfolderNames, NoSuchSet } from '../../../../vault/manifests.ts';
+import { loadPinnedAndEndorsedKeys } from '../../../../vault/trust.ts';
 import { assertKnownSigner, SetNotProven } from '../errors.ts';
 
 /** A chain's history without violations, up to its newest manifest. The bytes of its files are not read. */
@@ -34,7 +34,7 @@ export async function readValidHistory(
   lastSeq?: number,
 ): Promise<ValidHistory> {
   const format = await readVaultFormat(vault);
-  const trust = await loadTrustedKeys(vault, publicKeys);
+  const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
   const { report } = await verifyHistory(node, {
     vault,
     network: format?.network,
@@ -43,10 +43,10 @@ export async function readValidHistory(
     ...(signal && { signal }),
   });
   assertKnownSigner(`the history of ${node}`, report.findings);
-  const listTexts = (level: Finding['level']) =>
+  const listFindingTextsOfLevel = (level: Finding['level']) =>
     report.findings.filter((finding) => finding.level === level).map(({ text }) => text);
-  const violations = listTexts('violation');
-  const doubts = listTexts('unknown');
+  const violations = listFindingTextsOfLevel('violation');
+  const doubts = listFindingTextsOfLevel('unknown');
   if (violations.length > 0) {
     const remedy = 'Put back the changed files from another copy of the vault; `ledgerhold verify --all` lists them.';
     throw new HistoryDamaged(`the history of ${node} must not be restored: ${violations.join('; ')}`, remedy);
@@ -59,7 +59,7 @@ export async function readValidHistory(
 
 /** Whether the vault has sets with the private payloads of a chain. */
 export async function hasPayloadSets(vault: Vault, node: string): Promise<boolean> {
-  return (await listVaultNodes(vault)).includes(toPayloadNodeName(node));
+  return (await listVaultSubfolderNames(vault)).includes(toTesseraNodeName(node));
 }
 
 /** Throws `SetNotProven` if the history could not be verified. */

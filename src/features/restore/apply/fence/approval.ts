@@ -3,8 +3,8 @@ import { toInstant } from '../../../../core/names.ts';
 import type { Clock, Signer } from '../../../../core/ports.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
-import { listApprovers, recordRestore } from '../../../../vault/restores.ts';
-import { loadTrustedKeys } from '../../../../vault/trust.ts';
+import { appendRestoreEntryForPlan, listUsersWithValidApproval } from '../../../../vault/restores.ts';
+import { loadPinnedAndEndorsedKeys } from '../../../../vault/trust.ts';
 import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
 import { assertNoNewerSet, verifyPlannedSet } from '../apply-plan.ts';
 
@@ -12,8 +12,8 @@ import { assertNoNewerSet, verifyPlannedSet } from '../apply-plan.ts';
 export const ApprovalMissing = defineError(
   'ApprovalMissing',
   'refused',
-  (node: string, people: number, approvers: readonly string[]) => [
-    `a restore of ${node} needs ${people} people, and ${approvers.length === 0 ? 'nobody else' : `only ${approvers.join(', ')}`} has approved this plan`,
+  (node: string, requiredPeople: number, approvers: readonly string[]) => [
+    `a restore of ${node} needs ${requiredPeople} people, and ${approvers.length === 0 ? 'nobody else' : `only ${approvers.join(', ')}`} has approved this plan`,
     'Let another person look at the plan, and run `ledgerhold restore approve PLAN` under their own user name. An approval ends after 24 hours.',
   ],
 );
@@ -25,8 +25,8 @@ interface Person {
   readonly by: string;
 }
 
-/** Verifies the plan's set, and records a signed approval of exactly this plan. Rejects like `applyPlan`. */
-export async function approvePlan(
+/** Verifies the plan's set, and records a signed approval of exactly this plan. Rejects like `restoreAndSwapDatabases`. */
+export async function verifyPlanAndRecordApproval(
   plan: RestorePlan,
   { user, by }: Person,
   options: VerifySetOptions & { readonly clock: Clock; readonly signer: Signer },
@@ -36,18 +36,23 @@ export async function approvePlan(
   const now = options.clock.now();
   const at = toInstant(now);
   const until = toInstant(new Date(now.getTime() + APPROVAL_HOURS * 3_600_000));
-  return recordRestore(options.vault, options.signer, plan, { act: 'approved', at, until, user, by });
+  return appendRestoreEntryForPlan(options.vault, options.signer, plan, { act: 'approved', at, until, user, by });
 }
 
 /** Rejects with `ApprovalMissing` if fewer than `people` agree. The user who restores is one of them. */
 export async function assertApproved(
   plan: RestorePlan,
-  people: number,
+  requiredPeople: number,
   user: string,
   { vault, publicKeys, clock }: Pick<VerifySetOptions, 'vault' | 'publicKeys'> & { readonly clock: Clock },
 ): Promise<void> {
-  if (people < 2) return;
-  const approvers = await listApprovers(vault, plan, await loadTrustedKeys(vault, publicKeys), clock.now());
+  if (requiredPeople < 2) return;
+  const approvers = await listUsersWithValidApproval(
+    vault,
+    plan,
+    await loadPinnedAndEndorsedKeys(vault, publicKeys),
+    clock.now(),
+  );
   const others = approvers.filter((each) => each !== user);
-  if (others.length < people - 1) throw new ApprovalMissing(plan.node, people, others);
+  if (others.length < requiredPeople - 1) throw new ApprovalMissing(plan.node, requiredPeople, others);
 }

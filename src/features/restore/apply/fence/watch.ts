@@ -72,15 +72,15 @@ export async function watchWriters(
     };
     // A connection runs one query at a time. After a failed poll all later ones reject too: a writer may be unseen.
     let last = Promise.resolve();
-    const pollNext = () => {
+    const enqueuePoll = () => {
       last = last.then(poll);
       return last;
     };
-    const polling = pollUntilAborted(ended.signal, pollNext);
+    const polling = pollUntilAborted(ended.signal, enqueuePoll);
     return {
-      poll: pollNext,
+      poll: enqueuePoll,
       assertNoWriters: async (unreplaced) => {
-        await pollNext();
+        await enqueuePoll();
         for (const { destination, name, server, rows, writers } of watched) {
           if (writers.size > 0) throw new TargetInUse(name, [...writers]);
           if (!unreplaced.includes(destination)) continue;

@@ -1,13 +1,13 @@
 import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
 import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import { readTesseraLink } from '../../../../protocols/ethereum/restore/private-state.ts';
+import { detectTesseraLinkSetting } from '../../../../protocols/ethereum/restore/private-state.ts';
 import { listStartSteps } from '../../../../protocols/ethereum/restore/start-steps.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { openPlanVault, openVault, parseVaultLocation } from '../../../shared/vaults.ts';
 import { requireGenesis } from '../../chain-settings.ts';
-import { findChainConfig, findConflict, type Survey, surveyNodes } from '../../chain-survey.ts';
+import { compareLiveNodesWithBackup, findChainConfig, listSurvivorConflicts, type Survey } from '../../chain-survey.ts';
 import { applyChainPlan, type ChainApplyOptions, checkChainPlan } from '../chain/apply.ts';
 import { RestoreConflict } from '../chain/errors.ts';
 import { readGenesis } from '../chain/restore.ts';
@@ -37,21 +37,21 @@ export function requireDatadir({ chain }: ApplyRequest): string {
 }
 
 async function previewChain(job: ChainJob): Promise<ChainPreviewed> {
-  const { options, survivors } = await checkChain(job);
+  const { options, survivors } = await checkPlanAndSurveyNodes(job);
   return { kind: 'chain-previewed', status: 'previewed', plan: job.plan, datadir: options.places.datadir, survivors };
 }
 
 async function applyChain(job: ChainJob): Promise<ChainRestored> {
   const { ctx, plan } = job;
   const { client } = plan;
-  const { options, checked, genesis, survivors, conflicts } = await checkChain(job);
+  const { options, checked, genesis, survivors, conflicts } = await checkPlanAndSurveyNodes(job);
   const { places } = options;
   for (const { state, text } of survivors) {
     if (state !== 'same' && state !== 'unknown') ctx.report({ type: 'progress', message: text });
   }
   const { head, privateState } = await applyChainPlan(plan, checked, options);
   // Also if this node has no private state: Raft's steps import into every node, and others may be parties.
-  const needsTessera = privateState !== 'none' && readTesseraLink(client, plan.args, {}) === 'unset';
+  const needsTessera = privateState !== 'none' && detectTesseraLinkSetting(client, plan.args, {}) === 'unset';
   return {
     kind: 'chain-restored',
     status: 'restored',
@@ -67,25 +67,38 @@ async function applyChain(job: ChainJob): Promise<ChainRestored> {
 }
 
 /** Runs the checks that a dry run and a restore share. Rejects with `RestoreConflict`, or like `checkChainPlan`. */
-async function checkChain(job: ChainJob) {
+async function checkPlanAndSurveyNodes(job: ChainJob) {
   const { ctx, plan, request } = job;
   const loaded = ctx.findConfig();
-  const options = await openChainOptions(job, loaded);
+  const options = await openVaultAndBuildApplyOptions(job, loaded);
   const checked = await checkChainPlan(plan, options);
   const genesis = await readGenesis(options.places.genesis);
-  const now = await surveyNodes(ctx, loaded, { ...plan, ...options, records: checked.records }, genesis);
-  const { survivors, conflicts } = updateSurvey(plan, now, checked.newest, request.chain?.genesis !== undefined);
+  const currentSurvey = await compareLiveNodesWithBackup(
+    ctx,
+    loaded,
+    { ...plan, ...options, records: checked.records },
+    genesis,
+  );
+  const { survivors, conflicts } = mergePlannedAndCurrentSurvey(
+    plan,
+    currentSurvey,
+    checked.newest,
+    request.chain?.genesis !== undefined,
+  );
   const accepted = request.chain?.accept ?? [];
   const refused = conflicts.filter(({ hazard }) => !accepted.includes(hazard));
   if (refused.length > 0) throw new RestoreConflict(refused);
   return { options, checked, genesis, survivors, conflicts };
 }
 
-async function openChainOptions(job: ChainJob, loaded: LoadedConfig | undefined): Promise<ChainApplyOptions> {
+async function openVaultAndBuildApplyOptions(
+  job: ChainJob,
+  loaded: LoadedConfig | undefined,
+): Promise<ChainApplyOptions> {
   const { ctx, plan, request } = job;
   const { binary = plan.binary ?? 'geth', accept = [] } = request.chain ?? {};
   const datadir = ctx.resolvePath(requireDatadir(request));
-  const genesis = chooseGenesis(job, loaded);
+  const genesis = resolveNetworkGenesisPath(job, loaded);
   const vault =
     loaded === undefined
       ? await openVault(parseVaultLocation(plan.vault, ctx.resolvePath('.')), (path) => path)
@@ -105,7 +118,7 @@ async function openChainOptions(job: ChainJob, loaded: LoadedConfig | undefined)
 }
 
 /** The path of the network's own genesis. Throws `UsageError` if it is unknown. */
-function chooseGenesis({ ctx, plan, request }: ChainJob, loaded: LoadedConfig | undefined): string {
+function resolveNetworkGenesisPath({ ctx, plan, request }: ChainJob, loaded: LoadedConfig | undefined): string {
   if (request.chain?.genesis !== undefined) return ctx.resolvePath(request.chain.genesis);
   if (plan.networkGenesis !== undefined) return plan.networkGenesis;
   // A plan without `start` may name only the copy that was changed for the import.
@@ -119,14 +132,20 @@ function chooseGenesis({ ctx, plan, request }: ChainJob, loaded: LoadedConfig | 
  * Updates the plan's survey with the nodes that answer now. A node that has become unreachable may still come back, so
  * it keeps its planned state. `newest` is the vault's newest block.
  */
-function updateSurvey(plan: ChainRestorePlan, now: Survey, newest: number, hasOtherGenesis: boolean): Survey {
+function mergePlannedAndCurrentSurvey(
+  plan: ChainRestorePlan,
+  currentSurvey: Survey,
+  newestVaultBlock: number,
+  hasOtherGenesis: boolean,
+): Survey {
   const planned = plan.survivors ?? [];
-  const isReachable = (name: string) => now.survivors.some((each) => each.name === name && each.state !== 'unknown');
+  const isReachable = (name: string) =>
+    currentSurvey.survivors.some((each) => each.name === name && each.state !== 'unknown');
   // Two nodes that forked after the backup each look merely ahead of it. The fork shows only if both answer.
   const isRivalUnreachable = planned.some(
     ({ kind, name, state }) => kind === 'node' && state === 'ahead' && !isReachable(name),
   );
-  const current = now.survivors.filter(({ name, state }) => {
+  const current = currentSurvey.survivors.filter(({ name, state }) => {
     const before = planned.find((each) => each.name === name)?.state;
     if (state === 'unknown') return before === undefined;
     return !(state === 'ahead' && before === 'other-branch' && isRivalUnreachable);
@@ -134,13 +153,14 @@ function updateSurvey(plan: ChainRestorePlan, now: Survey, newest: number, hasOt
   const remembered = planned.filter(({ name }) => !current.some((each) => each.name === name));
   const survivors = [...current, ...remembered];
   const rules = hasOtherGenesis ? [] : (plan.conflicts ?? []).filter(({ hazard }) => hazard === 'other-rules');
-  const conflicts = [...now.conflicts, ...remembered.flatMap(findConflict), ...rules];
-  if (newest <= plan.head.number) return { survivors, conflicts };
-  const text = `the vault is at block ${newest}, ${newest - plan.head.number} ahead of the plan`;
-  survivors.push({ name: 'the vault', kind: 'copy', state: 'ahead', head: newest, text });
+  const conflicts = [...currentSurvey.conflicts, ...remembered.flatMap(listSurvivorConflicts), ...rules];
+  if (newestVaultBlock <= plan.head.number) return { survivors, conflicts };
+  const text = `the vault is at block ${newestVaultBlock}, ${newestVaultBlock - plan.head.number} ahead of the plan`;
+  survivors.push({ name: 'the vault', kind: 'copy', state: 'ahead', head: newestVaultBlock, text });
   // Without a config no node was asked, and the network may well be running.
   const isOnlyCopy =
-    now.survivors.length > 0 && !now.survivors.some(({ state, head = 0 }) => state === 'ahead' && head >= newest);
+    currentSurvey.survivors.length > 0 &&
+    !currentSurvey.survivors.some(({ state, head = 0 }) => state === 'ahead' && head >= newestVaultBlock);
   if (isOnlyCopy) {
     conflicts.push({
       hazard: 'newer-copy',

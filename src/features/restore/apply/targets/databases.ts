@@ -1,20 +1,20 @@
-import { withSetHold } from '../../../backup/hold-set.ts';
+import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
 import { queryWithFallback } from '../../../backup/in-progress.ts';
-import { endUndoneRestore } from '../../plan/guard/markers.ts';
-import { recordRestoreMoves } from '../../plan/guard/moves.ts';
+import { unblockBackupsIfAllUndone } from '../../plan/guard/markers.ts';
+import { recordAddressesReplacedByRestore } from '../../plan/guard/moves.ts';
 import { listForksAfterUndo } from '../../plan/other-nodes.ts';
 import { tryRecordRestore } from '../../plan/record.ts';
-import { applyPlan } from '../apply-plan.ts';
-import { listPartialDatabases, type PartialDatabase } from '../partial-restore.ts';
-import { previewPlan } from '../preview.ts';
-import { undoPlan } from '../undo.ts';
+import { restoreAndSwapDatabases } from '../apply-plan.ts';
+import { listDatabasesOfUnfinishedRestore, type PartialDatabase } from '../partial-restore.ts';
+import { previewDatabaseRestores } from '../preview.ts';
+import { undoDatabaseRestores } from '../undo.ts';
 import {
+  addUndoAndRemoveCommands,
   createWarningCallbacks,
   formatUndoCommand,
   getPreviewStatus,
   getRestoreStatus,
   listDumpComponents,
-  toRestoredDumps,
   toRestoredRecords,
   toUndoneRecords,
 } from './dumps.ts';
@@ -31,7 +31,7 @@ export const databasesTarget: RestoreTarget<SetJob> = {
 
 async function previewDatabases(job: SetJob): Promise<DatabasesPreviewed> {
   const { plan, options } = job;
-  const databases = await previewPlan(plan, options);
+  const databases = await previewDatabaseRestores(plan, options);
   // If everything is in place, the node may already be running again.
   if (databases.some(({ state }) => state.next !== 'nothing')) await options.assertNoFork?.();
   return { kind: 'databases-previewed', status: getPreviewStatus(job, databases), plan, databases };
@@ -41,21 +41,25 @@ async function applyDatabases(job: SetJob): Promise<DatabasesRestored> {
   const { ctx, plan, options } = job;
   const progress = await job.request.openProgress?.(listDumpComponents(plan));
   try {
-    const databases = await withSetHold(ctx, options.vault, plan, 'restore', () =>
-      applyPlan(plan, { ...options, ...createWarningCallbacks(ctx), ...(progress && { onStep: progress.onStep }) }),
+    const databases = await withSetProtectedFromRetention(ctx, options.vault, plan, 'restore', () =>
+      restoreAndSwapDatabases(plan, {
+        ...options,
+        ...createWarningCallbacks(ctx),
+        ...(progress && { onStep: progress.onStep }),
+      }),
     );
     await tryRecordRestore(ctx, options.vault, plan, {
       act: 'restored',
       by: options.fencedBy,
       databases: toRestoredRecords(databases),
     });
-    await recordRestoreMoves(job.guard, plan, job.prepared);
+    await recordAddressesReplacedByRestore(job.guard, plan, job.prepared);
     const status = getRestoreStatus(databases);
-    return { kind: 'databases-restored', status, plan, ...toRestoredDumps(job, databases) };
+    return { kind: 'databases-restored', status, plan, ...addUndoAndRemoveCommands(job, databases) };
   } catch (error) {
     // Progress bars would draw over the warnings.
     await progress?.close();
-    await reportPartialRestore(job);
+    await warnOfPartialRestore(job);
     throw error;
   } finally {
     await progress?.close();
@@ -69,8 +73,11 @@ const PARTIAL_STATES: Readonly<Record<PartialDatabase['state'], string>> = {
 };
 
 /** Warns of the databases that a failed restore has left. Reports nothing if the server does not answer. */
-async function reportPartialRestore(job: SetJob): Promise<void> {
-  const { answer: leftovers } = await queryWithFallback(() => listPartialDatabases(job.plan, job.options), []);
+async function warnOfPartialRestore(job: SetJob): Promise<void> {
+  const { answer: leftovers } = await queryWithFallback(
+    () => listDatabasesOfUnfinishedRestore(job.plan, job.options),
+    [],
+  );
   if (leftovers.length === 0) return;
   const messages = [
     ...leftovers.map(
@@ -82,7 +89,7 @@ async function reportPartialRestore(job: SetJob): Promise<void> {
 }
 
 async function undoDatabases({ ctx, plan, request, options, guard }: SetJob): Promise<DatabasesUndone> {
-  const databases = await undoPlan(plan, options);
+  const databases = await undoDatabaseRestores(plan, options);
   const hasChanged = databases.some(({ outcome }) => outcome !== 'untouched');
   if (hasChanged) {
     await tryRecordRestore(ctx, options.vault, plan, {
@@ -91,7 +98,7 @@ async function undoDatabases({ ctx, plan, request, options, guard }: SetJob): Pr
       by: options.fencedBy,
     });
   }
-  await endUndoneRestore(guard, plan, request.planFile);
+  await unblockBackupsIfAllUndone(guard, plan, request.planFile);
   // Without an old database or an earlier undo, nothing shows whether the plan was ever applied.
   const isUndone = hasChanged || databases.some(({ takenBackAt }) => takenBackAt !== undefined);
   const forks = isUndone ? await listForksAfterUndo(ctx, plan) : [];

@@ -1,5 +1,5 @@
 import { isMissingRequiredObject } from '../../../../core/restore/left-out.ts';
-import { getDatabaseNames, type RestorePlan } from '../../../../core/restore/plan.ts';
+import { getDatabaseNamesByComponent, type RestorePlan } from '../../../../core/restore/plan.ts';
 import { quoteShellPath } from '../../../../core/shell-quote.ts';
 import type { BaseContext } from '../../../shared/context.ts';
 import { formatRemoveCommand } from '../../plan/leftover-databases.ts';
@@ -35,7 +35,7 @@ export const getRestoreStatus = (databases: readonly RestoredDatabase[]): Restor
   databases.some(({ leftOut }) => isMissingRequiredObject(leftOut)) ? 'incomplete' : 'restored';
 
 /** Adds the commands that undo the restore and that remove the old databases. */
-export function toRestoredDumps(job: SetJob, databases: readonly RestoredDatabase[]): RestoredDumps {
+export function addUndoAndRemoveCommands(job: SetJob, databases: readonly RestoredDatabase[]): RestoredDumps {
   const retained = databases.flatMap(({ keptAs }) => keptAs ?? []);
   return {
     databases,
@@ -57,6 +57,6 @@ export const toRestoredRecords = (databases: readonly RestoredDatabase[]) =>
 export const toUndoneRecords = (plan: RestorePlan, databases: readonly UndoneDatabase[]) =>
   databases.map(({ component, keptAs }) => ({
     component,
-    database: getDatabaseNames(plan).get(component) ?? component,
+    database: getDatabaseNamesByComponent(plan).get(component) ?? component,
     keptAs,
   }));

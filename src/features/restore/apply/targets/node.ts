@@ -3,19 +3,19 @@ import type { OldNode, Takeover } from '../../../../core/restore/takeover.ts';
 import { VaultUnavailable } from '../../../../core/vault.ts';
 import type { NodePorts } from '../../../../protocols/fetched.ts';
 import type { SetNode } from '../../../../protocols/node-schema.ts';
-import { getSetLedger, listFetchedComponents } from '../../../../protocols/registry.ts';
+import { getSetLedger, listNonDatabaseComponents } from '../../../../protocols/registry.ts';
 import { recordTakeover } from '../../../../vault/takeovers.ts';
 import { GATE, withServiceStopped } from '../../../backup/capture/halts.ts';
 import { createHaltPorts, restartStoppedNodesOrWarn } from '../../../backup/halted-nodes.ts';
-import { withSetHold } from '../../../backup/hold-set.ts';
+import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
 import { createNodePorts } from '../../../shared/ledger-ports.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import {
-  isIncomplete,
-  preflightPlan,
+  hasImportWithMissingItems,
+  preflightComponentsIfDecryptable,
   type RunningNodeOptions,
   restoreIntoNode,
-  verifyNodePlan,
+  verifyPlanAndInspectOldNode,
 } from '../running-node.ts';
 import type { NodePreviewed, NodeRestored } from './results.ts';
 import type { SetJob } from './set-job.ts';
@@ -33,10 +33,10 @@ export const nodeTarget: RestoreTarget<SetJob> = {
 
 async function previewNode(job: SetJob): Promise<NodePreviewed> {
   const { plan } = job;
-  const { options, warnings, warn } = prepareRunningNode(job);
-  const { evidence: fence } = await verifyNodePlan(plan, options);
+  const { options, warnings, warn } = buildPreflightAndFenceOptions(job);
+  const { evidence: fence } = await verifyPlanAndInspectOldNode(plan, options);
   const status = fence.state === 'active' ? 'blocked' : 'previewed';
-  if (status === 'previewed' && !(await preflightPlan(plan, options))) {
+  if (status === 'previewed' && !(await preflightComponentsIfDecryptable(plan, options))) {
     warn('without --identity, the node’s blocks and wallet are not compared with the set');
   }
   return { kind: 'node-previewed', status, plan, fence, warnings };
@@ -45,35 +45,35 @@ async function previewNode(job: SetJob): Promise<NodePreviewed> {
 async function applyNode(job: SetJob): Promise<NodeRestored> {
   const { ctx, plan, statement } = job;
   const { node } = job.prepared;
-  const { options, ports, warnings } = prepareRunningNode(job);
+  const { options, ports, warnings } = buildPreflightAndFenceOptions(job);
   const gate = getSetLedger(node.protocol).gate?.(node);
   // A killed restore may have left the gate closed.
   if (gate !== undefined)
     await restartStoppedNodesOrWarn(ctx, ctx.clock, (message) => ctx.report({ type: 'warning', message }));
-  const withGateClosed = async <T>(work: () => Promise<T>): Promise<T> => {
+  const withGateServiceStopped = async <T>(work: () => Promise<T>): Promise<T> => {
     if (gate === undefined) return await work();
     const halted = { node: node.name, component: GATE };
     return (await withServiceStopped(halted, gate, createHaltPorts(ctx, ctx.clock), ctx.signal, work)).value;
   };
   const importComponent = async (component: string, bytes: Uint8Array) => {
     const restore = findFetchedComponent(node, component)?.restoreIntoNode;
-    if (restore !== undefined) return await withGateClosed(() => restore(bytes, ports));
+    if (restore !== undefined) return await withGateServiceStopped(() => restore(bytes, ports));
     throw new UsageError(
       `the node in the config does not accept ${component}, which the plan restores`,
       'Make a new plan.',
     );
   };
   const record = (takeover: Omit<Takeover, 'format' | 'n'>) => tryRecordTakeover(job, takeover);
-  const { imports: components, fence } = await withSetHold(ctx, options.vault, plan, 'restore', () =>
+  const { imports: components, fence } = await withSetProtectedFromRetention(ctx, options.vault, plan, 'restore', () =>
     restoreIntoNode(plan, { ...options, importComponent, record, ...(statement && { statement }) }),
   );
-  const status = isIncomplete(components) ? 'incomplete' : 'restored';
+  const status = hasImportWithMissingItems(components) ? 'incomplete' : 'restored';
   return { kind: 'node-restored', status, plan, components, fence, statement, warnings };
 }
 
 /** Builds the checks that a dry run and a restore share. `warnings` collects what `warn` and the preflight report. */
-function prepareRunningNode({ ctx, plan, prepared: { node }, options }: SetJob) {
-  assertSameAddress(plan, node);
+function buildPreflightAndFenceOptions({ ctx, plan, prepared: { node }, options }: SetJob) {
+  assertNodeAddressMatchesPlan(plan, node);
   const ports = createNodePorts(ctx, () => ctx.clock.now(), ctx.signal);
   const warnings: string[] = [];
   const warn = (message: string) => {
@@ -83,15 +83,15 @@ function prepareRunningNode({ ctx, plan, prepared: { node }, options }: SetJob) 
   const preflight = async (component: string, bytes: Uint8Array) => {
     for (const message of (await findFetchedComponent(node, component)?.preflight?.(bytes, ports)) ?? []) warn(message);
   };
-  const fence = createFence(node, ports, (message) => ctx.report({ type: 'warning', message }));
+  const fence = createFenceCallbacks(node, ports, (message) => ctx.report({ type: 'warning', message }));
   return { options: { ...options, preflight, ...(fence && { fence }) }, ports, warnings, warn };
 }
 
 const findFetchedComponent = (node: SetNode, component: string) =>
-  listFetchedComponents(node).find((each) => each.component === component);
+  listNonDatabaseComponents(node).find((each) => each.component === component);
 
 /** The takeover record names the plan's address, so the keys must not go to another one. */
-function assertSameAddress({ components }: RestorePlan, node: SetNode): void {
+function assertNodeAddressMatchesPlan({ components }: RestorePlan, node: SetNode): void {
   for (const { component, target } of components) {
     const at = findFetchedComponent(node, component)?.source.at;
     if (target.kind !== 'node' || at === undefined || at === target.at) continue;
@@ -103,7 +103,11 @@ function assertSameAddress({ components }: RestorePlan, node: SetNode): void {
 }
 
 /** Undefined for a ledger that relies on a person's confirmation alone. */
-function createFence(node: SetNode, ports: NodePorts, warn: (message: string) => void): RunningNodeOptions['fence'] {
+function createFenceCallbacks(
+  node: SetNode,
+  ports: NodePorts,
+  warn: (message: string) => void,
+): RunningNodeOptions['fence'] {
   const fence = getSetLedger(node.protocol).fence;
   if (fence === undefined) return undefined;
   const pauseNewNode = async (old: OldNode) => {

@@ -1,15 +1,15 @@
 import { toInstant } from '../../../../core/names.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
-import { computePlanDigest, recordRestore } from '../../../../vault/restores.ts';
+import { appendRestoreEntryForPlan, computePlanDigest } from '../../../../vault/restores.ts';
 import { readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
 import { openSigner } from '../../../shared/config.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
-import { endUndoneRestore } from '../../plan/guard/markers.ts';
-import { openPlanSnapshotCopies } from '../../plan/rds.ts';
+import { unblockBackupsIfAllUndone } from '../../plan/guard/markers.ts';
+import { openRdsClientInPlanRegion } from '../../plan/rds.ts';
 import { FenceMissing, PlanOutdated } from '../errors.ts';
 import { listRdsTargets } from '../snapshots.ts';
-import { undoPlan } from '../undo.ts';
+import { undoDatabaseRestores } from '../undo.ts';
 import { listDumpComponents, toUndoneRecords } from './dumps.ts';
 import type { RdsUndone } from './results.ts';
 import type { SetJob } from './set-job.ts';
@@ -18,27 +18,27 @@ import type { SetJob } from './set-job.ts';
  * Records that the node goes back to its old instances, so that backups accept those again and refuse the restored
  * ones. Undoes the plan's dumps, and changes nothing in RDS.
  */
-export async function undoRds({ ctx, plan, request, options, guard }: SetJob): Promise<RdsUndone> {
+export async function recordRdsUndoAndUndoDumps({ ctx, plan, request, options, guard }: SetJob): Promise<RdsUndone> {
   const { vault, fencedBy } = options;
-  const rds = await openPlanSnapshotCopies(plan);
+  const rds = await openRdsClientInPlanRegion(plan);
   const digest = computePlanDigest(plan);
   const log = await readRestoreLog(vault, plan.node);
   const ownEntries = log.filter((entry) => entry.plan === digest);
   const applied = ownEntries.findLast(({ act }) => act === 'restored' || act === 'undone');
   if (applied === undefined) {
-    await endUndoneRestore(guard, plan, request.planFile);
+    await unblockBackupsIfAllUndone(guard, plan, request.planFile);
     throw createNothingToUndoError(plan);
   }
   if (fencedBy === undefined) throw new FenceMissing(plan.node);
-  const copies = listReplacements(plan, ownEntries);
+  const copies = listNewAndReplacedInstances(plan, ownEntries);
   assertNoLaterRestore(plan, log, applied);
   for (const { kind, old } of copies) {
     if ((await rds.find({ beside: old, snapshot: { kind } })) !== undefined) continue;
     throw new PlanOutdated(`RDS has no ${old} to go back to`, 'Keep the restored databases, or restore another set.');
   }
-  const databases = listDumpComponents(plan).length > 0 ? await undoPlan(plan, options) : [];
+  const databases = listDumpComponents(plan).length > 0 ? await undoDatabaseRestores(plan, options) : [];
   if (applied.act === 'restored') {
-    await recordRestore(vault, await openSigner(ctx), plan, {
+    await appendRestoreEntryForPlan(vault, await openSigner(ctx), plan, {
       act: 'undone',
       at: toInstant(ctx.clock.now()),
       user: ctx.actor,
@@ -49,12 +49,12 @@ export async function undoRds({ ctx, plan, request, options, guard }: SetJob): P
       ],
     });
   }
-  await endUndoneRestore(guard, plan, request.planFile);
+  await unblockBackupsIfAllUndone(guard, plan, request.planFile);
   return { kind: 'rds-undone', status: 'undone', plan, copies, databases, isDeployed: ctx.config.aws !== undefined };
 }
 
 /** Each restored instance with the one that it replaced, which after an earlier restore is not the snapshot's source. */
-function listReplacements(plan: RestorePlan, ownEntries: readonly RestoreEntry[]): RdsUndone['copies'] {
+function listNewAndReplacedInstances(plan: RestorePlan, ownEntries: readonly RestoreEntry[]): RdsUndone['copies'] {
   const moves = ownEntries.findLast(({ act }) => act === 'moved')?.sources ?? [];
   return listRdsTargets(plan).map(([component, { snapshot, log, beside }]) => {
     const inUse = moves.find((move) => move.component === component)?.replaces[0];

@@ -1,7 +1,7 @@
 import type { ChainRestorePlan, Conflict, Survivor } from '../../../../core/restore/chain-plan.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import type { FenceEvidence, Statement } from '../../../../core/restore/takeover.ts';
-import type { OldClients } from '../../plan/old-clients.ts';
+import type { ReplacedInstanceClients } from '../../plan/old-clients.ts';
 import type { RestoredDatabase } from '../apply-plan.ts';
 import type { RestoredChain } from '../chain/restore.ts';
 import type { DatabasePreview } from '../preview.ts';
@@ -58,7 +58,7 @@ export interface DatabasesUndone extends Result<'databases-undone', 'undone' | '
 
 export interface RdsPreviewed extends Result<'rds-previewed', PreviewStatus> {
   readonly copies: readonly CopyPreview[];
-  readonly old: readonly OldClients[];
+  readonly old: readonly ReplacedInstanceClients[];
   readonly databases: readonly DatabasePreview[];
 }
 

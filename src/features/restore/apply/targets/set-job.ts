@@ -1,19 +1,19 @@
-import { createProtocolLookup } from '../../../../config/restore-policy.ts';
+import { createProtocolLookupWithNodeAgeLimit } from '../../../../config/restore-policy.ts';
 import { listPlannedChoices } from '../../../../core/restore/fitting-sets.ts';
-import { getDatabaseNames, type RestorePlan } from '../../../../core/restore/plan.ts';
+import { getDatabaseNamesByComponent, type RestorePlan } from '../../../../core/restore/plan.ts';
 import { formatStatement, type Statement } from '../../../../core/restore/takeover.ts';
 import type { PostgresSource } from '../../../../io/postgres/connection.ts';
-import { getNode } from '../../../shared/config.ts';
+import { requireNamedOrOnlyNode } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
 import { openDecryption } from '../../../shared/decryption.ts';
-import { type PreparedNode, prepareNode } from '../../../shared/nodes.ts';
+import { type PreparedNode, prepareNodeDatabasesAndOrder } from '../../../shared/nodes.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
-import { createStatement } from '../../fence-statement.ts';
+import { createFenceStatement } from '../../fence-statement.ts';
 import type { GuardContext } from '../../plan/guard/entries.ts';
-import { beginNetworkRestore } from '../../plan/guard/markers.ts';
-import { findNodeConflicts, NetworkWouldFork } from '../../plan/other-nodes.ts';
-import { resolveRestoreSources } from '../../plan/sources.ts';
+import { blockBackupsForNetworkRestore } from '../../plan/guard/markers.ts';
+import { findConflictsWithUnrestoredDatabases, NetworkWouldFork } from '../../plan/other-nodes.ts';
+import { resolveSourcesWithSuperuserLogin } from '../../plan/sources.ts';
 import type { ApplyOptions } from '../apply-plan.ts';
 import type { ApplyRequest } from './target.ts';
 
@@ -36,23 +36,27 @@ export async function prepareSetJob(ctx: Context, plan: RestorePlan, request: Ap
     throw new UsageError(`the plan is for network ${plan.network}, the config for ${ctx.config.network}`, remedy);
   }
   // The node is stopped and cannot be asked for its databases' names, so they come from the plan.
-  const prepared = await prepareNode(ctx, getNode(ctx.config, plan.node), getDatabaseNames(plan));
-  const sources = await resolveRestoreSources(ctx, prepared);
+  const prepared = await prepareNodeDatabasesAndOrder(
+    ctx,
+    requireNamedOrOnlyNode(ctx.config, plan.node),
+    getDatabaseNamesByComponent(plan),
+  );
+  const sources = await resolveSourcesWithSuperuserLogin(ctx, prepared);
   const decrypt = await openDecryption(ctx, request.identity);
   const vault = await openPlanVault(ctx, plan);
   const publicKeys = await ctx.readTrustedKeys();
   const guard = { ctx, vault };
-  const statement = request.fenced && createStatement(ctx, request.fenced);
+  const statement = request.fenced && createFenceStatement(ctx, request.fenced);
   const options: ApplyOptions = {
     vault,
     publicKeys,
-    lookupProtocol: createProtocolLookup(prepared.node),
+    lookupProtocol: createProtocolLookupWithNodeAgeLimit(prepared.node),
     source: (component) => requireSource(component, sources),
     environment: ctx.childEnv,
     clock: ctx.clock,
     signal: ctx.signal,
     assertNoFork: () => assertNoFork(ctx, plan, { vault, publicKeys }),
-    onBegin: () => beginNetworkRestore(guard, plan, request.planFile),
+    onBegin: () => blockBackupsForNetworkRestore(guard, plan, request.planFile),
     ...(decrypt !== undefined && { decrypt }),
     ...(statement !== undefined && { fencedBy: formatStatement(statement) }),
   };
@@ -66,7 +70,7 @@ async function assertNoFork(
 ): Promise<void> {
   // The nodes of a network's plan are compared by `restore check`, once all of them are restored.
   if (plan.partOf !== undefined) return;
-  const conflicts = await findNodeConflicts(ctx, listPlannedChoices(plan), trust);
+  const conflicts = await findConflictsWithUnrestoredDatabases(ctx, listPlannedChoices(plan), trust);
   const certain = conflicts.filter(({ isCertain }) => isCertain).map(({ text }) => text);
   if (certain.length > 0) throw new NetworkWouldFork(plan.node, plan.set, certain);
 }

@@ -1,7 +1,12 @@
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { withSetHold } from '../../../backup/hold-set.ts';
+import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
 import { tryRecordRestore } from '../../plan/record.ts';
-import { describeVolumeDatabase, inspectVolumes, type VolumeDatabase, verifyVolumes } from '../volumes.ts';
+import {
+  compareVolumeDatabasesWithSet,
+  describeVolumePositionMatch,
+  type VolumeDatabase,
+  verifyVolumesAndMarkRestored,
+} from '../volumes.ts';
 import { databasesTarget } from './databases.ts';
 import type { ApplyResult } from './results.ts';
 import type { SetJob } from './set-job.ts';
@@ -10,7 +15,7 @@ import type { RestoreTarget } from './target.ts';
 /** Verifies the databases whose volumes a person has created from snapshots. The plan's dumps follow. */
 export const volumesTarget: RestoreTarget<SetJob> = {
   preview: previewVolumes,
-  apply: applyVolumes,
+  apply: verifyVolumesAndRestoreDumps,
   undo: {
     whyNot: 'the plan brings volumes back, which only a person can undo',
     remedy:
@@ -20,32 +25,35 @@ export const volumesTarget: RestoreTarget<SetJob> = {
 
 async function previewVolumes(job: SetJob): Promise<ApplyResult> {
   const { plan, options } = job;
-  const volumes = await inspectVolumes(plan, options);
-  if (hasOnlyVolumes(plan)) return { kind: 'volumes-previewed', status: 'previewed', plan, volumes };
-  return continueWithDumps(job, volumes, databasesTarget.preview);
+  const volumes = await compareVolumeDatabasesWithSet(plan, options);
+  if (hasOnlyVolumeOrFileTargets(plan)) return { kind: 'volumes-previewed', status: 'previewed', plan, volumes };
+  return reportVolumesAndContinueWithDumps(job, volumes, databasesTarget.preview);
 }
 
-async function applyVolumes(job: SetJob): Promise<ApplyResult> {
+async function verifyVolumesAndRestoreDumps(job: SetJob): Promise<ApplyResult> {
   const { ctx, plan, options } = job;
   // The restore began when a person replaced the volumes, so it is recorded before any check.
   if (job.statement !== undefined) await options.onBegin?.();
-  const volumes = await withSetHold(ctx, options.vault, plan, 'restore', () => verifyVolumes(plan, options));
-  if (!hasOnlyVolumes(plan)) return continueWithDumps(job, volumes, databasesTarget.apply);
+  const volumes = await withSetProtectedFromRetention(ctx, options.vault, plan, 'restore', () =>
+    verifyVolumesAndMarkRestored(plan, options),
+  );
+  if (!hasOnlyVolumeOrFileTargets(plan)) return reportVolumesAndContinueWithDumps(job, volumes, databasesTarget.apply);
   const databases = volumes.map(({ component, database }) => ({ component, database, keptAs: null }));
   await tryRecordRestore(ctx, options.vault, plan, { act: 'restored', databases, by: options.fencedBy });
   return { kind: 'volumes-restored', status: 'restored', plan, databases };
 }
 
-const hasOnlyVolumes = ({ components }: RestorePlan): boolean =>
+const hasOnlyVolumeOrFileTargets = ({ components }: RestorePlan): boolean =>
   components.every(({ target }) => target.kind === 'volume' || target.kind === 'file');
 
 /** Reports the volumes' databases, and passes their readings on so that the dumps are checked against them. */
-function continueWithDumps(
+function reportVolumesAndContinueWithDumps(
   job: SetJob,
   volumes: readonly VolumeDatabase[],
   next: (job: SetJob) => Promise<ApplyResult>,
 ): Promise<ApplyResult> {
-  for (const volume of volumes) job.ctx.report({ type: 'progress', message: `  ${describeVolumeDatabase(volume)}` });
+  for (const volume of volumes)
+    job.ctx.report({ type: 'progress', message: `  ${describeVolumePositionMatch(volume)}` });
   const readings = new Map(volumes.map(({ component, reading }) => [component, reading]));
   return next({ ...job, options: { ...job.options, readings } });
 }

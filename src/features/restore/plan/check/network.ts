@@ -1,23 +1,28 @@
 import { LedgerholdError } from '../../../../core/errors.ts';
-import { buildLinks, describeStateConflict, type Part, type StateConflict } from '../../../../core/restore/fit.ts';
-import { listAffectedParts, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
-import { getDatabaseNames, type RestorePlan } from '../../../../core/restore/plan.ts';
-import { computeWaitProgress, type WaitProgress } from '../../../../core/restore/waits.ts';
-import { findOutsideMembers, type OutsideMembers } from '../../../../core/sets/outside-members.ts';
-import { type Reading, toKnownReading } from '../../../../core/sets/positions.ts';
+import {
+  buildReaderSourceLinks,
+  describeStateConflict,
+  type Part,
+  type StateConflict,
+} from '../../../../core/restore/fit.ts';
+import { listAffectedPartsReadersFirst, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
+import { getDatabaseNamesByComponent, type RestorePlan } from '../../../../core/restore/plan.ts';
+import { computeCatchUpProgress, type WaitProgress } from '../../../../core/restore/waits.ts';
+import { findUncomparedMembersOfRestoredSources, type OutsideMembers } from '../../../../core/sets/outside-members.ts';
+import { getReadingIfKnown, type Reading } from '../../../../core/sets/positions.ts';
 import type { PostgresSource } from '../../../../io/postgres/connection.ts';
 import { readRecoveryStatus } from '../../../../io/postgres/wal/restored.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import type { Context } from '../../../shared/context.ts';
-import { type PreparedNode, prepareNode } from '../../../shared/nodes.ts';
-import { findRdsDatabase } from '../../../shared/rds-database.ts';
+import { type PreparedNode, prepareNodeDatabasesAndOrder } from '../../../shared/nodes.ts';
+import { resolveRdsDatabaseOrReason } from '../../../shared/rds-database.ts';
 import { listCompletedRestores } from '../../apply/marks.ts';
 import {
   type ConfiguredPart,
-  listConfiguredParts,
+  listConfiguredDatabasesWithInvariants,
   listInvariants,
   readCurrentPosition,
-  withSnapshot,
+  withDatabaseSnapshot,
 } from '../parts.ts';
 import { getWaitSeconds } from '../tolerance.ts';
 
@@ -45,7 +50,7 @@ interface ComparedPlan extends Pick<NetworkPlan, 'parts' | 'waits' | 'outside'> 
 }
 
 /** Reads all databases of a network plan again, and compares their positions. */
-export async function checkNetwork(
+export async function compareNetworkPositions(
   ctx: Context,
   plan: ComparedPlan,
   restores: readonly RestorePlan[],
@@ -54,26 +59,26 @@ export async function checkNetwork(
   const moved = new Set(
     planned.flatMap(({ id, choice }) => (choice.kind === 'set' || choice.kind === 'time' ? [id] : [])),
   );
-  const configured = listConfiguredParts(ctx);
+  const configured = listConfiguredDatabasesWithInvariants(ctx);
   const invariants = listInvariants(configured);
   const nodes = new Map<string, PreparedNode>();
   const inspected: InspectedPart[] = [];
   // Read readers before their sources, because a running network advances between the reads.
-  for (const id of listAffectedParts(configured, invariants, moved)) {
+  for (const id of listAffectedPartsReadersFirst(configured, invariants, moved)) {
     const part = configured.find((each) => each.id === id);
-    if (part === undefined || isRepaired(plan, part)) continue;
+    if (part === undefined || isPlannedForRepair(plan, part)) continue;
     const restore = restores.find(({ node, components }) => {
       return node === part.node && components.some(({ component }) => component === part.component);
     });
     // A stopped node cannot report its database names, so take them from the plan.
-    const names = restore === undefined ? undefined : getDatabaseNames(restore);
-    const prepared = nodes.get(part.node) ?? (await prepareNode(ctx, part.config, names));
+    const names = restore === undefined ? undefined : getDatabaseNamesByComponent(restore);
+    const prepared = nodes.get(part.node) ?? (await prepareNodeDatabasesAndOrder(ctx, part.config, names));
     nodes.set(part.node, prepared);
-    inspected.push(await inspectPart(ctx, part, { plan, restore, prepared }));
+    inspected.push(await readPartPositionAndWaits(ctx, part, { plan, restore, prepared }));
   }
   const parts = inspected.flatMap(({ part }) => part ?? []);
-  const links = buildLinks(parts, invariants);
-  const outside = findOutsideMembers(
+  const links = buildReaderSourceLinks(parts, invariants);
+  const outside = findUncomparedMembersOfRestoredSources(
     parts.map(({ id, role, states }) => ({
       id,
       role,
@@ -82,7 +87,7 @@ export async function checkNetwork(
     })),
     invariants,
   ).map((now) =>
-    withPlannedTime(
+    withEarlierPlannedCutoff(
       now,
       plan.outside?.find(({ source }) => source === now.source),
     ),
@@ -90,13 +95,13 @@ export async function checkNetwork(
   const forks = links.flatMap(({ lower, upper, findConflict }) => {
     const source = inspected.find(({ part }) => part === parts[upper]);
     const upTo = outside.find((each) => each.source === source?.part?.id)?.upTo;
-    const found = findConflict(0, 0) ?? findUndoneEvent(parts[lower], source, upTo);
+    const found = findConflict(0, 0) ?? findUndoneEventConflict(parts[lower], source, upTo);
     return found === undefined
       ? []
       : [`${parts[lower]?.id}: ${describeStateConflict(found, 'lower', parts[upper]?.id ?? '')}`];
   });
   const known = new Set(configured.map(({ id }) => id));
-  const unknown = listAffectedParts(
+  const unknown = listAffectedPartsReadersFirst(
     planned.filter(({ choice }) => choice.kind !== 'repair'),
     invariants,
     moved,
@@ -112,24 +117,24 @@ export async function checkNetwork(
 }
 
 /** Keeps the planned `upTo` if it is earlier: a restarted source has newer events than it was restored with. */
-export const withPlannedTime = (now: OutsideMembers, planned: OutsideMembers | undefined): OutsideMembers =>
+export const withEarlierPlannedCutoff = (now: OutsideMembers, planned: OutsideMembers | undefined): OutsideMembers =>
   planned !== undefined && Date.parse(planned.upTo) < Date.parse(now.upTo) ? { ...now, upTo: planned.upTo } : now;
 
 /**
  * Detects a reader whose newest event was undone by its source's restore. A source that was started too early has
  * already passed that reader, so comparing positions would miss it.
  */
-function findUndoneEvent(
+function findUndoneEventConflict(
   reader: Part | undefined,
   source: InspectedPart | undefined,
   upTo: string | undefined,
 ): StateConflict | undefined {
   const { part, since } = source ?? {};
   if (since === undefined || upTo === undefined) return undefined;
-  const listTimes = (from: Part | undefined) =>
-    (toKnownReading(from?.states[0]?.reading)?.counters ?? []).filter(({ unit }) => unit === 'microseconds');
-  const passed = listTimes(part).filter(({ value }) => Number(value) / 1000 > since);
-  const hasUndone = listTimes(reader).some(({ scope, value }) => {
+  const listTimeCounters = (from: Part | undefined) =>
+    (getReadingIfKnown(from?.states[0]?.reading)?.counters ?? []).filter(({ unit }) => unit === 'microseconds');
+  const passed = listTimeCounters(part).filter(({ value }) => Number(value) / 1000 > since);
+  const hasUndone = listTimeCounters(reader).some(({ scope, value }) => {
     const at = Math.floor(Number(value) / 1000);
     return passed.some((each) => each.scope === scope) && at > Date.parse(upTo) && at < since;
   });
@@ -150,7 +155,7 @@ interface PartContext {
   readonly prepared: PreparedNode;
 }
 
-async function inspectPart(
+async function readPartPositionAndWaits(
   ctx: Context,
   configured: ConfiguredPart,
   { plan, restore, prepared }: PartContext,
@@ -159,7 +164,8 @@ async function inspectPart(
   const environment = ctx.childEnv;
   const direct = prepared.databases.get(component);
   try {
-    const reached = direct === undefined ? await findRdsDatabase(ctx, configured, restore) : { source: direct };
+    const reached =
+      direct === undefined ? await resolveRdsDatabaseOrReason(ctx, configured, restore) : { source: direct };
     if (typeof reached === 'string') return { open: [reached], waits: [] };
     const { source } = reached;
     const to = restore === undefined ? findServerRestoreTime(plan, configured) : undefined;
@@ -170,7 +176,7 @@ async function inspectPart(
         ('createdAt' in reached
           ? reached.createdAt?.getTime()
           : await readRestoreTime(restore, configured, source, environment)));
-    const reading = await withSnapshot(source, environment, (query) =>
+    const reading = await withDatabaseSnapshot(source, environment, (query) =>
       readCurrentPosition(configured, prepared, query),
     );
     return {
@@ -181,7 +187,7 @@ async function inspectPart(
         ...(server?.why === undefined ? [] : [`${id} ${server.why}`]),
         ...(reading.status === 'unknown' ? [`${id}: ${reading.reason}`] : []),
       ],
-      waits: since === undefined ? [] : await readWaits(plan, configured, { source, environment, since }),
+      waits: since === undefined ? [] : await queryWaitProgress(plan, configured, { source, environment, since }),
     };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
@@ -195,7 +201,7 @@ function findServerRestoreTime({ parts }: ComparedPlan, { node, component }: Con
   return choice?.kind === 'time' && choice.set === undefined ? choice.at : undefined;
 }
 
-const isRepaired = ({ parts }: ComparedPlan, part: ConfiguredPart): boolean =>
+const isPlannedForRepair = ({ parts }: ComparedPlan, part: ConfiguredPart): boolean =>
   parts.some(({ node, component, choice }) => {
     return node === part.node && component === part.component && choice.kind === 'repair';
   });
@@ -229,7 +235,7 @@ async function readRestoreTime(
 }
 
 /** Reads the progress of a component's waits. The old component had stopped before `since`. */
-export async function readWaits(
+export async function queryWaitProgress(
   plan: Pick<ComparedPlan, 'waits' | 'toleranceSeconds'>,
   part: ConfiguredPart,
   { source, environment, since }: RestoredDatabase,
@@ -241,8 +247,8 @@ export async function readWaits(
     if (rule === undefined) continue;
     const { queries, readProgress } = rule;
     const needed = { stoppedBy: since, seconds: getWaitSeconds(rule, plan.toleranceSeconds) };
-    const facts = await withSnapshot(source, environment, (query) => query(queries));
-    found.push({ ...wait, progress: computeWaitProgress(readProgress(facts), needed) });
+    const facts = await withDatabaseSnapshot(source, environment, (query) => query(queries));
+    found.push({ ...wait, progress: computeCatchUpProgress(readProgress(facts), needed) });
   }
   return found;
 }

@@ -1,23 +1,31 @@
 import { LedgerholdError } from '../../../../core/errors.ts';
-import { assessFailover, type Successor } from '../../../../core/replication/failover.ts';
+import { assessFailover, type PostFailoverComponent } from '../../../../core/replication/failover.ts';
 import type { FailoverPlan } from '../../../../core/replication/failover-plan.ts';
-import { includeReaders, listAffectedParts, listReaderSourcePairs } from '../../../../core/restore/network-plan.ts';
-import { describeSource, type PostgresSource, parseDescribedDatabase } from '../../../../io/postgres/connection.ts';
+import {
+  addTransitiveReaders,
+  listAffectedPartsReadersFirst,
+  listReaderSourcePairs,
+} from '../../../../core/restore/network-plan.ts';
+import {
+  formatSourceWithoutCredentials,
+  type PostgresSource,
+  parseDatabaseNameFromAddress,
+} from '../../../../io/postgres/connection.ts';
 import { queryPromotionTime } from '../../../../io/postgres/replication/promotion.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
 import { resolvePostgresSource } from '../../../shared/nodes.ts';
-import { type NetworkComparison, readWaits, withPlannedTime } from '../check/network.ts';
+import { type NetworkComparison, queryWaitProgress, withEarlierPlannedCutoff } from '../check/network.ts';
 import {
   type ConfiguredPart,
-  listConfiguredParts,
+  listConfiguredDatabasesWithInvariants,
   listInvariants,
   readCurrentPosition,
-  withSnapshot,
+  withDatabaseSnapshot,
 } from '../parts.ts';
-import { findMembers, listWaits } from './follow-ups.ts';
-import { getComponentConfig, readSurvivor } from './successors.ts';
+import { findMembersOutsideFailover, listPostRollbackWaits } from './follow-ups.ts';
+import { getComponentConfig, tryReadSurvivorPosition } from './successors.ts';
 
 type Move = FailoverPlan['moves'][number];
 
@@ -42,32 +50,32 @@ interface WaitOptions {
 }
 
 /** Reads the databases again after a failover, and compares their positions. */
-export async function checkFailover(
+export async function comparePositionsAfterFailover(
   ctx: Context,
   plan: FailoverPlan,
   options: WaitOptions = {},
 ): Promise<CheckedFailover> {
-  const parts = listConfiguredParts(ctx);
+  const parts = listConfiguredDatabasesWithInvariants(ctx);
   const invariants = listInvariants(parts);
   const moves = new Map(plan.moves.map((move) => [move.id, move]));
   // Components that are ahead, and their readers, are restored from a set by a separate plan.
-  const restored = includeReaders(parts, invariants, new Set(plan.ahead));
+  const restored = addTransitiveReaders(parts, invariants, new Set(plan.ahead));
   const promoted: Promoted[] = [];
-  const successors: Successor[] = [];
+  const successors: PostFailoverComponent[] = [];
   const waits: NetworkComparison['waits'][number][] = [];
   const open = plan.moves
     .filter(({ id }) => !parts.some((part) => part.id === id))
-    .map(({ id }) => describeUnconfigured(id));
+    .map(({ id }) => describePartMissingFromConfig(id));
   // Read readers before their sources, because surviving components may still advance.
-  for (const id of listAffectedParts(parts, invariants, new Set(moves.keys()))) {
+  for (const id of listAffectedPartsReadersFirst(parts, invariants, new Set(moves.keys()))) {
     const part = parts.find((each) => each.id === id);
     const move = moves.get(id);
     if (part === undefined || restored.has(id)) continue;
     if (move === undefined) {
-      successors.push(await readSurvivor(ctx, part));
+      successors.push(await tryReadSurvivorPosition(ctx, part));
       continue;
     }
-    const found = await inspectPromoted(ctx, part, move, options);
+    const found = await readPromotedPositionAndWaits(ctx, part, move, options);
     if (typeof found === 'string') {
       open.push(found);
       continue;
@@ -81,8 +89,8 @@ export async function checkFailover(
     forks: assessment.forks.map(({ text }) => text),
     open: [...open, ...assessment.open.map((each) => `${each.id}: ${each.text}`)],
     compared: assessment.compared,
-    outside: findMembers(successors, [...moves.keys()], invariants).map((now) =>
-      withPlannedTime(
+    outside: findMembersOutsideFailover(successors, [...moves.keys()], invariants).map((now) =>
+      withEarlierPlannedCutoff(
         now,
         plan.outside?.find(({ source }) => source === now.source),
       ),
@@ -95,16 +103,17 @@ export async function checkFailover(
   };
 }
 
-const describeUnconfigured = (id: string): string => `${id} is in the plan, but not in the config`;
+const describePartMissingFromConfig = (id: string): string => `${id} is in the plan, but not in the config`;
 
 /** Reads a promoted database's position and waits, or returns why it cannot be compared yet. */
-async function inspectPromoted(
+async function readPromotedPositionAndWaits(
   ctx: Context,
   part: ConfiguredPart,
   { to }: Move,
   { toleranceSeconds, promotedBy = Number.POSITIVE_INFINITY }: WaitOptions,
 ): Promise<
-  { readonly since: number; readonly successor: Successor; readonly waits: NetworkComparison['waits'] } | string
+  | { readonly since: number; readonly successor: PostFailoverComponent; readonly waits: NetworkComparison['waits'] }
+  | string
 > {
   const { id, node, role, reads, config } = part;
   const environment = ctx.childEnv;
@@ -114,8 +123,10 @@ async function inspectPromoted(
     const since = await queryPromotionTime(source, { environment });
     if (since === undefined) return `${id}: ${to} is not promoted yet`;
     const ledger = { node: config, protocol: getProtocol(config.protocol) };
-    const reading = await withSnapshot(source, environment, (query) => readCurrentPosition(part, ledger, query));
-    const waits = await readWaits({ waits: listWaits([part]), toleranceSeconds }, part, {
+    const reading = await withDatabaseSnapshot(source, environment, (query) =>
+      readCurrentPosition(part, ledger, query),
+    );
+    const waits = await queryWaitProgress({ waits: listPostRollbackWaits([part]), toleranceSeconds }, part, {
       source,
       environment,
       since: Math.min(since, promotedBy),
@@ -135,8 +146,8 @@ async function findSourceByAddress(
 ): Promise<PostgresSource | undefined> {
   const { postgres, replication } = getComponentConfig(part) ?? {};
   for (const each of [replication?.standby, postgres]) {
-    const source = each && (await resolvePostgresSource(ctx, each, parseDescribedDatabase(to)));
-    if (source !== undefined && describeSource(source) === to) return source;
+    const source = each && (await resolvePostgresSource(ctx, each, parseDatabaseNameFromAddress(to)));
+    if (source !== undefined && formatSourceWithoutCredentials(source) === to) return source;
   }
   return undefined;
 }

@@ -1,12 +1,12 @@
-import type { Successor } from '../../../../core/replication/failover.ts';
+import type { PostFailoverComponent } from '../../../../core/replication/failover.ts';
 import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
-import { findOutsideMembers, type OutsideMembers } from '../../../../core/sets/outside-members.ts';
-import { type Invariant, toKnownReading } from '../../../../core/sets/positions.ts';
+import { findUncomparedMembersOfRestoredSources, type OutsideMembers } from '../../../../core/sets/outside-members.ts';
+import { getReadingIfKnown, type Invariant } from '../../../../core/sets/positions.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import type { ConfiguredPart } from '../parts.ts';
 
 /** Lists the waits of components that are rolled back. That includes a standby that is missing the last commits. */
-export const listWaits = (parts: readonly ConfiguredPart[]): NetworkPlan['waits'] =>
+export const listPostRollbackWaits = (parts: readonly ConfiguredPart[]): NetworkPlan['waits'] =>
   parts.flatMap(({ node, component, role, config }) =>
     (getProtocol(config.protocol).restore.waits ?? [])
       .filter((wait) => wait.role === role)
@@ -14,10 +14,13 @@ export const listWaits = (parts: readonly ConfiguredPart[]): NetworkPlan['waits'
   );
 
 /** Lists what the operator must do about the commits that a component's standby may be missing. */
-export function listFollowUps({ id, role, config }: ConfiguredPart, { reading }: Successor): string[] {
+export function listManualStepsForLostCommits(
+  { id, role, config }: ConfiguredPart,
+  { reading }: PostFailoverComponent,
+): string[] {
   const { outsideReader } = getProtocol(config.protocol).restore;
   if (outsideReader?.role !== role) return [];
-  const counter = toKnownReading(reading)?.counters.find(({ name }) => name === outsideReader.counter);
+  const counter = getReadingIfKnown(reading)?.counters.find(({ name }) => name === outsideReader.counter);
   return [
     ...(counter === undefined ? [] : [`${id}: its ${counter.name} is ${counter.value}: ${outsideReader.text}`]),
     `${id}: repeat what was configured last, and is missing: users and their rights, packages, synchronizer connections, keys in a KMS`,
@@ -25,12 +28,12 @@ export function listFollowUps({ id, role, config }: ConfiguredPart, { reading }:
 }
 
 /** The members that a failover does not compare. `moved`: the ids of the components that take over. */
-export const findMembers = (
-  successors: readonly Successor[],
+export const findMembersOutsideFailover = (
+  successors: readonly PostFailoverComponent[],
   moved: readonly string[],
   invariants: readonly Invariant[],
 ): OutsideMembers[] =>
-  findOutsideMembers(
+  findUncomparedMembersOfRestoredSources(
     successors.map((each) => ({
       ...each,
       readings: [each.reading],

@@ -1,9 +1,13 @@
 import { defineError, getErrorCode } from '../../../../core/errors.ts';
-import type { Gone } from '../../../../core/replication/failover.ts';
+import type { NoWritesEvidence } from '../../../../core/replication/failover.ts';
 import type { Statement } from '../../../../core/restore/takeover.ts';
 import { CaptureFailed } from '../../../../core/sets/receipts.ts';
-import { describeSource, type PostgresSource, parseConnection } from '../../../../io/postgres/connection.ts';
-import { type IdlePrimary, readIdlePrimary } from '../../../../io/postgres/replication/standby.ts';
+import {
+  formatSourceWithoutCredentials,
+  type PostgresSource,
+  parseConnection,
+} from '../../../../io/postgres/connection.ts';
+import { type IdlePrimary, queryServerIdAndFlushedWalEnd } from '../../../../io/postgres/replication/standby.ts';
 import { withDatabaseServer } from '../../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../../io/postgres/tools.ts';
 
@@ -15,23 +19,25 @@ export const OldServerActive = defineError('OldServerActive', 'refused', (found:
 ]);
 
 /** The state of an old primary. `why` is the reason that it may still write. */
-export type OldServer = { readonly gone: Gone; readonly idle?: IdlePrimary } | { readonly why: string };
+export type OldPrimaryStatus =
+  | { readonly gone: NoWritesEvidence; readonly idle?: IdlePrimary }
+  | { readonly why: string };
 
 /**
  * Checks whether clients can still write to a database. The operator's statement only counts if the server is
  * unreachable.
  */
-export async function inspectOldServer(
+export async function checkOldPrimaryCannotWrite(
   source: PostgresSource,
   statement: Statement | undefined,
   options: ToolOptions,
-): Promise<OldServer> {
-  const where = describeSource(source);
+): Promise<OldPrimaryStatus> {
+  const where = formatSourceWithoutCredentials(source);
   try {
     const connection = parseConnection(source);
     const clients = await listConnectedClients(source, options);
     if (clients.length > 0) return { why: `${where} is in use by ${clients.join(', ')}` };
-    return { gone: { kind: 'idle' }, idle: await readIdlePrimary(connection, options) };
+    return { gone: { kind: 'idle' }, idle: await queryServerIdAndFlushedWalEnd(connection, options) };
   } catch (error) {
     if (!(error instanceof CaptureFailed)) throw error;
     const code = getErrorCode(error.cause) ?? '';

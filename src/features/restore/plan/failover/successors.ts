@@ -1,20 +1,24 @@
 import type { ComponentConfig } from '../../../../config/nodes.ts';
 import { LedgerholdError } from '../../../../core/errors.ts';
-import type { Gone, StandbyState, Successor } from '../../../../core/replication/failover.ts';
+import type { NoWritesEvidence, PostFailoverComponent, StandbyState } from '../../../../core/replication/failover.ts';
 import type { Statement } from '../../../../core/restore/takeover.ts';
-import { describeSource, type PostgresSource, parseConnection } from '../../../../io/postgres/connection.ts';
-import { readStandby } from '../../../../io/postgres/replication/standby.ts';
+import {
+  formatSourceWithoutCredentials,
+  type PostgresSource,
+  parseConnection,
+} from '../../../../io/postgres/connection.ts';
+import { queryStandbyStateThenRunInSnapshot } from '../../../../io/postgres/replication/standby.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
-import { prepareNode, resolvePostgresSource } from '../../../shared/nodes.ts';
-import { findRdsDatabase } from '../../../shared/rds-database.ts';
+import { prepareNodeDatabasesAndOrder, resolvePostgresSource } from '../../../shared/nodes.ts';
+import { resolveRdsDatabaseOrReason } from '../../../shared/rds-database.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
-import { type ConfiguredPart, readCurrentPosition, withSnapshot } from '../parts.ts';
-import { inspectOldServer, OldServerActive } from './old-server.ts';
+import { type ConfiguredPart, readCurrentPosition, withDatabaseSnapshot } from '../parts.ts';
+import { checkOldPrimaryCannotWrite, OldServerActive } from './old-server.ts';
 
 /** A database that moves to its standby. */
-export interface StandbyMove extends Successor {
+export interface StandbyMove extends PostFailoverComponent {
   readonly standby: StandbyState;
   readonly source: PostgresSource;
   /** The role that promotes the standby. */
@@ -22,7 +26,7 @@ export interface StandbyMove extends Successor {
   /** The old and new address, for display. */
   readonly from: string;
   readonly to: string;
-  readonly gone: Gone;
+  readonly gone: NoWritesEvidence;
 }
 
 export const getComponentConfig = ({ config, component }: ConfiguredPart): ComponentConfig | undefined =>
@@ -32,7 +36,7 @@ export const hasStandby = (part: ConfiguredPart): boolean =>
   getComponentConfig(part)?.replication?.standby !== undefined;
 
 /** Checks that no old server can still write, then reads the standbys. Rejects with `OldServerActive`. */
-export async function readStandbys(
+export async function checkOldPrimariesAndReadStandbys(
   ctx: Context,
   lost: readonly ConfiguredPart[],
   statement: Statement | undefined,
@@ -40,8 +44,8 @@ export async function readStandbys(
   const options = { environment: ctx.childEnv };
   const inspected = await Promise.all(
     lost.map(async (part) => {
-      const { old, source } = await resolveFailoverAddresses(ctx, part);
-      return { part, old, source, found: await inspectOldServer(old, statement, options) };
+      const { old, source } = await resolvePrimaryAndStandbySources(ctx, part);
+      return { part, old, source, found: await checkOldPrimaryCannotWrite(old, statement, options) };
     }),
   );
   const active = inspected.flatMap(({ found }) => ('why' in found ? [found.why] : []));
@@ -51,11 +55,14 @@ export async function readStandbys(
     if ('why' in found) continue;
     const { id, node, role, reads, config } = part;
     const ledger = { node: config, protocol: getProtocol(config.protocol) };
-    const { state, result: reading } = await readStandby(source, found.idle?.end, options, (query) =>
-      readCurrentPosition(part, ledger, query),
+    const { state, result: reading } = await queryStandbyStateThenRunInSnapshot(
+      source,
+      found.idle?.end,
+      options,
+      (query) => readCurrentPosition(part, ledger, query),
     );
-    const from = describeSource(old);
-    const to = describeSource(source);
+    const from = formatSourceWithoutCredentials(old);
+    const to = formatSourceWithoutCredentials(source);
     const mistaken = found.idle && describeWrongStandby(found.idle.server, state.server);
     if (mistaken !== undefined) {
       throw new UsageError(`the standby of ${id}, ${to}, is ${mistaken} ${from}`, 'Correct `replication.standby`.');
@@ -66,7 +73,7 @@ export async function readStandbys(
       ]);
     }
     const at = ctx.clock.now().getTime();
-    const superuser = (await readSuperuser(ctx, part, source)) ?? state.superuser ?? 'postgres';
+    const superuser = (await readConfiguredSuperuserName(ctx, part, source)) ?? state.superuser ?? 'postgres';
     moved.push({
       id,
       node,
@@ -86,7 +93,7 @@ export async function readStandbys(
 }
 
 /** The superuser in the config. A standby has the same roles as its primary. */
-async function readSuperuser(
+async function readConfiguredSuperuserName(
   ctx: LoadedConfig,
   part: ConfiguredPart,
   standby: PostgresSource,
@@ -103,7 +110,7 @@ function describeWrongStandby(old: string, standby: string): string | undefined 
   return old.split(' ')[0] === standby.split(' ')[0] ? undefined : 'no copy of the old server';
 }
 
-async function resolveFailoverAddresses(
+async function resolvePrimaryAndStandbySources(
   ctx: LoadedConfig,
   part: ConfiguredPart,
 ): Promise<{ readonly old: PostgresSource; readonly source: PostgresSource }> {
@@ -120,35 +127,36 @@ async function resolveFailoverAddresses(
 }
 
 /** A component that is not lost, with its position now. */
-export interface Survivor extends Successor {
+export interface Survivor extends PostFailoverComponent {
   /** What the operator must do to make the position readable. */
   readonly remedy?: string;
 }
 
-export async function readSurvivor(ctx: Context, part: ConfiguredPart): Promise<Survivor> {
+export async function tryReadSurvivorPosition(ctx: Context, part: ConfiguredPart): Promise<Survivor> {
   const { id, node, role, reads, config, component } = part;
   const known = { id, node, role, reads, at: ctx.clock.now().getTime() };
-  const toUnread = (reason: string, remedy: string): Survivor => ({
+  const toUnreadableSurvivor = (reason: string, remedy: string): Survivor => ({
     ...known,
     reading: { status: 'unknown', reason },
     remedy,
   });
   try {
-    const prepared = await prepareNode(ctx, config);
+    const prepared = await prepareNodeDatabasesAndOrder(ctx, config);
     const direct = prepared.databases.get(component);
     if (direct === undefined && getComponentConfig(part)?.positions === undefined) {
-      return toUnread('it is in RDS, and the config does not say how to read it', POSITIONS_MISSING);
+      return toUnreadableSurvivor('it is in RDS, and the config does not say how to read it', POSITIONS_MISSING);
     }
-    const reached = direct === undefined ? await findRdsDatabase(ctx, part, undefined) : { source: direct };
-    if (typeof reached === 'string') return toUnread(reached, 'Run this again when RDS shows it as available.');
+    const reached = direct === undefined ? await resolveRdsDatabaseOrReason(ctx, part, undefined) : { source: direct };
+    if (typeof reached === 'string')
+      return toUnreadableSurvivor(reached, 'Run this again when RDS shows it as available.');
     const environment = ctx.childEnv;
-    const reading = await withSnapshot(reached.source, environment, (query) =>
+    const reading = await withDatabaseSnapshot(reached.source, environment, (query) =>
       readCurrentPosition(part, prepared, query),
     );
     return { ...known, reading };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
-    return toUnread(error.message, error.remedy);
+    return toUnreadableSurvivor(error.message, error.remedy);
   }
 }
 

@@ -12,7 +12,7 @@ export interface GuardContext {
 }
 
 /** Signs and stores an entry that decides which runs of a node are refused. */
-export async function addGuardEntry(
+export async function appendSignedBackupGuardEntry(
   { ctx, vault }: GuardContext,
   entry: Pick<RestoreEntry, 'node' | 'act' | 'plan' | 'planned' | 'sources'>,
 ): Promise<void> {

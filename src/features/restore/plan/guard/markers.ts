@@ -1,18 +1,18 @@
 import { dirname, join } from 'node:path';
 import { toCanonicalBytes } from '../../../../core/canonical.ts';
-import { listAffectedParts, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
+import { listAffectedPartsReadersFirst, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { listComponentRestores } from '../../../../core/restore/restore-log.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { sha256 } from '../../../../io/digest.ts';
 import { computePlanDigest } from '../../../../vault/restores.ts';
-import { readBackupGuard, readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
+import { buildBackupGuardFromRestoreLog, readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
 import type { BaseContext, Context } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
-import { PlanUnreadable, readCheckablePlan } from '../../plan-file.ts';
-import { listConfiguredParts, listInvariants } from '../parts.ts';
-import { addGuardEntry, type GuardContext, warnOnFailure } from './entries.ts';
+import { PlanUnreadable, readNetworkOrFailoverPlan } from '../../plan-file.ts';
+import { listConfiguredDatabasesWithInvariants, listInvariants } from '../parts.ts';
+import { appendSignedBackupGuardEntry, type GuardContext, warnOnFailure } from './entries.ts';
 
 type PlannedPart = NetworkPlan['parts'][number];
 
@@ -23,7 +23,11 @@ const listRolledBackParts = ({ parts }: NetworkPlan): PlannedPart[] =>
  * Blocks the backups of all nodes that the network plan rolls back. Does nothing for a standalone plan, or one that is
  * already applied. `file`: the file of the node's plan.
  */
-export async function beginNetworkRestore(context: GuardContext, plan: RestorePlan, file: string): Promise<void> {
+export async function blockBackupsForNetworkRestore(
+  context: GuardContext,
+  plan: RestorePlan,
+  file: string,
+): Promise<void> {
   const { ctx, vault } = context;
   if (plan.partOf === undefined) return;
   await warnOnFailure(ctx, 'backups of the nodes that go back are not refused, so keep them stopped', async () => {
@@ -32,7 +36,7 @@ export async function beginNetworkRestore(context: GuardContext, plan: RestorePl
       (entry) => entry.plan === digest && (entry.act === 'restored' || entry.act === 'undone'),
     );
     if (last?.act === 'restored') return;
-    const network = await readNetworkPlan(ctx, plan, file);
+    const network = await readAdjacentNetworkPlan(ctx, plan, file);
     if (network === undefined) {
       ctx.report({
         type: 'warning',
@@ -42,8 +46,8 @@ export async function beginNetworkRestore(context: GuardContext, plan: RestorePl
     const nodes = network === undefined ? [plan.node] : listRolledBackParts(network).map(({ node }) => node);
     const about = network === undefined ? digest : sha256(toCanonicalBytes(network));
     for (const node of new Set(nodes)) {
-      if ((await readBackupGuard(vault, node)).unfinished?.planned === plan.createdAt) continue;
-      await addGuardEntry(context, { node, act: 'begun', plan: about, planned: plan.createdAt });
+      if ((await buildBackupGuardFromRestoreLog(vault, node)).unfinished?.planned === plan.createdAt) continue;
+      await appendSignedBackupGuardEntry(context, { node, act: 'begun', plan: about, planned: plan.createdAt });
       ctx.report({
         type: 'progress',
         message: `${node}: its backups are refused until \`restore check\` ends this restore`,
@@ -56,7 +60,7 @@ export async function beginNetworkRestore(context: GuardContext, plan: RestorePl
  * Unblocks backups if the network is consistent. Without `positions` nothing can be compared: then it is enough that
  * every part is restored, since the plan chose consistent states.
  */
-export async function endNetworkRestore(
+export async function unblockBackupsIfRestoreComplete(
   ctx: Context,
   plan: NetworkPlan,
   { forks, open }: { readonly forks: readonly string[]; readonly open: readonly string[] },
@@ -65,45 +69,49 @@ export async function endNetworkRestore(
   await warnOnFailure(ctx, 'backups of the restored nodes may still be refused', async () => {
     const vault = await openPlanVault(ctx, plan);
     const goingBack = listRolledBackParts(plan);
-    if (open.length > 0 && (await countRestored(vault, plan)) < goingBack.length) return;
+    if (open.length > 0 && (await countPartsRestoredByPlan(vault, plan)) < goingBack.length) return;
     // Include unchanged parts that were compared: an earlier plan, which this one supersedes, may have restored them.
-    const configured = listConfiguredParts(ctx);
+    const configured = listConfiguredDatabasesWithInvariants(ctx);
     const moved = new Set(goingBack.map(({ node, component }) => `${node}/${component}`));
-    const compared = new Set([...moved, ...listAffectedParts(configured, listInvariants(configured), moved)]);
+    const compared = new Set([
+      ...moved,
+      ...listAffectedPartsReadersFirst(configured, listInvariants(configured), moved),
+    ]);
     const nodes = plan.parts.filter(({ node, component }) => compared.has(`${node}/${component}`));
     const shouldEnd = (planned: string) => Date.parse(planned) <= Date.parse(plan.createdAt);
-    await endMarkers({ ctx, vault }, nodes, shouldEnd);
+    await recordRestoreEndedForNodes({ ctx, vault }, nodes, shouldEnd);
   });
 }
 
 /** Unblocks backups once every restore of the network plan is undone. */
-export async function endUndoneRestore(context: GuardContext, plan: RestorePlan, file: string): Promise<void> {
+export async function unblockBackupsIfAllUndone(context: GuardContext, plan: RestorePlan, file: string): Promise<void> {
   const { ctx, vault } = context;
   if (plan.partOf === undefined) return;
   await warnOnFailure(ctx, 'backups of the nodes in this restore may still be refused', async () => {
-    const network = await readNetworkPlan(ctx, plan, file);
+    const network = await readAdjacentNetworkPlan(ctx, plan, file);
     // No record shows whether the operator has rolled back whole servers.
-    if (network === undefined || network.servers !== undefined || (await countRestored(vault, network)) > 0) return;
-    await endMarkers(context, listRolledBackParts(network), (planned) => planned === plan.createdAt);
+    if (network === undefined || network.servers !== undefined || (await countPartsRestoredByPlan(vault, network)) > 0)
+      return;
+    await recordRestoreEndedForNodes(context, listRolledBackParts(network), (planned) => planned === plan.createdAt);
   });
 }
 
-async function endMarkers(
+async function recordRestoreEndedForNodes(
   context: GuardContext,
   parts: readonly PlannedPart[],
   shouldEnd: (planned: string) => boolean,
 ): Promise<void> {
   const { ctx, vault } = context;
   for (const node of new Set(parts.map((part) => part.node))) {
-    const { unfinished } = await readBackupGuard(vault, node);
+    const { unfinished } = await buildBackupGuardFromRestoreLog(vault, node);
     if (unfinished === undefined || !shouldEnd(unfinished.planned ?? unfinished.at)) continue;
-    await addGuardEntry(context, { node, act: 'ended', plan: unfinished.plan });
+    await appendSignedBackupGuardEntry(context, { node, act: 'ended', plan: unfinished.plan });
     ctx.report({ type: 'progress', message: `${node}: the restore has ended, and no longer refuses its backups` });
   }
 }
 
 /** How many parts the log shows as restored from the plan's sets since it was made, and not undone. */
-async function countRestored(vault: Vault, plan: NetworkPlan): Promise<number> {
+async function countPartsRestoredByPlan(vault: Vault, plan: NetworkPlan): Promise<number> {
   let count = 0;
   for (const { node, component, choice } of listRolledBackParts(plan)) {
     const last = listComponentRestores(component, await readRestoreLog(vault, node)).findLast(
@@ -116,9 +124,13 @@ async function countRestored(vault: Vault, plan: NetworkPlan): Promise<number> {
 }
 
 /** Reads the network plan next to a node's plan. Undefined if the node's plan was copied without it. */
-async function readNetworkPlan(ctx: BaseContext, plan: RestorePlan, file: string): Promise<NetworkPlan | undefined> {
+async function readAdjacentNetworkPlan(
+  ctx: BaseContext,
+  plan: RestorePlan,
+  file: string,
+): Promise<NetworkPlan | undefined> {
   try {
-    const found = await readCheckablePlan(ctx, join(dirname(file), plan.partOf ?? ''));
+    const found = await readNetworkOrFailoverPlan(ctx, join(dirname(file), plan.partOf ?? ''));
     const isOwn = found.format === 'ledgerhold/network-restore-plan/1' && found.createdAt === plan.createdAt;
     return isOwn ? found : undefined;
   } catch (error) {

@@ -1,25 +1,29 @@
 import { toCanonicalBytes } from '../../../../core/canonical.ts';
 import type { FailoverPlan } from '../../../../core/replication/failover-plan.ts';
 import {
-  areDifferentSources,
+  areAddressesKnownToDiffer,
   type BackupGuard,
-  buildBackupGuard,
-  findReplacement,
+  deriveBackupRestrictions,
+  findMoveReplacingAddress,
   type Move,
 } from '../../../../core/restore/backup-guard.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { formatRdsAddress } from '../../../../core/snapshots/snapshots.ts';
 import { sha256 } from '../../../../io/digest.ts';
 import { computePlanDigest } from '../../../../vault/restores.ts';
-import { readBackupGuard, readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
-import { type Addresses, listAddresses, readCapturedAddresses } from '../../../backup/source-addresses.ts';
+import { buildBackupGuardFromRestoreLog, readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
+import {
+  type Addresses,
+  listLocalAndDeployedSourceAddresses,
+  readSourceAddressesFromReceipts,
+} from '../../../backup/source-addresses.ts';
 import type { Context } from '../../../shared/context.ts';
 import { readNewestManifest } from '../../../shared/newest-manifest.ts';
 import type { PreparedNode } from '../../../shared/nodes.ts';
 import { openWritableVault } from '../../../shared/vaults.ts';
 import { listRdsTargets } from '../../apply/snapshots.ts';
 import type { ConfiguredPart } from '../parts.ts';
-import { addGuardEntry, type GuardContext, warnOnFailure } from './entries.ts';
+import { appendSignedBackupGuardEntry, type GuardContext, warnOnFailure } from './entries.ts';
 
 const UNGUARDED = 'runs do not refuse the replaced databases';
 const MOVING_ACTS = ['restored', 'undone', 'moved'];
@@ -28,7 +32,7 @@ const MOVING_ACTS = ['restored', 'undone', 'moved'];
  * Records the addresses that a restore has replaced, once, so that backups refuse them. Resolves to false if that
  * fails.
  */
-export async function recordRestoreMoves(
+export async function recordAddressesReplacedByRestore(
   context: GuardContext,
   plan: RestorePlan,
   prepared: PreparedNode,
@@ -39,17 +43,17 @@ export async function recordRestoreMoves(
     const log = await readRestoreLog(vault, plan.node);
     // A plan that is applied again after another one moves the node again.
     if (log.findLast((entry) => entry.plan === digest && MOVING_ACTS.includes(entry.act))?.act === 'moved') return;
-    const guard = buildBackupGuard(log);
+    const guard = deriveBackupRestrictions(log);
     const newest = await readNewestManifest(vault, plan.node);
     const before = {
       guard,
-      configured: listAddresses(ctx.config, prepared),
-      captured: newest === undefined ? new Map() : await readCapturedAddresses(vault, newest),
+      configured: listLocalAndDeployedSourceAddresses(ctx.config, prepared),
+      captured: newest === undefined ? new Map() : await readSourceAddressesFromReceipts(vault, newest),
     };
     const isDeployed = prepared.node.fargate !== undefined;
-    const sources = [...listRdsMoves(plan, before), ...listDumpMoves(plan, before, isDeployed)];
+    const sources = [...listRdsAddressChanges(plan, before), ...listDumpAddressChanges(plan, before, isDeployed)];
     if (sources.length === 0) return;
-    await addGuardEntry(context, { node: plan.node, act: 'moved', plan: digest, sources });
+    await appendSignedBackupGuardEntry(context, { node: plan.node, act: 'moved', plan: digest, sources });
     const replaced = [...new Set(sources.flatMap(({ replaces }) => replaces))].join(', ');
     if (replaced === '') return;
     ctx.report({
@@ -70,15 +74,17 @@ interface PreviousAddresses {
  * Lists the RDS instances that a restore replaces, the one in use first. The set may be older than that instance, so
  * the set's source is only one of them.
  */
-function listRdsMoves(plan: RestorePlan, { guard, configured, captured }: PreviousAddresses): Move[] {
+function listRdsAddressChanges(plan: RestorePlan, { guard, configured, captured }: PreviousAddresses): Move[] {
   return listRdsTargets(plan).map(([component, { snapshot, log, beside }]) => {
     const at = formatRdsAddress({ kind: snapshot.kind, id: beside });
     const source = formatRdsAddress({ kind: snapshot.kind, id: log?.source ?? snapshot.source });
     const earlier = guard.moves.findLast((move) => move.component === component)?.at;
     const named = configured.get(component);
-    const isNamedInUse = named !== undefined && findReplacement(guard, component, named) === undefined;
+    const isNamedInUse = named !== undefined && findMoveReplacingAddress(guard, component, named) === undefined;
     const replaced = [isNamedInUse ? named : undefined, earlier, captured.get(component), source];
-    const replaces = replaced.flatMap((each) => (each !== undefined && areDifferentSources(each, at) ? [each] : []));
+    const replaces = replaced.flatMap((each) =>
+      each !== undefined && areAddressesKnownToDiffer(each, at) ? [each] : [],
+    );
     return { component, at, replaces: [...new Set(replaces)] };
   });
 }
@@ -87,7 +93,7 @@ function listRdsMoves(plan: RestorePlan, { guard, configured, captured }: Previo
  * Lists the addresses that restored dumps replace. A dump is restored to the config's address, so only a deployed stack
  * can still have another one. Restoring to a replaced address makes it valid again.
  */
-function listDumpMoves(
+function listDumpAddressChanges(
   plan: RestorePlan,
   { guard, configured, captured }: PreviousAddresses,
   isDeployed: boolean,
@@ -95,9 +101,11 @@ function listDumpMoves(
   return plan.components.flatMap(({ component, target }) => {
     const at = configured.get(component);
     if (target.kind !== 'database' || at === undefined) return [];
-    const returnsFrom = findReplacement(guard, component, at)?.at;
+    const returnsFrom = findMoveReplacingAddress(guard, component, at)?.at;
     const replaced = [returnsFrom, isDeployed ? captured.get(component) : undefined];
-    const replaces = replaced.flatMap((each) => (each !== undefined && areDifferentSources(each, at) ? [each] : []));
+    const replaces = replaced.flatMap((each) =>
+      each !== undefined && areAddressesKnownToDiffer(each, at) ? [each] : [],
+    );
     return returnsFrom === undefined && replaces.length === 0
       ? []
       : [{ component, at, replaces: [...new Set(replaces)] }];
@@ -105,7 +113,7 @@ function listDumpMoves(
 }
 
 /** Records the primaries whose standbys have taken over, once, so that runs refuse them if they come back. */
-export async function recordFailoverMoves(
+export async function recordAddressesReplacedByFailover(
   ctx: Context,
   plan: FailoverPlan,
   promoted: readonly Pick<ConfiguredPart, 'node' | 'component'>[],
@@ -115,14 +123,14 @@ export async function recordFailoverMoves(
     const vault = await openWritableVault(ctx.config.vault, ctx.path);
     const digest = sha256(toCanonicalBytes(plan));
     for (const [node, parts] of Map.groupBy(promoted, (part) => part.node)) {
-      const { moves } = await readBackupGuard(vault, node);
+      const { moves } = await buildBackupGuardFromRestoreLog(vault, node);
       const sources = parts.flatMap(({ component }): Move[] => {
         const move = plan.moves.find(({ id }) => id === `${node}/${component}`);
         const isRecorded = moves.some((each) => each.plan === digest && each.component === component);
         return move === undefined || isRecorded ? [] : [{ component, at: move.to, replaces: [move.from] }];
       });
       if (sources.length === 0) continue;
-      await addGuardEntry({ ctx, vault }, { node, act: 'moved', plan: digest, sources });
+      await appendSignedBackupGuardEntry({ ctx, vault }, { node, act: 'moved', plan: digest, sources });
       const deploy = ctx.config.aws === undefined ? '' : ', and `npx cdk deploy --all` has run';
       ctx.report({
         type: 'progress',

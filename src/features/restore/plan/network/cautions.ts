@@ -1,7 +1,7 @@
 import type { Decision } from '../../../../core/restore/choose-states.ts';
 import type { State } from '../../../../core/restore/fit.ts';
 import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
-import { describeNewerSets } from '../../../../core/restore/points.ts';
+import { describeSetsNewerThanRestorePoint } from '../../../../core/restore/points.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import type { NetworkChoice } from './choose.ts';
 
@@ -9,16 +9,18 @@ import type { NetworkChoice } from './choose.ts';
 export function listCautions({ configured, decisions, surveyed, logs }: NetworkChoice): NetworkPlan['cautions'] {
   const listScopes = (state: State | undefined) => listCounters(state).flatMap(({ scope }) => scope ?? []);
   const known = decisions.flatMap(({ part }) => listScopes(part.states.find(({ reading }) => reading !== undefined)));
-  const selectIds = (kind: Decision['choice']['kind']) => {
+  const selectPartIdsByChoiceKind = (kind: Decision['choice']['kind']) => {
     return new Set(decisions.flatMap(({ part, choice }) => (choice.kind === kind ? [part.id] : [])));
   };
-  const fromSets = selectIds('set');
-  const byLog = selectIds('time');
+  const fromSets = selectPartIdsByChoiceKind('set');
+  const byLog = selectPartIdsByChoiceKind('time');
   const aboutLogs = [
     ...[...(logs?.unlogged ?? [])]
       .filter(([id]) => fromSets.has(id))
       .map(([id, why]) => [id, `it comes from a set, not from a log: ${why}`] as const),
-    ...[...(logs === undefined ? [] : describeNewerSets(surveyed.parts, logs.points))].filter(([id]) => byLog.has(id)),
+    ...[...(logs === undefined ? [] : describeSetsNewerThanRestorePoint(surveyed.parts, logs.points))].filter(([id]) =>
+      byLog.has(id),
+    ),
   ];
   const aboutSets = decisions.flatMap(({ part, choice }, index): NetworkPlan['cautions'] => {
     const { config } = configured[index] ?? {};

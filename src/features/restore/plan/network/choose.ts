@@ -1,13 +1,18 @@
 import type { Decision } from '../../../../core/restore/choose-states.ts';
-import { expandToSharedServers } from '../../../../core/restore/logged-servers.ts';
-import { includeReaders } from '../../../../core/restore/network-plan.ts';
-import { addPointStates } from '../../../../core/restore/points.ts';
+import { expandToReadersAndSharedServers } from '../../../../core/restore/logged-servers.ts';
+import { addTransitiveReaders } from '../../../../core/restore/network-plan.ts';
+import { addPointInTimeStates } from '../../../../core/restore/points.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import type { Context } from '../../../shared/context.ts';
-import { type ConfiguredPart, listConfiguredParts, listInvariants, resolvePartIds } from '../parts.ts';
-import { mapArchivedServers, type Points, resolveRestorePoints } from '../points.ts';
+import {
+  type ConfiguredPart,
+  listConfiguredDatabasesWithInvariants,
+  listInvariants,
+  resolvePartIds,
+} from '../parts.ts';
+import { mapPartIdsToWalArchiveServers, type Points, resolveRestorePoints } from '../points.ts';
 import type { RestorePlanRequest } from '../request.ts';
-import { type PartSurvey, surveyParts } from '../survey-parts.ts';
+import { type PartSurvey, readSetsAndPositionsOfAffectedParts } from '../survey-parts.ts';
 import type { SurveyOptions } from './stored-sets.ts';
 import { chooseVerifiedStates } from './verified-states.ts';
 
@@ -28,28 +33,30 @@ export interface NetworkChoice {
 }
 
 /** Chooses a state for each database, so that none is ahead of what it reads from. */
-export async function chooseNetworkStates(
+export async function chooseConsistentRestoreStates(
   ctx: Context,
   request: RestorePlanRequest,
   options: SurveyOptions,
 ): Promise<NetworkChoice> {
-  const configured = listConfiguredParts(ctx);
+  const configured = listConfiguredDatabasesWithInvariants(ctx);
   const lost = resolvePartIds(configured, request.lost ?? []);
   const invariants = listInvariants(configured);
-  const servers = request.at === undefined ? new Map<string, string>() : mapArchivedServers(configured);
-  const moving = expandToSharedServers(lost, servers, (ids) => includeReaders(configured, invariants, ids));
+  const servers = request.at === undefined ? new Map<string, string>() : mapPartIdsToWalArchiveServers(configured);
+  const moving = expandToReadersAndSharedServers(lost, servers, (ids) =>
+    addTransitiveReaders(configured, invariants, ids),
+  );
   const goingBack = configured.filter(({ id }) => moving.has(id));
   const logs = request.at === undefined ? undefined : await resolveRestorePoints(ctx, request, goingBack, invariants);
   // A server is rolled back as a whole, so nothing on it can stay as it is.
   const replaced = new Set([...lost, ...[...moving].filter((id) => servers.has(id))]);
-  const found = await surveyParts(ctx, configured, replaced, options);
+  const found = await readSetsAndPositionsOfAffectedParts(ctx, configured, replaced, options);
   const repairs = Object.assign({}, ...configured.map(({ config }) => getProtocol(config.protocol).restore.repairs));
   const { fits, decisions } = await chooseVerifiedStates(ctx, found, {
     verify: options,
     invariants: invariants,
     repairedFirst: Object.keys(repairs),
     withRepairs: request.withRepairs === true,
-    addStates: (parts) => (logs === undefined ? parts : addPointStates(parts, logs.points, logs.at)),
+    addStates: (parts) => (logs === undefined ? parts : addPointInTimeStates(parts, logs.points, logs.at)),
   });
   const surveyed = { ...found, parts: decisions.map(({ part }) => part) };
   return { configured, lost, fits, decisions, surveyed, repairs, logs };

@@ -1,5 +1,9 @@
 import { LedgerholdError } from '../../../../core/errors.ts';
-import { findOutsideMembers, type OutsideMembers, type ReadPart } from '../../../../core/sets/outside-members.ts';
+import {
+  findUncomparedMembersOfRestoredSources,
+  type OutsideMembers,
+  type ReadPart,
+} from '../../../../core/sets/outside-members.ts';
 import type { Invariant } from '../../../../core/sets/positions.ts';
 import { EndReceipt } from '../../../../core/sets/receipts.ts';
 import type { Vault } from '../../../../core/vault.ts';
@@ -19,16 +23,19 @@ export async function readOutsideMembers(
   invariants: readonly Invariant[],
 ): Promise<OutsideMembers[]> {
   const unread = parts.map((part) => ({ ...part, readings: [] }));
-  if (findOutsideMembers(unread, invariants).length === 0) return [];
+  if (findUncomparedMembersOfRestoredSources(unread, invariants).length === 0) return [];
   const read = await mapConcurrent(parts, async (part) => ({
     ...part,
-    readings: [(await readNewestReceipt(vault, part))?.reading],
+    readings: [(await tryReadNewestEndReceipt(vault, part))?.reading],
   }));
-  return findOutsideMembers(read, invariants);
+  return findUncomparedMembersOfRestoredSources(read, invariants);
 }
 
 /** Undefined if the newest set cannot be read. The receipt only supplies names, so that must not stop a plan. */
-export async function readNewestReceipt(vault: Vault, { id, node }: PlannedPart): Promise<EndReceipt | undefined> {
+export async function tryReadNewestEndReceipt(
+  vault: Vault,
+  { id, node }: PlannedPart,
+): Promise<EndReceipt | undefined> {
   try {
     const manifest = await readManifest(vault, node, await findNewestSetSeq(vault, node));
     const end = manifest?.value.components.find(({ component }) => `${node}/${component}` === id)?.end;

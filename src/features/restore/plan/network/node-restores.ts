@@ -1,17 +1,17 @@
 import { join } from 'node:path';
 import { toInstant } from '../../../../core/names.ts';
-import { getUsableDeadline } from '../../../../core/restore/choose-set.ts';
+import { getAgeLimitDeadline } from '../../../../core/restore/choose-set.ts';
 import { findEarliestRestorePoint, toPointInTimePlan } from '../../../../core/restore/points.ts';
 import { sha256 } from '../../../../io/digest.ts';
 import { mapConcurrent } from '../../../../vault/concurrency.ts';
 import { NoSuchSet } from '../../../../vault/manifests.ts';
 import { loadVerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import type { Context } from '../../../shared/context.ts';
-import { getCaptureStart } from '../../apply/age.ts';
+import { getEarliestCaptureStart } from '../../apply/age.ts';
 import { formatApplyCommands } from '../commands.ts';
-import { runPreflight } from '../node/preflight.ts';
+import { predictMissingObjectsAndFixes } from '../node/preflight.ts';
 import { buildSetPlan } from '../node/set-plan.ts';
-import { getSetPolicy, reportSetWarnings } from '../node/set-warnings.ts';
+import { getProtocolLookupAndAwsLocation, reportSetWarnings } from '../node/set-warnings.ts';
 import { type ConfiguredPart, listIdsSourcesFirst } from '../parts.ts';
 import { mapPointsByComponent } from '../points.ts';
 import type { NetworkChoice } from './choose.ts';
@@ -67,10 +67,14 @@ async function planSetRestore(
   const decided = byLog ? toPointInTimePlan(setPlan, mapPointsByComponent(parts, logs?.points), sha256) : setPlan;
   const to = findEarliestRestorePoint(decided);
   const warnings = await reportSetWarnings(ctx, { ...decided, sealedAt: to ?? decided.sealedAt }, ctx, vault, identity);
-  const plan = { ...decided, partOf: NETWORK_PLAN_FILE, foreseen: await runPreflight(ctx, decided, verified) };
+  const plan = {
+    ...decided,
+    partOf: NETWORK_PLAN_FILE,
+    foreseen: await predictMissingObjectsAndFixes(ctx, decided, verified),
+  };
   const file = `${node}-${seq}${byLog ? '-log' : ''}.json`;
-  const { restore } = getSetPolicy(ctx, node).lookupProtocol(decided.protocol);
-  const until = toInstant(getUsableDeadline(to ?? getCaptureStart(verified), restore));
+  const { restore } = getProtocolLookupAndAwsLocation(ctx, node).lookupProtocol(decided.protocol);
+  const until = toInstant(getAgeLimitDeadline(to ?? getEarliestCaptureStart(verified), restore));
   const { apply, approve } = formatApplyCommands(ctx, ctx.config, plan, join(folder, file), identity);
   return {
     plan,

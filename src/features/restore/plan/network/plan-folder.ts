@@ -5,7 +5,7 @@ import type { Decision } from '../../../../core/restore/choose-states.ts';
 import { NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import type { groupPointsByServer } from '../../../../core/restore/points.ts';
-import { buildAllServerSteps, describeServerDataLoss } from '../../../../core/restore/server-steps.ts';
+import { buildRestoreStepsForAllServers, describeServerDataLoss } from '../../../../core/restore/server-steps.ts';
 import { quoteShellPath } from '../../../../core/shell-quote.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import type { CommandOptions, Context } from '../../../shared/context.ts';
@@ -13,7 +13,7 @@ import { writeNewFile } from '../../../shared/new-file.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { writePlan } from '../../plan-file.ts';
 import { mergeNodeSteps, type NodeSteps } from '../deployment-steps.ts';
-import { listWaits } from '../failover/follow-ups.ts';
+import { listPostRollbackWaits } from '../failover/follow-ups.ts';
 import { mergePreflightItems } from '../node/preflight.ts';
 import type { ConfiguredPart } from '../parts.ts';
 
@@ -79,10 +79,10 @@ export function buildNetworkPlan(ctx: Context, input: NetworkPlanInput): Network
     stop: mergeNodeSteps(nodes, 'stop'),
     ...(restores && { foreseen: mergePreflightItems(plans) }),
     outside,
-    ...(servers && { servers: buildAllServerSteps(servers) }),
+    ...(servers && { servers: buildRestoreStepsForAllServers(servers) }),
     start: mergeNodeSteps(nodes, 'start'),
     check: ctx.formatCommand(['restore', 'check', quoteShellPath(join(folder, NETWORK_PLAN_FILE))], checkOptions),
-    waits: listWaits(parts.filter(({ choice }) => choice.kind === 'set' || choice.kind === 'time')),
+    waits: listPostRollbackWaits(parts.filter(({ choice }) => choice.kind === 'set' || choice.kind === 'time')),
     loses: [...new Set([...(servers ?? []).map(describeServerDataLoss), ...plans.flatMap(({ loses }) => loses)])],
     after: [...new Set(plans.flatMap(({ after }) => after))],
     cautions,

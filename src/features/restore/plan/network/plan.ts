@@ -6,13 +6,13 @@ import type { Vault } from '../../../../core/vault.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
 import type { Context } from '../../../shared/context.ts';
-import { createMissingKeyError } from '../choose-set.ts';
-import { buildNodeSteps, type NodeSteps } from '../deployment-steps.ts';
+import { createMissingPublicKeyError } from '../choose-set.ts';
+import { type NodeSteps, prepareNodeStopAndStartSteps } from '../deployment-steps.ts';
 import { type ConfiguredPart, listIdsSourcesFirst, listInvariants } from '../parts.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../request.ts';
 import { formatNetworkRunbook } from '../runbooks/network.ts';
 import { listCautions } from './cautions.ts';
-import { chooseNetworkStates, type NetworkChoice } from './choose.ts';
+import { chooseConsistentRestoreStates, type NetworkChoice } from './choose.ts';
 import { readOutsideMembers } from './members.ts';
 import { planNodeRestores } from './node-restores.ts';
 import {
@@ -35,14 +35,14 @@ export async function planNetworkRestore(ctx: Context, request: RestorePlanReque
   await assertFolderAbsent(ctx, folder);
   const vault = withReadCache(await ctx.openVault());
   const publicKeys = await ctx.readTrustedKeys();
-  if (publicKeys.length === 0 && !accept.includes('unproven')) throw createMissingKeyError();
+  if (publicKeys.length === 0 && !accept.includes('unproven')) throw createMissingPublicKeyError();
   const options = { vault, publicKeys, lookupProtocol: getProtocol, signal: ctx.signal, accept, now };
-  const chosen = await chooseNetworkStates(ctx, request, options);
+  const chosen = await chooseConsistentRestoreStates(ctx, request, options);
   const { configured, decisions, fits } = chosen;
 
   const isPlanned = fits || request.withRepairs === true;
   const restores = isPlanned ? await planNodeRestores(ctx, chosen, { ...options, folder, identity }) : [];
-  const archived = isPlanned ? await planArchivedServers(ctx, chosen, vault) : undefined;
+  const archived = isPlanned ? await planWalServerRestores(ctx, chosen, vault) : undefined;
   const plan = buildNetworkPlan(ctx, {
     now,
     vault,
@@ -51,11 +51,11 @@ export async function planNetworkRestore(ctx: Context, request: RestorePlanReque
     restores,
     servers: archived?.servers,
     nodes: sortByStartOrder(configured, [...restores.map((each) => each.plan), ...(archived?.nodes ?? [])]),
-    outside: await readOutsideMembers(vault, decisions.map(toPlannedPart), listInvariants(configured)),
+    outside: await readOutsideMembers(vault, decisions.map(toPartWithRollbackState), listInvariants(configured)),
     cautions: [
       ...listCautions(chosen),
       ...restores.flatMap(({ warnings }) => warnings),
-      ...(await listOtherNodeCautions(ctx, identity, listChoices(decisions), options)),
+      ...(await listOtherNodeCautions(ctx, identity, mapRollbackChoicesByPartId(decisions), options)),
     ],
     checkOptions: { ...ctx.access, ...(identity !== undefined && { identity }) },
   });
@@ -85,12 +85,12 @@ function describeRepair(repair = 'create it again', acceptable: readonly Accepta
   return `plan again with \`--accept ${acceptable.join(' ')}\`, if the problems of its sets do not matter here; otherwise ${repair}`;
 }
 
-function toPlannedPart({ part, choice }: Decision) {
+function toPartWithRollbackState({ part, choice }: Decision) {
   const backTo = choice.kind === 'stay' ? undefined : part.states.find((state) => state.choice === choice);
   return { id: part.id, node: part.node, role: part.role, backTo };
 }
 
-const listChoices = (decisions: readonly Decision[]): PlannedChoices =>
+const mapRollbackChoicesByPartId = (decisions: readonly Decision[]): PlannedChoices =>
   new Map(
     decisions.flatMap(({ part, choice }) =>
       choice.kind === 'set' || choice.kind === 'time' ? [[part.id, choice] as const] : [],
@@ -108,7 +108,7 @@ function sortByStartOrder(configured: readonly ConfiguredPart[], nodes: readonly
  * Lists the self-hosted servers that are restored from archived WAL, and the steps of their nodes that have no restore
  * plan. Undefined if there is no such server.
  */
-async function planArchivedServers(ctx: Context, { configured, decisions, logs }: NetworkChoice, vault: Vault) {
+async function planWalServerRestores(ctx: Context, { configured, decisions, logs }: NetworkChoice, vault: Vault) {
   const byLog = new Set(
     decisions.flatMap(({ part, choice }) => (choice.kind === 'time' && choice.set === undefined ? [part.id] : [])),
   );
@@ -122,6 +122,6 @@ async function planArchivedServers(ctx: Context, { configured, decisions, logs }
     configured.flatMap(({ id, node, config }) => (byLog.has(id) && !restored.has(node) ? config : [])),
   );
   const nodes: NodeSteps[] = [];
-  for (const node of withoutPlan) nodes.push(await buildNodeSteps(ctx, vault, node));
+  for (const node of withoutPlan) nodes.push(await prepareNodeStopAndStartSteps(ctx, vault, node));
   return { servers, nodes };
 }

@@ -5,17 +5,17 @@ import {
   type Candidate,
   type ChooseSetOptions,
   listObjections,
-  listWaived,
+  listWaivedAgeHazards,
 } from '../../../../core/restore/choose-set.ts';
 import type { Part, State } from '../../../../core/restore/fit.ts';
 import type { RdsLocation } from '../../../../core/restore/other-region.ts';
-import { isAgeless } from '../../../../core/restore/set-age.ts';
+import { isExemptFromAgeLimit } from '../../../../core/restore/set-age.ts';
 import type { Invariant } from '../../../../core/sets/positions.ts';
 import { EndReceipt } from '../../../../core/sets/receipts.ts';
-import { isSnapshot } from '../../../../core/snapshots/snapshots.ts';
+import { isRdsSnapshotArtifact } from '../../../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { mapConcurrent } from '../../../../vault/concurrency.ts';
-import { findUsableSnapshots } from '../../../../vault/copies/usable-copy.ts';
+import { findSnapshotsRestorableInLocation } from '../../../../vault/copies/usable-copy.ts';
 import { readDocument } from '../../../../vault/documents.ts';
 import { readManifest, toRecordedPosition } from '../../../../vault/manifests.ts';
 import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
@@ -33,7 +33,7 @@ export interface SurveyOptions extends VerifySetOptions {
 export async function readStoredSets(
   nodes: ReadonlySet<string>,
   options: SurveyOptions,
-  place: RdsLocation | undefined,
+  rdsLocation: RdsLocation | undefined,
 ): Promise<ReadonlyMap<string, readonly StoredSet[]>> {
   const sets = await verifySets({ ...options, depth: 'structure' }, nodes);
   const byNode = Map.groupBy(sets, ({ set }) => set.split('/')[0] ?? '');
@@ -41,7 +41,7 @@ export async function readStoredSets(
   for (const node of nodes) {
     stored.set(
       node,
-      await mapConcurrent(byNode.get(node) ?? [], (report) => readStoredSet(options.vault, report, place)),
+      await mapConcurrent(byNode.get(node) ?? [], (report) => readStoredSet(options.vault, report, rdsLocation)),
     );
   }
   return stored;
@@ -54,7 +54,11 @@ export interface StoredSet {
   readonly ends: ReadonlyMap<string, EndReceipt>;
 }
 
-async function readStoredSet(vault: Vault, report: SetReport, place: RdsLocation | undefined): Promise<StoredSet> {
+async function readStoredSet(
+  vault: Vault,
+  report: SetReport,
+  rdsLocation: RdsLocation | undefined,
+): Promise<StoredSet> {
   const candidate = toCandidate(report);
   const [node = ''] = report.set.split('/');
   const ends = new Map<string, EndReceipt>();
@@ -66,9 +70,9 @@ async function readStoredSet(vault: Vault, report: SetReport, place: RdsLocation
     if (receipt?.sha256 === end.sha256) ends.set(component, receipt.value);
   }
   const uncopied =
-    manifest === undefined || place === undefined || candidate.expired || candidate.missing.length > 0
+    manifest === undefined || rdsLocation === undefined || candidate.expired || candidate.missing.length > 0
       ? []
-      : (await findUsableSnapshots(vault, manifest, place)).uncopied;
+      : (await findSnapshotsRestorableInLocation(vault, manifest, rdsLocation)).uncopied;
   const starts = [...ends.values()].map(({ startedAt }) => startedAt).toSorted((a, b) => Date.parse(a) - Date.parse(b));
   return {
     report,
@@ -84,7 +88,7 @@ export interface AgeLimit {
 }
 
 /** A part before the states of its sets are added. */
-export interface BarePart extends Part, AgeLimit {
+export interface PartWithoutSetStates extends Part, AgeLimit {
   readonly component: ComponentName;
 }
 
@@ -104,23 +108,26 @@ export interface AssessedParts {
 }
 
 /** Adds one state per set of its node to each part, newest first, with any objections to restoring it. */
-export function addSetStates(
-  bare: readonly BarePart[],
+export function addCandidateStatesFromSets(
+  bare: readonly PartWithoutSetStates[],
   stored: ReadonlyMap<string, readonly StoredSet[]>,
   options: SurveyOptions & { readonly laws: readonly Invariant[]; readonly lost: ReadonlySet<string> },
 ): AssessedParts {
   const { accept, now, to, laws: invariants, lost } = options;
-  const listSets = ({ node }: Part) => (stored.get(node) ?? []).toReversed();
-  const unassessed = bare.map((part) => ({ ...part, states: listSets(part).map((set) => toState(set, part)) }));
+  const listNodeSetsNewestFirst = ({ node }: Part) => (stored.get(node) ?? []).toReversed();
+  const unassessed = bare.map((part) => ({
+    ...part,
+    states: listNodeSetsNewestFirst(part).map((set) => toCandidateState(set, part)),
+  }));
   const accepted = new Map<string, readonly Accepted[]>();
   const acceptable = new Map<string, readonly AcceptableHazard[]>();
   const ageless = new Set<string>();
-  const assessSet = (part: BarePart, set: StoredSet): State => {
-    const state = toState(set, part);
+  const toStateAndRecordHazards = (part: PartWithoutSetStates, set: StoredSet): State => {
+    const state = toCandidateState(set, part);
     const { id } = set.candidate;
     const candidate = {
       ...set.candidate,
-      isAgeless: !part.isOwnLimit && isAgeless(part, state, { parts: unassessed, laws: invariants, lost }),
+      isAgeless: !part.isOwnLimit && isExemptFromAgeLimit(part, state, { parts: unassessed, laws: invariants, lost }),
     };
     const criteria = { now, policy: part.policy, ...(to && { to }) };
     const found = listObjections(candidate, criteria);
@@ -128,7 +135,7 @@ export function addSetStates(
       accept.filter((each) => each === hazard).map((each) => ({ hazard: each, why })),
     );
     const against = found.filter(({ hazard }) => !allowed.some((each) => each.hazard === hazard));
-    const all = [...(accepted.get(id) ?? []), ...allowed, ...listWaived(candidate, criteria)];
+    const all = [...(accepted.get(id) ?? []), ...allowed, ...listWaivedAgeHazards(candidate, criteria)];
     accepted.set(id, [...new Map(all.map((each) => [each.hazard, each])).values()]);
     if (candidate.isAgeless) ageless.add(`${part.id} ${id}`);
     if (against.length === 0) return state;
@@ -139,13 +146,13 @@ export function addSetStates(
   };
   const parts = bare.map((part): Part => {
     const { component: _component, policy: _policy, isOwnLimit: _isOwnLimit, ...rest } = part;
-    const states = [...part.states, ...listSets(part).map((set) => assessSet(part, set))];
+    const states = [...part.states, ...listNodeSetsNewestFirst(part).map((set) => toStateAndRecordHazards(part, set))];
     return { ...rest, states, acceptsUnconfirmed: accept.includes('unproven') };
   });
   return { parts, accepted, acceptable, ageless };
 }
 
-function toState({ candidate, ends }: StoredSet, { component, role }: BarePart): State {
+function toCandidateState({ candidate, ends }: StoredSet, { component, role }: PartWithoutSetStates): State {
   const choice = { kind: 'set', set: candidate.id } as const;
   const end = ends.get(component);
   if (end === undefined) return { choice, at: Date.parse(candidate.sealedAt) || 0, against: `it has no ${component}` };
@@ -154,7 +161,7 @@ function toState({ candidate, ends }: StoredSet, { component, role }: BarePart):
     choice,
     at: Date.parse(end.startedAt),
     until: Date.parse(end.endedAt),
-    snapshot: end.artifacts.find(isSnapshot)?.sha256,
+    snapshot: end.artifacts.find(isRdsSnapshotArtifact)?.sha256,
     ...(inSnapshot !== true && { reading }),
   };
 }

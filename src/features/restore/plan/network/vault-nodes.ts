@@ -2,30 +2,36 @@ import { LedgerholdError } from '../../../../core/errors.ts';
 import type { Candidate } from '../../../../core/restore/choose-set.ts';
 import type { Part } from '../../../../core/restore/fit.ts';
 import {
-  addPlannedPoint,
-  compareSets,
-  findPlannedName,
+  createSetComparison,
+  findPlannedSetOrTime,
   type PlannedChoices,
+  prependPlannedPointInTimeState,
   type SetComparison,
 } from '../../../../core/restore/fitting-sets.ts';
-import { listAffectedParts, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
-import { listComponentRestores, listFitTimes } from '../../../../core/restore/restore-log.ts';
+import { listAffectedPartsReadersFirst, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
+import { listComponentRestores, listPassedConsistencyCheckTimes } from '../../../../core/restore/restore-log.ts';
 import type { Manifest } from '../../../../core/sets/manifest.ts';
-import { type Invariant, toKnownReading } from '../../../../core/sets/positions.ts';
+import { getReadingIfKnown, type Invariant } from '../../../../core/sets/positions.ts';
 import { type Vault, VaultUnavailable } from '../../../../core/vault.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import { mapConcurrent } from '../../../../vault/concurrency.ts';
-import { listManifestSeqs, listVaultNodes, readManifest } from '../../../../vault/manifests.ts';
-import { readRestoreEntries } from '../../../../vault/restores.ts';
+import { listManifestSeqs, listVaultSubfolderNames, readManifest } from '../../../../vault/manifests.ts';
+import { readRestoredOrTrustedEntries } from '../../../../vault/restores.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
 import { formatPlanCommand } from '../commands.ts';
-import { listConfiguredParts, readAgeLimit } from '../parts.ts';
-import { type PlannedPart, readNewestReceipt } from './members.ts';
-import { type AssessedParts, addSetStates, type BarePart, readStoredSets, type SurveyOptions } from './stored-sets.ts';
+import { getSetAgeLimit, listConfiguredDatabasesWithInvariants } from '../parts.ts';
+import { type PlannedPart, tryReadNewestEndReceipt } from './members.ts';
+import {
+  type AssessedParts,
+  addCandidateStatesFromSets,
+  type PartWithoutSetStates,
+  readStoredSets,
+  type SurveyOptions,
+} from './stored-sets.ts';
 
 /** A database that the newest manifest of a node has. */
-export interface VaultPart extends BarePart {
+export interface VaultPart extends PartWithoutSetStates {
   readonly network: string;
   /** The invariants of its protocol. */
   readonly laws: readonly Invariant[];
@@ -34,17 +40,17 @@ export interface VaultPart extends BarePart {
 /**
  * Reads the databases of these nodes from their newest manifests. Only for protocols whose nodes depend on each other.
  */
-export async function readVaultParts(vault: Vault, nodes: readonly string[]): Promise<VaultPart[]> {
-  const found = await mapConcurrent(nodes, (node) => readNodeParts(vault, node));
+export async function readDatabasesFromNewestManifests(vault: Vault, nodes: readonly string[]): Promise<VaultPart[]> {
+  const found = await mapConcurrent(nodes, (node) => readDatabasesFromNewestValidManifest(vault, node));
   return found.flat();
 }
 
 /** Skips manifests that are damaged, or of a protocol that this version does not know. */
-async function readNodeParts(vault: Vault, node: string): Promise<VaultPart[]> {
+async function readDatabasesFromNewestValidManifest(vault: Vault, node: string): Promise<VaultPart[]> {
   for (const seq of (await listManifestSeqs(vault, node)).toReversed()) {
     try {
       const manifest = await readManifest(vault, node, seq);
-      if (manifest !== undefined) return toParts(node, manifest.value);
+      if (manifest !== undefined) return listCrossNodeDatabaseParts(node, manifest.value);
     } catch (error) {
       if (!(error instanceof LedgerholdError) || error instanceof VaultUnavailable) throw error;
     }
@@ -52,7 +58,7 @@ async function readNodeParts(vault: Vault, node: string): Promise<VaultPart[]> {
   return [];
 }
 
-function toParts(node: string, { network, protocol, components }: Manifest): VaultPart[] {
+function listCrossNodeDatabaseParts(node: string, { network, protocol, components }: Manifest): VaultPart[] {
   const { laws, roles, restore } = getProtocol(protocol);
   if (
     laws.every(({ withinNode }) => withinNode === true) ||
@@ -91,7 +97,7 @@ export interface VaultNetwork extends AssessedParts {
  * Reads the sets that a restore of `lost` must be consistent with. `lost`: nodes, or databases as `node/component`.
  * `chosen`: the sets already planned for other lost nodes. Undefined if the protocol does not compare nodes.
  */
-export async function readVaultNetwork(
+export async function readSetsOfAffectedNodes(
   lost: readonly string[],
   ctx: LoadedConfig | undefined,
   options: SurveyOptions,
@@ -99,50 +105,64 @@ export async function readVaultNetwork(
 ): Promise<VaultNetwork | undefined> {
   const { vault, publicKeys } = options;
   const names = [...new Set(lost.map((name) => name.split('/')[0] ?? ''))];
-  const lostParts = await readVaultParts(vault, names);
+  const lostParts = await readDatabasesFromNewestManifests(vault, names);
   if (lostParts.length === 0) return undefined;
-  const configured = ctx !== undefined && ctx.config.network === lostParts[0]?.network ? listConfiguredParts(ctx) : [];
-  const isOther = (node: string) => !names.includes(node) && !configured.some((part) => part.node === node);
-  const outside = await readVaultParts(vault, (await listVaultNodes(vault)).filter(isOther));
-  const all = [...lostParts, ...(await omitRenamed(vault, outside, [...lostParts, ...configured]))];
+  const configured =
+    ctx !== undefined && ctx.config.network === lostParts[0]?.network ? listConfiguredDatabasesWithInvariants(ctx) : [];
+  const isNodeOnlyInVault = (node: string) => !names.includes(node) && !configured.some((part) => part.node === node);
+  const outside = await readDatabasesFromNewestManifests(
+    vault,
+    (await listVaultSubfolderNames(vault)).filter(isNodeOnlyInVault),
+  );
+  const all = [...lostParts, ...(await omitRenamedDatabases(vault, outside, [...lostParts, ...configured]))];
   const laws = listVaultInvariants(all);
   const lostIds = new Set(
     lostParts.filter(({ id, node }) => lost.includes(id) || lost.includes(node)).map(({ id }) => id),
   );
-  const affected = listAffectedParts(all, laws, lostIds);
+  const affected = listAffectedPartsReadersFirst(all, laws, lostIds);
   const nodes = new Set([...names, ...all.filter(({ id }) => affected.includes(id)).map(({ node }) => node)]);
   const logs = new Map(
-    await mapConcurrent([...nodes], async (node) => [node, await readRestoreEntries(vault, node, publicKeys)] as const),
+    await mapConcurrent(
+      [...nodes],
+      async (node) => [node, await readRestoredOrTrustedEntries(vault, node, publicKeys)] as const,
+    ),
   );
-  const bare = all.flatMap((part): BarePart[] => {
+  const bare = all.flatMap((part): PartWithoutSetStates[] => {
     const log = logs.get(part.node);
     if (log === undefined) return [];
     const config = configured.find(({ node }) => node === part.node)?.config;
-    const history = { restored: listComponentRestores(part.component, log), fitted: listFitTimes(part.component, log) };
-    return [{ ...part, ...history, ...(config && readAgeLimit(config)) }];
+    const history = {
+      restored: listComponentRestores(part.component, log),
+      fitted: listPassedConsistencyCheckTimes(part.component, log),
+    };
+    return [{ ...part, ...history, ...(config && getSetAgeLimit(config)) }];
   });
   const stored = await readStoredSets(nodes, options, ctx?.config.aws);
-  const findChosen = ({ node }: Part) => chosen.find((set) => set.startsWith(`${node}/`));
-  const alsoLost = bare.filter((part) => findChosen(part) !== undefined).map(({ id }) => id);
-  const assessed = addSetStates(bare, stored, { ...options, laws, lost: new Set([...lostIds, ...alsoLost]) });
-  const parts = assessed.parts.map((part) => keepOnlySet(part, findChosen(part)));
-  const sets = compareSets(parts, laws);
-  return { ...assessed, parts, laws, sets, others: sets.nodes.filter(isOther) };
+  const findChosenSetOfNode = ({ node }: Part) => chosen.find((set) => set.startsWith(`${node}/`));
+  const alsoLost = bare.filter((part) => findChosenSetOfNode(part) !== undefined).map(({ id }) => id);
+  const assessed = addCandidateStatesFromSets(bare, stored, {
+    ...options,
+    laws,
+    lost: new Set([...lostIds, ...alsoLost]),
+  });
+  const parts = assessed.parts.map((part) => rejectStatesOfOtherSets(part, findChosenSetOfNode(part)));
+  const sets = createSetComparison(parts, laws);
+  return { ...assessed, parts, laws, sets, others: sets.nodes.filter(isNodeOnlyInVault) };
 }
 
 /**
  * Drops databases that were renamed in the config: their last sets remain in the vault, and every newer reader is ahead
  * of those.
  */
-async function omitRenamed(
+async function omitRenamedDatabases(
   vault: Vault,
   parts: readonly VaultPart[],
   known: readonly PlannedPart[],
 ): Promise<VaultPart[]> {
   if (parts.length === 0) return [];
   const newest = await mapConcurrent([...parts, ...known], async (part) => {
-    const end = await readNewestReceipt(vault, part);
-    return { identity: toKnownReading(end?.reading)?.identity, at: Date.parse(end?.endedAt ?? '') };
+    const end = await tryReadNewestEndReceipt(vault, part);
+    return { identity: getReadingIfKnown(end?.reading)?.identity, at: Date.parse(end?.endedAt ?? '') };
   });
   return parts.filter((_, index) => {
     const { identity, at = 0 } = newest[index] ?? {};
@@ -151,7 +171,7 @@ async function omitRenamed(
 }
 
 /** Makes `set` the part's only usable state. The other states stay listed, because they show the part's history. */
-function keepOnlySet(part: Part, set: string | undefined): Part {
+function rejectStatesOfOtherSets(part: Part, set: string | undefined): Part {
   if (set === undefined) return part;
   const states = part.states.map((state) => {
     const isKept = state.choice.kind === 'set' && state.choice.set === set;
@@ -161,17 +181,17 @@ function keepOnlySet(part: Part, set: string | undefined): Part {
 }
 
 /** Chooses the sets that plans for the other nodes would use, for the nodes that start before `node`. */
-function chooseSourceSets({ sets, others }: VaultNetwork, node: string): string[] {
+function chooseSetsOfEarlierStartingNodes({ sets, others }: VaultNetwork, node: string): string[] {
   return sets.choose(others.filter((other) => sets.nodes.indexOf(other) < sets.nodes.indexOf(node)));
 }
 
 /** Compares each set of a node with the other nodes' sets. `only`: the one component that is restored. */
-export function compareCandidates(
+export function mapCrossNodeConflictsBySet(
   network: VaultNetwork,
   node: string,
   only: string | undefined,
 ): Map<string, Pick<Candidate, 'conflicts' | 'isAgeless'>> {
-  const sources = chooseSourceSets(network, node);
+  const sources = chooseSetsOfEarlierStartingNodes(network, node);
   const parts = network.parts.filter(
     (part) => part.node === node && (only === undefined || part.id === `${node}/${only}`),
   );
@@ -196,13 +216,16 @@ export interface OtherNode {
 }
 
 /** Compares the planned sets and points in time with the sets of nodes that are only in the vault. */
-export function compareOtherNodes({ parts, laws, others }: VaultNetwork, choices: PlannedChoices): OtherNode[] {
-  const sets = compareSets(
-    parts.map((part) => addPlannedPoint(part, choices)),
+export function findCompatibleSetsOfOtherNodes(
+  { parts, laws, others }: VaultNetwork,
+  choices: PlannedChoices,
+): OtherNode[] {
+  const sets = createSetComparison(
+    parts.map((part) => prependPlannedPointInTimeState(part, choices)),
     laws,
-    ({ id, node }, set) => others.includes(node) || set === findPlannedName(id, choices),
+    ({ id, node }, set) => others.includes(node) || set === findPlannedSetOrTime(id, choices),
   );
-  const planned = [...new Set([...choices.keys()].flatMap((id) => findPlannedName(id, choices) ?? []))];
+  const planned = [...new Set([...choices.keys()].flatMap((id) => findPlannedSetOrTime(id, choices) ?? []))];
   const chosen = sets.choose(others, planned);
   return others.map((node) => {
     const set = chosen.find((each) => each.startsWith(`${node}/`));
@@ -212,25 +235,28 @@ export function compareOtherNodes({ parts, laws, others }: VaultNetwork, choices
   });
 }
 
-/** Returns the result of `compareOtherNodes` as the cautions of a network plan. */
+/** Returns the result of `findCompatibleSetsOfOtherNodes` as the cautions of a network plan. */
 export async function listOtherNodeCautions(
   ctx: Context,
   identity: string | undefined,
   choices: PlannedChoices,
   options: SurveyOptions,
 ): Promise<NetworkPlan['cautions']> {
-  const network = await readVaultNetwork([...choices.keys()], ctx, options);
+  const network = await readSetsOfAffectedNodes([...choices.keys()], ctx, options);
   if (network === undefined) return [];
   const commandOptions = { identity, accept: options.accept, vault: options.vault.url };
-  return compareOtherNodes(network, choices).map((other) => ({
+  return findCompatibleSetsOfOtherNodes(network, choices).map((other) => ({
     kind: 'node',
     about: other.node,
-    text: describeOtherNode(other, (set) => formatPlanCommand(ctx, commandOptions, set)),
+    text: describeSetAdviceForOtherNode(other, (set) => formatPlanCommand(ctx, commandOptions, set)),
   }));
 }
 
 /** Says in one sentence which set another node must use. `planCommand` formats the command that plans a set. */
-export function describeOtherNode({ node, set, conflicts }: OtherNode, planCommand: (set: string) => string): string {
+export function describeSetAdviceForOtherNode(
+  { node, set, conflicts }: OtherNode,
+  planCommand: (set: string) => string,
+): string {
   if (set === null && conflicts.length === 0) return `${node} is not compared: the vault has no usable set of it`;
   const newest = conflicts.length === 0 ? '' : ` In its newest set, ${conflicts.join('; ')}.`;
   if (set === null) return `no set of ${node} fits with this plan: restoring both would fork the network.${newest}`;

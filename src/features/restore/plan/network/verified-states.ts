@@ -1,8 +1,8 @@
 import {
-  chooseStates,
+  chooseConsistentRestoreStates,
   type Decided,
   type Decision,
-  listRequiredUnreadParts,
+  listUnreadPartsNeededForDecision,
 } from '../../../../core/restore/choose-states.ts';
 import type { Part, State } from '../../../../core/restore/fit.ts';
 import type { Invariant } from '../../../../core/sets/positions.ts';
@@ -16,7 +16,7 @@ import { type PartSurvey, PositionUnread } from '../survey-parts.ts';
 export interface VerifiedStatesOptions {
   readonly verify: VerifySetOptions;
   readonly invariants: readonly Invariant[];
-  /** See `chooseStates`. */
+  /** See `chooseConsistentRestoreStates`. */
   readonly repairedFirst: readonly string[];
   /** Whether the others are restored if something has no state that fits. */
   readonly withRepairs: boolean;
@@ -25,7 +25,7 @@ export interface VerifiedStatesOptions {
 }
 
 /**
- * Chooses states as `chooseStates` does, verifies every byte that they need, and chooses again if a set is damaged.
+ * Chooses states as `chooseConsistentRestoreStates` does, verifies every byte that they need, and chooses again if a set is damaged.
  * Finding damage during the restore would leave the network half restored. Rejects with `PositionUnread`.
  */
 export async function chooseVerifiedStates(
@@ -36,9 +36,13 @@ export async function chooseVerifiedStates(
   /** The damage of each verified state, by `toStateKey`; undefined if it has none. */
   const damage = new Map<string, string | undefined>();
   for (;;) {
-    const parts = surveyed.parts.map((part) => withDamage(part, damage));
-    const decided = chooseStates(options.addStates(parts), options.invariants, options.repairedFirst);
-    const [missed] = listRequiredUnreadParts(decided.decisions, options.invariants, new Set(surveyed.unread.keys()));
+    const parts = surveyed.parts.map((part) => markDamagedStates(part, damage));
+    const decided = chooseConsistentRestoreStates(options.addStates(parts), options.invariants, options.repairedFirst);
+    const [missed] = listUnreadPartsNeededForDecision(
+      decided.decisions,
+      options.invariants,
+      new Set(surveyed.unread.keys()),
+    );
     if (missed !== undefined) throw new PositionUnread(missed, surveyed.unread.get(missed) ?? '');
     if (!decided.fits && !options.withRepairs) return decided;
     const unread = decided.decisions.filter(({ part, choice }) => {
@@ -47,7 +51,7 @@ export async function chooseVerifiedStates(
     if (unread.length === 0) return decided;
     const found = await mapConcurrent(
       unread,
-      (each) => findDamage(ctx, surveyed, each, options.verify),
+      (each) => verifyBytesAndDescribeDamage(ctx, surveyed, each, options.verify),
       VERIFY_CONCURRENCY,
     );
     for (const [index, { part, choice }] of unread.entries()) damage.set(toStateKey(part, choice), found[index]);
@@ -60,7 +64,7 @@ const getSetId = (choice: Decision['choice']): string | undefined => ('set' in c
 
 const toStateKey = ({ id }: Part, choice: Decision['choice']): string => `${id} ${getSetId(choice)}`;
 
-function withDamage(part: Part, damage: ReadonlyMap<string, string | undefined>): Part {
+function markDamagedStates(part: Part, damage: ReadonlyMap<string, string | undefined>): Part {
   const markDamage = (state: State): State => {
     const against = damage.get(toStateKey(part, state.choice));
     return against === undefined ? state : { ...state, against };
@@ -72,7 +76,7 @@ function withDamage(part: Part, damage: ReadonlyMap<string, string | undefined>)
  * Verifies the files of a chosen state, and describes any damage. Rejects with `VaultUnavailable` if the whole vault is
  * unreadable.
  */
-async function findDamage(
+async function verifyBytesAndDescribeDamage(
   ctx: BaseContext,
   { reports }: PartSurvey,
   { part, choice }: Decision,

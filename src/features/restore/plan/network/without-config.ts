@@ -1,11 +1,11 @@
-import { orderNodes } from '../../../../core/restore/fitting-sets.ts';
-import { listVaultNodes } from '../../../../vault/manifests.ts';
+import { listNodesSourcesFirst } from '../../../../core/restore/fitting-sets.ts';
+import { listVaultSubfolderNames } from '../../../../vault/manifests.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import type { ChainPlanResult } from '../../chain-plan.ts';
 import { type NodePlanResult, planNodeRestore } from '../node/plan.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../request.ts';
-import { listVaultInvariants, readVaultParts } from './vault-nodes.ts';
+import { listVaultInvariants, readDatabasesFromNewestManifests } from './vault-nodes.ts';
 
 export interface VaultPlansResult {
   readonly kind: 'nodes';
@@ -18,13 +18,13 @@ export interface VaultPlansResult {
 }
 
 /** Plans the restore of lost nodes from only a vault: one plan for each node, sources before their readers. */
-export async function planWithoutConfig(
+export async function planLostNodesWithoutConfig(
   ctx: VaultContext,
   { lost = [], ...request }: RestorePlanRequest,
 ): Promise<VaultPlansResult> {
   assertSupportedRequest(ctx, request, 'network');
   const vault = await ctx.openVault();
-  const known = await listVaultNodes(vault);
+  const known = await listVaultSubfolderNames(vault);
   const unknown = lost.find((name) => !known.includes(name));
   if (unknown !== undefined) {
     throw new UsageError(
@@ -35,10 +35,10 @@ export async function planWithoutConfig(
   if (request.out !== undefined) {
     throw new UsageError('without a config, --lost writes one plan for each node into this folder', 'Leave out --out.');
   }
-  const parts = await readVaultParts(vault, lost);
+  const parts = await readDatabasesFromNewestManifests(vault, lost);
   const plans: (NodePlanResult | ChainPlanResult)[] = [];
   const conflicts: string[] = [];
-  for (const node of new Set([...orderNodes(parts, listVaultInvariants(parts)), ...lost])) {
+  for (const node of new Set([...listNodesSourcesFirst(parts, listVaultInvariants(parts)), ...lost])) {
     const sets = plans.map(({ plan }) => plan.set);
     const planned = await planNodeRestore(ctx, { ...request, node }, sets);
     const otherNodes = planned.kind === 'node' ? (planned.network?.otherNodes ?? []) : [];

@@ -1,18 +1,18 @@
 import { ACCEPTABLE_HAZARDS, type PassedOver } from '../../../../core/restore/choose-set.ts';
 import { LogMissing, type Point } from '../../../../core/restore/points.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
-import { findSet } from '../../../../vault/manifests.ts';
-import { type VerifySetOptions, verifySingleSet } from '../../../../vault/verify/verified-set.ts';
+import { requireSetBySelector } from '../../../../vault/manifests.ts';
+import { type VerifySetOptions, verifySetStructureAndLoad } from '../../../../vault/verify/verified-set.ts';
 import type { Context, VaultContext } from '../../../shared/context.ts';
 import { parseRequestTime } from '../../../shared/request-time.ts';
-import { chooseStoredSet, createMissingKeyError, resolveSetNode } from '../choose-set.ts';
+import { chooseStoredSet, createMissingPublicKeyError, resolveNamedOrOnlyNodeWithSets } from '../choose-set.ts';
 import { findConfiguredContext } from '../configured-context.ts';
-import { compareCandidates, readVaultNetwork, type VaultNetwork } from '../network/vault-nodes.ts';
-import { listConfiguredParts, listInvariants } from '../parts.ts';
+import { mapCrossNodeConflictsBySet, readSetsOfAffectedNodes, type VaultNetwork } from '../network/vault-nodes.ts';
+import { listConfiguredDatabasesWithInvariants, listInvariants } from '../parts.ts';
 import { mapPointsByComponent, resolveRestorePoints } from '../points.ts';
 import type { RestorePlanRequest } from '../request.ts';
 import type { ChosenSet } from './set-plan.ts';
-import { getSetPolicy } from './set-warnings.ts';
+import { getProtocolLookupAndAwsLocation } from './set-warnings.ts';
 
 export interface NodeChoice extends ChosenSet {
   /** Undefined if the node is planned without a config. */
@@ -38,20 +38,20 @@ export async function chooseNodeSet(
 ): Promise<NodeChoice> {
   const { accept = [], only } = request;
   const verify = { vault, publicKeys: await ctx.readTrustedKeys(), lookupProtocol: getProtocol, signal: ctx.signal };
-  if (verify.publicKeys.length === 0 && !accept.includes('unproven')) throw createMissingKeyError();
-  const set = request.set === undefined ? undefined : (await findSet(vault, request.set, request.node)).id;
-  const node = set?.split('/')[0] ?? (await resolveSetNode(vault, request.node));
+  if (verify.publicKeys.length === 0 && !accept.includes('unproven')) throw createMissingPublicKeyError();
+  const set = request.set === undefined ? undefined : (await requireSetBySelector(vault, request.set, request.node)).id;
+  const node = set?.split('/')[0] ?? (await resolveNamedOrOnlyNodeWithSets(vault, request.node));
   const found = findConfiguredContext(ctx);
   // If the caller named the vault, a node that is not in the config is planned as on a new machine.
   const configured =
     ctx.access.vault === undefined || found?.config.nodes.some(({ name }) => name === node) ? found : undefined;
-  const points = request.at === undefined ? undefined : await chooseNodePoints(configured, request, node);
-  const to = findSealDeadline(points, request.to, found?.config.timeZone);
+  const points = request.at === undefined ? undefined : await chooseNodePointsInTime(configured, request, node);
+  const to = computeLatestAllowedSealTime(points, request.to, found?.config.timeZone);
   const criteria = { accept, ...(to && { to }), ...(set !== undefined && { set }) };
   // A restore to a point in time takes only its settings from a set.
   const isFromSet = points === undefined;
   const lost = only === undefined ? node : `${node}/${only}`;
-  const network = await readVaultNetwork(
+  const network = await readSetsOfAffectedNodes(
     [lost],
     configured,
     { ...verify, ...(isFromSet ? criteria : { accept }), now },
@@ -59,8 +59,8 @@ export async function chooseNodeSet(
   );
   const choice = await chooseStoredSet(node, criteria, now, {
     ...verify,
-    ...getSetPolicy(configured, node),
-    ...(network && isFromSet && { compared: compareCandidates(network, node, only) }),
+    ...getProtocolLookupAndAwsLocation(configured, node),
+    ...(network && isFromSet && { compared: mapCrossNodeConflictsBySet(network, node, only) }),
     full: request.full === true,
     note: (message) => ctx.report({ type: 'progress', message }),
   });
@@ -68,17 +68,18 @@ export async function chooseNodeSet(
     const acceptable = ACCEPTABLE_HAZARDS.find((each) => each === hazard);
     return acceptable === undefined ? [] : [{ hazard: acceptable, why }];
   });
-  const verified = await verifySingleSet(node, choice.chosen.seq, verify);
+  const verified = await verifySetStructureAndLoad(node, choice.chosen.seq, verify);
   return { set: verified, accepted, vault, now, configured, verify, points, network, passedOver: choice.passedOver };
 }
 
 /** Chooses the points in time of a node's components, by name. Rejects with `LogMissing` if one has no log. */
-async function chooseNodePoints(
+async function chooseNodePointsInTime(
   ctx: Context | undefined,
   request: RestorePlanRequest,
   node: string,
 ): Promise<ReadonlyMap<string, Point>> {
-  const parts = ctx === undefined ? [] : listConfiguredParts(ctx).filter((part) => part.node === node);
+  const parts =
+    ctx === undefined ? [] : listConfiguredDatabasesWithInvariants(ctx).filter((part) => part.node === node);
   if (ctx === undefined || parts.length === 0) throw new LogMissing(node, 'the config has no databases of it');
   const { points, unlogged } = await resolveRestorePoints(ctx, request, parts, listInvariants(parts));
   const [first] = unlogged;
@@ -87,7 +88,7 @@ async function chooseNodePoints(
 }
 
 /** The time by which the set must be sealed. A set that supplies the settings must be older than every point. */
-function findSealDeadline(
+function computeLatestAllowedSealTime(
   points: ReadonlyMap<string, Point> | undefined,
   to: string | undefined,
   timeZone = 'UTC',

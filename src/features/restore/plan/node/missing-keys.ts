@@ -5,12 +5,12 @@ import { getSetKeyFingerprints } from '../../../../core/rotation/node-keys.ts';
 import type { Facts } from '../../../../core/sets/facts.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import type { PostgresSource } from '../../../../io/postgres/connection.ts';
-import { KEY_QUERIES, readNodeKeys } from '../../../../protocols/canton/keys.ts';
+import { KEY_QUERIES, readPrivateAndKmsKeyIds } from '../../../../protocols/canton/keys.ts';
 import { mapConcurrent } from '../../../../vault/concurrency.ts';
 import { findNewestSetSeq, readManifest } from '../../../../vault/manifests.ts';
 import { queryWithFallback } from '../../../backup/in-progress.ts';
 import type { Context } from '../../../shared/context.ts';
-import { prepareNodeAtNewestSet, withSnapshot } from '../parts.ts';
+import { prepareNodeWithNewestSetFallback, withDatabaseSnapshot } from '../parts.ts';
 
 /**
  * Describes the private keys that the node's newest set or its databases have, but the planned set does not. One line
@@ -29,7 +29,7 @@ export async function describeMissingKeys(
     return held === undefined ? [] : [{ component, held }];
   });
   if (named.length === 0) return [];
-  const now = await queryCurrentKeys(
+  const now = await queryKeysOfReachableDatabases(
     ctx,
     node,
     vault,
@@ -49,7 +49,7 @@ export async function describeMissingKeys(
   });
 }
 
-async function queryCurrentKeys(
+async function queryKeysOfReachableDatabases(
   ctx: Context,
   node: SetNode,
   vault: Vault,
@@ -57,16 +57,16 @@ async function queryCurrentKeys(
 ): Promise<ReadonlyMap<string, readonly string[]>> {
   const environment = ctx.childEnv;
   const { answer: databases } = await queryWithFallback(
-    async () => (await prepareNodeAtNewestSet(ctx, node, vault)).databases,
+    async () => (await prepareNodeWithNewestSetFallback(ctx, node, vault)).databases,
     new Map<string, PostgresSource>(),
   );
   const found = new Map<string, readonly string[]>();
   await mapConcurrent(components, async (component) => {
     const source = databases.get(component);
     if (source === undefined) return;
-    const query = () => withSnapshot(source, environment, (each) => each(KEY_QUERIES));
+    const query = () => withDatabaseSnapshot(source, environment, (each) => each(KEY_QUERIES));
     const { answer: facts } = await queryWithFallback<Facts | undefined>(query, undefined);
-    const keys = facts && readNodeKeys(facts);
+    const keys = facts && readPrivateAndKmsKeyIds(facts);
     if (keys !== undefined) found.set(component, keys.keys);
   });
   return found;

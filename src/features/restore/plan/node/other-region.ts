@@ -2,7 +2,11 @@ import { mapSettingsToRegion, NamesMissing } from '../../../../core/restore/othe
 import type { SnapshotCopy } from '../../../../core/snapshots/copies.ts';
 import type { SnapshotReference } from '../../../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../../../core/vault.ts';
-import { findUsableSnapshots, readSnapshotCopy, type UsableSnapshot } from '../../../../vault/copies/usable-copy.ts';
+import {
+  findSnapshotsRestorableInLocation,
+  readSnapshotCopyRecord,
+  type UsableSnapshot,
+} from '../../../../vault/copies/usable-copy.ts';
 import { findNewestSetSeq, readManifest, type StoredManifest } from '../../../../vault/manifests.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 
@@ -16,7 +20,7 @@ export interface RegionCopies {
  * Finds the copies for databases that were in another account or Region than `aws` of the config, with the settings for
  * this one. Rejects with `NamesMissing`, which lists the names for all nodes.
  */
-export async function findRegionCopies(
+export async function findCrossRegionSnapshotCopies(
   { config }: LoadedConfig,
   vault: Vault,
   manifest: StoredManifest,
@@ -25,23 +29,26 @@ export async function findRegionCopies(
   if (aws === undefined) return { snapshots: new Map(), notes: {} };
   const names = config.restore?.otherRegion;
   const listCopies = async (set: StoredManifest): Promise<UsableSnapshot[]> =>
-    (await findUsableSnapshots(vault, set, aws)).snapshots.filter(({ isCopy }) => isCopy);
-  const { snapshots } = await findUsableSnapshots(vault, manifest, aws);
+    (await findSnapshotsRestorableInLocation(vault, set, aws)).snapshots.filter(({ isCopy }) => isCopy);
+  const { snapshots } = await findSnapshotsRestorableInLocation(vault, manifest, aws);
   const copies = snapshots.filter(({ isCopy }) => isCopy);
-  const listUnnamed = (all: readonly UsableSnapshot[]) =>
+  const listUnmappedResourceNames = (all: readonly UsableSnapshot[]) =>
     all.flatMap(({ snapshot }) => mapSettingsToRegion(snapshot.settings, names).unnamed);
-  if (listUnnamed(copies).length > 0) {
+  if (listUnmappedResourceNames(copies).length > 0) {
     const all = [...copies];
     for (const { name } of config.nodes) {
       const newest = await readManifest(vault, name, await findNewestSetSeq(vault, name));
       if (newest !== undefined) all.push(...(await listCopies(newest)));
     }
-    throw new NamesMissing(aws.region, listUnnamed(all));
+    throw new NamesMissing(aws.region, listUnmappedResourceNames(all));
   }
   const notes: [component: string, notes: string[]][] = [];
   for (const each of snapshots) {
     const { component } = each;
-    notes.push([component, describeCopy(each, await readSnapshotCopy(vault, manifest, component), aws.region)]);
+    notes.push([
+      component,
+      listSnapshotCopyNotes(each, await readSnapshotCopyRecord(vault, manifest, component), aws.region),
+    ]);
   }
   return {
     snapshots: new Map(
@@ -54,7 +61,11 @@ export async function findRegionCopies(
   };
 }
 
-function describeCopy({ isCopy, snapshot }: UsableSnapshot, copy: SnapshotCopy | undefined, region: string): string[] {
+function listSnapshotCopyNotes(
+  { isCopy, snapshot }: UsableSnapshot,
+  copy: SnapshotCopy | undefined,
+  region: string,
+): string[] {
   if (isCopy) return [`a copy in ${region}, encrypted with ${snapshot.kmsKey}; the restored database keeps that key`];
   if (copy === undefined) return [];
   const [, , , elsewhere, account] = copy.arn.split(':');

@@ -1,10 +1,10 @@
 import { findComponentRestorePoint, type RestorePlan } from '../../../../core/restore/plan.ts';
-import { describeOutsideMembers, type OutsideMembers } from '../../../../core/sets/outside-members.ts';
+import { describeActionsForOutsideMembers, type OutsideMembers } from '../../../../core/sets/outside-members.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import { type PlannedPart, readOutsideMembers } from '../network/members.ts';
-import { listConfiguredParts } from '../parts.ts';
+import { listConfiguredDatabasesWithInvariants } from '../parts.ts';
 
 /** Reads the members that a single-node plan does not cover. Their own operators must check them. */
 export function readMembersOutsidePlan(
@@ -22,14 +22,14 @@ export function readMembersOutsidePlan(
     };
     return { id: `${plan.node}/${component}`, node: plan.node, role, backTo };
   });
-  const staying = (ctx === undefined ? [] : listConfiguredParts(ctx)).filter(
+  const staying = (ctx === undefined ? [] : listConfiguredDatabasesWithInvariants(ctx)).filter(
     ({ id }) => !restored.some((part) => part.id === id),
   );
   return readOutsideMembers(vault, [...restored, ...staying], proof.protocol?.laws ?? []);
 }
 
 /** Puts what the other members must do before the steps that start the node, so that `apply` repeats it. */
-export function addMemberSteps(plan: RestorePlan, outside: readonly OutsideMembers[]): RestorePlan {
-  const steps = outside.flatMap(describeOutsideMembers).map((why) => ({ run: '# first', why }));
+export function prependOutsideMemberStartSteps(plan: RestorePlan, outside: readonly OutsideMembers[]): RestorePlan {
+  const steps = outside.flatMap(describeActionsForOutsideMembers).map((why) => ({ run: '# first', why }));
   return { ...plan, deployment: { ...plan.deployment, start: [...steps, ...plan.deployment.start] } };
 }

@@ -1,29 +1,29 @@
-import { getUsableDeadline } from '../../../../core/restore/choose-set.ts';
+import { getAgeLimitDeadline } from '../../../../core/restore/choose-set.ts';
 import { listPlannedChoices } from '../../../../core/restore/fitting-sets.ts';
 import { findEarliestRestorePoint, toPointInTimePlan } from '../../../../core/restore/points.ts';
 import { sha256 } from '../../../../io/digest.ts';
-import { findChainSet } from '../../../../vault/chain/chain-set.ts';
+import { resolveChainManifestSelector } from '../../../../vault/chain/chain-set.ts';
 import { findNewestPassedDrill } from '../../../../vault/sets/drills.ts';
-import { loadTrustedKeys } from '../../../../vault/trust.ts';
+import { loadPinnedAndEndorsedKeys } from '../../../../vault/trust.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
-import { getCaptureStart } from '../../apply/age.ts';
+import { getEarliestCaptureStart } from '../../apply/age.ts';
 import { type ChainPlanResult, planChainRestore } from '../../chain-plan.ts';
-import { resolveChain } from '../../chain-settings.ts';
+import { findNamedOrOnlyChain } from '../../chain-settings.ts';
 import { writePlan } from '../../plan-file.ts';
 import { applyDefaultNode, listRestorableNodes } from '../choose-set.ts';
 import { formatApplyCommands, formatPlanCommand } from '../commands.ts';
-import { compareOtherNodes, describeOtherNode } from '../network/vault-nodes.ts';
-import { findNodeConflicts } from '../other-nodes.ts';
+import { describeSetAdviceForOtherNode, findCompatibleSetsOfOtherNodes } from '../network/vault-nodes.ts';
+import { findConflictsWithUnrestoredDatabases } from '../other-nodes.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../request.ts';
 import { writeNodeRunbook } from '../runbooks/node.ts';
 import { chooseNodeSet, type NodeChoice } from './choose.ts';
-import { addMemberSteps, readMembersOutsidePlan } from './outside-members.ts';
+import { prependOutsideMemberStartSteps, readMembersOutsidePlan } from './outside-members.ts';
 import type { PlannedNode } from './planned.ts';
-import { runPreflight } from './preflight.ts';
+import { predictMissingObjectsAndFixes } from './preflight.ts';
 import { buildSetPlan } from './set-plan.ts';
-import { getSetPolicy, reportSetWarnings } from './set-warnings.ts';
+import { getProtocolLookupAndAwsLocation, reportSetWarnings } from './set-warnings.ts';
 
 export interface NodePlanResult extends PlannedNode {
   readonly kind: 'node';
@@ -36,24 +36,29 @@ export interface NodePlanResult extends PlannedNode {
 export async function planNodeRestore(
   ctx: VaultContext,
   original: RestorePlanRequest,
-  earlier: readonly string[] = [],
+  alreadyPlannedSets: readonly string[] = [],
 ): Promise<NodePlanResult | ChainPlanResult> {
   const now = ctx.clock.now();
   const vault = withReadCache(await ctx.openVault());
   const request = await applyDefaultNode(ctx, original, await listRestorableNodes(vault, original.set));
   if (request.at !== undefined) assertSupportedRequest(ctx, request, 'point-in-time');
-  const chainSet = request.set === undefined ? undefined : await findChainSet(vault, request.set, request.node);
-  const chain = request.set === undefined ? await resolveChain(vault, request.node) : chainSet?.node;
+  const chainSet =
+    request.set === undefined ? undefined : await resolveChainManifestSelector(vault, request.set, request.node);
+  const chain = request.set === undefined ? await findNamedOrOnlyChain(vault, request.node) : chainSet?.node;
   if (chain !== undefined) {
-    assertCompleteChain(chain, request);
+    assertNoPartialChainOptions(chain, request);
     return planChainRestore(ctx, request, chain, vault, chainSet);
   }
-  const planned = await buildNodePlan(ctx, request, await chooseNodeSet(ctx, request, { vault, now, earlier }));
+  const planned = await buildAndWriteNodePlan(
+    ctx,
+    request,
+    await chooseNodeSet(ctx, request, { vault, now, earlier: alreadyPlannedSets }),
+  );
   const result = { kind: 'node', status: 'planned', ...planned } as const;
   return request.runbook === true ? { ...result, runbook: await writeNodeRunbook(ctx, planned) } : result;
 }
 
-function assertCompleteChain(node: string, { to, only, at }: RestorePlanRequest): void {
+function assertNoPartialChainOptions(node: string, { to, only, at }: RestorePlanRequest): void {
   if (to === undefined && only === undefined && at === undefined) return;
   throw new UsageError(
     `${node} is a chain, and is restored from genesis to its newest block`,
@@ -62,21 +67,29 @@ function assertCompleteChain(node: string, { to, only, at }: RestorePlanRequest)
 }
 
 /** Builds the plan for the chosen set, compares it with the other nodes, and writes it. */
-async function buildNodePlan(ctx: VaultContext, request: RestorePlanRequest, chosen: NodeChoice): Promise<PlannedNode> {
+async function buildAndWriteNodePlan(
+  ctx: VaultContext,
+  request: RestorePlanRequest,
+  chosen: NodeChoice,
+): Promise<PlannedNode> {
   const { configured, verify, set, points, network, vault, now } = chosen;
   const { identity, accept = [] } = request;
   const { plan: setPlan, names } = await buildSetPlan(ctx, request, configured, chosen);
   const decided = points === undefined ? setPlan : toPointInTimePlan(setPlan, points, sha256);
   const sameNetwork = configured?.config.network === decided.network ? configured : undefined;
   const outside = await readMembersOutsidePlan(vault, sameNetwork, decided, set);
-  const plan = { ...addMemberSteps(decided, outside), foreseen: await runPreflight(configured, decided, set) };
+  const plan = {
+    ...prependOutsideMemberStartSteps(decided, outside),
+    foreseen: await predictMissingObjectsAndFixes(configured, decided, set),
+  };
 
   const choices = listPlannedChoices(plan);
-  const conflicts = sameNetwork === undefined ? [] : await findNodeConflicts(sameNetwork, choices, verify);
-  const otherNodes = network === undefined ? [] : compareOtherNodes(network, choices);
+  const conflicts =
+    sameNetwork === undefined ? [] : await findConflictsWithUnrestoredDatabases(sameNetwork, choices, verify);
+  const otherNodes = network === undefined ? [] : findCompatibleSetsOfOtherNodes(network, choices);
   const commandOptions = { vault: ctx.access.vault ?? vault.url, accept, identity };
   const aboutOthers = otherNodes.map((other) => {
-    const message = describeOtherNode(other, (id) => formatPlanCommand(ctx, commandOptions, id));
+    const message = describeSetAdviceForOtherNode(other, (id) => formatPlanCommand(ctx, commandOptions, id));
     if (other.set === null) ctx.report({ type: 'warning', message });
     return message;
   });
@@ -87,16 +100,16 @@ async function buildNodePlan(ctx: VaultContext, request: RestorePlanRequest, cho
     ...(await reportSetWarnings(ctx, { ...plan, sealedAt: at ?? plan.sealedAt }, configured, vault, identity)),
   );
   await writePlan(ctx.resolvePath(file), plan);
-  const { restore: policy } = getSetPolicy(configured, plan.node).lookupProtocol(plan.protocol);
+  const { restore: policy } = getProtocolLookupAndAwsLocation(configured, plan.node).lookupProtocol(plan.protocol);
   return {
     plan,
     names,
     file,
-    until: getUsableDeadline(at ?? getCaptureStart(set), policy).toISOString(),
+    until: getAgeLimitDeadline(at ?? getEarliestCaptureStart(set), policy).toISOString(),
     conflicts: conflicts.map(({ text }) => text),
     network: { otherNodes, aboutOthers, outside },
     passedOver: chosen.passedOver,
-    drill: await findNewestPassedDrill(vault, plan.node, await loadTrustedKeys(vault, verify.publicKeys)),
+    drill: await findNewestPassedDrill(vault, plan.node, await loadPinnedAndEndorsedKeys(vault, verify.publicKeys)),
     full: request.full === true,
     now,
     ...formatApplyCommands(ctx, configured?.config, plan, file, identity),

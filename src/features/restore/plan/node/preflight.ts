@@ -1,32 +1,32 @@
 import { LedgerholdError } from '../../../../core/errors.ts';
 import type { LeftOut } from '../../../../core/restore/left-out.ts';
 import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
-import { getDatabaseNames, type RestorePlan } from '../../../../core/restore/plan.ts';
+import { getDatabaseNamesByComponent, type RestorePlan } from '../../../../core/restore/plan.ts';
 import { type PostgresSource, parseConnection } from '../../../../io/postgres/connection.ts';
-import { formatPasswordHint, parseCreatedRole } from '../../../../io/postgres/dumps/entry-sql.ts';
+import { formatPasswordHintIfLoginRole, parseCreatedRole } from '../../../../io/postgres/dumps/entry-sql.ts';
 import { quoteIdentifier } from '../../../../io/postgres/quote.ts';
-import { findMissingOwnership, listPreflightItems } from '../../../../io/postgres/restores/preflight.ts';
+import { listManualRestoreSteps, listMissingReplacePermission } from '../../../../io/postgres/restores/preflight.ts';
 import { withDatabaseServer } from '../../../../io/postgres/servers/database-server.ts';
 import type { ServerFacts } from '../../../../io/postgres/servers/facts.ts';
 import { mapConcurrent } from '../../../../vault/concurrency.ts';
 import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
-import { getNode, type LoadedConfig } from '../../../shared/config.ts';
+import { type LoadedConfig, requireNamedOrOnlyNode } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
-import { prepareNode } from '../../../shared/nodes.ts';
-import { resolveRestoreSources } from '../sources.ts';
+import { prepareNodeDatabasesAndOrder } from '../../../shared/nodes.ts';
+import { resolveSourcesWithSuperuserLogin } from '../sources.ts';
 
 type PreflightItems = NonNullable<RestorePlan['foreseen']>;
 
 /**
  * Lists what each restored database will be missing, with the SQL that adds it. Also works if a server is unreachable.
  */
-export async function runPreflight(
+export async function predictMissingObjectsAndFixes(
   ctx: Context | undefined,
   plan: RestorePlan,
   { proof }: VerifiedSet,
 ): Promise<PreflightItems> {
   const placed = plan.components.filter(({ target }) => target.kind === 'database');
-  const sources = ctx === undefined || placed.length === 0 ? undefined : await resolvePlanSources(ctx, plan);
+  const sources = ctx === undefined || placed.length === 0 ? undefined : await tryResolvePlanDatabaseSources(ctx, plan);
   // Query concurrently, because each server may hang until the connection times out.
   const all = await mapConcurrent(placed, async ({ component, target }): Promise<PreflightItems> => {
     const source = sources?.get(component);
@@ -35,45 +35,46 @@ export async function runPreflight(
     const { facts, missing } =
       ctx === undefined || source === undefined
         ? { facts: undefined, missing: [] }
-        : await queryServer(ctx, source, database);
+        : await queryServerFactsAndOwnership(ctx, source, database);
     return [
       ...missing.map((each) => ({ component, ...each, when: 'before' as const })),
       ...(facts === undefined
-        ? listItemsWithoutServer(notes, source, database)
-        : listPreflightItems(notes, facts, database)
+        ? listFixesForUnreachableServer(notes, source, database)
+        : listManualRestoreSteps(notes, facts, database)
       ).map((each) => ({ component, ...each })),
     ];
   });
-  return dedupeItems(plan, [...all.flat(), ...listManualRoleItems(plan, proof)]);
+  return dedupeStatementsPerServer(plan, [...all.flat(), ...listRoleStatementsForFileTargets(plan, proof)]);
 }
 
 /**
  * Lists the items for an unreachable server. It may be the old server or a new one, so each statement works on both.
  */
-function listItemsWithoutServer(
+function listFixesForUnreachableServer(
   notes: Readonly<Record<string, string>>,
   source: PostgresSource | undefined,
   database: string,
-): ReturnType<typeof listPreflightItems> {
-  const all = listPreflightItems(notes, undefined, database);
+): ReturnType<typeof listManualRestoreSteps> {
+  const all = listManualRestoreSteps(notes, undefined, database);
   const user = source && parseConnection(source).user;
   const userRole = all.find(({ make }) => parseCreatedRole(make) === user);
-  const repeatable = all.map((each) => ({ ...each, make: makeRepeatable(each.make) }));
+  const repeatable = all.map((each) => ({ ...each, make: makeCreateRoleIdempotent(each.make) }));
   if (user === undefined || userRole?.make.includes(' CREATEDB') === true) return repeatable;
-  const create = userRole === undefined ? `${makeRepeatable(`CREATE ROLE ${quoteIdentifier(user)} LOGIN;`)}\n` : '';
+  const create =
+    userRole === undefined ? `${makeCreateRoleIdempotent(`CREATE ROLE ${quoteIdentifier(user)} LOGIN;`)}\n` : '';
   const why = 'a restore creates a new database; give this user the password of the config, if that has one';
   const make = `${create}ALTER ROLE ${quoteIdentifier(user)} CREATEDB;`;
   return [...repeatable, { what: `the permission CREATEDB for ${user}`, why, make, when: 'before' }];
 }
 
 /** PostgreSQL has no `CREATE ROLE IF NOT EXISTS`. */
-const makeRepeatable = (make: string): string =>
+const makeCreateRoleIdempotent = (make: string): string =>
   parseCreatedRole(make) === undefined
     ? make
     : `DO $role$ BEGIN ${make} EXCEPTION WHEN duplicate_object THEN NULL; END $role$;`;
 
 /** Removes repeated statements: on one server the second one would fail. */
-function dedupeItems({ components }: RestorePlan, all: PreflightItems): PreflightItems {
+function dedupeStatementsPerServer({ components }: RestorePlan, all: PreflightItems): PreflightItems {
   const seen = new Set<string>();
   return all.filter(({ component, make, when }) => {
     const target = components.find((each) => each.component === component)?.target;
@@ -99,27 +100,33 @@ export function mergePreflightItems(plans: readonly RestorePlan[]): NonNullable<
 }
 
 /** Lists the statements that create the roles of dumps that are restored by hand. */
-function listManualRoleItems({ components }: RestorePlan, { receipts }: VerifiedSet['proof']): PreflightItems {
+function listRoleStatementsForFileTargets(
+  { components }: RestorePlan,
+  { receipts }: VerifiedSet['proof'],
+): PreflightItems {
   return components.flatMap(({ component, target }) => {
     const { roles } = receipts.get(component)?.end?.value.notes ?? {};
     if (target.kind !== 'file' || roles === undefined) return [];
-    const explain = (make: string) => `unless the server has it${formatPasswordHint(make)}`;
-    return listPreflightItems({ roles }, undefined, '').map((each) => ({
+    const formatRoleReason = (make: string) => `unless the server has it${formatPasswordHintIfLoginRole(make)}`;
+    return listManualRestoreSteps({ roles }, undefined, '').map((each) => ({
       ...each,
       component,
-      why: explain(each.make),
-      make: makeRepeatable(each.make),
+      why: formatRoleReason(each.make),
+      make: makeCreateRoleIdempotent(each.make),
     }));
   });
 }
 
-async function resolvePlanSources(
+async function tryResolvePlanDatabaseSources(
   ctx: LoadedConfig,
   plan: RestorePlan,
 ): Promise<ReadonlyMap<string, PostgresSource> | undefined> {
   try {
-    const node = getNode(ctx.config, plan.node);
-    return await resolveRestoreSources(ctx, await prepareNode(ctx, node, getDatabaseNames(plan)));
+    const node = requireNamedOrOnlyNode(ctx.config, plan.node);
+    return await resolveSourcesWithSuperuserLogin(
+      ctx,
+      await prepareNodeDatabasesAndOrder(ctx, node, getDatabaseNamesByComponent(plan)),
+    );
   } catch (error) {
     if (error instanceof LedgerholdError) return undefined;
     throw error;
@@ -134,13 +141,17 @@ interface ServerResponse {
   readonly missing: readonly LeftOut[];
 }
 
-async function queryServer(ctx: Context, source: PostgresSource, database: string): Promise<ServerResponse> {
+async function queryServerFactsAndOwnership(
+  ctx: Context,
+  source: PostgresSource,
+  database: string,
+): Promise<ServerResponse> {
   try {
     return await withDatabaseServer(source, { environment: ctx.childEnv }, async (server) => {
       const ownership = await server.queryOwnership(database);
       return {
         facts: await server.queryFacts(),
-        missing: ownership === undefined ? [] : findMissingOwnership(database, ownership),
+        missing: ownership === undefined ? [] : listMissingReplacePermission(database, ownership),
       };
     });
   } catch (error) {

@@ -14,23 +14,23 @@ import { SNAPSHOT_CONTENT } from '../../../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { sha256 } from '../../../../io/digest.ts';
 import { type PostgresSource, parseConnection } from '../../../../io/postgres/connection.ts';
-import { getProtocol, listFetchedComponents } from '../../../../protocols/registry.ts';
+import { getProtocol, listNonDatabaseComponents } from '../../../../protocols/registry.ts';
 import { readSnapshotReference } from '../../../../vault/sets/snapshot-reference.ts';
 import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import { ForeignDatabase } from '../../../backup/capture/positions.ts';
 import { queryWithFallback } from '../../../backup/in-progress.ts';
-import { getNode } from '../../../shared/config.ts';
+import { requireNamedOrOnlyNode } from '../../../shared/config.ts';
 import type { Context, VaultContext } from '../../../shared/context.ts';
 import type { PreparedNode } from '../../../shared/nodes.ts';
-import { type CurrentNames, queryCurrentNames } from '../../apply/current-names.ts';
-import { type DestinationOptions, formatServerName } from '../../apply/destinations.ts';
-import { findPlanToContinue } from '../../apply/earlier-plan.ts';
-import { formatFetchCommand } from '../commands.ts';
+import { type CurrentNames, queryStagingAndKeptNames } from '../../apply/current-names.ts';
+import { type DestinationOptions, formatServerAddress } from '../../apply/destinations.ts';
+import { findEarlierPlanMissingOnlyComponent } from '../../apply/earlier-plan.ts';
+import { formatExtractComponentCommand } from '../commands.ts';
 import { buildStopAndStartSteps } from '../deployment-steps.ts';
-import { prepareStoppedNode } from '../prepare-stopped.ts';
-import { resolveRestoreSources } from '../sources.ts';
-import { addVolumeSteps } from '../volumes/steps.ts';
-import { findRegionCopies, type RegionCopies } from './other-region.ts';
+import { prepareNodeWithCapturedNameFallback } from '../prepare-stopped.ts';
+import { resolveSourcesWithSuperuserLogin } from '../sources.ts';
+import { addVolumeReplacementSteps } from '../volumes/steps.ts';
+import { findCrossRegionSnapshotCopies, type RegionCopies } from './other-region.ts';
 
 /** The parts of a request that affect the plan for a chosen set. */
 export interface SetPlanOptions {
@@ -60,13 +60,27 @@ export async function buildSetPlan(
   const { network, node: name, protocol } = set.manifest.value;
   const known = configured !== undefined && (ctx.access.vault === undefined || configured.config.network === network);
   const found = known
-    ? await prepareStoppedNode(configured, getNode(configured.config, name), vault, set.manifest)
+    ? await prepareNodeWithCapturedNameFallback(
+        configured,
+        requireNamedOrOnlyNode(configured.config, name),
+        vault,
+        set.manifest,
+      )
     : undefined;
   const { artifacts } = set.proof;
   const copies =
-    configured !== undefined && known ? await findRegionCopies(configured, vault, set.manifest) : undefined;
-  const formatFetch = (component: string, file: string, isEncrypted: boolean) =>
-    formatFetchCommand(ctx, { vault, set: set.report.set, component, file, isEncrypted, identity: request.identity });
+    configured !== undefined && known
+      ? await findCrossRegionSnapshotCopies(configured, vault, set.manifest)
+      : undefined;
+  const formatExtractCommand = (component: string, file: string, isEncrypted: boolean) =>
+    formatExtractComponentCommand(ctx, {
+      vault,
+      set: set.report.set,
+      component,
+      file,
+      isEncrypted,
+      identity: request.identity,
+    });
   const input: PlanInput = {
     id: randomUUID(),
     createdAt: toInstant(now),
@@ -75,62 +89,65 @@ export async function buildSetPlan(
     digest: sha256,
     artifacts: Object.fromEntries(artifacts.map(({ component, artifact }) => [component, artifact])),
     targets: await resolveTargets(set, found?.node, { vault, copies: copies?.snapshots }, (component, isEncrypted) =>
-      formatFetch(component, 'FILE', isEncrypted),
+      formatExtractCommand(component, 'FILE', isEncrypted),
     ),
     notes: mergeNotes(
       listIdentityNotes(set),
-      found === undefined ? {} : listUnconfirmedNameNotes(found),
+      found === undefined ? {} : listUnconfirmedDatabaseNameNotes(found),
       copies?.notes ?? {},
     ),
     accepted,
     deployment: await buildStopAndStartSteps(configured, found?.node, getProtocol(protocol)),
     protocol: getProtocol(protocol),
   };
-  const formatClaimCommand = (component: string, file: string) => {
+  const formatVolumeClaimExtractCommand = (component: string, file: string) => {
     const isEncrypted = input.artifacts[component]?.encodings.includes('age') === true;
-    return formatFetch(component, file, isEncrypted);
+    return formatExtractCommand(component, file, isEncrypted);
   };
   if (configured === undefined || found === undefined) {
     return {
-      plan: addVolumeSteps(
-        planRestore({ ...input, ...pickSelection(request) }),
+      plan: addVolumeReplacementSteps(
+        planRestore({ ...input, ...pickComponentSelection(request) }),
         set.manifest.value,
         undefined,
-        formatClaimCommand,
+        formatVolumeClaimExtractCommand,
       ),
       names: new Map(),
     };
   }
-  const loadOptions = () => resolveTargetOptions(configured, found.node);
-  const plan = addVolumeSteps(
-    await planOrContinue(input, request, loadOptions),
+  const loadOptions = () => resolveDestinationOptions(configured, found.node);
+  const plan = addVolumeReplacementSteps(
+    await buildPlanOrContinueEarlierRestore(input, request, loadOptions),
     set.manifest.value,
     found.node.node,
-    formatClaimCommand,
+    formatVolumeClaimExtractCommand,
   );
-  return { plan, names: await readNamesIfReachable(async () => queryCurrentNames(plan, set, await loadOptions())) };
+  return {
+    plan,
+    names: await readNamesIfReachable(async () => queryStagingAndKeptNames(plan, set, await loadOptions())),
+  };
 }
 
-const pickSelection = ({ only, fitting }: SetPlanOptions): Pick<PlanInput, 'only' | 'fitting'> => ({
+const pickComponentSelection = ({ only, fitting }: SetPlanOptions): Pick<PlanInput, 'only' | 'fitting'> => ({
   ...(only !== undefined && { only }),
   ...(fitting !== undefined && { fitting }),
 });
 
 /** Builds the plan. With `only`, it may continue a set whose other databases were just restored. */
-async function planOrContinue(
+async function buildPlanOrContinueEarlierRestore(
   input: PlanInput,
   request: SetPlanOptions,
   loadOptions: () => Promise<DestinationOptions>,
 ): Promise<RestorePlan> {
   try {
-    return planRestore({ ...input, ...pickSelection(request) });
+    return planRestore({ ...input, ...pickComponentSelection(request) });
   } catch (error) {
     if (!(error instanceof PartialRestore) || request.only === undefined) throw error;
     const { only } = request;
     const complete = planRestore(input);
     const components = complete.components.filter(({ target }) => target.kind === 'database');
     const { answer: rest } = await queryWithFallback(
-      async () => findPlanToContinue({ ...complete, components }, only, await loadOptions()),
+      async () => findEarlierPlanMissingOnlyComponent({ ...complete, components }, only, await loadOptions()),
       undefined,
     );
     if (rest === undefined) throw error;
@@ -138,8 +155,8 @@ async function planOrContinue(
   }
 }
 
-async function resolveTargetOptions(ctx: Context, node: PreparedNode): Promise<DestinationOptions> {
-  const sources = await resolveRestoreSources(ctx, node);
+async function resolveDestinationOptions(ctx: Context, node: PreparedNode): Promise<DestinationOptions> {
+  const sources = await resolveSourcesWithSuperuserLogin(ctx, node);
   const source = (component: string): PostgresSource => {
     const found = sources.get(component);
     if (found === undefined) throw new NoTarget(component);
@@ -182,10 +199,10 @@ function mergeNotes(...all: readonly Readonly<Record<string, string[]>>[]): Reco
 }
 
 /** Notes on databases whose names the deployment did not confirm. */
-function listUnconfirmedNameNotes({
+function listUnconfirmedDatabaseNameNotes({
   node,
   silent,
-}: Awaited<ReturnType<typeof prepareStoppedNode>>): Record<string, string[]> {
+}: Awaited<ReturnType<typeof prepareNodeWithCapturedNameFallback>>): Record<string, string[]> {
   if (silent === undefined) return {};
   const note = `${silent.message}; the database is the one that the set was captured from`;
   const queried = Object.entries(node.node.components).filter(([, { postgres }]) => postgres?.database !== undefined);
@@ -197,14 +214,14 @@ async function resolveTargets(
   { manifest, proof }: VerifiedSet,
   node: PreparedNode | undefined,
   { vault, copies }: { readonly vault: Vault; readonly copies: RegionCopies['snapshots'] | undefined },
-  formatFetch: (component: string, encrypted: boolean) => string,
+  formatExtractCommand: (component: string, encrypted: boolean) => string,
 ): Promise<PlanInput['targets']> {
   const targets: Record<string, PlannedTarget> = {};
   // A node with databases is stopped during the restore, so nothing can be restored through its API.
   const intoNode =
     node === undefined || node.databases.size > 0
       ? []
-      : listFetchedComponents(node.node).filter(({ restoreIntoNode }) => restoreIntoNode);
+      : listNonDatabaseComponents(node.node).filter(({ restoreIntoNode }) => restoreIntoNode);
   for (const { component, artifact } of proof.artifacts) {
     const source = node?.databases.get(component);
     const running = intoNode.find((each) => each.component === component);
@@ -212,11 +229,11 @@ async function resolveTargets(
       targets[component] = { snapshot: copies?.get(component) ?? (await readSnapshotReference(vault, artifact)) };
     } else if (source !== undefined) {
       const volume = getVolumeSnapshotId(manifest.value, component);
-      targets[component] = { server: formatServerName(source), database: parseConnection(source).database, volume };
+      targets[component] = { server: formatServerAddress(source), database: parseConnection(source).database, volume };
     } else if (running !== undefined) {
       targets[component] = { node: running.source.at };
     } else {
-      targets[component] = { how: formatFetch(component, artifact.encodings.includes('age')) };
+      targets[component] = { how: formatExtractCommand(component, artifact.encodings.includes('age')) };
     }
   }
   return targets;

@@ -2,11 +2,11 @@ import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import { formatBullets, formatCodeBlock, formatSection, formatStep } from './markdown.ts';
 import {
   APPROVAL_TITLE,
+  describeCautionsAndWaits,
   describeChoice,
-  describeFollowUps,
-  describeMembers,
-  describeOtherNodes,
+  describeStepsForOutsideMembers,
   formatPartId,
+  listOtherNodeCautionTexts,
   OTHER_NODES_TITLE,
   PREFLIGHT_TITLES,
   SERVER_TROUBLESHOOTING,
@@ -37,11 +37,14 @@ export function formatNetworkRunbook(plan: NetworkPlan): string[] {
     ...formatPartsSection(plan),
     ...formatSection(
       'Other nodes',
-      describeOtherNodes(plan).flatMap((text, index) => [...(index === 0 ? [OTHER_NODES_TITLE, ''] : []), `- ${text}`]),
+      listOtherNodeCautionTexts(plan).flatMap((text, index) => [
+        ...(index === 0 ? [OTHER_NODES_TITLE, ''] : []),
+        `- ${text}`,
+      ]),
     ),
     ...formatSection('1. Stop the nodes that go back', stop.flatMap(formatStep)),
     ...formatSection('2. Restore', [
-      ...formatStatements(plan, 'before'),
+      ...formatPreflightSql(plan, 'before'),
       ...(servers === undefined ? [] : [...servers.restore.flatMap(formatStep), '']),
       ...restores.flatMap(({ node, set, sealedAt, to, usableUntil, approve, apply }) => [
         ...(approve === undefined ? [] : [`${APPROVAL_TITLE}:`, ...formatCodeBlock(approve)]),
@@ -50,19 +53,19 @@ export function formatNetworkRunbook(plan: NetworkPlan): string[] {
         `Expect: \`${node} is restored ${to === undefined ? `from ${set}.` : `to ${to}`}\``,
         '',
       ]),
-      ...formatStatements(plan, 'after'),
+      ...formatPreflightSql(plan, 'after'),
     ]),
     ...formatSection('3. Compare all positions', [
       ...formatCodeBlock(check),
       'Expect: `No component is ahead of what it reads from`. If not, start nothing: it says what is wrong.',
     ]),
     ...formatSection('4. Start, in this order', [
-      ...formatBullets(describeMembers(plan)),
+      ...formatBullets(describeStepsForOutsideMembers(plan)),
       ...[...(servers?.archive ?? []), ...start].flatMap(formatStep),
     ]),
     ...formatSection('5. Afterwards', [
       ...(servers?.backup ?? []).flatMap(formatStep),
-      ...formatBullets([...describeFollowUps(plan), ...after]),
+      ...formatBullets([...describeCautionsAndWaits(plan), ...after]),
       ...(waits.length === 0
         ? []
         : ['', 'This command exits when commands can be submitted again:', ...formatCodeBlock(`${check} --wait`)]),
@@ -80,7 +83,7 @@ export const formatPartsSection = ({ parts }: NetworkPlan): string[] =>
   ]);
 
 /** Formats the SQL that a superuser must run. */
-function formatStatements({ foreseen = [] }: NetworkPlan, when: 'before' | 'after'): string[] {
+function formatPreflightSql({ foreseen = [] }: NetworkPlan, when: 'before' | 'after'): string[] {
   const lines = foreseen
     .filter((each) => each.when === when)
     .flatMap(({ component, what, why, make }) => [`- ${component}: ${what}: ${why}:`, ...formatCodeBlock(make, 'sql')]);

@@ -16,8 +16,8 @@ export interface NodeRunbookInput {
 /** Writes a node's runbook next to its plan. Resolves to the name of the file. */
 export async function writeNodeRunbook(ctx: BaseContext, planned: PlannedNode): Promise<string> {
   const { plan, file } = planned;
-  const replaces = plan.components.some(({ target }) => target.kind === 'database' || target.kind === 'rds');
-  const undo = replaces
+  const replacesDatabases = plan.components.some(({ target }) => target.kind === 'database' || target.kind === 'rds');
+  const undo = replacesDatabases
     ? ctx.formatCommand(['restore', 'apply', quoteShellPath(file), '--fenced', '--undo'])
     : undefined;
   const page = `${file.replace(/\.json$/, '')}.md`;
@@ -34,13 +34,13 @@ export function formatNodeRunbook(input: NodeRunbookInput): string[] {
   const { plan, names, file, until, conflicts, drill } = planned;
   const { node, set, sealedAt, createdAt, components, deployment, loses, returns = [], after } = plan;
   const others = planned.network?.aboutOthers ?? [];
-  const running = hasTarget(planned, 'node');
+  const isIntoRunningNode = hasTargetOfKind(planned, 'node');
   const steps = [
-    formatSection(running ? 'Prepare' : 'Stop the node', deployment.stop.flatMap(formatStep)),
-    formatSection('Run this on the server', formatStatements(planned, 'before')),
+    formatSection(isIntoRunningNode ? 'Prepare' : 'Stop the node', deployment.stop.flatMap(formatStep)),
+    formatSection('Run this on the server', formatPreflightSql(planned, 'before')),
     ...(components.every(({ target }) => target.kind === 'file') ? [] : formatApplySections(input)),
-    formatSection('Run this in the restored database', formatStatements(planned, 'after')),
-    formatSection(running ? 'Go on' : 'Start the node', deployment.start.flatMap(formatStep)),
+    formatSection('Run this in the restored database', formatPreflightSql(planned, 'after')),
+    formatSection(isIntoRunningNode ? 'Go on' : 'Start the node', deployment.start.flatMap(formatStep)),
     formatSection('Afterwards', formatBullets(after)),
   ].filter((lines) => lines.length > 0);
   return [
@@ -51,11 +51,13 @@ export function formatNodeRunbook(input: NodeRunbookInput): string[] {
     ...formatSection('Other nodes', others.length === 0 ? [] : [OTHER_NODES_TITLE, '', ...formatBullets(others)]),
     ...formatSection('Do not', [
       ...(conflicts.length === 0 ? [] : [formatForkWarning(plan), '', ...formatBullets(conflicts), '']),
-      ...formatBullets(listDangers(running, undo !== undefined)),
+      ...formatBullets(listDoNotWarnings(isIntoRunningNode, undo !== undefined)),
     ]),
     ...formatSection('How long it takes', [
       ...formatDrillTimes(drill),
-      ...(running ? ['', 'A drill only reads the set, and touches no node. The node’s import can take hours.'] : []),
+      ...(isIntoRunningNode
+        ? ['', 'A drill only reads the set, and touches no node. The node’s import can take hours.']
+        : []),
     ]),
     ...formatSection('What comes back', [
       '| component | where |',
@@ -67,8 +69,8 @@ export function formatNodeRunbook(input: NodeRunbookInput): string[] {
     ]),
     ...steps.flatMap((lines, index) => lines.map((line) => line.replace(/^## /, `## ${index + 1}. `))),
     ...formatSection('If it does not run well', [
-      ...(hasTarget(planned, 'rds') ? ['Stop the node again, and switch it back to the old endpoints.'] : []),
-      ...(hasTarget(planned, 'volume')
+      ...(hasTargetOfKind(planned, 'rds') ? ['Stop the node again, and switch it back to the old endpoints.'] : []),
+      ...(hasTargetOfKind(planned, 'volume')
         ? ['Stop the node again, and make a claim for the old PersistentVolume. The steps above have kept it.']
         : []),
       ...(undo === undefined
@@ -79,18 +81,20 @@ export function formatNodeRunbook(input: NodeRunbookInput): string[] {
   ];
 }
 
-const hasTarget = ({ plan }: PlannedNode, kind: string): boolean =>
+const hasTargetOfKind = ({ plan }: PlannedNode, kind: string): boolean =>
   plan.components.some(({ target }) => target.kind === kind);
 
-const listDangers = (running: boolean, replaces: boolean): string[] => [
-  ...(running ? [] : ['Do not start the node before the restore has succeeded. A forked node looks healthy at first.']),
+const listDoNotWarnings = (isIntoRunningNode: boolean, replacesDatabases: boolean): string[] => [
+  ...(isIntoRunningNode
+    ? []
+    : ['Do not start the node before the restore has succeeded. A forked node looks healthy at first.']),
   'Do not start the old node again, nor a second copy: two nodes with the same keys can lose what the node owns.',
   'Do not change the file of the plan. If it no longer fits, make a new one.',
-  ...(replaces ? ['Do not remove the old databases before the node runs well: they are the way back.'] : []),
+  ...(replacesDatabases ? ['Do not remove the old databases before the node runs well: they are the way back.'] : []),
 ];
 
 /** Formats the SQL that only a superuser can run. */
-const formatStatements = ({ plan: { foreseen = [] } }: PlannedNode, when: 'before' | 'after'): string[] =>
+const formatPreflightSql = ({ plan: { foreseen = [] } }: PlannedNode, when: 'before' | 'after'): string[] =>
   foreseen
     .filter((each) => each.when === when)
     .flatMap(({ component, why, make }) => [`- ${component}: ${why}:`, ...formatCodeBlock(make)]);
@@ -118,7 +122,7 @@ const formatApplySections = ({ planned }: NodeRunbookInput): string[][] => [
   ]),
   formatSection(
     'Switch the node to the new endpoints',
-    hasTarget(planned, 'rds') ? ['`restore apply` has printed them. The old instances have not changed.'] : [],
+    hasTargetOfKind(planned, 'rds') ? ['`restore apply` has printed them. The old instances have not changed.'] : [],
   ),
 ];
 

@@ -2,10 +2,10 @@ import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { Command } from '../../../../core/restore/plan.ts';
 import { formatBullets, formatSection, formatStep } from './markdown.ts';
 import { formatPartsSection } from './network.ts';
-import { describeCaution, describeMembers, describeWait, SERVER_TROUBLESHOOTING } from './wording.ts';
+import { describeCaution, describeStepsForOutsideMembers, describeWait, SERVER_TROUBLESHOOTING } from './wording.ts';
 
 /** Lists the titled steps of a plan that only restores servers, in order. */
-export const listServerSteps = ({
+export const listServerRestoreSections = ({
   stop,
   servers,
   check,
@@ -16,7 +16,10 @@ export const listServerSteps = ({
   ['Restore each server into a new folder', servers?.restore ?? []],
   ['Compare all positions, before any node starts', [{ run: check, why: 'it must say that no component is ahead' }]],
   ['Let the servers archive again', servers?.archive ?? []],
-  ['Start the nodes', [...describeMembers({ outside }).map((why) => ({ run: '# first', why })), ...start]],
+  [
+    'Start the nodes',
+    [...describeStepsForOutsideMembers({ outside }).map((why) => ({ run: '# first', why })), ...start],
+  ],
   ['Make new base backups, with which later restores begin', servers?.backup ?? []],
 ];
 
@@ -27,7 +30,7 @@ export const formatServersRunbook = (plan: NetworkPlan): string[] => [
   `Planned at ${plan.createdAt}. Run the commands in this order.`,
   ...formatPartsSection(plan),
   ...formatSection('Before you begin', formatBullets(plan.cautions.map(describeCaution))),
-  ...listServerSteps(plan).flatMap(([title, steps], index) =>
+  ...listServerRestoreSections(plan).flatMap(([title, steps], index) =>
     formatSection(`${index + 1}. ${title}`, steps.flatMap(formatStep)),
   ),
   ...formatSection('Afterwards', formatBullets(plan.waits.map(describeWait))),

@@ -1,6 +1,6 @@
 import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { RestorePlan, Target } from '../../../../core/restore/plan.ts';
-import { describeOutsideMembers } from '../../../../core/sets/outside-members.ts';
+import { describeActionsForOutsideMembers } from '../../../../core/sets/outside-members.ts';
 import type { CurrentNames } from '../../apply/current-names.ts';
 
 // The sentences that the runbooks share with the printed plans.
@@ -44,10 +44,13 @@ type PlannedPart = NetworkPlan['parts'][number];
 
 export const OUTSIDE_MEMBERS_TITLE = 'See to the members that are not in the config';
 
-export const describeMembers = ({ outside = [] }: { readonly outside?: Readonly<NetworkPlan['outside']> }): string[] =>
-  outside.flatMap(describeOutsideMembers);
+export const describeStepsForOutsideMembers = ({
+  outside = [],
+}: {
+  readonly outside?: Readonly<NetworkPlan['outside']>;
+}): string[] => outside.flatMap(describeActionsForOutsideMembers);
 
-export const describeOtherNodes = ({ cautions }: NetworkPlan): string[] =>
+export const listOtherNodeCautionTexts = ({ cautions }: NetworkPlan): string[] =>
   cautions.filter(({ kind }) => kind === 'node').map(({ text }) => text);
 
 /** Troubleshooting for a server that is restored from archived WAL. */
@@ -72,7 +75,7 @@ export const describeCaution = ({ about, text }: NetworkPlan['cautions'][number]
 export const describeWait = (wait: NetworkPlan['waits'][number]): string => `${formatPartId(wait)}: ${wait.text}`;
 
 /** What the operator must check and wait for after the nodes have started. */
-export const describeFollowUps = ({ cautions, waits }: NetworkPlan): string[] => [
+export const describeCautionsAndWaits = ({ cautions, waits }: NetworkPlan): string[] => [
   ...cautions.filter(({ kind }) => kind !== 'node').map(describeCaution),
   ...waits.map(describeWait),
 ];

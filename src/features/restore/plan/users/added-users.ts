@@ -7,27 +7,27 @@ import type { Manifest } from '../../../../core/sets/manifest.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import {
   findMissingResources,
-  formatCreatableLines,
-  formatManualLines,
+  formatMissingCreatableResources,
+  formatMissingPackagesAndSynchronizers,
 } from '../../../../protocols/canton-users/compare.ts';
 import { parseUsersDocument, type UsersDocument } from '../../../../protocols/canton-users/document.ts';
-import { openArtifact } from '../../../../vault/artifact.ts';
+import { openDecodedArtifactStream } from '../../../../vault/artifact.ts';
 import { readReceipts } from '../../../../vault/manifests.ts';
 import type { BaseContext, Context } from '../../../shared/context.ts';
 import { openDecryption } from '../../../shared/decryption.ts';
 import {
-  findFirstRestoreTime,
-  findLastCapture,
+  findFirstRestoreTimeAfterCapture,
+  findLastUnexpiredCaptureUpToTime,
   type ParticipantState,
   readCapturedParticipantId,
-  readParticipantStates,
+  readParticipantIdsAndCaptureTimes,
 } from './captures.ts';
 
 /**
  * Describes the users that each participant will be missing after the planned restore: those in its newest capture but
  * not in the last capture before the set. Returns no lines for a participant whose users are not captured.
  */
-export async function describeUsersAddedSince(
+export async function describeUsersAddedSinceSet(
   ctx: Context,
   plan: PlannedSet,
   vault: Vault,
@@ -35,7 +35,7 @@ export async function describeUsersAddedSince(
 ): Promise<string[]> {
   const nodes = ctx.config.nodes.filter(({ protocol }) => protocol === 'canton-users');
   try {
-    return nodes.length === 0 ? [] : await describeParticipants(ctx, plan, nodes, vault, identity);
+    return nodes.length === 0 ? [] : await describeAddedUsersPerParticipant(ctx, plan, nodes, vault, identity);
   } catch (error) {
     // The databases can be restored without this list.
     if (!(error instanceof LedgerholdError)) throw error;
@@ -45,7 +45,7 @@ export async function describeUsersAddedSince(
 
 type PlannedSet = Pick<RestorePlan, 'node' | 'seq' | 'components'>;
 
-async function describeParticipants(
+async function describeAddedUsersPerParticipant(
   ctx: BaseContext,
   { node, seq, components }: PlannedSet,
   nodes: readonly AnyNode[],
@@ -53,10 +53,10 @@ async function describeParticipants(
   identity: string | undefined,
 ): Promise<string[]> {
   const lines: string[] = [];
-  for (const state of await readParticipantStates(vault, node, seq)) {
+  for (const state of await readParticipantIdsAndCaptureTimes(vault, node, seq)) {
     if (!components.some(({ component }) => component === state.component)) continue;
-    const until = (await findFirstRestoreTime(vault, node, state)) ?? ctx.clock.now().toISOString();
-    const captures = await findCaptures(vault, nodes, state, until);
+    const until = (await findFirstRestoreTimeAfterCapture(vault, node, state)) ?? ctx.clock.now().toISOString();
+    const captures = await findNewestAndPreSetUserCaptures(vault, nodes, state, until);
     if (captures === undefined) continue;
     const { newest } = captures;
     const argv = ['restore', 'users', '--node', newest.node, '--set', formatSetId(newest.node, newest.seq)];
@@ -72,16 +72,16 @@ interface Captures {
   readonly before: Manifest | undefined;
 }
 
-async function findCaptures(
+async function findNewestAndPreSetUserCaptures(
   vault: Vault,
   nodes: readonly AnyNode[],
   { identity, at }: ParticipantState,
   until: string,
 ): Promise<Captures | undefined> {
   for (const { name } of nodes) {
-    const newest = await findLastCapture(vault, name, until);
+    const newest = await findLastUnexpiredCaptureUpToTime(vault, name, until);
     if (newest === undefined || (await readCapturedParticipantId(vault, newest)) !== identity) continue;
-    return { newest, before: await findLastCapture(vault, name, at) };
+    return { newest, before: await findLastUnexpiredCaptureUpToTime(vault, name, at) };
   }
   return undefined;
 }
@@ -104,7 +104,7 @@ async function describeAddedUsers(
     const then = await readCapturedUsers(vault, before, decrypt);
     const now = await readCapturedUsers(vault, newest, decrypt);
     const missing = findMissingResources(then, now);
-    const lines = [...formatCreatableLines(missing), ...formatManualLines(missing)];
+    const lines = [...formatMissingCreatableResources(missing), ...formatMissingPackagesAndSynchronizers(missing)];
     const between = `between ${then.at} and the last capture, ${now.at}`;
     if (lines.length === 0) return [`No users, rights, parties or packages were added ${between}.`];
     const more = lines.length - MAX_LISTED;
@@ -130,5 +130,5 @@ async function readCapturedUsers(
   const { end } = await readReceipts(vault, { start: captured?.start.key ?? '', end: captured?.end.key ?? '' });
   const [artifact] = end?.value.artifacts ?? [];
   if (artifact === undefined) throw new TypeError('a sealed set has an artifact');
-  return parseUsersDocument(Buffer.concat(await Array.fromAsync(openArtifact(vault, artifact, decrypt))));
+  return parseUsersDocument(Buffer.concat(await Array.fromAsync(openDecodedArtifactStream(vault, artifact, decrypt))));
 }

@@ -3,7 +3,7 @@ import type { Manifest } from '../../../../core/sets/manifest.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { getManifestKey } from '../../../../vault/layout.ts';
 import { listManifestSeqs, readManifest, readReceipts, readTombstone } from '../../../../vault/manifests.ts';
-import { findNewestRestore, readRestoresNewestFirst } from '../../../../vault/restores.ts';
+import { findNewestRestoreOrUndo, readRestoresNewestFirst } from '../../../../vault/restores.ts';
 import { readOrAddFinding } from '../../../../vault/verify-log.ts';
 
 /** A participant’s database in a set. */
@@ -15,7 +15,11 @@ export interface ParticipantState {
 }
 
 /** Reads the participant databases of a set. Skips those whose participant id is unknown. */
-export async function readParticipantStates(vault: Vault, node: string, seq: number): Promise<ParticipantState[]> {
+export async function readParticipantIdsAndCaptureTimes(
+  vault: Vault,
+  node: string,
+  seq: number,
+): Promise<ParticipantState[]> {
   const manifest = await readManifest(vault, node, seq);
   const participants = manifest?.value.components.filter(({ role }) => role === 'participant') ?? [];
   const states = participants.map(async ({ component, start: { key }, end }) => {
@@ -42,7 +46,7 @@ export async function readCapturedParticipantId(
  * Finds when a participant was first restored after `at`. Later captures show the restored participant, so they are
  * missing what the restore lost. Undefined if it was not restored, or if the newest restore was undone.
  */
-export async function findFirstRestoreTime(
+export async function findFirstRestoreTimeAfterCapture(
   vault: Vault,
   node: string,
   { component, at }: Pick<ParticipantState, 'component' | 'at'>,
@@ -57,7 +61,11 @@ export async function findFirstRestoreTime(
 }
 
 /** Finds the last capture of users up to `time` that has not expired. Skips manifests that cannot be read. */
-export async function findLastCapture(vault: Vault, node: string, time: string): Promise<Manifest | undefined> {
+export async function findLastUnexpiredCaptureUpToTime(
+  vault: Vault,
+  node: string,
+  time: string,
+): Promise<Manifest | undefined> {
   const seqs = await listManifestSeqs(vault, node);
   const readManifestIfValid = async (seq: number): Promise<Manifest | undefined> =>
     (await readOrAddFinding([], getManifestKey(node, seq), () => readManifest(vault, node, seq)))?.value;
@@ -81,19 +89,20 @@ export async function findLastCapture(vault: Vault, node: string, time: string):
 export async function findCaptureBeforeRestore(
   vault: Vault,
   { nodes }: Config,
-  users: string,
+  usersNodeName: string,
   now: string,
 ): Promise<{ readonly capture: Manifest; readonly restoredAt: string } | undefined> {
-  const newest = await findLastCapture(vault, users, now);
+  const newest = await findLastUnexpiredCaptureUpToTime(vault, usersNodeName, now);
   const owner = newest && (await readCapturedParticipantId(vault, newest));
   if (owner === undefined) return undefined;
   for (const { name } of nodes) {
-    const restore = await findNewestRestore(vault, name);
+    const restore = await findNewestRestoreOrUndo(vault, name);
     if (restore?.act !== 'restored' || restore.set === undefined) continue;
-    const states = await readParticipantStates(vault, name, Number(restore.set.split('/')[1]));
+    const states = await readParticipantIdsAndCaptureTimes(vault, name, Number(restore.set.split('/')[1]));
     const state = states.find(({ identity }) => identity === owner);
-    const restoredAt = state && (await findFirstRestoreTime(vault, name, state));
-    const capture = restoredAt === undefined ? undefined : await findLastCapture(vault, users, restoredAt);
+    const restoredAt = state && (await findFirstRestoreTimeAfterCapture(vault, name, state));
+    const capture =
+      restoredAt === undefined ? undefined : await findLastUnexpiredCaptureUpToTime(vault, usersNodeName, restoredAt);
     if (restoredAt !== undefined && capture !== undefined) return { capture, restoredAt };
   }
   return undefined;

@@ -3,15 +3,15 @@ import type { Config } from '../../../../config/schema.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { parseUsersDocument, type UsersDocument } from '../../../../protocols/canton-users/document.ts';
 import type { CantonUsersNode } from '../../../../protocols/canton-users/schema.ts';
-import { openArtifact } from '../../../../vault/artifact.ts';
+import { openDecodedArtifactStream } from '../../../../vault/artifact.ts';
 import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
-import { getNode, UnknownNode } from '../../../shared/config.ts';
+import { requireNamedOrOnlyNode, UnknownNode } from '../../../shared/config.ts';
 import type { BaseContext } from '../../../shared/context.ts';
 import { openDecryption } from '../../../shared/decryption.ts';
 import { assertValidSet } from '../../apply/valid-set.ts';
 
 /** The node of the config with the participant's JSON Ledger API. Throws `UnknownNode`. */
-export function getUsersNode(config: Config, name: string | undefined): CantonUsersNode {
+export function requireCantonUsersNode(config: Config, name: string | undefined): CantonUsersNode {
   const nodes = config.nodes.filter(({ protocol }) => protocol === 'canton-users');
   if (nodes.length === 0) {
     throw new UnknownNode(
@@ -19,7 +19,7 @@ export function getUsersNode(config: Config, name: string | undefined): CantonUs
       'Add one with the `ledgerApi` of the participant: docs/protocols/canton-users.md.',
     );
   }
-  const node = getNode({ ...config, nodes }, name);
+  const node = requireNamedOrOnlyNode({ ...config, nodes }, name);
   if (!isSetNode(node)) throw new TypeError('a canton-users node cannot be a chain');
   return node as CantonUsersNode;
 }
@@ -35,6 +35,6 @@ export async function readVerifiedUsers(
   const [captured] = set.proof.artifacts;
   if (captured === undefined) throw new TypeError(`${set.report.set} has no artifact`);
   const decrypt = await openDecryption(ctx, identity);
-  const bytes = Buffer.concat(await Array.fromAsync(openArtifact(vault, captured.artifact, decrypt)));
+  const bytes = Buffer.concat(await Array.fromAsync(openDecodedArtifactStream(vault, captured.artifact, decrypt)));
   return parseUsersDocument(bytes);
 }

@@ -25,7 +25,7 @@ export interface LostEbsVolume {
  * Builds the commands that replace a stopped node's volume, in order. The old volume is kept, and is detached only once
  * the new one exists.
  */
-export function buildEbsSteps({
+export function buildEbsVolumeReplacementCommands({
   volume,
   old,
   snapshot,

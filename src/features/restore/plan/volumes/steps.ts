@@ -1,22 +1,22 @@
 import type { SetNode } from '../../../../config/nodes.ts';
 import type { Command, RestorePlan } from '../../../../core/restore/plan.ts';
-import { buildVolumeSteps } from '../../../../core/restore/volumes.ts';
+import { buildKubernetesVolumeRestoreCommands } from '../../../../core/restore/volumes.ts';
 import type { Manifest } from '../../../../core/sets/manifest.ts';
 import { CLAIM_FACT, getVolumeSnapshotId } from '../../../../core/sets/volumes.ts';
 import { findEbsVolume, parseEbsSnapshotId } from '../../../../core/sets/volumes-ebs.ts';
-import { listFetchedComponents } from '../../../../protocols/registry.ts';
+import { listNonDatabaseComponents } from '../../../../protocols/registry.ts';
 import { getDatabaseVolumes, listNodeVolumes } from '../../../shared/node-snapshots.ts';
-import { buildEbsSteps } from './ebs-steps.ts';
+import { buildEbsVolumeReplacementCommands } from './ebs-steps.ts';
 
 /**
  * Adds the steps that create volumes from their snapshots, before the databases are verified. `fetch` formats the
  * command that writes a component's artifact to a file.
  */
-export function addVolumeSteps(
+export function addVolumeReplacementSteps(
   plan: RestorePlan,
   manifest: Manifest,
   node: SetNode | undefined,
-  fetch: (component: string, file: string) => string,
+  formatExtractCommand: (component: string, file: string) => string,
 ): RestorePlan {
   const bySnapshot = Map.groupBy(plan.components, ({ component }) => getVolumeSnapshotId(manifest, component));
   const steps = [...bySnapshot].map(([snapshot, parts], at) => {
@@ -31,7 +31,7 @@ export function addVolumeSteps(
       const made = { file, token: `${plan.id}-${at}`, name: `${component} of ${plan.set}` };
       const old = findCurrentEbsVolume(node, components, volume.region) ?? volume.id;
       return splitAfterSnapshotCheck(
-        buildEbsSteps({ ...made, volume, old, snapshot: ebs.snapshot, components, isServer }),
+        buildEbsVolumeReplacementCommands({ ...made, volume, old, snapshot: ebs.snapshot, components, isServer }),
         ebs.snapshot,
       );
     }
@@ -40,7 +40,13 @@ export function addVolumeSteps(
     const file = `${component}-claim-${manifest.seq}.json`;
     const place = { namespace, claim, context: findKubeContext(node, namespace, claim), snapshot: name };
     return splitAfterSnapshotCheck(
-      buildVolumeSteps({ ...place, components, isServer, fetch: fetch(component, file), file }),
+      buildKubernetesVolumeRestoreCommands({
+        ...place,
+        components,
+        isServer,
+        fetch: formatExtractCommand(component, file),
+        file,
+      }),
       name,
     );
   });
@@ -65,7 +71,7 @@ function findCurrentEbsVolume(
   region: string,
 ): string | undefined {
   if (node === undefined) return undefined;
-  const fetched = listFetchedComponents(node).map(({ component, volume }) => [component, volume] as const);
+  const fetched = listNonDatabaseComponents(node).map(({ component, volume }) => [component, volume] as const);
   const [, now] = [...fetched, ...getDatabaseVolumes(node)].find(([component]) => components.includes(component)) ?? [];
   return now !== undefined && 'ebs' in now && now.region === region ? now.ebs : undefined;
 }

@@ -1,8 +1,12 @@
 import { LedgerholdError } from '../../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../../core/names.ts';
 import type { PlannedChoices } from '../../../../core/restore/fitting-sets.ts';
-import { expandToSharedServers } from '../../../../core/restore/logged-servers.ts';
-import { includeReaders, listAffectedParts, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
+import { expandToReadersAndSharedServers } from '../../../../core/restore/logged-servers.ts';
+import {
+  addTransitiveReaders,
+  listAffectedPartsReadersFirst,
+  type NetworkPlan,
+} from '../../../../core/restore/network-plan.ts';
 import { groupPointsByServer, type Point } from '../../../../core/restore/points.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
@@ -10,7 +14,7 @@ import { withReadCache } from '../../../../vault/verify/read-cache.ts';
 import { readNodeBackupStatus } from '../../../backup/node-status.ts';
 import type { Context } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
-import { buildNodeSteps, type NodeSteps } from '../deployment-steps.ts';
+import { type NodeSteps, prepareNodeStopAndStartSteps } from '../deployment-steps.ts';
 import { readOutsideMembers } from '../network/members.ts';
 import { planNetworkRestore } from '../network/plan.ts';
 import {
@@ -20,9 +24,14 @@ import {
   writePlanFolder,
 } from '../network/plan-folder.ts';
 import { listOtherNodeCautions } from '../network/vault-nodes.ts';
-import { findNodeConflicts } from '../other-nodes.ts';
-import { type ConfiguredPart, listConfiguredParts, listInvariants, resolvePartIds } from '../parts.ts';
-import { mapArchivedServers, resolveRestorePoints } from '../points.ts';
+import { findConflictsWithUnrestoredDatabases } from '../other-nodes.ts';
+import {
+  type ConfiguredPart,
+  listConfiguredDatabasesWithInvariants,
+  listInvariants,
+  resolvePartIds,
+} from '../parts.ts';
+import { mapPartIdsToWalArchiveServers, resolveRestorePoints } from '../points.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../request.ts';
 import { formatServersRunbook } from '../runbooks/servers.ts';
 
@@ -30,16 +39,16 @@ import { formatServersRunbook } from '../runbooks/servers.ts';
  * Plans the restore of PostgreSQL servers from the WAL that pgBackRest has archived, for the lost databases and all their
  * readers. Undefined if the config has no such archive for any of them.
  */
-export async function planServerRestore(
+export async function planWalRestoreIfArchived(
   ctx: Context,
   request: RestorePlanRequest,
 ): Promise<NetworkPlanResult | undefined> {
-  const all = listConfiguredParts(ctx);
-  const archived = mapArchivedServers(all);
+  const all = listConfiguredDatabasesWithInvariants(ctx);
+  const archived = mapPartIdsToWalArchiveServers(all);
   const lost = archived.size === 0 ? undefined : selectLostParts(all, request);
   if (lost === undefined) return undefined;
   const invariants = listInvariants(all);
-  const moving = expandToSharedServers(lost, archived, (ids) => includeReaders(all, invariants, ids));
+  const moving = expandToReadersAndSharedServers(lost, archived, (ids) => addTransitiveReaders(all, invariants, ids));
   if (![...moving].some((id) => archived.has(id))) return undefined;
   const parts = all.filter(({ id }) => moving.has(id));
   const others = parts.filter(({ id }) => !archived.has(id));
@@ -51,7 +60,7 @@ export async function planServerRestore(
     return planNetworkRestore(ctx, { ...rest, lost: [...lost] });
   }
   assertSupportedRequest(ctx, request, 'servers');
-  const order = listAffectedParts(all, invariants, moving).toReversed();
+  const order = listAffectedPartsReadersFirst(all, invariants, moving).toReversed();
   const { points } = await resolveRestorePoints(ctx, request, parts, invariants);
   const servers = groupPointsByServer(points, order);
   const now = ctx.clock.now();
@@ -59,7 +68,7 @@ export async function planServerRestore(
   const vault = await ctx.openVault();
   const nodes: NodeSteps[] = [];
   for (const node of new Set(order.flatMap((id) => parts.find((part) => part.id === id)?.config ?? []))) {
-    nodes.push(await buildNodeSteps(ctx, vault, node));
+    nodes.push(await prepareNodeStopAndStartSteps(ctx, vault, node));
   }
   const planned = all.map((part) => ({ ...part, backTo: servers.find((server) => server.parts.includes(part.id)) }));
   const plan = buildNetworkPlan(ctx, {
@@ -76,8 +85,8 @@ export async function planServerRestore(
     nodes,
     outside: await readOutsideMembers(vault, planned, invariants),
     cautions: [
-      ...(await compareWithOthers(ctx, request, vault, points)),
-      ...(await findNewerSets(vault, parts, points, now)),
+      ...(await listCrossNodeConflictCautions(ctx, request, vault, points)),
+      ...(await listCautionsForSetsNewerThanWalGap(vault, parts, points, now)),
     ],
   });
   await writePlanFolder(ctx.resolvePath(folder), plan, formatServersRunbook(plan));
@@ -85,7 +94,7 @@ export async function planServerRestore(
 }
 
 /** Compares the points with the sources that stay, and with the sets of nodes that are only in the vault. */
-async function compareWithOthers(
+async function listCrossNodeConflictCautions(
   ctx: Context,
   { identity }: RestorePlanRequest,
   vault: Vault,
@@ -101,7 +110,7 @@ async function compareWithOthers(
       lookupProtocol: getProtocol,
     };
     const options = { ...verify, signal: ctx.signal, accept: [], now: ctx.clock.now() };
-    const conflicts = await findNodeConflicts(ctx, choices, verify);
+    const conflicts = await findConflictsWithUnrestoredDatabases(ctx, choices, verify);
     for (const { text } of conflicts) ctx.report({ type: 'warning', message: text });
     return [
       ...conflicts.map(({ text }) => ({ kind: 'node' as const, about: text.split(':')[0] ?? '', text })),
@@ -116,7 +125,7 @@ async function compareWithOthers(
 }
 
 /** Finds sets that are newer than the point at which a gap in the archive ends the log. */
-async function findNewerSets(
+async function listCautionsForSetsNewerThanWalGap(
   vault: Vault,
   parts: readonly ConfiguredPart[],
   points: ReadonlyMap<string, Point>,

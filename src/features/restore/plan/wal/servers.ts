@@ -1,7 +1,7 @@
 import type { ComponentConfig } from '../../../../config/nodes.ts';
 import { splitShellWords } from '../../../../io/postgres/shell-words.ts';
-import { type Archive, readArchive } from '../../../../io/postgres/wal/archive.ts';
-import { openBackrest, type Stanza } from '../../../../io/postgres/wal/backrest.ts';
+import { type Archive, readArchiveRecoverableSpans } from '../../../../io/postgres/wal/archive.ts';
+import { createPgBackRestClient, type Stanza } from '../../../../io/postgres/wal/backrest.ts';
 import type { Context } from '../../../shared/context.ts';
 
 /** A server whose log pgBackRest archives, as the config names it. */
@@ -10,7 +10,7 @@ export interface ArchivedServer extends Stanza {
 }
 
 /** Undefined if the config names no archive for the component. */
-export function findArchivedServer(
+export function findPgBackRestConfig(
   components: Readonly<Record<string, ComponentConfig>>,
   component: string,
 ): ArchivedServer | undefined {
@@ -24,4 +24,4 @@ export const getServerKey = ({ stanza, via }: Stanza): string => [...via, stanza
 
 /** Reads what pgBackRest has archived of a server. Rejects with `ArchiveUnusable`. */
 export const readServerArchive = (ctx: Context, server: Stanza): Promise<Archive> =>
-  readArchive(openBackrest(server, ctx.childEnv));
+  readArchiveRecoverableSpans(createPgBackRestClient(server, ctx.childEnv));

@@ -2,7 +2,7 @@ import type { NodeBackupStatus } from '../../../backup/node-status.ts';
 import { formatSeconds } from '../../../shared/format.ts';
 
 /** Warns if the newest run took longer than the time between two runs: then sets get older than a person expects. */
-export function describeSlowRun(
+export function describeRunLongerThanInterval(
   { last, capturedAt }: Pick<NodeBackupStatus, 'last' | 'capturedAt'>,
   everySeconds: number,
 ): string | undefined {

@@ -14,7 +14,7 @@ import { putSigned } from '../../../src/vault/documents.ts';
 import { getAgreementKey, getChainFileKey, getRecordKey, getTombstoneKey } from '../../../src/vault/layout.ts';
 import { appendRestoreEntry } from '../../../src/vault/restores.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
-import { verifySinceCheckpoint } from '../../../src/vault/verify/checkpoint.ts';
+import { verifyVaultUsingCheckpoints } from '../../../src/vault/verify/checkpoint.ts';
 import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import type { MemoryVault } from '../../fakes/memory-vault.ts';
 import { TimedVault } from '../../fakes/timed-vault.ts';
@@ -74,7 +74,7 @@ async function prove(
   };
   const report = await verifyVault(options);
   const plain = await verifyVault({ ...options, newest: true });
-  const since = await verifySinceCheckpoint(
+  const since = await verifyVaultUsingCheckpoints(
     { ...options, newest: true, vault: TimedVault.of(vault) },
     checkpoints,
     BOUNDS,

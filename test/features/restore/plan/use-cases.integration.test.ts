@@ -5,13 +5,13 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { Instant, NodeName } from '../../../../src/core/names.ts';
 import type { FailoverPlan } from '../../../../src/core/replication/failover-plan.ts';
 import { Run } from '../../../../src/core/sets/run.ts';
-import { checkRestore } from '../../../../src/features/restore/check.ts';
+import { checkPositionsAndRecordOutcome } from '../../../../src/features/restore/check.ts';
 import { planFailover } from '../../../../src/features/restore/failover.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '../../../../src/features/restore/plan/check/json.ts';
 import { RestorePlanJson, toRestorePlanJson } from '../../../../src/features/restore/plan/json.ts';
 import type { RestorePlanRequest } from '../../../../src/features/restore/plan/request.ts';
 import { planRestore } from '../../../../src/features/restore/plan.ts';
-import { readCheckablePlan } from '../../../../src/features/restore/plan-file.ts';
+import { readNetworkOrFailoverPlan } from '../../../../src/features/restore/plan-file.ts';
 import type { VaultContext } from '../../../../src/features/shared/context.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
@@ -120,7 +120,10 @@ describe('checkRestore', () => {
     const ctx = await loadContext();
     await plan(ctx, { lost: ['bank'], out: 'plans' });
     const file = 'plans/network.json';
-    const result = await checkRestore(ctx, { plan: await readCheckablePlan(ctx, file), file });
+    const result = await checkPositionsAndRecordOutcome(ctx, {
+      plan: await readNetworkOrFailoverPlan(ctx, file),
+      file,
+    });
     expect(result).toMatchObject({
       status: 'not-compared',
       comparison: { open: [expect.stringMatching(/^bank\/app: /), expect.stringMatching(/^bank\/participant: /)] },
@@ -147,7 +150,7 @@ describe('checkRestore', () => {
       start: [],
       after: ['add the newest users again'],
     };
-    const result = await checkRestore(await loadContext(), { plan: failover, file: 'failover.json' });
+    const result = await checkPositionsAndRecordOutcome(await loadContext(), { plan: failover, file: 'failover.json' });
     expect(result).toMatchObject({ status: 'not-compared', failover: { ahead: [], after: failover.after } });
     expect(result.comparison.open).toContain(`bank/app: the config does not have its new address, ${to}`);
     assertMatchesSchema(RestoreCheckJson, toRestoreCheckJson(result));
