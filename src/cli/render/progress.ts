@@ -17,7 +17,7 @@ const LINE_EVERY_MS = 10_000;
 
 /** Progress as lines, if there is no terminal. */
 export function createLineBasedProgressView(
-  writeLine: (writeTaskLine: string) => void,
+  writeLine: (line: string) => void,
   names: readonly string[],
   now: () => number = performance.now.bind(performance),
 ): ProgressView {

@@ -17,7 +17,7 @@ import {
 import { buildBackupRunInput, parseSlot, prepareNodeDatabasesAndOrder } from '../../../src/features/shared/nodes.ts';
 
 const example = (name: string) =>
-  readFileSync(new URL(`../../examples/${name}/ledgerhold.yaml`, import.meta.url), 'utf8');
+  readFileSync(new URL(`../../../examples/${name}/ledgerhold.yaml`, import.meta.url), 'utf8');
 
 function loaded(text: string, env: Record<string, string> = {}): LoadedConfig {
   const nothing = () => Promise.reject(new Error('not expected'));
