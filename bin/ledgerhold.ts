@@ -64,7 +64,7 @@ const code = await runCommandLine(process.argv.slice(2), {
   cwd: process.cwd(),
   env: process.env,
   clock: { now: () => new Date() },
-  // Progress bars draw on Node's own stream.
+  // `stderr` is passed unwrapped, because progress bars need Node's own stream.
   stdout,
   stderr: process.stderr,
   onSignal: registerTerminationHandler,

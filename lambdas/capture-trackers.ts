@@ -7,7 +7,7 @@ import type { RdsDeps } from '../src/aws/snapshots/source.ts';
 
 type CaptureTrackerDeps = Pick<RdsDeps, 'rds' | 'vault' | 'clock'>;
 
-/** For `start-capture`, which only confirms that earlier captures ended. Dumps are omitted: they are in the vault. */
+/** Trackers with which `start-capture` confirms that earlier captures ended. Dumps need none: the vault has them. */
 export const createIdentitiesAndRdsTrackers = (deps: CaptureTrackerDeps): CaptureTrackers => ({
   identities: createFinishedCaptureTracker(),
   rds: createRdsTracker(deps),

@@ -26,5 +26,5 @@ export const DeployedChain = z.strictObject({
 });
 export type DeployedChain = z.infer<typeof DeployedChain>;
 
-/** The JSON in `CHAINS`, by node. */
+/** Schema of the JSON in the `CHAINS` environment variable: each chain's settings, keyed by node name. */
 export const DeployedChains = z.record(z.string(), DeployedChain);

@@ -10,7 +10,7 @@ import {
 } from '../src/core/step.ts';
 import { createPowertoolsJournal } from './journal.ts';
 
-/** A variable that the contract names is not in the Lambda's environment. */
+/** Thrown if the Lambda lacks an environment variable that its step's contract declares. */
 export const EnvironmentIncomplete = defineError('EnvironmentIncomplete', 'usage');
 
 /** Lambda's invocation context. Absent in tests. */

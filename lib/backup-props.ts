@@ -19,7 +19,7 @@ import {
   listUncapturableComponentWarnings,
 } from './remarks.ts';
 
-/** The props of one group of nodes, without those that come from the first group. */
+/** The backup props of one group of nodes, without the vault and watchdog, which the first group's backup creates. */
 export type GroupProps = Omit<GroupBackupProps, 'storage' | 'watch'> & { readonly group: number };
 
 /**

@@ -6,7 +6,7 @@ import type { Remark } from './remarks.ts';
 import { LedgerBackup, type LedgerBackupProps } from './sets/ledger-backup.ts';
 
 export interface GroupBackupProps extends LedgerBackupProps {
-  /** What `cdk` prints about these nodes. Default: nothing. */
+  /** Notes and warnings about these nodes, which `cdk` prints during synthesis. Default: none. */
   readonly remarks?: readonly Remark[];
   /** Account, Region and tags of the config. Default: those of the stack. */
   readonly aws?: AwsTarget | undefined;

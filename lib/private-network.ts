@@ -17,7 +17,7 @@ export interface LambdaNetwork {
  * may also pass the ids of a VPC that it creates.
  */
 export function importVpcPlacement(scope: Construct, { id, subnets, securityGroups }: VpcPlacement): LambdaNetwork {
-  // Required by CDK, but not used in the template.
+  // CDK requires Availability Zones to import a VPC, but they do not appear in the template.
   const vpc = Vpc.fromVpcAttributes(scope, 'Vpc', { vpcId: id, availabilityZones: ['any'] });
   return {
     vpc,
@@ -30,7 +30,7 @@ export function importVpcPlacement(scope: Construct, { id, subnets, securityGrou
 
 function importSubnet(scope: Construct, id: string, subnetId: string): ISubnet {
   const subnet = Subnet.fromSubnetId(scope, id, subnetId);
-  // Nothing here reads its route table.
+  // CDK's warning about the imported subnet's missing route table id is harmless: nothing here reads it.
   Annotations.of(subnet).acknowledgeWarning('@aws-cdk/aws-ec2:noSubnetRouteTableId');
   return subnet;
 }

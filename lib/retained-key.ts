@@ -24,7 +24,7 @@ export function createOrImportRetainedKey(scope: Construct, id: string, props: R
   if (existing !== undefined) {
     const imported = Key.fromKeyArn(scope, id, existing);
     imported.addAlias(alias);
-    // The public type has been `Key` since the first release. Members beyond `IKey` work only on a newly created key.
+    // The cast keeps the public return type. An imported key has only the `IKey` members; the rest need a new key.
     return imported as Key;
   }
   const key = new Key(scope, id, {

@@ -38,7 +38,7 @@ export interface RetryPolicy {
   readonly backoffRate: number;
   readonly maxAttempts: number;
   readonly maxDelay?: Duration;
-  /** No jitter. By default pauses are random, so that many calls that failed together do not return together. */
+  /** Disables jitter. By default retry delays are random, so that calls that failed together do not retry together. */
   readonly steady?: true;
 }
 
@@ -49,7 +49,7 @@ export interface Retry extends RetryPolicy {
 
 export interface TaskProps<S extends AnyStep, Retries extends readonly Retry[]> {
   readonly input: { readonly [Field in keyof InputOf<S>]-?: Ref<InputOf<S>[Field]> };
-  /** May list only errors that the step's contract declares. */
+  /** The task's retry policies. The type accepts only errors that the step's contract declares. */
   readonly retries?: Retries & {
     readonly [I in keyof Retries]: { readonly on: Listed<Retries[I]['on'], S['errors'][number]> };
   };
@@ -72,10 +72,10 @@ const SERVICE_ERRORS = [
   'Lambda.AWSLambdaException',
   'Lambda.SdkClientException',
 ];
-/** At most 2 + 4 + 8 + 16 + 30 + 30 = 90 s, longer than a deployment or a burst is throttled. */
+/** Retries `SERVICE_ERRORS` for up to 2 + 4 + 8 + 16 + 30 + 30 = 90 s, which outlasts a deployment or a burst. */
 const SERVICE_RETRY = { interval: Duration.seconds(2), backoffRate: 2, maxAttempts: 6, maxDelay: Duration.seconds(30) };
 
-/** At most 15 × 20 = 300 s, for a VPC Lambda that went inactive after idle weeks. The lease has 600 s or more left. */
+/** Retries for 300 s while AWS reactivates a VPC Lambda that was idle for weeks. The run's lease lasts 600 s more. */
 const WAKE_UP_RETRY = {
   errors: LAMBDA_INACTIVE_ERRORS.map((name) => `Lambda.${name}`),
   interval: Duration.seconds(20),

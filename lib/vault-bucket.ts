@@ -6,11 +6,11 @@ import type { Construct } from 'constructs';
 import { buildHttpsOnlyStatement, buildWriteOnceStatement } from '../src/core/members/bucket-policy.ts';
 
 export interface VaultBucketProps {
-  /** Encrypts its objects at rest. */
+  /** The KMS key that encrypts the bucket's objects at rest. */
   readonly key: Key;
   /** The vault's folder in the bucket: empty, or ending in `/`. */
   readonly prefix: string;
-  /** Default: CloudFormation chooses one. */
+  /** The bucket's name. Default: CloudFormation generates one. */
   readonly name?: string;
 }
 

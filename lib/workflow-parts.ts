@@ -27,7 +27,7 @@ import {
   type Refs,
 } from './state-ref.ts';
 
-/** At most 1 + 2 + 4 = 7 s, after the SDK's own retries. After a longer outage of the vault, the next run continues. */
+/** Retries vault errors for 1 + 2 + 4 = 7 s after the SDK's own retries. A longer outage is left to the next run. */
 export const VAULT_RETRY = {
   on: [VaultUnavailable],
   interval: Duration.seconds(1),
@@ -35,7 +35,7 @@ export const VAULT_RETRY = {
   maxAttempts: 3,
 } as const;
 
-/** At most 2 + 4 + 8 + 16 + 32 = 62 s. KMS ends its throttling within seconds. */
+/** Retries KMS errors for up to 2 + 4 + 8 + 16 + 32 = 62 s. KMS throttling ends within seconds. */
 export const KMS_RETRY = {
   on: [KmsUnavailable],
   interval: Duration.seconds(2),
@@ -43,7 +43,7 @@ export const KMS_RETRY = {
   maxAttempts: 5,
 } as const;
 
-/** At most 2 + 4 + 8 + 16 + 32 + 60 + 60 + 60 = 242 s, enough for AWS to end the throttling of an account. */
+/** Retries RDS errors for up to 2 + 4 + 8 + 16 + 32 + 60 + 60 + 60 = 242 s, which outlasts account throttling. */
 export const RDS_RETRY = {
   on: [RdsUnavailable],
   interval: Duration.seconds(2),
@@ -57,7 +57,7 @@ export interface TracedProps {
   /** The steps that the state machine calls. */
   readonly steps: Parameters<typeof recordStateMachinePermissionReasons>[1];
   readonly timeout: Duration;
-  /** Default: CloudFormation chooses one. */
+  /** A fixed name for the state machine. Default: CloudFormation generates one. */
   readonly stateMachineName?: string | undefined;
 }
 

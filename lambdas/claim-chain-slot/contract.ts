@@ -19,7 +19,7 @@ export const claimChainSlot = defineStep({
     /** The run with its slot normalized, for the later steps. */
     run: ChainRun,
     outcome: z.enum(['taken', 'sealed', 'running', 'not-due']),
-    /** Attempt number: ours if taken, the holder's if running, the manifest's if sealed, 1 if not due. */
+    /** Attempt number, by `outcome`: this run's (`taken`), the other run's (`running`, `sealed`), or 1 (`not-due`). */
     fence: Fence,
     /** Sequence number of the manifest if sealed, otherwise 0. */
     seq: z.int().min(0),

@@ -13,8 +13,8 @@ import type { claimChainSlot } from './contract.ts';
 
 export interface ClaimChainPorts extends LeasePorts {
   /**
-   * The settings from the config, if a schedule starts runs every hour. Absent: the caller has checked that a run is
-   * due.
+   * The chain's backup schedule from the config, with which an hourly run decides whether a backup is due. Absent if
+   * the caller has already decided that.
    */
   readonly tick?: ChainTick;
 }
@@ -51,7 +51,7 @@ async function findDueSlot(
   return due === undefined ? undefined : toSlot(due);
 }
 
-/** True if the last run stopped at its limit and none is running: the next run is then due immediately. */
+/** True if the last run stopped at its file limit and no run is active: the next run is then due immediately. */
 const shouldStartCatchUpRun = async (node: string, { vault, clock }: LeasePorts): Promise<boolean> =>
   (await findCatchUpSlotIfFileLimitReached(vault, node)) !== undefined &&
   (await findHeldLease(vault, node, clock.now())) === undefined;

@@ -18,7 +18,7 @@ export const claimSlot = defineStep({
     /** The run with its slot normalized, for the later steps. */
     run: Run,
     outcome: z.enum(['taken', 'sealed', 'running']),
-    /** Attempt number: ours if taken, the holder's if running, the set's if sealed. */
+    /** Attempt number, by `outcome`: this run's (`taken`), the lease holder's (`running`), or the set's (`sealed`). */
     fence: Fence,
     /** Id of the set if the slot is sealed, otherwise empty. */
     set: z.string(),

@@ -6,7 +6,7 @@ import { ChainDamaged } from '../../src/core/sets/manifest.ts';
 import { defineStep } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
-/** Content of `list.json`. */
+/** Schema of the `list.json` bundled with this Lambda: each member's AWS account, and the disabled members. */
 export const DeliveryList = z.strictObject({ members: MemberAccounts, off: DisabledMembers });
 export type DeliveryList = z.infer<typeof DeliveryList>;
 

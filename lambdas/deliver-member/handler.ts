@@ -11,7 +11,7 @@ import { createVaultPorts } from '../vault-ports.ts';
 import { DeliveryList, deliverMember } from './contract.ts';
 import { run } from './run.ts';
 
-/** A call has 14 minutes: 9 for new objects, 4 for the last copy, and 1 to abort it and write the receipt. */
+/** Of a Lambda call's 14 minutes, 9 start new copies, 4 finish the last, and 1 aborts it and writes the receipt. */
 const COPY_TIMEOUT_MS = 4 * 60_000;
 
 export const handler = serve(deliverMember, run, (env, journal) => {

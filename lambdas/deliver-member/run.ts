@@ -54,7 +54,7 @@ async function isCheckOrDeliveryDue({ vault, clock }: DeliverMemberPorts, id: st
   if (member === undefined) return false;
   if (isDestinationCheckDue(member, clock.now())) return true;
   if (!isDeliveryDue(member, clock.now())) return false;
-  // This call has already logged any damage.
+  // The empty callback ignores damaged chain histories, because this Lambda call has already logged them.
   const { chains } = await readMemberSummary(vault, member, await readChainHeads(vault, () => {}));
   return chains.some(({ manifests }) => manifests > 0);
 }

@@ -10,7 +10,7 @@ import { VaultUnavailable } from '../../src/core/vault.ts';
 export const DrillRequest = z.strictObject({ node: NodeName, by: z.enum(['schedule', 'person']) });
 export type DrillRequest = z.infer<typeof DrillRequest>;
 
-/** An error of Step Functions in a run's state. `Error` is empty if there is none. */
+/** An error that Step Functions caught and stored in the execution's state. `Error` is empty if nothing failed. */
 export const OptionalFailure = z.strictObject({ Error: z.string(), Cause: z.string() });
 
 /**

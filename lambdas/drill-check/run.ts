@@ -77,7 +77,7 @@ async function loadAndVerifyDrilledSet(
   if (manifest === undefined) throw new NoSuchSet(formatSetId(node, seq), []);
   const trust = await loadPinnedAndEndorsedKeys(vault, [await signer.publicKeyPem()]);
   const { network } = manifest.value;
-  // No snapshot lookup is needed: the restore either found them all or failed and named the missing one.
+  // Snapshots are assumed to exist: the drill's restore step has already found them all, or reported a missing one.
   const proof = { network, trust, lookupProtocol, isSnapshotAvailable: async () => true };
   return { manifest, ...(await verifySetWithoutReadingArtifacts(vault, node, seq, proof)) };
 }

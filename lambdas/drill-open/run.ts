@@ -18,7 +18,7 @@ export interface DrillOpenPorts {
   readonly vault: Vault;
   readonly clock: Clock;
   readonly lookupProtocol: (name: string) => Protocol;
-  /** Absent if this drill may not decrypt. */
+  /** Decrypts a backup file's bytes. Absent if the config does not allow drills to decrypt. */
   readonly decrypt?: ByteFilter;
 }
 

@@ -9,7 +9,7 @@ export const failRun = defineStep({
   env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT'],
   /** `failure`: what Step Functions passes to a Catch: the error's name, and usually its cause as text. */
   input: z.strictObject({
-    /** A run of any workflow; fields other than these two are ignored. */
+    /** The failed run, of any workflow. Only its `node` and `slot` are used; other fields are ignored. */
     run: z.object({ node: NodeName, slot: Slot }),
     fence: Fence,
     failure: z.object({ Error: z.string(), Cause: z.string().optional() }),

@@ -5,7 +5,7 @@ import { MAX_MEMBER_PAGES, MEMBERS_PER_PAGE } from '../../src/core/members/pages
 import { defineStep } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
-/** Content of `list.json`. */
+/** Schema of the `list.json` bundled with this Lambda: the members whose deliveries the config disables. */
 export const DisabledMemberList = z.strictObject({ off: DisabledMembers });
 export type DisabledMemberList = z.infer<typeof DisabledMemberList>;
 

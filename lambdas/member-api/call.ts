@@ -13,11 +13,11 @@ export interface ApiPorts {
   readonly clock: Clock;
   readonly journal: Journal;
   readonly network: NetworkName;
-  /** The account that may change how nodes are backed up. */
+  /** The operator's AWS account id. Only its callers may change how nodes are backed up. */
   readonly operator: string;
   /** The vault's bucket. Rejected as a destination, because the vault would be delivered into itself. */
   readonly vaultBucket: string;
-  /** Starts checks and deliveries. */
+  /** Starts the delivery workflow, which checks a member's bucket and sends it missing files. */
   readonly deliveries: Pick<Executions, 'start'>;
   readonly members: MemberAccounts;
   readonly chains: ChainDefaults;
@@ -26,7 +26,7 @@ export interface ApiPorts {
 
 /** An authorized request. `body` and `query` have been validated against the route's schemas. */
 export interface Call<R extends Route = Route> {
-  /** The id in the path: a member on the list, or any text from an operator. */
+  /** The member or node id in the URL path. For a member's call it is a configured member; else it may be any text. */
   readonly id: string;
   /** The caller's ARN, as authenticated by AWS. */
   readonly by: string;

@@ -7,7 +7,7 @@ import { defineStep } from '../../src/core/step.ts';
 export const ChainDefaults = z.record(z.string(), ChainSettings);
 export type ChainDefaults = z.infer<typeof ChainDefaults>;
 
-/** Content of `list.json`. */
+/** Schema of the `list.json` bundled with this Lambda: each member's AWS account and each chain's default settings. */
 export const ApiList = z.strictObject({ members: MemberAccounts, chains: ChainDefaults });
 export type ApiList = z.infer<typeof ApiList>;
 

@@ -102,7 +102,7 @@ function toMemberView(member: Member): MemberView {
   const { member: id, n, at, by, state, destination, environmentBackupTarget, targetSince, chains } = member;
   const { check, fault: found, retry } = member;
   const fault = found && redactOperatorLogin(found);
-  // The principal of a member is an ARN. Any other name is shown as the operator.
+  // `by` shows who changed the entry: a member's ARN as it is, and any other login only as `operator`.
   const baseView = {
     member: id,
     n,

@@ -43,7 +43,7 @@ export const pageHandlers: {
   },
 };
 
-/** The manifests of a chain after number `after`, with their files. */
+/** Reads one page of a chain's manifests, with their files, starting after the given sequence number. */
 export async function readHistoryPage(vault: ApiPorts['vault'], node: string, after: number): Promise<HistoryPage> {
   const limit = pLimit(READ_CONCURRENCY);
   const manifests = [];
@@ -62,7 +62,7 @@ export async function readHistoryPage(vault: ApiPorts['vault'], node: string, af
   return { node, manifests, next: link === undefined ? null : link.value.seq - 1 };
 }
 
-/** A member's signed documents of one kind after number `after`. Rejects with `NotADocument`. */
+/** Reads a page of a member's signed documents after the given sequence number. Rejects with `NotADocument`. */
 async function readSignedDocumentPage<T extends MemberDocument>(
   vault: ApiPorts['vault'],
   kind: DocumentKind<T>,

@@ -61,7 +61,7 @@ function createRouter(ports: ApiPorts): Hono<Env> {
       const before = isMemberWrite ? await readMemberVersionNumber(id, ports) : 0;
       const answer = await getRouteHandler(name)({ id, account, by, body, query } as Call, ports);
       const n = isMemberWrite ? await readMemberVersionNumber(id, ports) : 0;
-      // The execution name includes the version: an execution for an earlier version may already have read the member.
+      // A changed member entry starts a delivery named after its version `n`: a running one may have the old entry.
       if (n !== before)
         await tryStartDeliveryExecution(ports, buildMemberExecutionName(id, ports.clock.now(), n), { member: id });
       return context.json(route.answer.parse(answer) as object, route.status);

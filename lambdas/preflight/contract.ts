@@ -13,8 +13,8 @@ export type SnapshotsByNode = z.infer<typeof SnapshotsByNode>;
 
 /**
  * Fails a run before its first capture, if a snapshot of one of its databases is impossible or useless, or if the
- * account's quota has no room for all of them. `SNAPSHOTS`: a `SnapshotsByNode` as JSON. `COPIED_ELSEWHERE`: see
- * `start-capture`.
+ * account's quota has no room for all of them. `SNAPSHOTS`: a `SnapshotsByNode` as JSON. `COPIED_ELSEWHERE`: `yes`
+ * if snapshots are copied to another account, else `no`.
  */
 export const preflight = defineStep({
   name: 'preflight',

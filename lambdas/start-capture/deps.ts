@@ -9,7 +9,7 @@ import type { OutboundAllowlist } from '../../src/io/http-guard.ts';
 /** The AWS clients and deployment settings that captures need. */
 export interface CaptureDeps extends LambdaStorage, RdsDeps {
   readonly secrets: SecretsManagerClient;
-  /** Default: `createGuardedHttp`. */
+  /** Creates an HTTP client that may call only the servers in `outbound`. Default: `createGuardedHttp`. */
   readonly http?: (outbound: OutboundAllowlist, settings?: HttpSettings) => Http;
   readonly ecs: ECSClient;
   /** Where the node's dump tasks run. Undefined if it has none. */

@@ -13,7 +13,7 @@ import { buildOutboundAllowlist } from './outbound.ts';
 /** Shorter than the Lambda's timeout (`lib/sets/start-capture.ts`), so that a slow node causes a named error. */
 const TIMEOUT_MINUTES = 4;
 
-/** Captures a component with its ledger's own code, which self-hosted backups use too. */
+/** Captures a component over HTTP with the code specific to its ledger protocol, which self-hosted backups also use. */
 export async function captureComponentOverHttp(
   source: FetchedSource,
   deps: CaptureDeps,

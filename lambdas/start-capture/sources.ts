@@ -68,7 +68,7 @@ function createAbsentIdentitiesSource(source: KeptIdentities, deps: CaptureDeps)
 function createDumpSource(source: DumpedDatabase, { place, ecs, clock }: CaptureDeps): DeployedSource {
   const at = formatDumpAddress(source);
   const { database } = source;
-  // A source without `start` fails the run with an error saying that the database is unreachable from here.
+  // Without a Fargate placement the source gets no `start`, so the run fails, saying that no Lambda can dump it.
   return place === undefined
     ? { kind: 'postgres', at }
     : createDumpTaskSource({ at, database, placement: place }, { ecs, clock });

@@ -8,11 +8,11 @@ import { defineStep } from '../../src/core/step.ts';
 /** What the watchdog expects of a node's backups. */
 export const WatchedNode = z.strictObject({
   node: NodeName,
-  /** For `toCron` and `findLastCronStart` in core. */
+  /** Seconds between the node's scheduled backups. With `timeZone`, it tells when the last run was due. */
   everySeconds: z.int().min(60),
   timeZone: z.string(),
   components: z.array(ComponentName).min(1).max(32),
-  /** Settings in the config, if the node is a chain. Its only component is its history. */
+  /** The configured backup settings, if the node is a chain. Such a node has one component: its block history. */
   chain: ChainSettings.optional(),
   /** ARNs of the secrets that hold the captures' login credentials. */
   credentials: z.array(z.string()).max(4),
@@ -35,7 +35,7 @@ export type WatchedNode = z.infer<typeof WatchedNode>;
 export const watchdog = defineStep({
   name: 'watchdog',
   env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'SIGNING_KEY', 'ENVELOPE_KEY', 'BUCKET_KEY'],
-  /** Passed by the schedule, because it would exceed the size limit of a Lambda's environment. */
+  /** The schedule passes the watched nodes as input, because they would not fit into the Lambda's environment. */
   input: z.strictObject({
     network: NetworkName,
     /** Whether a component of any node is captured as a snapshot. */

@@ -8,14 +8,14 @@ export interface WatchdogPorts extends KeyPorts, ReplicationPorts {
   readonly clock: Clock;
   /** The key that signs manifests, from KMS and never from the vault. */
   readonly publicKeyPem: () => Promise<string>;
-  /** ARNs of other keys that every backup needs. */
+  /** ARNs of the KMS keys, besides the vault's own, that every backup needs. */
   readonly keys: readonly string[];
   readonly secretState: (arn: string) => Promise<{ readonly fault?: string; readonly current?: string }>;
   /** Lists the network's completed snapshots and the KMS keys they need. */
   readonly fetchSnapshotInventory: (network: string) => Promise<SnapshotInventory>;
   /** Percentage of the RDS snapshot quota in use. */
   readonly snapshotQuotaUsed: () => Promise<number>;
-  /** Each node's newest manifest number as of the previous call. Cached to speed up the search. */
+  /** Maps a node name to the sequence number of its newest manifest at the last watchdog call, to speed up searches. */
   readonly heads: Map<string, number>;
 }
 

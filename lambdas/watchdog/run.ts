@@ -19,7 +19,7 @@ import {
 } from './watch-node.ts';
 import { emitRdsReplicationFaultCount } from './watch-replication.ts';
 
-/** 100 nodes with about 20 calls each take seconds. S3 allows 5,500 reads a second for one prefix. */
+/** Nodes measured at once. 100 nodes of about 20 S3 reads each then take seconds, far below S3's 5,500 reads/s. */
 const NODE_CONCURRENCY = 10;
 
 /** Takes all measurements once. A failed measurement is logged and emits no value; the others still run. */
@@ -63,7 +63,7 @@ export async function run(
       ),
   ]);
   const watched = seen.filter(Boolean).length;
-  // With no nodes configured, report 1: the watchdog has still done all its work.
+  // With no nodes configured, report 1 anyway, because 0 would look like a watchdog that could measure nothing.
   gauges.set('NodesWatched', nodes.length === 0 ? 1 : watched, { network });
   gauges.set('NodesUnreadable', nodes.length - watched, { network });
   measurer.throwUnexpectedError();

@@ -45,7 +45,7 @@ export async function emitChainHistoryMetrics(
   if (replaced !== undefined)
     journal.note('found', { node, code: 'BLOCKS_REPLACED', text: describeReplacedFinalBlocks(replaced) });
   gauges.set('Replacements', replaced === undefined ? 0 : 1, { network, node });
-  // These two metrics apply only to sets. A chain's blocks are verified individually during export.
+  // `Unproven` and `OrderViolations` apply only to backup sets. A chain reports 0: export verifies each block.
   gauges.set('Unproven', 0, { network, node });
   gauges.set('OrderViolations', 0, { network, node });
 }

@@ -12,7 +12,7 @@ export interface KeyPorts {
   readonly vaultKeys: readonly string[];
   /** Returns why one of the deployment's own KMS keys is at risk, or undefined if it is not. */
   readonly findKeyProblem: (arn: string) => Promise<string | undefined>;
-  /** Checks a KMS key that only sets refer to, and that the watchdog may lack permission to see. */
+  /** Checks a KMS key that backup sets need but this deployment does not own. The watchdog may be denied access. */
   readonly inspectKey: (key: string) => Promise<KmsKeyStatus>;
   readonly listRetainedSets: () => Promise<RetainedSets>;
 }

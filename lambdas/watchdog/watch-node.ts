@@ -84,8 +84,8 @@ function logFindings(
 }
 
 /**
- * Measures whether a run has started at the slot that was due. Resolves to that attempt. `due`: the slot of a chain,
- * from its settings; null if none is due.
+ * Emits metrics on whether the scheduled run has started and how long it has run, and returns its newest attempt. A
+ * chain passes its due time, or null if no run is due; other nodes default to the schedule's last start.
  */
 export async function emitScheduleSilenceAndRunDuration(
   { node, everySeconds, timeZone }: WatchedNode,

@@ -49,7 +49,7 @@ export interface AlarmsProps {
   readonly ofNetwork?: { readonly snapshots: boolean };
   /** Set in the delivery stack, which publishes the member metrics. */
   readonly members?: true;
-  /** Set in the drill stack. */
+  /** The drilled nodes, drill interval and drill workflow, for the drill alarms. Set only in the drill stack. */
   readonly drills?: {
     readonly nodes: readonly NodeName[];
     readonly everyDays: number;
@@ -62,7 +62,7 @@ export interface AlarmsProps {
 /** Context key for environments without composite alarms. Each paging alarm then notifies the pager directly. */
 export const NO_COMPOSITE = 'ledgerhold:no-composite';
 
-/** The subject of an alarm. */
+/** What one alarm watches, such as a node or a component, with the metric dimensions that select it. */
 interface AlarmSubject {
   /** Parts of the alarm's name, such as node and component. */
   readonly about: readonly string[];
@@ -144,7 +144,7 @@ const MISSING_DATA_TREATMENT: Readonly<Record<AwsRule['missing'], TreatMissingDa
   ignore: TreatMissingData.IGNORE,
 };
 
-/** A rule has at most 100 children and 10,240 characters; an ARN with the longest names and ` OR ALARM("")` has 190. */
+/** A composite alarm's rule allows 100 alarms and 10,240 characters, and each alarm takes up to 190 characters. */
 export const MAX_ALARMS_PER_RULE = 50;
 
 const chunkAlarms = (alarms: readonly IAlarm[]): IAlarm[][] =>
@@ -159,7 +159,7 @@ function computeAlarmThreshold({ threshold }: AwsRule, { everySeconds = 0 }: Ala
   return threshold === 'drills' ? everySeconds : threshold;
 }
 
-/** The subjects of a rule. Each gets its own alarm. */
+/** Lists what the named alarm rule watches, such as nodes or components. Each gets its own CloudWatch alarm. */
 function listAlarmSubjects(name: AwsAlarm, props: AlarmsProps): AlarmSubject[] {
   const { network, nodes, ofNetwork, drills, part: about = [] } = props;
   const { metric, each } = getCloudWatchAlarmRule(name);

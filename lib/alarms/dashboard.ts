@@ -31,7 +31,7 @@ import type { NetworkName } from '../../src/core/names.ts';
 
 export interface LedgerDashboardProps {
   readonly network: NetworkName;
-  /** See `Storage.namedRegion`. */
+  /** The Region to include in the dashboard's name, if the network is deployed in several Regions of one account. */
   readonly namedRegion: string | undefined;
   readonly nodes: readonly WatchedNode[];
   readonly alarms: readonly IAlarm[];

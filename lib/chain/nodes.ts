@@ -18,7 +18,7 @@ export interface ChainNodeProps {
   readonly genesis?: string | undefined;
 }
 
-/** A node's address is in an environment variable or a file, which a Lambda does not have. */
+/** Thrown if the config takes an RPC address from an environment variable or a file, which a Lambda cannot read. */
 export const RpcOutOfReach = defineError('RpcOutOfReach', 'usage');
 
 /** The chains in a config. Throws `RpcOutOfReach`. */
@@ -50,7 +50,7 @@ function toDeployedRpcNode(name: string, { rpc, auth }: RpcNode, node: string): 
   return { ...endpoint, auth: { user: toDeployedAuthValue(auth.user), password: toDeployedAuthValue(auth.password) } };
 }
 
-/** Converts a config value to a literal or a secret ARN that a Lambda can read. `what` names the value in errors. */
+/** Converts a config value to a literal or a secret ARN that a Lambda can read. `label` names the value in errors. */
 function requireLiteralOrSecretArn(value: string | Secret, label: string): DeployedValue {
   if (typeof value === 'string') return value;
   const secretArn = value.secretsManager;

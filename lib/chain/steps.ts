@@ -71,13 +71,13 @@ class AgreeEnd extends StepLambda<typeof agreeEnd> {
   constructor(scope: Construct, storage: Storage, access: ChainAccess) {
     super(scope, 'AgreeEnd', {
       step: agreeEnd,
-      // At most 40 rounds of calls, with 30 s for a node that does not answer, after reading the whole history.
+      // Enough to read the stored history and query the nodes in up to 40 rounds; a silent node costs 30 s.
       timeout: Duration.minutes(15),
       vpc: access.vpc,
       environment: { ...storage.lockingEnvironment, CHAINS: access.chains },
       grant: (role) => {
         storage.grant(role, {
-          // Includes chain files: if the monitor node is behind, its block 1 is compared with the first file.
+          // Reads chain files too: if the monitor node lags, its block 1 is compared with the first stored file's.
           read: ['leases/*', 'chain/*'],
           writeOnce: ['leases/*', 'chain/*/runs/*'],
         });

@@ -33,7 +33,7 @@ interface RangeState extends OutputsOf<Steps['exportRange']> {
 const runState = createStateRefs<RunState>();
 const rangeState = createStateRefs<RangeState>();
 
-/** At most 10 + 20 + 40 + 60 + 60 + 60 = 250 s. A node that restarts is back within minutes. */
+/** Retries while an RPC node restarts, which takes minutes. The waits total 10 + 20 + 40 + 60 + 60 + 60 = 250 s. */
 const NODE_RESTART_RETRY = {
   on: [NodeUnavailable],
   interval: Duration.seconds(10),

@@ -28,7 +28,7 @@ export class CopySnapshots extends StepLambda<typeof copySnapshots> {
     super(scope, 'CopySnapshots', {
       step: copySnapshots,
       roleName: getSnapshotSharingRoleName(network, namedRegion),
-      // At most a hundred snapshots, one after the other.
+      // Enough for one call to poll up to 100 snapshot copies, one after the other.
       timeout: Duration.minutes(5),
       environment: {
         ...storage.lockingEnvironment,

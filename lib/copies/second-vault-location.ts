@@ -3,7 +3,7 @@ import type { Config } from '../../src/config/schema.ts';
 /** Where the second vault is on AWS. */
 export interface SecondPlace {
   readonly bucket: string;
-  /** Empty, or ending in `/`. */
+  /** The second vault's folder in its bucket: empty, or ending in `/`. */
   readonly prefix: string;
   readonly account: string;
   readonly region: string;

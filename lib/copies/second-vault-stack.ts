@@ -17,7 +17,7 @@ import { COPY_RECORDS_PATTERN } from './copy-snapshots.ts';
 import { getSecondVaultLocation, type SecondPlace } from './second-vault-location.ts';
 import { createSnapshotCopyRole, type SnapshotOrigin } from './snapshot-keeper.ts';
 
-/** A role of the first account. Policies name it in a condition, so the two stacks can be deployed in any order. */
+/** A role that writes here from the first vault's account. Named in policy conditions, so it need not exist yet. */
 interface Writer {
   /** The prefix of the `Sid` of this role's policy statements. */
   readonly name: string;

@@ -7,7 +7,7 @@ import { DRILL_PORT, type DrillNetwork } from '../../src/core/drills/copies.ts';
 
 /** This range cannot conflict with another network, because the VPC is connected to none. */
 const CIDR_BLOCK = '10.255.0.0/24';
-/** Each zone gets 64 addresses. */
+/** Host bits of each subnet's CIDR block: the subnet of each Availability Zone gets 2^6 = 64 addresses. */
 const HOST_BITS = '6';
 
 /** A security group without egress rules allows all outbound traffic. This rule matches nothing, which prevents that. */

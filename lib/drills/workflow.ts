@@ -26,7 +26,7 @@ const { asked } = createStateRefs<{ readonly asked: DrillRequest }>();
 const { drillBegin, drillClean, drillRestore } = createStateRefs<OutputsOf<CalledStep>>();
 const { opened } = createStateRefs<{ readonly opened: OpenedComponent[] }>();
 
-/** The state of one component whose files are opened. */
+/** JSONPath references into the state of one Map iteration, which reads and verifies one component's files. */
 const fileState = createStateRefs<{
   readonly node: NodeName;
   readonly seq: number;

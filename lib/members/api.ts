@@ -27,9 +27,9 @@ import type { Storage } from '../storage.ts';
 export interface MemberApiProps {
   /** The vault of the network's first backup, which stores the member registry. */
   readonly storage: Storage;
-  /** By member, the account that may act for it. */
+  /** Maps each member id to the AWS account that may call the API for that member. */
   readonly members: MemberAccounts;
-  /** By chain, its backup settings in the config. */
+  /** Maps each chain name to its backup settings in the config. */
   readonly chains: ChainDefaults;
   /** Account, Region and tags of the config. Default: those of the stack. */
   readonly aws?: AwsTarget | undefined;
@@ -99,7 +99,7 @@ export class MemberApi extends Construct {
       cloudWatchRole: false,
       defaultMethodOptions: { authorizationType: AuthorizationType.IAM },
     });
-    // Allows only TLS 1.3. Such a policy also requires that the host in a request is the API's own.
+    // The API accepts only TLS 1.3. That security policy needs `STRICT` mode: a request's host must be the API's own.
     const { defaultChild } = api.node;
     Object.assign(defaultChild as CfnRestApi, { securityPolicy: TLS, endpointAccessMode: 'STRICT' });
     api.deploymentStage.node.addDependency(enableApiGatewayLogging(this));

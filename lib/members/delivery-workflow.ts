@@ -24,7 +24,7 @@ const pageState = createStateRefs<PageState>();
 /** A page starts 40 executions. In most Regions Step Functions allows a burst of 800 starts, then 150 a second. */
 const PAGE_CONCURRENCY = 4;
 
-/** At most 1 + 2 + 4 + 8 + 16 = 31 s, enough for AWS to end the throttling of an account. */
+/** Retries while Step Functions throttles the account. The waits total at most 1 + 2 + 4 + 8 + 16 = 31 s. */
 const STEP_FUNCTIONS_RETRY = {
   on: [StepFunctionsUnavailable],
   interval: Duration.seconds(1),

@@ -20,7 +20,7 @@ import { StartDeliveries } from './start-deliveries.ts';
 export interface DeliveryProps {
   readonly storage: Storage;
   readonly watch: Watch;
-  /** By member, the account whose buckets may get files. */
+  /** Maps each member id to its AWS account. Files are delivered only to buckets of that account. */
   readonly accounts: MemberAccounts;
   /** Members whose deliveries are disabled. */
   readonly off?: readonly MemberId[];

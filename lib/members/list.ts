@@ -5,7 +5,7 @@ import { MemberAccounts } from '../../src/core/members/list.ts';
 import { MemberId } from '../../src/core/members/members.ts';
 import { getAwsTarget } from '../aws-target.ts';
 
-/** By member, its account in the config. Deliveries write only to buckets of that account. */
+/** Maps each configured member's id to its AWS account. Deliveries write only to buckets of that account. */
 export const getMemberAccounts = ({ members = [] }: Pick<Config, 'members'>): MemberAccounts =>
   MemberAccounts.parse(
     Object.fromEntries(members.flatMap((member) => ('account' in member ? [[member.id, member.account]] : []))),

@@ -22,7 +22,7 @@ export interface BackupStepsProps {
   readonly secrets: IdentitiesSecrets;
   /** The private network of the nodes. */
   readonly vpc?: VpcPlacement | undefined;
-  /** Undefined if no node has `fargate`. */
+  /** The Fargate tasks that dump databases. Undefined if no node has `fargate` in the config. */
   readonly dumps?: DumpTasks | undefined;
   /** Whether snapshots are copied to the second vault. */
   readonly copiedElsewhere?: boolean | undefined;

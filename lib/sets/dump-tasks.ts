@@ -125,7 +125,7 @@ export class DumpTasks extends Construct {
   }
 }
 
-/** Refers to a nonexistent image in the real image's repository, so that the role gets the same permissions. */
+/** For templates that are never deployed: a nonexistent image in the real repository, so permissions are the same. */
 function createPlaceholderImage(scope: Construct): ContainerImage {
   const { account, region } = Stack.of(scope);
   const name = `cdk-${DefaultStackSynthesizer.DEFAULT_QUALIFIER}-container-assets-${account}-${region}`;

@@ -10,7 +10,7 @@ import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts
 import { addRolePermission } from '../grants.ts';
 import type { Storage } from '../storage.ts';
 
-/** A secret with a copy of one component. */
+/** Describes a Secrets Manager secret that holds a copy of one component's captured identities or keys. */
 interface SecretSpec {
   /** The construct id. Changing it would replace the secret. */
   readonly id: string;
@@ -96,7 +96,7 @@ export class IdentitiesSecrets extends Construct {
       secretName,
       description: `${what}: the newest that a sealed set holds are AWSCURRENT`,
       ...(this.key && { encryptionKey: this.key }),
-      // The first version is not secret. If this text changed, the next deployment would make it current.
+      // The initial value is a non-secret placeholder. Do not change it: a deployment would then make it current.
       secretStringValue: SecretValue.unsafePlainText(PLACEHOLDER),
       removalPolicy: RemovalPolicy.RETAIN_ON_UPDATE_OR_DELETE,
     });

@@ -52,7 +52,7 @@ export interface LedgerBackupProps {
   readonly listeners?: Listeners;
   /** The `Watch` of the first group. Default: a new watchdog with topics and a dashboard. */
   readonly watch?: Watch;
-  /** Whether any node of the network is captured as snapshots. Default: whether one of these is. */
+  /** Whether any node of the network is captured as RDS snapshots. Default: whether any node of this group is. */
   readonly snapshots?: boolean;
   /** How many sets to keep of each node. Default: all of them. */
   readonly retention?: RetainPolicy['keep'];
@@ -75,14 +75,14 @@ export interface LedgerBackupProps {
 export class LedgerBackup extends Construct {
   readonly storage: Storage;
   readonly identities: IdentitiesSecrets;
-  /** Undefined if no node has `fargate`. */
+  /** The Fargate tasks that dump databases. Undefined if no node has `fargate` in the config. */
   readonly dumps: DumpTasks | undefined;
   readonly steps: BackupSteps;
   readonly workflow: BackupWorkflow;
   readonly schedules: Schedules;
   readonly watch: Watch;
   readonly alarms: Alarms;
-  /** The retention of the whole vault. Undefined in further groups. */
+  /** The workflow that removes expired sets from the whole vault. Only the first group of nodes has one. */
   readonly retention: Retention | undefined;
   /** Fills the second vault. Undefined if there is none. */
   readonly secondVault: SecondVault | undefined;

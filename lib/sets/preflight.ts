@@ -9,7 +9,7 @@ import { allowDescribingKmsKeys, allowDescribingSources, buildRdsArns } from './
 export interface PreflightProps {
   readonly network: string;
   readonly captures: CaptureSources;
-  /** See `StartCapture`. */
+  /** Whether snapshots are copied to another account. Then databases whose key that account cannot use are refused. */
   readonly copiedElsewhere?: boolean | undefined;
 }
 

@@ -52,7 +52,7 @@ function buildPerNodeRetentionFlow(scope: Construct, steps: RetentionSteps): Cha
     input: { node: nodeState.node },
     retries: [VAULT_RETRY, KMS_RETRY],
   });
-  // Catching hides no failure: an alarm counts this Lambda's errors.
+  // One node's failure is caught so that the others continue. An alarm on this Lambda's errors still reports it.
   retain.addCatch(new Succeed(scope, 'Left to the next hour'), buildCatchAllProps(nodeState.failure));
   const mapProps = {
     items: runState.listNodes.nodes,

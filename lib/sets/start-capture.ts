@@ -23,7 +23,7 @@ export interface StartCaptureProps {
   readonly copiedElsewhere?: boolean | undefined;
   /** The private network of the nodes. Only this step calls nodes; the later ones call AWS. */
   readonly vpc?: VpcPlacement | undefined;
-  /** Undefined if no node has `fargate`. */
+  /** The Fargate tasks that dump databases. Undefined if no node has `fargate` in the config. */
   readonly dumps?: DumpTasks | undefined;
 }
 

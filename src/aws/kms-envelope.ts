@@ -71,7 +71,7 @@ const TAMPERED_ERRORS = ['InvalidCiphertextException', 'IncorrectKeyException'];
 
 interface EncryptOptions {
   readonly client: KMSClient;
-  /** ARN or alias. */
+  /** ARN or alias of the KMS key that encrypts the file's data key. */
   readonly keyArn: string;
   /** Called with the key ARN that KMS resolved. */
   readonly onKey: (key: string) => void;

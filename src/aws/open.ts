@@ -36,7 +36,7 @@ export const openS3Vault = (address: BucketAddress): Vault => createS3Vault(crea
 export const openS3Janitor = (address: BucketAddress): VaultJanitor =>
   createS3Janitor(createS3ClientAndVaultOptions(address));
 
-/** `key`: ARN or alias. Makes no call until something is signed. */
+/** Creates a signer for the KMS key with this ARN or alias. Makes no request until something is signed. */
 export const openKmsSigner = (key: string): Signer =>
   createKmsSigner(new KMSClient({ requestHandler: createProxyAwareRequestHandler({}) }), key);
 
@@ -58,11 +58,11 @@ export interface MemberAddress {
   readonly destination: BucketDestination;
   readonly network: string;
   readonly member: string;
-  /** See `S3DestinationOptions`. */
+  /** True if an earlier check of this bucket passed, so the test objects that it wrote must still exist. */
   readonly wasSound?: boolean | undefined;
   /** The delivery role on AWS. Each member gets its own session of it. Other servers have no roles. */
   readonly roleArn?: string;
-  /** See `S3DestinationOptions`. */
+  /** Time limit in milliseconds for copying all parts of one object. Default: none. */
   readonly copyWithin?: number;
   /**
    * The vault's bucket. If it is on the same server as the member's, S3 copies the bytes. `kmsKey`: full ARN of its

@@ -210,7 +210,7 @@ async function listIdentitySecretsOrThrowIfDeleting(
   for (let NextToken: string | undefined; ; ) {
     const request = { Filters: [{ Key: 'name' as const, Values: [prefix] }], IncludePlannedDeletion: true, NextToken };
     const page = await callSecretsManager(prefix, () => client.send(new ListSecretsCommand(request)));
-    // The filter ignores case.
+    // Secrets Manager's name filter ignores case, so the exact prefix is checked again here.
     found.push(...(page?.SecretList ?? []).filter(({ Name }) => Name?.startsWith(prefix)));
     NextToken = page?.NextToken;
     if (NextToken === undefined) break;

@@ -21,7 +21,7 @@ const PERMANENT_ERRORS: Readonly<Record<string, new (secretId: string, why: stri
 };
 
 /**
- * Calls Secrets Manager, and translates its errors. Resolves to undefined for the `expected` error. The new error has
+ * Calls Secrets Manager, and translates its errors. Resolves to undefined for `ignoredErrorName`. The new error has
  * no cause, because an error of the service may contain the secret.
  */
 export async function callSecretsManager<Output>(

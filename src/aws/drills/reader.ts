@@ -83,7 +83,7 @@ async function fetchLoginIfReady({ snapshot: { kind }, beside }: RdsTarget, { rd
   return ready && host !== undefined && port !== undefined && user !== undefined ? { host, port, user } : undefined;
 }
 
-/** A restore ends in either status. `storage-optimization` can last for hours, but the database is usable. */
+/** A restored database is usable in status `available`, and also in `storage-optimization`, which can last hours. */
 const isAvailableWithPasswordApplied = (
   status = '',
   pending: { readonly MasterUserPassword?: string | undefined } = {},

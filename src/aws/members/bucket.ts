@@ -21,9 +21,9 @@ export interface S3DestinationOptions {
   readonly region: string;
   /** Full ARN of the member's key. Default: SSE-S3. */
   readonly kmsKey?: string;
-  /** Ends in `/`: see `getMemberPrefix`. */
+  /** The member's folder in its bucket, from `getMemberPrefix`. Ends in `/`. */
   readonly prefix: string;
-  /** The partition of our role. Default: `aws`. */
+  /** The AWS partition of the delivery role's ARN, such as `aws-us-gov`. Default: `aws`. */
   readonly partition?: string;
   /** The vault's bucket, if S3 can copy from it. Its client has the permissions of `client`, in the vault's Region. */
   readonly source?: S3VaultOptions;
@@ -41,7 +41,7 @@ export interface S3DestinationOptions {
 /** How long to wait between retries. */
 export interface RetryPacing {
   wait(milliseconds: number, signal: AbortSignal | undefined): Promise<void>;
-  /** From 0 to 1. */
+  /** Returns a random number from 0 to 1, used as jitter for the retry delay. */
   random(): number;
 }
 
@@ -52,7 +52,7 @@ export type MemberBucket = Omit<S3DestinationOptions, 'source' | 'prober' | 'rea
   readonly partsFrom: number;
 };
 
-/** Parameters of every call. */
+/** Returns the bucket name and expected owner, which every S3 request to a member's bucket includes. */
 export const getBucketParams = ({ bucket, account }: MemberBucket) => ({
   Bucket: bucket,
   ExpectedBucketOwner: account,

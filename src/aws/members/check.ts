@@ -34,7 +34,7 @@ const COPY_TEST_KEY = 'format.json';
 interface CheckOptions {
   /** The vault's bucket, if deliveries let S3 copy from it. */
   readonly from: S3Bucket | undefined;
-  /** Part of the canary's key. */
+  /** The time of the check, which becomes part of the key of the canary (test object). */
   readonly now: Date;
   /** An earlier check of this registration found no fault. */
   readonly wasSound: boolean;

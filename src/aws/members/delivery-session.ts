@@ -13,7 +13,7 @@ export interface DeliverySession {
   /** The account of the bucket. */
   readonly account: string;
   readonly region: string;
-  /** Ends in `/`. */
+  /** The member's folder in the bucket, to which the session is limited. Ends in `/`. */
   readonly prefix: string;
   /** Full ARN of the member's key. */
   readonly kmsKey?: string;

@@ -13,7 +13,7 @@ export type { RetryPacing, S3DestinationOptions } from './bucket.ts';
 
 const DEFAULT_PACING: RetryPacing = {
   wait: (milliseconds, signal) =>
-    // The caller checks the signal next.
+    // An abort ends the wait early without an error, because the retry loop checks the signal itself.
     setTimeout(milliseconds, undefined, signal === undefined ? {} : { signal }).catch(() => {}),
   random: Math.random,
 };

@@ -63,7 +63,7 @@ async function uploadInOneRequest(
   const abortUnlessBodySent = () => bodySent || broken.abort(signal.reason);
   signal.addEventListener('abort', abortUnlessBodySent, { once: true });
   const stream = Readable.from(streamVerifiedBody());
-  // The error is reported through `broken`.
+  // Only prevents an unhandled `error` event: body errors reach the caller by aborting the upload request.
   stream.on('error', () => {});
   try {
     const object = { ...getNewObjectParams(target, item.key), ChecksumSHA256: toBase64Digest(item), IfNoneMatch: '*' };
@@ -140,7 +140,7 @@ async function uploadInParts(target: MemberBucket, { item, signal }: PutRequest,
       signal,
       uploadPartWithRetry,
     );
-    // An `asClaim` item is a single part, already verified on upload. Some servers reject a full-object checksum for it.
+    // An item with `asClaim` is one part, verified on upload. It gets no full-object CRC: some servers reject that.
     return completeUploadIfKeyAbsent(
       target,
       upload,

@@ -29,7 +29,7 @@ export interface S3Bucket extends S3VaultOptions {
   readonly prefix: string;
   readonly partSize: (index: number) => number;
   readonly url: string;
-  /** Parameters of every call. */
+  /** The bucket name and expected owner, which every S3 request includes. */
   readonly at: { readonly Bucket: string; readonly ExpectedBucketOwner?: string };
 }
 

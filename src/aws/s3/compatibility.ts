@@ -13,7 +13,7 @@ import { awaitS3AndTranslateErrors, getHttpStatus } from './errors.ts';
 import { listObjects, statObject } from './read.ts';
 import { putObjectOnce } from './write.ts';
 
-/** Not the folder of the members' canaries, because a copy of a member's files may become a vault. */
+/** Folder of the test objects. It differs from that of delivery checks, because a member's copy may become a vault. */
 const FOLDER = 'canary/vault/';
 /** The test keys contain the same special characters as the keys of backup runs. */
 const FIRST_TEST_KEY = `${FOLDER}2026-11-21T08:00:00Z+1.txt`;

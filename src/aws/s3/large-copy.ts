@@ -30,14 +30,14 @@ const PART_CONCURRENCY = 8;
 /** Digests of the bytes that we read. */
 interface Digests {
   readonly sha256: string;
-  /** In base64, as S3 writes it. */
+  /** CRC-32 of the whole object, in base64 as in S3's responses. */
   readonly crc32: string;
 }
 
 /**
  * Copies objects between buckets server-side, in parts. Unlike CopyObject, this is write-once in every Region, and it
  * copies neither tags nor metadata. We read the object once to hash it, and S3 compares the copy with our CRC-32 before
- * completing the upload. The client of `to` must be in its bucket's Region and have permission to read `from`.
+ * completing the upload. The target's client must be in its bucket's Region and be allowed to read the source.
  */
 export function createS3MultipartCopier(from: S3VaultOptions, to: S3VaultOptions, partBytes?: number): LargeCopy {
   const bucket = createS3BucketContext(from);

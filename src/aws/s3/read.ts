@@ -42,7 +42,7 @@ export async function* readObject(bucket: S3Bucket, key: string, range?: ByteRan
 const isConnectionError = (error: unknown): boolean =>
   types.isNativeError(error) && ('code' in error || error.name !== 'Error');
 
-/** Opens the inclusive byte range `from` to `to`. Returns undefined if the object ends before `from`. */
+/** Opens an inclusive byte range of an object. Returns undefined if the object ends before the range starts. */
 async function openObjectRange(
   bucket: S3Bucket,
   key: string,

@@ -46,7 +46,7 @@ export async function streamObjectOnce(
   let committed = false;
   const uploadPartOrBufferSmallBody = async (part: Part, signal: AbortSignal) => {
     hash.update(part.Body);
-    // Only a last part can be shorter, so this is the whole body.
+    // Only the last part can be undersized, so an undersized first part is the whole body.
     if (part.PartNumber === 1 && part.Body.length < bucket.partSize(0)) {
       small = part.Body;
       return {};

@@ -11,7 +11,7 @@ export const ENDED = 'ended';
 
 export interface DeployedCapturesProps {
   readonly ends: CaptureTrackers;
-  /** Undefined if the component is not configured. */
+  /** Looks up where a node's component is captured from. Returns undefined if the component is not configured. */
   readonly findSource: (node: string, component: string) => DeployedSource | undefined;
 }
 

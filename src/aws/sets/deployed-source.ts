@@ -8,7 +8,7 @@ export interface DeployedSource {
   readonly kind: string;
   /** The source's location, shown to users and stored in the receipt. Contains no secret. */
   readonly at: string;
-  /** Like `Captures.start`. Absent if nothing on AWS can capture this source. */
+  /** Starts a capture, and returns the handle for polling it. Absent if nothing on AWS can capture this source. */
   readonly start?: (order: CaptureOrder) => Promise<string>;
   /** The kind of tracker that handles the steps after `start`. Default: `kind`. */
   readonly end?: string;

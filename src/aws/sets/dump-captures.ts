@@ -36,9 +36,9 @@ export interface DumpTaskSource {
 export interface DumpPorts {
   readonly ecs: ECSClient;
   readonly clock: Clock;
-  /** Default: `HEARTBEAT_SECONDS`. */
+  /** Seconds between the heartbeats that a dump task writes to the vault. Default: `HEARTBEAT_SECONDS`. */
   readonly heartbeatSeconds?: number;
-  /** Default: a real wait. */
+  /** Waits between attempts to start a task when ECS has no capacity. Tests replace it. Default: a real timer. */
   readonly pause?: (seconds: number) => Promise<unknown>;
 }
 

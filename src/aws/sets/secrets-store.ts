@@ -77,7 +77,7 @@ export async function promoteSecretVersion(
   throw new PromotionOvertaken(secretId, versionId);
 }
 
-/** Moves the AWSCURRENT label between versions. Returns false, and changes nothing, if `from` does not have it. */
+/** Moves the AWSCURRENT label between versions. Returns false, changing nothing, if the source version lacks it. */
 async function tryMoveCurrentLabel(
   client: SecretsManagerClient,
   secretId: string,

@@ -39,7 +39,7 @@ const Handle = z.strictObject({
   slot: z.string(),
   fence: z.int(),
   component: z.string(),
-  /** Key of the future artifact. */
+  /** Vault key under which the reference to the snapshot is stored once the snapshot is complete. */
   key: z.string(),
   kind: SnapshotKind,
   id: z.string(),

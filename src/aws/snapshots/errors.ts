@@ -16,7 +16,7 @@ const TRANSIENT_CODES = [
  */
 export const getRdsErrorCode = (error: Error): string => error.name.replace(/Fault$/, '');
 
-/** Calls RDS, and throws `RdsUnavailable` or `RdsRefused` on failure. `what` names the resource in the message. */
+/** Calls RDS, and throws `RdsUnavailable` or `RdsRefused` on failure, with the resource's name in the message. */
 export async function callRds<Output>(what: string, call: () => Promise<Output>): Promise<Output> {
   try {
     return await call();
@@ -25,7 +25,7 @@ export async function callRds<Output>(what: string, call: () => Promise<Output>)
   }
 }
 
-/** Like `callRds`, but resolves to undefined for the error `code`. */
+/** Like `callRds`, but resolves to undefined if RDS fails with the given error code. */
 export async function callRdsIgnoringError<Output>(
   what: string,
   code: string,

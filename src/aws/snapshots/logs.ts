@@ -88,7 +88,7 @@ function requireNewestRestoreWindow(kind: string, id: string, retained: readonly
   );
 }
 
-/** Only an instance's automated backups report this time. If RDS lists none, it is estimated from their retention. */
+/** Reads the earliest restore time from the automated backups. Without any, estimates it from the retention period. */
 async function fetchEarliestRestoreTime(client: RDSClient, id: string, found: DBInstance, to: Date): Promise<number> {
   const command = new DescribeDBInstanceAutomatedBackupsCommand({ DBInstanceIdentifier: id });
   const response = await callRdsIgnoringError(id, 'DBInstanceAutomatedBackupNotFound', () => client.send(command));

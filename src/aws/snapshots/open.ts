@@ -16,7 +16,7 @@ import { type RdsSource, requireUsableSource } from './source.ts';
 export const openSnapshotRestorer = (region?: string): SnapshotCopies =>
   createSnapshotRestorer(createRdsClient(region));
 
-/** The SDK's default chain supplies credentials, and the Region if absent. */
+/** Fetches a database's point-in-time restore window, with the SDK's default credentials and, if needed, Region. */
 export const fetchRdsRestoreWindow: ReadLogWindow = (source) =>
   createRestoreWindowReader(createRdsClient(source.region))(source);
 
@@ -37,7 +37,7 @@ export function createRdsSourceValidator(
 export function createRdsSnapshotCapturer(vault: Vault, clock: Clock) {
   const deps = { rds: createRdsClient(), vault, clock };
   return {
-    /** Rejects like `requireUsableSource`. */
+    /** Checks that a snapshot of the database is possible now, but takes none. Rejects like `requireUsableSource`. */
     check: async ({ kind, id }: RdsSource): Promise<void> => void (await requireUsableSource(kind, id, deps)),
     capture: (orders: readonly ServerOrder[], onProgress: OnSnapshotProgress) =>
       takeRdsSnapshotsAndWait(orders, deps, onProgress),
