@@ -19,7 +19,7 @@ export interface CliDeps extends Streams {
   onSignal(end: (signal: TerminationSignal) => void): () => void;
 }
 
-/** After this time a message explains why the process has not ended yet. */
+/** How long after SIGINT or SIGTERM a message explains that the process is still waiting for running work. */
 const SILENT_MS = 2_000;
 const STILL_ENDING =
   'Ending: waiting for running work, a few minutes at most. Send the same signal again to end at once.';

@@ -115,7 +115,10 @@ function countAlarms(name: AwsAlarm, { nodes, chain, drilled = 0, has }: Monitor
   return has.has(each) || has.has(name) ? ('names' in metric ? metric.names.length : 1) : 0;
 }
 
-/** Counts metrics per network or node. Only some nodes have `ReplicationFaults`, only chains `Replacements`. */
+/**
+ * Counts the gauges that are emitted once per value of `dimension`, such as once per node. Excludes `ReplicationFaults`
+ * and `Replacements`, which only some nodes emit.
+ */
 const countGaugesWithDimension = (dimension: Dimension): number =>
   Object.entries(GAUGES).filter(
     ([name, { of }]) => of.at(-1) === dimension && !['ReplicationFaults', 'Replacements'].includes(name),

@@ -23,7 +23,7 @@ export const toRunComponent = ({ component, role, reads }: ConfiguredComponent):
   ...(reads !== undefined && { reads: ComponentName.parse(reads) }),
 });
 
-/** The components of a node. `resolved` returns the database that a component's address leads to, if known. */
+/** Lists a node's components. The optional callback returns the database that a component's address leads to. */
 export function getComponents(
   node: SetNode,
   path: Path,
@@ -51,7 +51,7 @@ export function getComponents(
   ];
 }
 
-/** Whether a node's backups are a chain's history. */
+/** Whether the node is backed up by exporting its blockchain's blocks, rather than as sets of components. */
 export const isChainNode = (node: AnyNode): node is EthereumNode => getLedger(node.protocol).keeps === 'chain';
 
 /** Whether a node's backups are sets. */

@@ -106,7 +106,7 @@ const KeyArn = z.string().regex(KEY_ARN, { error: 'write the full ARN of a KMS k
 
 const isDefined = (value: unknown): boolean => value !== undefined;
 
-/** `location` and `keys` must each be complete or absent. Keys need a location; a location may have lost its keys. */
+/** A retained vault's location fields must be all set or all absent, and so must its keys. Keys need a location. */
 const areRetainedVaultFieldsConsistent = (location: readonly unknown[], keys: readonly unknown[]): boolean =>
   new Set(location.map(isDefined)).size === 1 &&
   new Set(keys.map(isDefined)).size === 1 &&
@@ -187,7 +187,7 @@ const Aws = z.strictObject({
   ),
 });
 
-/** Tested up to this number. More is probably a mistake. */
+/** The most consortium members that a config may list. Tested up to this number; more is probably a mistake. */
 const MAX_MEMBERS = 10_000;
 
 /** More than any operator has, and the largest number of nodes that was tested. More is probably a mistake. */

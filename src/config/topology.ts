@@ -82,7 +82,7 @@ function findRedundantComponentsOnSameInstance(
   });
 }
 
-/** Warns where consistency between components cannot be verified, or only by a stricter rule than needed. */
+/** Warns of components without `reads` whose node has no source to compare them with, or several possible sources. */
 export function getTopologyWarnings(
   components: readonly Pick<ConfiguredComponent, 'component' | 'role' | 'reads'>[],
   { laws }: Pick<Protocol, 'laws'>,

@@ -6,7 +6,7 @@ import { Instant, NetworkName, NodeName, Seq, Sha256, Slot } from './names.ts';
 export const KnownLog = z.strictObject({
   kind: z.enum(['chain', 'sets']),
   node: NodeName,
-  /** Manifest 1 first. */
+  /** The digest and slot of each verified manifest, in sequence order from manifest 1. */
   manifests: z.array(z.strictObject({ sha256: Sha256, slot: Slot })),
   /** For a chain: the counts of files and orphaned files up to the last manifest, and the last block. */
   files: z.int().min(0),
@@ -20,7 +20,7 @@ export const KnownMember = z.strictObject({
   member: z.string(),
   receipts: z.strictObject({ seq: Seq, sha256: Sha256 }),
   proofs: z.strictObject({ seq: Seq, sha256: Sha256 }).nullable(),
-  /** Whether the member has objects beyond its cursors. Finding them requires reading all its receipts. */
+  /** Whether the member got objects of manifests not yet fully delivered. Finding them needs all of its receipts. */
   isAhead: z.boolean(),
 });
 export type KnownMember = z.infer<typeof KnownMember>;

@@ -61,7 +61,7 @@ export const getDrillMachineName = (network: string): string => buildResourceNam
 
 /**
  * Builds an execution name that is stable within one minute, so a duplicate start is a no-op while the first runs.
- * `nth` gives further names in the same minute: after an execution has ended, or for a newer version of the member.
+ * A number above 1 gives another name in that minute: after an execution has ended, or for a newer member version.
  * At most 63 characters.
  */
 export const buildMemberExecutionName = (member: string, now: Date, nth = 1): string =>
@@ -129,7 +129,7 @@ export function buildSnapshotId({ network, node, slot, fence, component }: Attem
 
 /** "Must contain from 1 to 63 letters, numbers, or hyphens" (CreateDBClusterSnapshot, RDS API reference). */
 const MAX_CLUSTER_SNAPSHOT_NAME_LENGTH = 63;
-/** If the digests of two attempts collide, their tags reveal it, and the second attempt fails. */
+/** The fewest digest digits in a cluster snapshot's name. Tags reveal a collision, and the second attempt fails. */
 const MIN_DIGEST_DIGITS = 8;
 
 /** The prefix of all snapshots of a node's clusters. It has only the network if both names are too long. */

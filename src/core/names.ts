@@ -60,5 +60,5 @@ export const getMemberPrefix = (network: string, member: string): string => `led
 /** The fields that say to which attempt at a slot a document belongs. */
 export const attemptFields = { network: NetworkName, node: NodeName, slot: Slot, fence: Fence };
 
-/** Maximum length of a Multi-AZ cluster's name, per CreateDBCluster in the RDS API. The restore pages allow 63. */
+/** Maximum length of a Multi-AZ cluster's name, per RDS's CreateDBCluster docs. Its restore API docs say 63. */
 export const MULTI_AZ_CLUSTER_LENGTH = 52;

@@ -79,7 +79,7 @@ export type QueryFacts = (queries: readonly FactQuery[]) => Promise<Facts>;
 /** How a protocol turns a database's facts into a reading. */
 export type ReadPositions = (queryFacts: QueryFacts) => Promise<Reading>;
 
-/** The progress of a capture. `lookAgainSeconds` is set if another service does the work. */
+/** The result of polling a capture. `lookAgainSeconds`, the delay until the next poll, is set for external work. */
 export interface Polled {
   readonly ended: boolean;
   readonly progress: Progress;
@@ -95,7 +95,7 @@ export interface Polled {
 export interface Captures {
   /** Describes the source for the start receipt. Makes no network call. */
   source(order: CaptureOrder): { readonly kind: string; readonly at: string };
-  /** Whether components on one RDS instance all start the capture of the first one, and so get one snapshot. */
+  /** Whether all components on one RDS instance share a single snapshot: the one started for the first of them. */
   readonly sharesSnapshots?: boolean;
   start(order: CaptureOrder): Promise<string>;
   /** Waits up to `waitSeconds` for the end. Rejects with the capture's own error if it failed. */

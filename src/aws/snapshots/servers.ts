@@ -5,7 +5,7 @@ import { RdsUnavailable } from '../../core/snapshots/rds.ts';
 import { createRdsTracker, startSnapshotAndSerializeHandle } from './captures.ts';
 import type { RdsDeps, RdsSource } from './source.ts';
 
-/** An RDS instance or cluster, and the order for its snapshot. The order is named after one of its components. */
+/** An RDS instance or cluster to snapshot. `order` is the capture request of one of the components that it hosts. */
 export interface ServerOrder {
   readonly source: RdsSource;
   readonly order: CaptureOrder;

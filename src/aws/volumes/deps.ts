@@ -8,7 +8,7 @@ export interface Ec2Deps {
   readonly ec2: EC2Client;
   /** A client without retries: retrying CreateSnapshot could create a second snapshot. */
   readonly ec2WithoutRetries: EC2Client;
-  /** Rejects with the signal's reason. */
+  /** Sleeps for `seconds`. Rejects with the signal's reason if `signal` aborts first. */
   pause(seconds: number, signal: AbortSignal): Promise<void>;
 }
 

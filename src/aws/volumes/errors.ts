@@ -72,7 +72,7 @@ export const isSnapshotNotFound = (error: unknown): boolean => getErrorName(erro
 /** The snapshot cannot be deleted because an AMI uses it. */
 export const isSnapshotInUse = (error: unknown): boolean => getErrorName(error) === 'InvalidSnapshot.InUse';
 
-/** Calls EC2, and translates its errors to those of this file. `what` describes the call for error messages. */
+/** Calls EC2, and converts SDK errors to Ledgerhold errors whose message quotes the description of the action. */
 export async function callEc2<Output>(what: string, call: () => Promise<Output>): Promise<Output> {
   try {
     return await call();
@@ -81,7 +81,7 @@ export async function callEc2<Output>(what: string, call: () => Promise<Output>)
   }
 }
 
-/** Converts an EC2 error to a Ledgerhold error. `about` is the volume, if the call requested a snapshot. */
+/** Converts an EC2 error to a Ledgerhold error. Pass the volume and its Region if the call requested a snapshot. */
 export function translateEc2Error(
   error: unknown,
   what: string,

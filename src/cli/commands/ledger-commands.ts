@@ -7,7 +7,7 @@ import { loadContext } from '../context.ts';
 
 const EXITS = { done: 0, violation: 1, unknown: 3 } as const;
 
-/** Adds the subcommands of the ledger that has the name of `parent`. */
+/** Adds a ledger's own subcommands to `parent`, the command that is named after that ledger. */
 export function define(parent: Command, act: HandlerFactory): void {
   const ledger = parent.name();
   for (const command of getSetLedger(ledger).commands ?? []) {

@@ -15,7 +15,7 @@ export interface VerifyFlags extends VaultAccess, Omit<VerifyRequest, 'sets' | '
   readonly chainFiles?: boolean;
 }
 
-/** The code of a successful verification says how much was read. */
+/** The JSON result code of a successful verification, by mode. The code tells scripts how much data was read. */
 const SUCCESS_CODES: Readonly<Record<VerifyMode, string>> = {
   structure: 'STRUCTURE_ONLY',
   'without-chain-files': 'WITHOUT_CHAIN_FILES',

@@ -18,7 +18,7 @@ import { formatChainDrillSkipped, formatChainSkipped } from './render.ts';
 import type { ChainResults, RunStep } from './results.ts';
 import { DEMO_FILES, type DemoSetup } from './setup.ts';
 
-/** Few blocks, so that the demo is quick and has several files. */
+/** The chain's height at the first and second backup: low, so that the demo is quick but still writes several files. */
 const HEIGHTS = { first: 100, second: 150 };
 
 /** Runs the chain part of the demo. Prints a note and returns undefined if anvil is not installed. */
@@ -91,7 +91,7 @@ async function findCancunCapableGeth({ env }: Pick<CliContext, 'env'>): Promise<
   return undefined;
 }
 
-/** GoQuorum's program is also called geth, and has older versions. */
+/** Whether the binary is geth 1.14 or newer. GoQuorum's binary is also called geth, but reports an older version. */
 async function supportsCancun(geth: string, environment: NodeJS.ProcessEnv): Promise<boolean> {
   const program = startProgram({ argv: [geth, '--version'], environment });
   const output = await text(program.stdout);

@@ -11,22 +11,22 @@ export interface Damage {
   readonly found: CommandResult;
 }
 
-/** The results of the members' parts. */
+/** The command results of the demo steps that deliver chain backups to consortium members. */
 export interface MemberResults {
   readonly away: CommandResult;
   readonly whole: CommandResult;
-  /** By member. */
+  /** The result of verifying each member's delivered files, keyed by member id. */
   readonly verified: Readonly<Record<string, CommandResult>>;
 }
 
-/** The results of the chain's parts. */
+/** The command results of the demo steps that back up, verify and drill the Ethereum chain. */
 export interface ChainResults {
   readonly first: CommandResult;
   readonly stalled: CommandResult;
   readonly second: CommandResult;
   readonly members: MemberResults;
   readonly verify: CommandResult;
-  /** Undefined without geth. */
+  /** The result of the chain's restore drill. Undefined if no suitable geth is installed. */
   readonly drill: CommandResult | undefined;
 }
 
@@ -39,16 +39,16 @@ export interface RestoreResults {
   readonly offsets: { readonly lost: bigint; readonly restored: bigint; readonly reached: bigint };
 }
 
-/** The results of all parts, and the time. */
+/** The results of all parts of the demo, and its total duration. */
 export interface DemoResults {
   readonly backup: CommandResult;
   readonly verify: CommandResult;
   readonly flipped: Damage;
   readonly reversed: Damage;
   readonly drill: CommandResult;
-  /** Undefined without nodes for a chain. */
+  /** Undefined if the chain steps were skipped because anvil is not installed. */
   readonly chain: ChainResults | undefined;
-  /** Undefined with PGlite. */
+  /** Undefined if the restore steps were skipped because the demo ran on PGlite instead of PostgreSQL. */
   readonly restore: RestoreResults | undefined;
   readonly milliseconds: number;
 }

@@ -14,7 +14,7 @@ interface ProgressLine {
   readonly task: ListrTask;
   begin(): void;
   draw(text: string): void;
-  /** A line that has not begun is shown as skipped. */
+  /** Finishes this progress line's task. If `begin` was never called, the task is shown as skipped. */
   end(): void;
   fail(why: string): void;
 }

@@ -7,7 +7,7 @@ export const formatNoRotationBackupWarning = (node: string): string[] => [
   'Generate the new key, then run `ledgerhold rotation begin --key NEW_KEY`.',
 ];
 
-/** `key`: the new key, if it is known. */
+/** Formats the steps to revoke the old key, or what still blocks that. Names the new key if it is given. */
 export const formatRotationCheck = (check: RotationCheck, key?: string): string[] =>
   check.blockers.length === 0 ? formatSafeToRevokeSteps(check, key) : formatRevocationBlockers(check);
 

@@ -14,7 +14,7 @@ export interface AwsRule {
     | 'replicated node'
     | DrillScope;
   readonly breaches: 'above' | 'below';
-  /** `rpo`: `RPO_FACTOR` times the node's `every`. `drills`: `aws.drills.every`. */
+  /** A fixed number, `rpo` (`RPO_FACTOR` times the node's backup interval), or `drills` (the interval of drills). */
   readonly threshold: number | 'rpo' | 'drills';
   readonly periodSeconds: number;
   /** Number of periods in a row that must breach. */
@@ -55,8 +55,8 @@ export const RPO_FACTOR = 1.5;
 const WATCH_SECONDS = 300;
 
 /**
- * Missing values breach, but only in three periods in a row: the watchdog's runs drift, so one period may have two
- * values and the next none.
+ * Alarm settings that treat missing data as a breach, but only after three periods in a row: the watchdog's start times
+ * drift, so one period may have two data points and the next none.
  */
 const absenceBreaches = { periodSeconds: WATCH_SECONDS, periods: 3, missing: 'breaching' } as const;
 
@@ -108,8 +108,8 @@ const createGaugeMetric = (name: GaugeName, statistic: 'Maximum' | 'Minimum' = '
 
 const failedExecutions = {
   namespace: 'AWS/States',
-  // Not `ExecutionThrottled`: it counts "StateEntered events and retries that have been throttled", which continue
-  // ("Monitoring Step Functions Using CloudWatch").
+  // `ExecutionThrottled` is left out: it counts throttled state transitions and retries, after which the execution
+  // continues (AWS guide "Monitoring Step Functions Using CloudWatch").
   names: ['ExecutionsFailed', 'ExecutionsAborted', 'ExecutionsTimedOut'],
   of: 'StateMachineArn',
 } as const;
@@ -194,7 +194,7 @@ export const ALARMS = {
     means: 'retention has not succeeded for two hours; the vault grows until it does',
     serve: false,
     aws: {
-      // The workflow succeeds even if retention failed for a node: RETENTION_FAILED reports that.
+      // Fires only if the workflow does not succeed. It succeeds even if one node fails; RETENTION_FAILED reports that.
       ...hourlySuccessMissing,
       each: 'retention',
     },
@@ -203,7 +203,7 @@ export const ALARMS = {
     means: 'the second vault lacks files of the first one',
     serve: true,
     aws: {
-      // An execution succeeds when the second vault has everything, and may end in the next hour.
+      // The hourly copy workflow succeeds only once the second vault is complete, which may be in the following hour.
       ...hourlySuccessMissing,
       each: 'second vault',
     },

@@ -14,7 +14,7 @@ export const GAUGES = {
   ScheduleSilence: { unit: 'Seconds', of: ['network', 'node'] },
   /** Time since the slot of the running scheduled run was due; 0 if none runs or its lease has expired. */
   RunningFor: { unit: 'Seconds', of: ['network', 'node'] },
-  /** Violations of the order in the newest set, or in the newest attempt, which was then refused. */
+  /** Capture order violations in the newest set, or in the newest attempt if it was refused because of them. */
   OrderViolations: { unit: 'Count', of: ['network', 'node'] },
   /** Findings in the newest set that can be neither verified nor refuted. */
   Unproven: { unit: 'Count', of: ['network', 'node'] },
@@ -44,7 +44,7 @@ export const GAUGES = {
   MembersSuspended: { unit: 'Count', of: ['network'] },
   MembersLagging: { unit: 'Count', of: ['network'] },
   BackfillsStalled: { unit: 'Count', of: ['network'] },
-  /** For the members that are furthest behind, and by more than an hour: see `src/core/members/gauges.ts`. */
+  /** How far a member's deliveries lag. Emitted only for the members furthest behind, and by more than an hour. */
   MemberLag: { unit: 'Seconds', of: ['network', 'member'] },
   MemberLagBlocks: { unit: 'Count', of: ['network', 'member'] },
   MemberFiles: { unit: 'Count', of: ['network', 'member'] },

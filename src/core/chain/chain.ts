@@ -33,7 +33,7 @@ export const Evidence = z.strictObject({
   /** How many validators had to agree with the monitor. */
   rule: z.union([z.literal('all'), z.int().min(1)]),
   monitor: z.string(),
-  /** Every answer about `end`, and the last answer of each validator that does not agree on it. */
+  /** Every validator's answer about the block `end`, and the last answer of each validator that disagrees on it. */
   answers: z.array(Answer).min(1),
   /** How many times the validators were polled. */
   rounds: z.int().min(1),
@@ -151,7 +151,7 @@ export function splitBlockRange(start: number, end: number, maxBlocks: number): 
 
 const FILE_EXTENSIONS: Readonly<Record<FileCompression, string>> = { none: '', gzip: '.gz', zstd: '.zst' };
 
-/** Builds `<slot>-block-<start>-<end>.rlp[.gz|.zst]`. `nth` distinguishes files with the same range. */
+/** Builds `<slot>-block-<start>-<end>.rlp[.gz|.zst]`. Further files with the same range get a number as suffix. */
 export const buildChainFileName = (
   slot: string,
   { start, end }: BlockRange,

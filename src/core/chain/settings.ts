@@ -30,7 +30,7 @@ export type ChainTick = z.infer<typeof ChainTick>;
 /** Interval at which a deployed chain's workflow is triggered. Most ticks find that no slot is due. */
 export const TICK_SECONDS = 3600;
 
-/** The current settings. `since` is null while they come from the config. */
+/** A chain's settings in effect. `since` is when they were last changed; null while they come from the config. */
 export interface CurrentSettings extends ChainSettings {
   readonly since: string | null;
 }
@@ -47,7 +47,7 @@ export function findLatestDueSlot(settings: CurrentSettings, timeZone: string, n
   return settings.since !== null && last.getTime() < Date.parse(settings.since) ? undefined : last;
 }
 
-/** Returns the slot for the tick at `at`, or undefined if none became due since the previous tick. */
+/** Returns the slot that the hourly tick should run, or undefined if none became due since the previous tick. */
 export function findSlotDueSinceLastTick(settings: CurrentSettings, timeZone: string, at: Date): Date | undefined {
   const due = findLatestDueSlot(settings, timeZone, at);
   return due === undefined || at.getTime() - due.getTime() >= TICK_SECONDS * 1000 ? undefined : due;

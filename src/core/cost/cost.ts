@@ -63,9 +63,9 @@ export const COST_ASSUMPTIONS = {
   changedShare: 0.05,
   /** Time for which the restored databases of a drill exist. */
   drillHours: 2,
-  /** Duration of one call, at 512 MiB. */
+  /** Assumed duration of one Lambda invocation with 512 MiB of memory. */
   lambdaSeconds: 1,
-  /** Log of one call, with the events of the execution. */
+  /** Assumed log volume per Lambda invocation, including the events that the state machine logs. */
   logBytes: 4_000,
 } as const;
 

@@ -3,7 +3,7 @@ import { MAX_OBJECTS_PER_RECEIPT } from '../members/delivery.ts';
 /** Files and documents that a member gets. Sizes in bytes. */
 export interface DeliveryVolume {
   readonly manifests: number;
-  /** One for each file, also if the member does not want the files themselves. */
+  /** Number of chain records: one describes each chain file, and is delivered even if the member declines the files. */
   readonly records: number;
   readonly files: number;
   /** Files, their records, agreements, manifests and signatures. */
@@ -13,7 +13,7 @@ export interface DeliveryVolume {
 
 /** Assumptions of the delivery cost estimate. */
 export const DELIVERY_ASSUMPTIONS = {
-  /** Copies within S3, 32 at a time. */
+  /** Assumed throughput of S3-to-S3 copies, with 32 running concurrently. */
   objectsPerSecond: 50,
   /** Fixed overhead of one delivery turn (one Lambda invocation). */
   turnSeconds: 5,
@@ -39,11 +39,11 @@ export const countDeliveryInvocations = ({ objects }: DeliveryVolume): number =>
 export const estimateDeliverySeconds = ({ objects }: DeliveryVolume): number =>
   objects / DELIVERY_ASSUMPTIONS.objectsPerSecond + DELIVERY_ASSUMPTIONS.turnSeconds;
 
-/** A receipt is written when it is half full, and at the end of a turn. */
+/** Estimates the receipts of a delivery. One is written per half of `MAX_OBJECTS_PER_RECEIPT`, and one for the rest. */
 export const countDeliveryReceipts = ({ objects }: DeliveryVolume): number =>
   Math.ceil(objects / (MAX_OBJECTS_PER_RECEIPT / 2));
 
-/** States of an execution: three, and two for each further turn. A test compares them with the definition. */
+/** Counts Step Functions transitions: three, plus two per further Lambda invocation. A test checks these numbers. */
 export const countDeliveryTransitions = (volume: DeliveryVolume): number =>
   3 + 2 * (countDeliveryInvocations(volume) - 1);
 

@@ -7,7 +7,7 @@ import type { SnapshotReference } from '../snapshots/snapshots.ts';
 export const DRILL_TAG = {
   network: 'ledgerhold:drill',
   node: 'ledgerhold:drill-node',
-  /** When the drill began. Copies of another drill are not used. */
+  /** The tag that holds the drill's start time. A drill uses only the database copies tagged with its own. */
   began: 'ledgerhold:drill-began',
   /** When the restore of this copy was requested. */
   asked: 'ledgerhold:drill-asked',

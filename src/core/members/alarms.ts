@@ -38,7 +38,7 @@ export function evaluateMemberAlarms(
     return messages;
   const why = fault === null ? '' : `; ${fault.name}: ${fault.message}`;
   const getAgeSeconds = (instant: string) => (now.getTime() - Date.parse(instant)) / 1000;
-  // Files from before it became a target may take long to deliver, as long as there is progress.
+  // Backfill: files from before the member became a backup target raise an alarm only if their delivery stalls.
   if (Date.parse(oldest) < Date.parse(targetSince)) {
     const lastProgressAt = lastReceiptAt !== null && lastReceiptAt > targetSince ? lastReceiptAt : targetSince;
     if (getAgeSeconds(lastProgressAt) > STALL_SECONDS)

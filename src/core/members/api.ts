@@ -52,7 +52,7 @@ export const MemberView = z.strictObject({
 });
 export type MemberView = z.infer<typeof MemberView>;
 
-/** A summary. `GET …/proofs?after=` with `seq` minus one returns the complete signed proof. */
+/** Summarizes a read-back (re-reading delivered files). `GET …/proofs?after=<seq - 1>` returns the signed proof. */
 export const ReadBackView = z.strictObject({
   ...ReadBack.pick({ seq: true, at: true, day: true, whole: true, objects: true, bytes: true }).shape,
   ...ReadBack.pick({ unread: true, fault: true, proven: true }).shape,

@@ -102,7 +102,7 @@ export const DeliveryTotals = z.strictObject({
   /** How many of the delivered objects are chain files. */
   files: z.int().min(0),
   bytes: z.int().min(0),
-  /** Objects that existed already, and that only the member can read. */
+  /** Count of objects that already existed at the destination, and that we may not read to confirm their contents. */
   unproven: z.int().min(0),
 });
 export type DeliveryTotals = z.infer<typeof DeliveryTotals>;
@@ -114,7 +114,7 @@ export const destinationFields = {
   seq: Seq,
   /** SHA-256 of the bytes of document `seq - 1`; null for the first. */
   previous: Sha256.nullable(),
-  /** The member's version that registered the destination. Documents about other destinations do not count. */
+  /** The version of the member's record that registered this destination. Tells it apart from earlier destinations. */
   since: z.int().min(1),
   destination: z.string(),
   at: Instant,
@@ -138,17 +138,17 @@ export const DeliveryReceipt = z.strictObject({
   ),
   /** The member's delivery progress for each chain, including this receipt. */
   cursors: z.record(z.string(), Cursor),
-  /** Keys of the format and the public keys that the member has. */
+  /** Object keys of the vault's format file and of the public key files that the member has received. */
   trust: z.array(z.string()),
   totals: DeliveryTotals,
-  /** Numbers of earlier receipts that list objects beyond the cursors. */
+  /** Sequence numbers of earlier receipts that list objects of manifests that are not yet fully delivered. */
   begun: z.array(Seq),
   signer: Sha256,
 });
 export type DeliveryReceipt = z.infer<typeof DeliveryReceipt>;
 export type Delivered = DeliveryReceipt['delivered'][number];
 
-/** Whether the cursors already cover an object. */
+/** Whether the cursors (a member's delivery progress for each chain) show that the object was already delivered. */
 export function isCoveredByCursors(
   { key, kind, manifest }: Pick<Delivered, 'key' | 'kind' | 'manifest'>,
   cursors: DeliveryReceipt['cursors'],

@@ -48,7 +48,7 @@ export const Member = z.strictObject({
   what: z.enum(['invite', 'register', 'ask', 'check', 'set', 'degrade', 'recover', 'suspend', 'resume', 'leave']),
   state: MemberState,
   destination: MemberDestination.nullable(),
-  /** The version that registered the current destination; 0 if there is none. Earlier deliveries do not count. */
+  /** The number of the member version that registered the current destination, or 0. Earlier deliveries are ignored. */
   since: z.int().min(0),
   /** Whether chain backups are delivered to the member. After a pause, it also gets what it missed. */
   environmentBackupTarget: z.boolean(),
@@ -77,7 +77,7 @@ export type Member = z.infer<typeof Member>;
 
 /** Ties an action to one registration: the action is refused if another destination was registered meanwhile. */
 interface RegistrationRef {
-  /** The member's `since` when the action began. If absent, the action applies to the current destination. */
+  /** The member version that registered the destination that this action is for. Absent: the current destination. */
   readonly since?: number;
 }
 
@@ -133,7 +133,7 @@ const deriveHealthyState = ({ destination, check, environmentBackupTarget }: Mem
 };
 
 /**
- * Applies an action to a member, giving version `n`. Throws `MemberActRefused`. Ending a suspension takes a manual
+ * Computes a member's next version from an action. Throws `MemberActRefused`. Ending a suspension takes a manual
  * `resume` after a passed check, or a new registration, which discards earlier deliveries. The exception is a missing
  * disk: a passed check ends that suspension, because the test file shows that it is the same disk.
  */
@@ -175,7 +175,7 @@ export function applyMemberAction(
     case 'set':
       return applyMemberOptions(current, action, at);
     case 'degrade':
-      // An invited or checked member gets only checks: the fault says why the last one could not be made.
+      // Nothing is delivered to an invited or checked member yet, so only record why its check could not run.
       if ((current.state === 'invited' || current.state === 'checked') && isDestinationCheckPending(current))
         return { ...current, fault: action.fault };
       if (current.state !== 'active' && current.state !== 'degraded') throw createActionRefusedError(before, action);

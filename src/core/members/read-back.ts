@@ -27,7 +27,7 @@ export const ReadBack = z.strictObject({
   unread: z.int().min(0),
   /** What is wrong with the next object after `after`. It is read again first. */
   fault: z.strictObject({ name: z.string(), key: z.string() }).nullable(),
-  /** By day modulo 7: the receipt up to which all objects of that day were read at least once; 0 if none. */
+  /** For each day of the weekly cycle: the last receipt number up to which its objects were all read back, or 0. */
   upTo: z.array(z.int().min(0)).length(READ_BACK_DAYS),
   /**
    * Number of objects verified by reading back, among those that existed before delivery (outcome `there`).
@@ -42,7 +42,7 @@ export const allowsReadBack = ({ check }: Member): boolean => check?.reads === t
 
 const DAY_MS = 86_400_000;
 export const toEpochDay = (now: Date): number => Math.floor(now.getTime() / DAY_MS);
-/** The day of the weekly cycle, 0 to 6, on which an object is read back. `digest`: SHA-256 of its key, in hex. */
+/** The day of the weekly cycle, 0 to 6, on which an object is read back, derived from the SHA-256 of its key. */
 export const getReadBackDayIndex = (digest: Sha256): number => Number.parseInt(digest.slice(0, 8), 16) % READ_BACK_DAYS;
 
 /** Where the next read-back begins. If `receipts` is undefined, it covers all receipts up to the newest. */

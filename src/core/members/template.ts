@@ -82,7 +82,7 @@ export function getAccountRegionalPrefix(spec: MemberBucketSpec): string | undef
 export const getMemberBucketName = (spec: MemberBucketSpec, { account, region }: AwsLocation): string =>
   spec.bucket ?? `${getAccountRegionalPrefix(spec)}-${account}-${region}-an`;
 
-/** Converts the spec for the policies. `newKey`: placeholder for the ARN of a key that the template creates. */
+/** Converts a bucket spec to the input of its policies. The placeholder stands for a key that the template creates. */
 export const toMemberAccess = (spec: MemberBucketSpec, location: TemplateLocation, newKey: string): MemberAccess => ({
   network: spec.network,
   member: spec.member,

@@ -27,13 +27,13 @@ export const FailoverPlan = z.strictObject({
   promote: z.array(Command),
   /** Components to start, in this order. */
   start: z.array(Command),
-  /** For each source that fails over: its members outside the config, whose positions cannot be checked. */
+  /** For each source that fails over: its ledger members that are not in the config, so cannot be checked. */
   outside: NetworkPlan.shape.outside,
-  /** What must pass before commands are submitted again. */
+  /** Actions, such as submitting commands, that are allowed only once a component has caught up to a given time. */
   waits: NetworkPlan.shape.waits.optional(),
   /** Manual follow-up steps for the last commits, which a standby may be missing. */
   after: z.array(z.string()).optional(),
-  /** Components that are ahead, and must then be restored from a set. */
+  /** Components that have read more than their source has after the failover, and so must be restored from a set. */
   ahead: z.array(z.string()).optional(),
 });
 export type FailoverPlan = z.infer<typeof FailoverPlan>;

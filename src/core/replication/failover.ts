@@ -52,7 +52,7 @@ export interface PostFailoverComponent {
 }
 
 export interface FailoverAssessment {
-  /** Readers that would be ahead of what they read from. */
+  /** Components that would have read more than their source has after the failover, each with an explanation. */
   readonly forks: readonly { readonly reader: string; readonly text: string }[];
   /** Components that cannot be assessed yet, each with a remedy. */
   readonly open: readonly { readonly id: string; readonly text: string; readonly remedy: string }[];

@@ -8,12 +8,12 @@ export type Mode = (typeof MODES)[number];
 export interface Primary {
   /** Identifies the server: the same for all its databases. */
   readonly server: string;
-  /** `synchronous_commit` */
+  /** The value of PostgreSQL's `synchronous_commit` setting. */
   readonly commit: string;
-  /** `synchronous_standby_names` */
+  /** The value of PostgreSQL's `synchronous_standby_names` setting. */
   readonly names: string;
   readonly standbys: readonly Standby[];
-  /** Standbys that this user may not see. */
+  /** Number of replication connections whose details this database user has no permission to see. */
   readonly hidden: number;
 }
 
@@ -83,7 +83,7 @@ export interface Concern {
   readonly remedy: string;
 }
 
-/** The values with which Canton's sequencer starts (`DbSequencerStore.validateCommitMode`), if it has a standby. */
+/** `synchronous_commit` values that Canton's sequencer accepts with a standby (see its `validateCommitMode`). */
 const SEQUENCER_COMMITS = ['on', 'remote_write'];
 /** Canton can also be configured to accept this `synchronous_commit` value. Without a standby it is equally safe. */
 const LOCAL_COMMIT = 'local';
@@ -99,7 +99,7 @@ function buildSynchronousRemedy({ behind = [], toSynchronous }: DetectedReplicat
   );
 }
 
-/** What is wrong with the replication of one component. `all`: the components of its node. */
+/** Lists the problems with one component's replication, given all components of its node. */
 export function listReplicationConcerns(part: Replicated, all: readonly Replicated[]): Concern[] {
   const { id, declared, found } = part;
   const { mode, why, commit } = found;

@@ -68,7 +68,7 @@ export async function runApply(
   return { ...OUTCOMES[result.status], data: toApplyJson(result), schema: ApplyJson, text: renderApplyResult(result) };
 }
 
-/** A chain's plan names its vault, so it needs the config only for the keys, unless --public-key or --vault is given. */
+/** Works without a config too, since a chain's plan names its vault. Trusted keys then need --public-key or --vault. */
 async function loadContextWithOptionalConfig(cli: CliContext, access: VaultAccess): Promise<VaultContext> {
   try {
     return await loadContext(cli, access);

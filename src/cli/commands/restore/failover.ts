@@ -11,7 +11,7 @@ import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-o
 interface FailoverFlags extends FenceFlags {
   readonly lost?: readonly string[];
   readonly out?: string;
-  /** Inherited from `restore`, and refused here. */
+  /** `--node` and `--only` are inherited from the parent command `restore`. A failover rejects them. */
   readonly node?: string;
   readonly only?: string;
 }

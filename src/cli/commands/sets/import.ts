@@ -37,7 +37,7 @@ async function runImportDumps(cli: CliContext, options: Options, args: readonly 
   };
 }
 
-/** Splits `component=file`. Other text gets no component, so the use case rejects it and lists the node's databases. */
+/** Parses `component=file`. Any other argument gets no component, so the import rejects it and lists the valid ones. */
 function parseDumpArgument(argument: string): DumpFile {
   const [, component = '', file = argument] = /^([^=]+)=(.+)$/.exec(argument) ?? [];
   return { component, file };

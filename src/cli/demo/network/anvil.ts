@@ -15,7 +15,7 @@ export const DemoNodeFailed = defineError('DemoNodeFailed', 'external', (what: s
 /** Provides a complete Ethereum node. The binary for each platform is in a separate package. */
 export const ANVIL_PACKAGE = '@foundry-rs/anvil';
 
-/** Returns the path of this platform's anvil binary, resolved from the module `from`; undefined if not installed. */
+/** Returns the path of this platform's anvil binary, resolved from the given module; undefined if not installed. */
 export function findAnvilBinary(fromModuleUrl: string): string | undefined {
   const arch = process.arch === 'x64' ? 'amd64' : process.arch;
   try {
@@ -61,7 +61,10 @@ const ONLY_TRANSACTIONS = [
   '--hardfork',
   'cancun',
 ];
-/** Blocks are final after two more. States stay in memory; otherwise anvil writes gigabytes to the home folder. */
+/**
+ * Anvil flags: mine only on request, finalize a block once two more follow it, and keep old states only in memory,
+ * because anvil otherwise writes gigabytes to the home folder.
+ */
 const ON_DEMAND = ['--no-mining', '--slots-in-an-epoch', '1', '--prune-history=64', '--silent'];
 
 /** Resolves when the node answers. Rejects with `DemoNodeFailed`, or the signal's reason. */

@@ -19,7 +19,7 @@ export const MIGRATION_ID = 3;
 
 /** Id of the physical synchronizer, as in Canton: identifier, namespace, protocol version, serial. */
 export const SYNCHRONIZER = `demo-synchronizer::1220${'5ca1ab1e'.repeat(8)}::34-0`;
-/** The synchronizer's index in the participant's database, where physical synchronizer names have source 3. */
+/** The number by which the participant's tables refer to `SYNCHRONIZER`. Canton interns such names with source 3. */
 export const SYNCHRONIZER_INDEX = 1;
 
 const HISTORY_EVENT_BYTES = 2048;
@@ -63,7 +63,7 @@ export async function createAndSeedDemoTables(
   ]);
 }
 
-/** Adds `megabytes` of incompressible events older than `before`, so that a dump takes some time. */
+/** Adds `megabytes` of incompressible events from before the given time, so that a dump takes a while. */
 export async function insertFillerEvents(participant: Sql, megabytes: number, before: Date): Promise<void> {
   const rows = (1024 * 1024) / HISTORY_EVENT_BYTES;
   const start = BigInt(before.getTime()) * 1000n - BigInt(megabytes * rows * HISTORY_EVERY_MICROSECONDS);

@@ -8,7 +8,7 @@ import { startValidatorEndpoint, type ValidatorEndpoint } from './validator-endp
 
 export interface NetworkOptions {
   readonly engine: Engine;
-  /** Size of the history in a dump. */
+  /** Megabytes of filler events in the participant's database, which set the size of its dump. */
   readonly megabytes: number;
   readonly updatesPerSecond: number;
   readonly who?: DemoParticipant;
@@ -19,7 +19,7 @@ export interface NetworkOptions {
 export interface DemoNetwork {
   readonly engine: Engine;
   readonly who: DemoParticipant;
-  /** Replaced by each `resume`. */
+  /** The simulated ledger traffic. Each call of `resume` starts a new one. */
   readonly load: CausalLoad;
   readonly oauth: OAuthServer;
   readonly endpoint: ValidatorEndpoint;

@@ -37,7 +37,7 @@ function formatExportedFilesSummary({ files, backlog }: ChainBackup): string {
   return backlog === undefined ? 'nothing: the chain has not grown' : 'nothing: no new block is final';
 }
 
-/** The line for a run that reached its file limit. `remaining` is undefined if the chain's height is unknown. */
+/** Says how many blocks are left after a run hit its file limit. The count is undefined if the height is unknown. */
 function formatRemainingBlocks(remaining: number | undefined, head: number): string {
   const blocks = remaining === undefined ? 'perhaps' : `${formatCount(remaining, 'block')}, up to ${head + remaining}`;
   return `More to come: ${blocks}. A run takes ${FILES_PER_RUN} files. Run it again, or let \`serve\` continue.`;

@@ -60,7 +60,7 @@ function formatFirstBlock(first: FirstBlock | undefined, expectedParentHash: str
   return `${number}, ${hash}${parent}`;
 }
 
-/** Forged or absent seals in these blocks do not change the verdict, so the reader must see them. */
+/** Warns of blocks whose validator signatures (seals) were not checked: forged ones would still pass verification. */
 function formatUncheckedSealWarnings({ uncheckedSeals, unsealedBlocks }: ChainFilesResult): string[] {
   const unchecked = `Not checked: the validators’ committed seals in ${formatBlockCount(uncheckedSeals)}, which no hash covers`;
   const unsealed = `Not checked: who made ${formatBlockCount(unsealedBlocks)}. They have no seals, and the genesis names no QBFT, IBFT or Clique`;

@@ -79,7 +79,7 @@ function buildErrorAndRetryRows({ member, state, check, fault, retry }: Member):
       [name, message],
       ['', remedy],
     ]),
-    // A reason from the operator needs no hint.
+    // Show how to resume only after an automatic suspension. An operator who suspended the member needs no hint.
     ...(state !== 'suspended' || fault?.name === MANUAL_SUSPENSION_FAULT
       ? []
       : [['', `After a check without errors: \`ledgerhold members resume ${member}\``]]),
@@ -89,7 +89,7 @@ function buildErrorAndRetryRows({ member, state, check, fault, retry }: Member):
   ];
 }
 
-/** A member for `status`, without its destination. */
+/** Formats a member's delivery progress for the `status` command, which does not show the member's destination. */
 export const formatMemberDeliverySummary = (status: MemberStatus, now: Date, isDisabled: boolean): string[] => [
   formatMemberStateHeading(status.member, isDisabled),
   ...formatIndentedLabelTable([

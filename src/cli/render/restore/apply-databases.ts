@@ -48,7 +48,7 @@ interface RestoredView {
   readonly status: ApplyResult['status'];
   readonly plan: RestorePlan;
   readonly databases: readonly RestoredDatabase[];
-  /** Absent if the plan also restored snapshots, or only volumes. */
+  /** The command that undoes the restore. Absent if the plan also restored snapshots, or only volumes. */
   readonly undoCommand?: string;
   readonly removeCommand?: string | undefined;
 }
@@ -136,7 +136,7 @@ const OUTCOMES = {
   untouched: 'not changed: this plan has put nothing in place, or the old database was removed since',
 };
 
-/** `forks`: the conflicts with other nodes that the undo has caused. */
+/** Reports what undoing a restore did to each database, and any conflicts with other nodes that the undo caused. */
 export function renderUndoneDatabases(
   { set, partOf }: RestorePlan,
   undone: readonly UndoneDatabase[],

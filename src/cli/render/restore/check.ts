@@ -30,7 +30,7 @@ export function formatRestoreCheck({ status, comparison, failover }: RestoreChec
   ];
 }
 
-/** Formats how far a source is from the time that it must pass. */
+/** Formats a progress line: the ledger time that a source has reached, and the time it must pass to end the wait. */
 export function formatWaitProgress({ source, reached, needed, isOver }: WaitProgress): string {
   if (reached <= 0n) return `not yet: ${source} has shown no time`;
   const times = `${formatIsoMicroseconds(reached) ?? reached}, needs more than ${formatIsoMicroseconds(needed) ?? needed}`;

@@ -57,7 +57,10 @@ export function formatFailoverPlan({ plan, assessment, file, check, repair }: Fa
   ];
 }
 
-/** `restore check` also records the undone events. Without that record a later plan could choose a set with them. */
+/**
+ * Tells the operator to run `restore check`, which also records in the vault which ledger events the failover lost.
+ * Without that record, a later restore plan could choose a set that still contains those events.
+ */
 const formatRestoreCheckInstruction = (check: string | undefined): string[] =>
   check === undefined
     ? []
@@ -65,7 +68,7 @@ const formatRestoreCheckInstruction = (check: string | undefined): string[] =>
 
 export const AFTER_FAILOVER = 'An asynchronous standby may lack the last commits:';
 
-/** The last steps: the waits, and what the lost commits mean for applications and users. */
+/** Formats a failover's last steps: what to wait for before submitting commands, and the effects of lost commits. */
 const formatWaitsAndLostCommitNotes = (
   { waits = [], after = [] }: FailoverPlan,
   check: string | undefined,

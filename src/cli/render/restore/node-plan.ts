@@ -113,7 +113,7 @@ function formatManualSteps(plan: RestorePlan): string[] {
     : [
         '',
         'Then get each file with the command above.',
-        // Only a ledger that checks for the old node can restore components into a running one.
+        // Suggest `restore apply` only if the ledger can check that the old node is stopped (`fence`), which it needs.
         ...(getSetLedger(protocol).fence === undefined
           ? []
           : [
