@@ -38,7 +38,7 @@ export function createSchedule(everySeconds: number, timeZone: string): Schedule
   };
 }
 
-/** `count` times from `start`, `step` apart, in milliseconds. At `end` they start again. */
+/** Computes a period's due times: `count` of them, `step` ms apart from `start`. The next period begins at `end`. */
 function computeSpanSlots(day: number, span: number, everySeconds: number, days: Calendar) {
   const start = days.getDayStart(day).getTime();
   const end = days.getDayStart(day + span).getTime();
@@ -46,7 +46,7 @@ function computeSpanSlots(day: number, span: number, everySeconds: number, days:
   return { start, end, step, count: countSlots(end - start, step) };
 }
 
-/** Counts the slots in a period: the smallest n for which n × step ≥ length − step / 4, but at least 1. */
+/** Counts the runs in a period, at least 1. A run less than a quarter interval before the period's end is dropped. */
 const countSlots = (length: number, step: number): number => Math.max(1, Math.ceil((length - step / 4) / step));
 
 /** Due times in seconds after midnight, for a day without a clock change. `everySeconds` is at most a day. */

@@ -103,8 +103,8 @@ function findRollback(before: Seen['chains'][number], local: ManifestLog | undef
 }
 
 /**
- * Compares the histories at `where` with ours. Two different manifests with the same number are a fork. If one copy is
- * only behind, that is a note. Sets are not compared, because members do not have them.
+ * Compares the chain histories of another vault with ours. Two different manifests with the same number are a fork. If
+ * one copy is only behind, that is a note. Sets are not compared, because members do not have them.
  */
 export function compareManifestLogs(
   where: string,

@@ -13,7 +13,7 @@ export interface BackupGuard {
   readonly moves: readonly (Move & { readonly since: string; readonly plan?: string })[];
   /** RDS restores without a `moved` entry, as early releases logged them. Backups refuse the replaced instances. */
   readonly implied: readonly ImpliedMove[];
-  /** Implied moves with a later sealed set. These only warn: the restored instance may now have the old name. */
+  /** Inferred moves after which a set was sealed. They only warn: the restored instance may have the old name now. */
   readonly doubted: readonly ImpliedMove[];
 }
 
@@ -97,8 +97,8 @@ export function findMoveReplacingAddress(
 }
 
 /**
- * Throws `RestoreUnfinished` or `SourceReplaced`. `findAddress`: where the run would capture a component; undefined if the
- * run does not have it.
+ * Throws `RestoreUnfinished` during a restore, or `SourceReplaced` if the backup would capture a replaced database.
+ * `findAddress` returns the address at which the run captures a component, or undefined if it does not capture it.
  */
 export function assertBackupAllowed(
   node: string,
@@ -123,7 +123,7 @@ export function areAddressesKnownToDiffer(one: string, other: string): boolean {
   return normalizePostgresAddress(one) !== normalizePostgresAddress(other);
 }
 
-/** A PostgreSQL address has many spellings: with or without user, port and options. */
+/** Normalizes an address for comparison: one database can be written with or without user, port and options. */
 function normalizePostgresAddress(address: string): string {
   const [first = '', ...via] = address.split(' ');
   const url = /^postgres(ql)?:/.test(first) ? URL.parse(first) : null;

@@ -25,7 +25,7 @@ export const Survivor = z.strictObject({
 });
 export type Survivor = z.infer<typeof Survivor>;
 
-/** What `restore apply` of a chain refuses, unless `--accept` names it. */
+/** The risks that make `restore apply` refuse to restore a chain, unless the user names them in `--accept`. */
 export const CHAIN_HAZARDS = ['other-branch', 'newer-copy', 'other-rules', 'no-private-state'] as const;
 export type ChainHazard = (typeof CHAIN_HAZARDS)[number];
 
@@ -49,7 +49,7 @@ export const ChainRestorePlan = z.strictObject({
   sealedAt: Instant,
   /** SHA-256 of that manifest's bytes. */
   manifest: Sha256,
-  /** Set if the chain had already replaced these blocks at planning time. `apply` then reads only up to `seq`. */
+  /** Set if the plan restores blocks that the chain has since replaced. `apply` reads manifests only up to `seq`. */
   earlierBranch: z.literal(true).optional(),
   /** The last block. The restored node must end with it. */
   head: BlockRef,

@@ -33,7 +33,7 @@ export type AcceptableHazard = (typeof ACCEPTABLE_HAZARDS)[number];
 
 interface Objection {
   readonly hazard: Hazard;
-  /** The reason in one sentence, with the value. */
+  /** The objection in one sentence for the user, including the offending value. */
   readonly why: string;
 }
 
@@ -175,7 +175,7 @@ export function listWaivedAgeHazards(
   return isWaived ? [{ hazard: 'old', why: AGE_EXEMPTION_REASON }] : [];
 }
 
-/** The last moment at which a state from `takenAt` is not too old. */
+/** Returns the last moment at which data captured at `takenAt` is still within the age limit for a restore. */
 export const getAgeLimitDeadline = (
   takenAt: string,
   { maxAgeDays }: Pick<ChooseSetOptions['policy'], 'maxAgeDays'>,

@@ -17,9 +17,9 @@ export interface Rejected {
 }
 
 export interface Decided {
-  /** Whether every part has a state. */
+  /** Whether a consistent state was found for every component, so that none needs a repair. */
   readonly fits: boolean;
-  /** In the order of the parts. */
+  /** One decision for each component, in the order of the input `parts`. */
   readonly decisions: readonly Decision[];
 }
 
@@ -73,10 +73,10 @@ export function listUnreadPartsNeededForDecision(
   return [...unread].filter((id) => !rolledBack.has(id));
 }
 
-/** For each part the states that are still possible; undefined: the part is left out. */
+/** For each component, the indexes of its states that are still possible. Undefined: the search excludes it. */
 type CandidateStates = readonly (readonly number[] | undefined)[];
 
-/** Parts that others read from come first. */
+/** Returns the indexes of the components, sorted so that each source comes before the components that read it. */
 function orderSourcesFirst(parts: readonly Part[], links: readonly Link[]): readonly number[] {
   const depths = new Map<number, number>();
   const getSourceChainDepth = (index: number): number => {
@@ -157,7 +157,7 @@ function propagateConstraints(
   return open;
 }
 
-/** Keeps the states that are compatible with at least one of `others`. */
+/** Keeps the states of one component that are compatible with at least one state of the other component. */
 function filterCompatibleStates(
   states: readonly number[],
   others: readonly number[],

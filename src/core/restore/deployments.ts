@@ -5,7 +5,7 @@ import type { Command, DeploymentSteps } from './plan.ts';
 export type Deployment =
   | {
       readonly compose: {
-        /** Absolute. */
+        /** The absolute path of the folder in which the node's `docker compose` commands run. */
         readonly dir: string;
         readonly postgresService: string;
         readonly start: string;

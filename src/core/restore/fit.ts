@@ -53,24 +53,24 @@ export interface Link {
   /** Index of the reader, which must not be ahead of its source `upper`. */
   readonly lower: number;
   readonly upper: number;
-  /** Why two states would fork the network. Undefined if they fit. */
+  /** Given the indexes of a reader's and a source's state, returns why they would fork the network, if they would. */
   findConflict(lower: number, upper: number): StateConflict | undefined;
 }
 
 export type StateConflict =
   | { readonly kind: 'ahead'; readonly by: bigint; readonly unit: Counter['unit'] }
-  /** An earlier restore rolled the upper part back to before this position, so its events there now differ. */
+  /** The reader has events that an earlier restore of its source rolled back, so their histories differ. */
   | { readonly kind: 'undone' }
-  /** The upper part does not know this scope yet. */
+  /** The reader has a position in a scope (such as a synchronizer) in which its source has none yet. */
   | { readonly kind: 'absent'; readonly scope: string }
-  /** There are no positions to compare, and the lower state is not the earlier one. */
+  /** No positions can be compared, and the reader was captured later than its source, so it may be ahead. */
   | { readonly kind: 'later' }
   | { readonly kind: 'unread' }
-  /** The upper part has pruned the events that follow this position. */
+  /** The source has pruned events that the reader still needs. `by`: the size of that gap. */
   | { readonly kind: 'pruned'; readonly by: bigint; readonly unit: Counter['unit'] }
-  /** The lower part's database names other sources. */
+  /** The reader's database says that it reads from other sources, whose identities are in `sources`. */
   | { readonly kind: 'foreign'; readonly sources: readonly string[] }
-  /** The upper part was rolled back earlier, with no evidence that the lower one followed or was unaffected. */
+  /** The source was rolled back earlier, with no evidence that the reader was rolled back too or was unaffected. */
   | { readonly kind: 'unconfirmed' };
 
 /** Whether an invariant between the roles of two components applies to this particular pair. */
@@ -110,19 +110,19 @@ interface Side {
 
 type Positions = readonly (bigint | undefined)[];
 
-/** Positions of two parts in one scope; for each state one, or undefined. */
+/** Positions of a reader (`lower`) and its source (`upper`) in one scope, such as a synchronizer, by state index. */
 interface ScopePositions {
   readonly scope: string;
   readonly unit: Counter['unit'];
   readonly lower: Positions;
   readonly upper: Positions;
-  /** Positions of the upper part that are lower than the preceding one, which reveals an unrecorded restore. */
+  /** The times and positions at which the source's position went backwards, which reveals an unrecorded restore. */
   readonly drops: readonly { readonly at: number; readonly value: bigint }[];
 }
 
-/** Context for comparing across an upgrade, which moves the upper part to a new scope. */
+/** Context for comparing positions across an upgrade, after which the source counts in a new scope. */
 interface Upgrades {
-  /** The other parts with the role of the upper one. */
+  /** The other components that have the same role as the source being compared. */
   readonly others: readonly Side[];
   readonly lineage: Invariant['lineage'];
 }
@@ -175,7 +175,7 @@ function createConflictFinder(one: Side, other: Side, upgrades: Upgrades): Link[
 
 type Indexed = readonly [index: number, state: State];
 
-/** The states and the restore timeline of the upper part. */
+/** The candidate states and the restore timeline of a source, the component that a reader reads from. */
 interface SourceHistory {
   readonly states: readonly State[];
   readonly timeline: Timeline;
@@ -208,7 +208,10 @@ function findPositionConflict(
   return isUndone ? { kind: 'undone' } : undefined;
 }
 
-/** Reports a reader of the wrong source, unless it has no `reads` and belongs to another source of its node. */
+/**
+ * Reports a conflict for a reader whose database names another source than the compared one. There is none if the
+ * config declares no source for the reader (`reads`), and the named source is another component of the same node.
+ */
 function findForeignSourceConflict(
   reader: Part,
   { reading }: State,
@@ -220,7 +223,7 @@ function findForeignSourceConflict(
   return reader.reads === undefined && hasSource ? undefined : { kind: 'foreign', sources };
 }
 
-/** Reports a reader whose next events were pruned (it is below `bound`), unless another surviving source has them. */
+/** Reports a reader whose next events were pruned by its source, unless another surviving source still has them. */
 function findPruningConflict(
   scoped: ScopePositions,
   readerIndex: number,
@@ -275,7 +278,7 @@ function findConflictFromEarlierSourceRestore(
       continue;
     if (isOutsideUndoneRange(reader, readerState, sourceRestore)) continue;
     if (laterRestores.some(rollsBackWithSourceRestore)) return { kind: 'undone' };
-    // The restores of one plan can be applied in any order.
+    // A reader that was rolled back before its source counts too: one plan's restores can run in any order.
     if (followed.length === 0) isUnconfirmed = true;
   }
   return isUnconfirmed && part.acceptsUnconfirmed !== true ? { kind: 'unconfirmed' } : undefined;
@@ -307,13 +310,13 @@ function hasReaderEventUndoneAtSource(
   const branchExit = history.timeline.findBranchExit(eventTime, sourceState.at);
   if (branchExit === undefined) return false;
   const common = findSourcePositionAtBranch(branchExit, scoped, history);
-  // Much earlier timestamps cannot come from our clocks, so they are no evidence.
+  // A timestamp long before the branch point cannot come from our clocks, so it does not show an undone event.
   return common === undefined
     ? eventTime > branchExit.at
     : value > common && eventTime > branchExit.at - EVENT_EARLY_MS;
 }
 
-/** Returns the upper part's position at the point where its timeline branched, or undefined if it is unknown. */
+/** Returns the source's position at the point that a restore rolled it back to, or undefined if it is unknown. */
 function findSourcePositionAtBranch(
   { set, position }: Branch,
   { upper, scope }: ScopePositions,
@@ -348,8 +351,8 @@ const buildSharedScopePositions = (lower: Side, upper: Side): ScopePositions[] =
   });
 
 /**
- * Builds positions for post-upgrade scopes that the upper part has in no state, because it is lost and was last
- * captured before the upgrade. A reader with events from after the upgrade conflicts with all these states.
+ * Builds positions for the scopes (such as synchronizers) that an upgrade created after a lost source's last capture.
+ * The source has no position in them, so a reader with events from after the upgrade conflicts with all its states.
  */
 function buildUpgradeScopePositions(lower: Side, upper: Side, { others, lineage }: Upgrades): ScopePositions[] {
   if (lineage === undefined || upper.part.states[0]?.choice.kind === 'stay') return [];
@@ -370,11 +373,11 @@ function hasSourceLeftScope({ upper }: ScopePositions, { states }: Part, sourceI
   );
 }
 
-/** Whether a component survives and currently has this scope. Such a component is compared with the reader itself. */
+/** Whether a source was not lost and has a position in this scope now. It gets its own comparison with the reader. */
 const isSurvivorWithScope = ({ part, positions }: Side, scope: string): boolean =>
   part.states[0]?.choice.kind === 'stay' && positions.get(scope)?.values[0] !== undefined;
 
-/** A part's positions by scope. */
+/** Groups the values of one counter by scope, such as a synchronizer, with one entry for each state of the part. */
 function groupPositionsByScope(
   { states }: Part,
   counter: string,
@@ -415,7 +418,7 @@ const formatPositionDifference = ({ by, unit }: { readonly by: bigint; readonly 
 const UNCONFIRMED =
   'no later restore or `restore check` of the reader is recorded (if it has run well since, add --accept unproven)';
 
-/** Explains a conflict from the view of the component on `side`. `other` describes the other component's state. */
+/** Explains a conflict as seen by the reader (`lower`) or the source (`upper`), naming the other one's state. */
 export function describeStateConflict(conflict: StateConflict, side: 'lower' | 'upper', other: string): string {
   const isLower = side === 'lower';
   switch (conflict.kind) {

@@ -37,7 +37,7 @@ export interface SetComparison {
   listUsable(node: string): readonly string[];
   /** Describes each conflict between `set` and `others`, which are sets of other nodes. */
   findConflicts(set: string, others: readonly string[]): string[];
-  /** Picks for each node its newest set that is consistent with `fixed` and the earlier picks, or else its newest. */
+  /** Picks each node's newest set that is consistent with the sets in `fixed` and earlier picks, else its newest. */
   choose(nodes: readonly string[], fixed?: readonly string[]): string[];
 }
 

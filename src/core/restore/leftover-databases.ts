@@ -88,7 +88,7 @@ function findRestoreThatLeftDatabase(
     return { kind: 'before', set: `${node}/${seq}`, plan: null, at: null };
   }
   if (mark?.set.startsWith(`${node}/`) !== true) return undefined;
-  // A database that is in place under another name is in use by a node, even if we do not know which one.
+  // A database marked `in-place` that has no restore suffix in its name is in use by some node, so it is no leftover.
   if (mark.state === 'in-place' && seq === undefined) return undefined;
   return { kind: KINDS[mark.state], set: mark.set, plan: mark.plan ?? null, at: mark.at };
 }

@@ -6,8 +6,8 @@ export const ServersCrossed = defineError('ServersCrossed', 'usage', (server: st
 ]);
 
 /**
- * Computes by how many milliseconds each server's restore point follows that of the most downstream readers.
- * `serverOf` maps components to servers. `pairs` lists each reader with a component that it reads from.
+ * Computes by how many milliseconds each server's restore point follows that of the most downstream readers, so that
+ * a source is restored to a later time than the components that read from it.
  *
  * Databases of one server get the same time: their commits share one log, in which a reader's follow those that it
  * read, so every prefix of the log is consistent. Throws `ServersCrossed` if two servers read from each other.

@@ -45,7 +45,7 @@ export const Target = z.discriminatedUnion('kind', [
     snapshot: SnapshotReference,
     /** Identifier of the new instance or cluster, at most 63 characters. */
     beside: z.string(),
-    /** Restore this database to that time by its transaction log, with the settings from the snapshot's reference. */
+    /** Set for a point-in-time restore from the transaction log. The snapshot then only supplies the settings. */
     log: z
       .strictObject({
         source: RdsIdentifier,
@@ -67,7 +67,7 @@ export type Target = z.infer<typeof Target>;
 /** How to stop the node before and start it afterwards. A person runs all steps; `apply` runs none. */
 export const DeploymentSteps = z.strictObject({
   kind: z.enum(['compose', 'kubernetes', 'other']),
-  /** Afterwards, only PostgreSQL runs. */
+  /** The commands that stop the node before the restore. They leave only PostgreSQL running. */
   stop: z.array(Command),
   start: z.array(Command),
 });
@@ -93,7 +93,7 @@ export const RestorePlan = z.strictObject({
   manifest: Sha256,
   /** Problems of the set that a person has accepted. */
   accepted: z.array(z.strictObject({ hazard: z.enum(['unproven', 'old']), why: z.string() })),
-  /** In the order of the restore. */
+  /** The components to restore, in the order in which they are restored. */
   components: z
     .array(
       z.strictObject({
@@ -254,7 +254,7 @@ function buildTarget(plannedTarget: PlannedTarget, set: Manifest, { targets, dig
 
 type Part = Manifest['components'][number];
 
-/** Throws `PartialRestore` if `upper` would be rolled back while `lower` stays, because the node would fork. */
+/** Throws `PartialRestore` if a source would be rolled back without a component that reads it: that would fork. */
 function assertNoSourceRestoredWithoutReader(
   manifest: Manifest,
   wanted: readonly Part[],
@@ -321,8 +321,8 @@ const IDENTIFIER_LENGTH = 63;
 type RdsSource = Pick<Extract<Target, { kind: 'rds' }>['snapshot'], 'source' | 'kind' | 'engine'>;
 
 /**
- * Name for a restored instance or cluster: `<source>-<state>`, such as `db-bank-12`. If it would be too long, the source's
- * part is cut and followed by 8 digits of its SHA-256. Leaves room for the `-1` of a cluster's first instance.
+ * Name for a restored instance or cluster: `<source>-<label>`, such as `db-bank-12`. If it would be too long, the
+ * source's part is cut and followed by 8 digits of its SHA-256. Leaves room for the `-1` of a cluster's first instance.
  */
 export function buildRestoredInstanceName({ source, kind, engine }: RdsSource, state: string, digest: Digest): string {
   const isMultiAz = kind === 'cluster' && !engine.startsWith('aurora');

@@ -114,7 +114,7 @@ export interface Point {
   /** The database's self-hosted server. Absent for RDS. */
   readonly server?: SelfHostedServer | undefined;
   readonly at: number;
-  /** See `LogWindow`. */
+  /** The RDS resource id of the database if it was deleted, by which its retained log is found. */
   readonly deleted?: string | undefined;
 }
 

@@ -33,7 +33,7 @@ export function describeRequestedStorageAndLogExports(snapshot: SnapshotReferenc
   ];
 }
 
-/** The owner's tags that the restored database gets. */
+/** Returns the source database's own tags to copy to the restored one, cut to stay within RDS's tag limit. */
 export const getSourceTagsUpToLimit = ({ settings }: SnapshotReference): Record<string, string> =>
   Object.fromEntries(Object.entries(settings.tags ?? {}).slice(0, MAX_OWNER_TAGS));
 
@@ -48,7 +48,7 @@ export function describeSettingsNotRestored(snapshot: SnapshotReference): string
   const throughput = selectRequestableStorageSettings(snapshot).storageThroughput;
   const tags = Object.keys(settings.tags).slice(MAX_OWNER_TAGS);
   const dropped = [
-    // The calls that restore a cluster have no such parameter.
+    // The RDS calls that restore a cluster have no parameter for storage throughput, so that setting is lost.
     ...(kind === 'cluster' && throughput !== undefined ? [`a storage throughput of ${throughput} MiB/s`] : []),
     ...(tags.length > 0 ? [`the tags ${tags.join(', ')}`] : []),
     ...(settings.notRestored ?? []),

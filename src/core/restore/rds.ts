@@ -85,7 +85,7 @@ export function getNextRdsRestoreStep(
     if (IN_PROGRESS_STATUSES.includes(status)) return { next: 'wait', status };
     if (!READY.includes(status)) return { next: 'failed', status };
   }
-  // Checked last, because RDS refuses to add instances to a cluster that is not available.
+  // Missing instances are checked last, because RDS adds instances only to a cluster that is already available.
   if (isAuroraClusterTarget(target) && found.members.length === 0) return { next: 'add-instance' };
   return found.endpoint === undefined
     ? { next: 'wait', status: 'available, without an endpoint yet' }

@@ -9,7 +9,7 @@ export const RestoreEntry = z.strictObject({
   format: z.literal('ledgerhold/restore/1'),
   network: NetworkName,
   node: NodeName,
-  /** Node and number must be those in the key. */
+  /** The entry's number in the node's log. It and the node must match the vault key of this document. */
   n: z.int().min(1),
   /** `fits`: the databases were not restored, but `restore check` found them consistent with a restored source. */
   act: z.enum(['approved', 'restored', 'undone', 'fits', 'begun', 'ended', 'moved']),
@@ -22,11 +22,11 @@ export const RestoreEntry = z.strictObject({
   /** Who acted: `user` is the OS user name, and `by` is a longer form for display. */
   user: z.string().min(1),
   by: z.string().min(1),
-  /** End of an approval. */
+  /** For an `approved` entry: when the approval of the plan expires. */
   until: Instant.optional(),
-  /** With `begun`: when the plan for the network was made. */
+  /** For a `begun` entry: when the restore plan for the network was made. */
   planned: Instant.optional(),
-  /** With `moved`: where each component is from now on, and the addresses that must not be backed up in its name. */
+  /** For a `moved` entry: each component's new address (`at`), and the old ones that backups must now refuse. */
   sources: z.array(z.strictObject({ component: z.string(), at: z.string(), replaces: z.array(z.string()) })).optional(),
   /** The databases that were restored, or whose restore was undone. */
   databases: z

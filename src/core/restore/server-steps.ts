@@ -9,7 +9,7 @@ export interface Recovery {
   readonly backup: string;
   /** The timeline to follow. Absent if it is the backup's own. */
   readonly timeline?: number;
-  /** At the planned time. Or, if nothing was committed after it: after the last commit, or at the backup's end. */
+  /** Where recovery stops: at the planned time or, if no commit follows it, at the last commit or the backup's end. */
   readonly stop: 'time' | 'immediate' | { readonly lsn: string };
 }
 
@@ -57,15 +57,15 @@ export function buildPgBackRestRestoreSteps({ stanza, data, recovery, parts, at 
   const folder = quoteShellPath(restoreDir);
   const backrest = `pgbackrest --stanza=${stanza} --pg1-path=${folder}`;
   const target = buildRecoveryTargetOptions(recovery, time);
-  // pgBackRest refuses a timeline where the recovery ends with the backup.
+  // pgBackRest rejects `--target-timeline` if recovery stops right at the end of the base backup (`immediate`).
   const timeline = recovery.stop === 'immediate' ? '' : ` --target-timeline=${recovery.timeline ?? 'current'}`;
   const restore = [
     `${backrest} ${target.options} --target-action=promote${timeline}`,
     `--repo=${recovery.repo} --set=${quoteShellArg(recovery.backup)} --recovery-option=${RESTORED_TO}=${time}`,
-    // Until somebody has compared the positions, nothing of this server may get into the archive.
+    // WAL archiving stays off, so that the restored server cannot write to the archive before it is verified.
     '--archive-mode=off restore',
   ].join(' ');
-  // The machine may have several servers. Lines 4 and 5 of this file have the port and the socket of the restored one.
+  // The machine may run several servers. Lines 4 and 5 of `postmaster.pid` give the restored one's port and socket.
   const psql = `psql -h "$(sed -n 5p ${folder}/postmaster.pid)" -p "$(sed -n 4p ${folder}/postmaster.pid)" -d postgres`;
   const server = `on the server of ${parts.join(', ')}`;
   const there = 'there, as PostgreSQL’s user';

@@ -23,7 +23,7 @@ export const RestoreMark = z.strictObject({
    * database. `replaced`: the old database. `taken-back`: it was in place until the restore was undone.
    */
   state: z.enum(['restoring', 'checked', 'in-place', 'replaced', 'taken-back']),
-  /** For `replaced`: the oid of the new database, and the old one's own comment. */
+  /** On a `replaced` database: the oid of its replacement (`by`), and its own earlier comment (`was`). */
   by: z.string().optional(),
   was: z.string().nullable().optional(),
   at: Instant,
@@ -47,7 +47,7 @@ export interface ListedDatabase {
   readonly comment: string | null;
 }
 
-/** The three names of a restore's target. */
+/** The names of a database in a restore: the live one, the staging one (`beside`), and the old one's (`keptAs`). */
 export interface TargetNames {
   readonly database: string;
   readonly beside: string;
@@ -64,7 +64,7 @@ export interface PlannedRestore {
   readonly unnamedSince?: string;
 }
 
-/** The next step for one target, and the names to use. For `nothing`, `beside` is a free name for undoing it. */
+/** The next restore step for a database, and the names to use. If it is done, `beside` is a free name for undo. */
 export type TargetState = { readonly names: TargetNames } & (
   | {
       readonly next: 'restore';
@@ -82,8 +82,8 @@ export type TargetState = { readonly names: TargetNames } & (
 );
 
 /**
- * Finds out from the server's databases how far a plan has got. Results of other restores do not matter: a taken name
- * gets a number. `used`: databases without a mark that have content.
+ * Decides the next step of a database's restore from the marks in the comments of the server's databases. Databases
+ * from other restores do not block it: a name that is taken gets a numeric suffix.
  */
 export function decideNextDatabaseRestoreStep(
   planned: TargetNames,
@@ -163,6 +163,6 @@ function listNumberedNames(name: string): string[] {
 /** PostgreSQL silently cuts longer names (NAMEDATALEN − 1), so two names could become the same. */
 export const MAX_NAME_BYTES = 63;
 
-/** The first `count` bytes as text, without an incomplete character at the end. */
+/** Decodes a limited number of leading bytes as text, dropping an incomplete character at the end. */
 export const truncateUtf8 = (bytes: Uint8Array, count: number): string =>
   new TextDecoder().decode(bytes.subarray(0, count), { stream: true });

@@ -34,7 +34,7 @@ export const formatStatement = ({ by, because }: Statement): string =>
 export const Takeover = z.strictObject({
   format: z.literal('ledgerhold/takeover/1'),
   node: NodeName,
-  /** Node and version must be those in the key. */
+  /** The number of this record. It and the node must match the vault key `takeovers/<node>/<n>.json`. */
   n: z.int().min(1),
   /** Number of the restored set. */
   seq: Seq,

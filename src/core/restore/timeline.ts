@@ -7,7 +7,7 @@ export interface EarlierRestore {
   readonly set: string;
   /** The target time of a point-in-time restore. */
   readonly to?: number;
-  /** The position at `to`, if known. Events up to it were not undone, whenever they were captured. */
+  /** The ledger position at the target time `to`, if known. The restore kept all events up to this position. */
   readonly position?: readonly Counter[];
   /** When the restore was undone: from then on the part had the events from before it again. */
   readonly undone?: number;
@@ -16,7 +16,7 @@ export interface EarlierRestore {
 /** A branch point: a restored component shares all events up to here with the state that it replaced. */
 export interface Branch {
   readonly at: number;
-  /** Absent for a point in time. */
+  /** The id of the backup set that the component was rolled back to. Absent for a point-in-time restore. */
   readonly set?: string;
   readonly position?: readonly Counter[];
 }
@@ -25,7 +25,7 @@ export interface Branch {
 export interface Timeline {
   /** Finds where the states at two times diverge. Undefined if the later one has all events of the earlier one. */
   findDivergence(one: number, other: number): Branch | undefined;
-  /** Like `findDivergence`, but for the entire branch that was current at time `one`, including its later events. */
+  /** Finds where the history at the second time left the branch that was current at the first time, if it did. */
   findBranchExit(one: number, other: number): Branch | undefined;
   /** Returns the index of the branch that was current at a time. */
   getBranchIndex(time: number): number;
@@ -37,7 +37,7 @@ export interface Timeline {
 export interface BranchStart {
   readonly at: number;
   readonly from: Branch;
-  /** The branch continues from the state just before `from.at`, not from the state at that time. */
+  /** Set for the undo of a restore: the branch continues from the state just before that restore (`from.at`). */
   readonly before?: true;
 }
 

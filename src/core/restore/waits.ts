@@ -2,13 +2,16 @@
 export interface WaitProgress {
   /** The source whose time is tracked, such as a synchronizer. */
   readonly source: string;
-  /** Microseconds since 1970. */
+  /** The source's time that the restored component has caught up to, in microseconds since 1970. */
   readonly reached: bigint;
   readonly needed: bigint;
   readonly isOver: boolean;
 }
 
-/** `stoppedBy`: the latest time at which the old component can have stopped. Milliseconds since 1970. */
+/**
+ * Computes for each source whether the restored component has caught up to `seconds` after `stoppedBy`, the latest
+ * time at which the old component can have stopped (in milliseconds since 1970).
+ */
 export const computeCatchUpProgress = (
   reached: readonly { readonly source: string; readonly value: string }[],
   { stoppedBy, seconds }: { readonly stoppedBy: number; readonly seconds: number },

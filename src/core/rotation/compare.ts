@@ -32,7 +32,7 @@ export interface Holder {
   readonly key: string;
 }
 
-/** Every component that has a key. `wanted`: its fingerprint, or the beginning of it, as Canton's console prints it. */
+/** Finds the components that hold a key, given its fingerprint or a prefix of it, as Canton's console prints it. */
 export const findKeyHolders = (fingerprintPrefix: string, nodes: ReadonlyMap<string, KeysByComponent>): Holder[] =>
   [...nodes].flatMap(([node, components]) =>
     [...components].flatMap(([component, { keys }]) =>

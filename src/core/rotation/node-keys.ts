@@ -11,7 +11,7 @@ export interface NodeKeys {
 const KEYS = 'keyIds';
 const KMS_KEYS = 'kmsKeys';
 const SEALED_WITH = 'sealedWith';
-/** The note with the KMS key of a volume's snapshot. */
+/** The name of the receipt note that records which KMS key encrypts a volume's snapshot. */
 export const VOLUME_KEY = 'volumeKey';
 
 const splitWords = (text: string | undefined): string[] => text?.split(' ').filter(Boolean) ?? [];

@@ -11,7 +11,7 @@ export const SeenKeys = z.strictObject({
   format: z.literal('ledgerhold/keys-seen/1'),
   network: NetworkName,
   node: NodeName,
-  /** The slot of the set that was made next. */
+  /** The slot of the backup run that took its snapshots right after these keys were read. */
   slot: Slot,
   at: Instant,
   keys: z.record(ComponentName, z.array(z.string())),
@@ -19,7 +19,7 @@ export const SeenKeys = z.strictObject({
 });
 export type SeenKeys = z.infer<typeof SeenKeys>;
 
-/** The facts of a set's manifest, completed by the keys that its snapshots have. */
+/** Adds the key fingerprints that were recorded before a set's RDS snapshots to its facts. Existing facts win. */
 export const addSeenKeysToFacts = (
   facts: Readonly<Record<string, string>>,
   seen: Readonly<Record<string, readonly string[]>>,

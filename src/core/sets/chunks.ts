@@ -31,7 +31,7 @@ export const isChunked = ({ key }: { readonly key: string }): boolean => key.end
 export interface ChunkSizes {
   /** Total size of all chunks. */
   readonly bytesStored: number;
-  /** Size of the chunks that no earlier set has. */
+  /** Bytes of the chunks that this set added to the vault, as opposed to those reused from earlier sets. */
   readonly bytesAdded: number;
 }
 

@@ -25,7 +25,7 @@ export const DrillRecord = z.strictObject({
       text: z.string(),
     }),
   ),
-  /** 0 if nothing was restored. */
+  /** The measured recovery time; 0 if the drill restored nothing. */
   rtoMilliseconds: z.int().min(0),
   signer: Fingerprint,
 });

@@ -22,7 +22,7 @@ export const DumpSource = z
     url: z.string().min(1).optional(),
     /** Or the ARN of a secret with the address. */
     urlSecretArn: z.string().startsWith('arn:').optional(),
-    /** The registered participant. The database of another one is refused. */
+    /** The participant id registered for the node. A database that belongs to another participant is refused. */
     participant: z.string().min(1).optional(),
     bytesPerSecond: z.int().min(1).optional(),
   })

@@ -5,7 +5,7 @@ import { Instant, NodeName, Seq } from '../names.ts';
 export const Hold = z.strictObject({
   format: z.literal('ledgerhold/hold/1'),
   node: NodeName,
-  /** Node and version must be those in the key. */
+  /** The number of this record. It and the node must match the vault key `holds/<node>/<n>.json`. */
   n: z.int().min(1),
   seq: Seq,
   /** The holder and the reason, such as `restore of validator-1 by run-17`. */

@@ -7,8 +7,8 @@ import { defineError } from '../errors.ts';
 export const IDENTITIES_SECRET_FORMAT = 'ledgerhold/identities-secret/1';
 
 /**
- * The secret with the newest copy of a component that a ledger's own code captures. Older ones are in the vault. Names
- * have no `/`, so no two components share one; `getIdentitiesSecretName` has the same form.
+ * Names the Secrets Manager secret with a component's newest captured copy; older ones are in the vault. The arguments
+ * contain no `/`, so each component gets its own secret. `getIdentitiesSecretName` has the same form.
  */
 export const getComponentSecretName = (network: string, node: string, component: string): string =>
   `ledgerhold/${network}/${node}/${component}`;

@@ -86,7 +86,7 @@ export const Lease = z.strictObject({
   fence: Fence,
   /** SHA-256 of this document without this field. Leases are not signed, so this shows damage. */
   check: Sha256,
-  /** The newest manifest when this attempt claimed the slot, or 0. The slot's own manifest is newer. */
+  /** The number of the newest manifest when this attempt claimed the slot, or 0. The slot's own gets a higher one. */
   head: z.int().min(0),
   /** The holder: the ARN of an execution, or host, boot id, process and its start time. */
   holder: z.string(),

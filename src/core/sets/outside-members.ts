@@ -7,7 +7,7 @@ import {
   type Reading,
 } from './positions.ts';
 
-/** Members of a rolled-back source that no plan compares with it. Their own operators must check them. */
+/** Nodes that read from a rolled-back source, but that no plan checks against it. Their operators must do that. */
 export const OutsideMembers = z.strictObject({
   /** `<node>/<component>`. */
   source: z.string(),
@@ -15,9 +15,9 @@ export const OutsideMembers = z.strictObject({
   upTo: z.string(),
   /** Null if the source's list of members is not known. */
   members: z.array(z.string()).nullable(),
-  /** Other sources of the same members that are not compared either. */
+  /** Other sources that serve the same members, such as other sequencers, whose positions are not checked either. */
   peers: z.array(z.string()),
-  /** Compared components whose identity is not known, so that they may be among `members`. */
+  /** Components that were checked, but whose identity is unknown, so `members` may wrongly list them as unchecked. */
   unnamed: z.array(z.string()),
 });
 export type OutsideMembers = z.infer<typeof OutsideMembers>;
@@ -70,7 +70,7 @@ const listKnownReadings = ({ readings, backTo }: ReadPart): KnownReading[] =>
 
 const listIdentities = (part: ReadPart): string[] => listKnownReadings(part).flatMap(({ identity }) => identity ?? []);
 
-/** Whether an invariant covers a component: by time if it has no readings, else only if they have its counter. */
+/** Whether a component is the reader in an invariant: it has that role, and its readings, if any, have the counter. */
 function isReaderCoveredByInvariant(part: ReadPart, { lower }: Invariant): boolean {
   if (part.role !== lower.role) return false;
   const readings = listKnownReadings(part);

@@ -134,7 +134,7 @@ export const Comparison = z.strictObject({
   lower: z.strictObject({ component: z.string(), counter: z.string(), value: z.string() }),
   upper: z.strictObject({ component: z.string(), counter: z.string(), value: z.string() }),
   unit: z.string(),
-  /** lower − upper: ≤ 0 holds, > 0 is a fork. */
+  /** The reader's position (`lower`) minus the source's (`upper`). Above 0 the reader is ahead, which is a fork. */
   difference: z.string(),
 });
 export type Comparison = z.infer<typeof Comparison>;
@@ -162,7 +162,7 @@ export interface ComponentReading {
   readonly reading?: Reading | undefined;
   /** The state is in a snapshot, and nobody has read it: that is possible only after a restore. */
   readonly inSnapshot?: boolean;
-  /** The set does not have these identities. The order of the databases can be verified without them. */
+  /** Set for an identities component that is missing from the set. The databases' order is verified without it. */
   readonly absent?: boolean;
 }
 
@@ -382,7 +382,7 @@ function describeUncomparedComponents(
       'lower',
       comparisons.filter(({ law: id }) => id === invariant.id),
     ),
-    // For the upper side one invariant is enough: not every participant is connected to every synchronizer.
+    // A source need only be compared under any one invariant: not every participant uses every synchronizer.
     ...describeUncomparedOnSide(invariant, 'upper', comparisons),
   ]);
   const bound = known.filter(

@@ -39,7 +39,7 @@ export const StoppedTooLong = defineCaptureFailure('StoppedTooLong', 'external',
   'Run the backup again when RDS has finished it: the next snapshot has only what has changed since, and takes less time.',
 ]);
 
-/** The first snapshot of a large database takes longer than this, the later ones take minutes. */
+/** How long writers may stay stopped for an RDS snapshot. Only a large database's first snapshot takes longer. */
 const MAX_STOP_MINUTES = 30;
 
 /** Throws `StoppedTooLong` if `seconds`, the time since the snapshots were requested, exceeds the limit. */

@@ -68,7 +68,7 @@ export function sortIntoWaves<Name extends string>(
 export interface SharedSnapshot<Name extends string> {
   /** The first component on the instance. Its capture takes the snapshot, which is named after it. */
   readonly owner: Name;
-  /** Predecessors on other instances that have not ended by then. With any of them, the snapshot breaks the order. */
+  /** Components on other instances that must be captured first, but are not yet done when the snapshot is taken. */
   readonly missed: readonly Name[];
 }
 
@@ -175,7 +175,7 @@ function assertSharedSnapshotsKeepOrder<Name extends string>(
   }
 }
 
-/** `cycle` starts and ends with the same role. */
+/** The protocol's capture order has a cycle. `cycle` lists its roles, starting and ending with the same one. */
 export const CyclicOrder = defineError('CyclicOrder', 'usage', (cycle: readonly string[]) => [
   `the order has a cycle: ${cycle.join(' → ')}`,
   'Remove one of these pairs from the order.',

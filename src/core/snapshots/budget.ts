@@ -65,8 +65,8 @@ export function chooseDefaultRetention(nodes: readonly SnapshotNode[]): Retentio
 }
 
 /**
- * The highest number of sets of one node after so many days. `daily` and `weekly` count only days and weeks that have a
- * set. The newest set is always the last of its day and week, and some of the last sets are those of earlier days.
+ * Counts the most sets that retention can keep of one node after this many days of backups. `daily` and `weekly` count
+ * only days and weeks that have a set. A set that several rules keep, such as the newest one, is counted once.
  */
 export function countSetsAfterDays(
   days: number,
@@ -94,7 +94,7 @@ export function countMaxSets(everySeconds: number, keep: RetentionCounts): numbe
   return countSetsAfterDays(days, everySeconds, keep);
 }
 
-/** The highest number of snapshots at any time, with the runs since the last retention, which runs every hour. */
+/** Counts the peak number of snapshots: those that retention keeps, plus those taken between its hourly runs. */
 export const countMaxSnapshots = (nodes: readonly SnapshotNode[], keep: RetentionCounts, kind: SnapshotKind): number =>
   sumSnapshots(nodes, kind, ({ everySeconds }) => countMaxSets(everySeconds, keep) + countSetsPerHour(everySeconds));
 

@@ -3,10 +3,10 @@ import type { CaptureSources } from './capture-sources.ts';
 /** Lambda's limit for all variables of a function. It measures them as one JSON object, so quotes in a value count twice. */
 export const ENVIRONMENT_LIMIT = 4_096;
 
-/** The variables besides `CAPTURES` and `DUMP_PLACES`, without the network's name: bucket, lock, and a key's ARN. */
+/** Bytes of the Lambda's other environment variables (bucket, lock, key ARN), not counting the network's name. */
 const OTHER_BYTES = 335;
 
-/** ARN of a cluster or task definition, without the network's name. */
+/** The length of an ECS cluster's or task definition's ARN, not counting the network's name in it. */
 const ARN_BYTES = 108;
 
 /** The subnets and security groups of each node's dump tasks. Has no ARNs: they are known only after deployment. */

@@ -17,9 +17,9 @@ const Identities = z.strictObject({
     audience: z.string().min(1).optional(),
     scope: z.string().min(1).optional(),
   }),
-  /** The registered participant. The identities of another one are refused. */
+  /** The participant id registered for the node. Identities that belong to another participant are refused. */
   participant: z.string().min(1).optional(),
-  /** Base URL of the Scan that says which synchronizer is in use. */
+  /** Base URL of Splice's Scan service, which is asked which synchronizer is in use. */
   scan: HttpsUrl.optional(),
   /** The node is in a private network, so these addresses may be private ones. */
   private: z.literal(true).optional(),
@@ -90,7 +90,7 @@ export type CaptureSources = z.infer<typeof CaptureSources>;
 export const DumpPlacements = z.record(
   z.string(),
   z.strictObject({
-    /** ARNs. */
+    /** The ARN of the ECS cluster that runs the dump tasks. `taskDefinition` is an ARN too. */
     cluster: z.string(),
     taskDefinition: z.string(),
     subnets: z.array(z.string()).min(1),

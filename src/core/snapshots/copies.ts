@@ -34,7 +34,7 @@ export const SnapshotCopy = z.strictObject({
 });
 export type SnapshotCopy = z.infer<typeof SnapshotCopy>;
 
-/** One snapshot to copy. Each call for the same snapshot gives the same order. */
+/** Describes one snapshot to copy to the second account. It is deterministic, so a retry asks for the same copy. */
 export interface CopyOrder {
   readonly kind: SnapshotKind;
   readonly id: string;
@@ -61,8 +61,8 @@ export function getCopyRequestTime({ tags }: Pick<FoundSnapshot, 'tags'>): Date 
 }
 
 /**
- * The order for copying a snapshot, the same at every call. The copy gets the tags of the original, which prove its
- * order and which a restore looks for, and also names its set and receipt.
+ * Builds the deterministic request for copying a snapshot. The copy keeps the original's tags, which prove the capture
+ * order and which a restore checks, and gets tags that name its set and receipt.
  */
 export function buildSnapshotCopyOrder(
   reference: SnapshotReference,
@@ -180,7 +180,7 @@ export function assertCopyWithinTimeLimit(id: string, seconds: number): void {
   );
 }
 
-/** Throws `SnapshotNotCopied` unless the second account has room for `begun` copies of this kind and one more. */
+/** Throws `SnapshotNotCopied` unless the second account's quota fits the copies already started, plus one more. */
 export function assertCopyQuotaAvailable(kind: SnapshotKind, begun: number, quotas: SnapshotQuotas): void {
   const { used, max } = quotas[kind];
   if (used + begun < max) return;
@@ -190,9 +190,7 @@ export function assertCopyQuotaAvailable(kind: SnapshotKind, begun: number, quot
   );
 }
 
-/**
- * The longest delay: twice the longest time for a copy, and the same for waiting behind other copies of the database.
- */
+/** How long a sealed set may lack its copy: twice the copy timeout, plus as much for queueing behind other copies. */
 const MAX_COPY_LAG_SECONDS = 4 * MAX_SNAPSHOT_SECONDS;
 
 /** Throws `SnapshotNotCopied` if a set was sealed too long ago and still has no copy. */

@@ -4,7 +4,7 @@ import type { SnapshotKind } from './snapshots.ts';
 /** A snapshot that we made: its tags name the attempt, and its name follows from them. */
 export interface ManagedSnapshot {
   readonly kind: SnapshotKind;
-  /** See `buildSnapshotId`. */
+  /** The snapshot's identifier, derived from the attempt that took it by `buildSnapshotId`. */
   readonly id: string;
   /** The snapshot's name in RDS, if it differs from `id`. See `buildSnapshotName`. */
   readonly name?: string;

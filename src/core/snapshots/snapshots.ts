@@ -57,7 +57,7 @@ export const SourceSettings = z.strictObject({
   storageThroughput: z.int().optional(),
   /** The limit of an instance's storage autoscaling; absent if that is off. */
   maxStorageGibibytes: z.int().optional(),
-  /** The owner's tags. Absent in references of the first releases, which record neither storage nor log exports. */
+  /** The source database's own tags. Absent in the first releases' references, as are storage and log exports. */
   tags: z.record(z.string(), z.string()).optional(),
   /** The logs that go to CloudWatch. */
   logExports: z.array(z.string()).optional(),
@@ -106,7 +106,7 @@ export const TAG = {
 /** Tag prefix, followed by a predecessor's name. The value is the digest of that predecessor's end receipt. */
 export const AFTER_TAG = 'ledgerhold:after:';
 
-/** Others may add tags to our snapshots too, for example an organisation's rules. */
+/** Whether Ledgerhold set this tag. Others, such as an organisation's tag policies, may tag our snapshots too. */
 export const isLedgerholdTag = (name: string): boolean => name.startsWith('ledgerhold:');
 
 /**

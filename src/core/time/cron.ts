@@ -43,7 +43,7 @@ export function findLastCronStart(everySeconds: number, timeZone: string, now: D
   const days = createCalendar(timeZone);
   const weekly = everySeconds === WEEK_SECONDS;
   const times = weekly ? [0] : listDailyDueTimes(everySeconds).toReversed();
-  // Day 0 is a Monday.
+  // Day numbers count from a Monday, so rounding down to a multiple of 7 gives the start of the week.
   const today = days.getDayNumber(now);
   const newest = weekly ? Math.floor(today / 7) * 7 : today;
   for (let day = newest; ; day -= weekly ? 7 : 1) {

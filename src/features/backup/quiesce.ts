@@ -154,7 +154,7 @@ export function createRdsSnapshotCapture(
 ): LocalCapture {
   return {
     source: { kind: 'rds', at: `rds:${kind}:${id}` },
-    // Finds in advance what would otherwise fail while the writers are stopped.
+    // Runs before any capture, to detect problems before the node's writers are stopped.
     check: async () => {
       const { createRdsSnapshotCapturer } = await import('../../aws/snapshots/open.ts');
       await createRdsSnapshotCapturer(vault, clock).check({ kind, id });

@@ -40,7 +40,7 @@ export interface BackupDeps {
   readonly onCapture: (component: string, event: CaptureEvent) => void;
   /** Receives warnings, such as about nodes that a killed run left stopped, or a node that a restore has replaced. */
   readonly warn?: (line: string) => void;
-  /** Default: `pg_dump`. */
+  /** Produces the database dumps. Default: a dumper that runs `pg_dump`. */
   readonly dumper?: Dumper;
   /** Looks up a protocol; default: in the registry. The demo overrides it to capture in the wrong order. */
   readonly lookupProtocol?: (name: string) => Protocol;

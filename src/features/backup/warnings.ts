@@ -98,7 +98,7 @@ async function isLocalVault(
 /** Magic numbers of Linux (`statfs(2)`): NFS, SMB (three of them), Ceph. */
 const NETWORK_FILE_SYSTEMS = new Set([0x6969, 0x517b, 0xff534d42, 0xfe534d42, 0x00c36400]);
 
-/** Returns false if the file system is unknown, which at worst causes a needless warning. */
+/** Whether a folder is on a network file system. False if unknown, which at worst causes a needless warning. */
 async function isNetworkMount(folder: string): Promise<boolean> {
   const found = await statfs(folder).catch(() => undefined);
   return found !== undefined && NETWORK_FILE_SYSTEMS.has(found.type);

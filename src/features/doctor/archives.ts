@@ -163,7 +163,7 @@ function findArchiveContinuityProblem(
   { lastArchived }: WalArchiverStatus,
 ): string | undefined {
   const missing = spans.at(-1)?.missing;
-  // Parallel pushes may store a file before the one that PostgreSQL waits for.
+  // WAL files are archived in parallel, so a missing one is a gap only if PostgreSQL has archived up to it.
   if (missing !== undefined && missing <= (lastArchived ?? missing)) return `its archived log has a gap at ${missing}`;
   if (lastArchived === undefined) return undefined;
   if (lastArchived > newest) return `PostgreSQL has archived ${lastArchived}, but the archive ends at ${newest}`;

@@ -25,7 +25,7 @@ export const createBucketCheck = (open: () => Promise<BucketInspector>): Check =
   },
 });
 
-/** Loads the AWS SDK only for buckets. */
+/** The `doctor` check of the vault's S3 bucket. The AWS SDK is imported only if the vault is a bucket. */
 export const bucketCheck = createBucketCheck(
   async () => (await import('../../aws/open-bucket.ts')).fetchProtectionSettingsByAddress,
 );
@@ -36,7 +36,7 @@ const toWrongOwnerFinding = (bucket: string, account: string): Finding =>
     'Do not write to it. Correct the name of the bucket (the stack’s output `Vault`), or `account`. If both are right, somebody else has taken the name.',
   );
 
-/** The stack creates its bucket with versions and Object Lock, and deployed steps need both. */
+/** Checks that the bucket is versioned. If not, it fails for a deployment on AWS, which needs it, and else warns. */
 function checkVersioning(bucket: string, isVersioned: boolean, deployed: boolean): Finding {
   if (isVersioned) return toOkFinding(`${bucket} keeps versions of removed objects`);
   const text = `${bucket} keeps no versions: removed objects are lost`;

@@ -75,7 +75,7 @@ async function dumpDatabaseIfAllowed(task: DumpTask, { signal, progress }: Captu
   const { node, slot, fence, component, protocol, source } = task.order;
   const { urlSecretArn, participant, bytesPerSecond } = source;
   const url = urlSecretArn === undefined ? (source.url ?? '') : await readSecretValue(urlSecretArn);
-  // Only this task can read the secret, so the workflow could not check this address.
+  // The address is checked against the restore log here, because only this task can read the secret that holds it.
   const findAddress = (name: string) => (name === component ? formatSourceWithoutCredentials({ url }) : undefined);
   // The guard is built without manifests: the task may not read them, and they matter only for RDS.
   assertBackupAllowed(node, deriveBackupRestrictions(await readRestoreLog(task.vault, node)), findAddress);
@@ -103,7 +103,7 @@ async function withHeartbeat<T>(
   try {
     return await work({ signal, progress });
   } catch (error) {
-    // After an abort, any error is its consequence.
+    // If the work was aborted, its error is only a consequence, so the abort reason is thrown instead.
     signal.throwIfAborted();
     throw error;
   } finally {

@@ -17,7 +17,7 @@ export interface CapturePorts {
   readonly encryption: Encryption;
   readonly clock: Clock;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Default: `pg_dump`. */
+  /** Produces the database dumps. Default: a dumper that runs `pg_dump`. */
   readonly dumper?: Dumper;
 }
 
@@ -44,10 +44,10 @@ export type StorageOrder = Omit<CaptureOrder, 'predecessors'>;
 export interface CapturedDatabase {
   readonly source: PostgresSource;
   readonly protocol: Protocol;
-  /** The registered participant, if there is one. */
+  /** The participant id registered for the node, if any. The database must belong to this participant. */
   readonly registered: string | undefined;
   readonly bytesPerSecond: number | undefined;
-  /** Default: the dump opens its own snapshot. */
+  /** An already open transaction snapshot to dump from. Default: the dump opens its own. */
   readonly opened?: OpenedSnapshot;
 }
 

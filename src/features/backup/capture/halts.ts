@@ -167,7 +167,7 @@ async function startServiceAndRemoveNote(
   await rm(file, { force: true });
 }
 
-/** Undefined if the file is missing or empty. */
+/** Reads the file that records a stopped service. Undefined if the file is missing or empty. */
 async function readHaltNote(file: string): Promise<HaltNote | undefined> {
   const text = await readFile(file, 'utf8').catch((error: unknown) => {
     if (getErrorCode(error) === 'ENOENT') return '';

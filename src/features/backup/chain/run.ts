@@ -91,7 +91,10 @@ export async function readSealedChainResult(
   return { outcome: sealChain === undefined ? 'already-sealed' : 'sealed', manifest, vault };
 }
 
-/** Returns undefined if the node does not answer, because the run is sealed and must not fail any more. */
+/**
+ * Counts the blocks left for later runs if this run reached its file limit. Returns undefined if the node does not
+ * answer, because the run is already sealed and must not fail.
+ */
 async function countRemainingBlocks(manifest: ChainManifest, source: ChainSource, signal: AbortSignal) {
   if (!hasReachedFilesPerRunLimit(manifest)) return 0;
   try {

@@ -62,7 +62,7 @@ export async function importDumps(ctx: Context, request: ImportDumpsRequest): Pr
   return backUpSetNodeLocally(ctx, node, run, { ...request, dumper: createImportDumper(dumps) });
 }
 
-/** Compares only databases: identities are fetched during an import, so they are always newer than its dumps. */
+/** Rejects dumps older than the vault's newest set. Ignores identities: an import fetches them, so they are newer. */
 async function assertNoNewerSet(
   { config, path, clock }: Context,
   node: string,

@@ -71,7 +71,7 @@ function createEngineStateHandlers(execution: Execution, states: States, signal:
     states,
     caught.map(({ Next }) => Next),
   );
-  // Steps behind a catcher run even after an abort.
+  // Cleanup states, which are those reachable from a `Catch`, must run even after an abort, so they ignore it.
   const getSignalUnlessCleanupState = (name: string) =>
     cleanupStates.has(name) ? new AbortController().signal : signal;
   return Object.fromEntries(

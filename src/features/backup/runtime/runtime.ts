@@ -13,7 +13,7 @@ export const defineLocalStep = <S extends AnyStep>(
 export interface RuntimeProps {
   /** The content of `dist/workflows/<name>.asl.json`. */
   readonly definition: unknown;
-  /** By task name, in braces in the definition. Exactly one step for each task. */
+  /** The step implementations, keyed by the name in each task's `${name}` Resource. Exactly one for each task. */
   readonly steps: Readonly<Record<string, LocalStep>>;
   readonly onEvent?: (event: RuntimeEvent) => void;
 }

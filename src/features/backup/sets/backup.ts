@@ -24,7 +24,7 @@ export interface CaptureObserver {
 
 /** Options that apply only to captures on this machine, not to those on AWS. */
 export interface CaptureOptions {
-  /** Default: `pg_dump`. */
+  /** Produces the database dumps. Default: a dumper that runs `pg_dump`. */
   readonly dumper?: Dumper;
   /** Called once before the run, with the components in capture order. */
   readonly observeCaptures?: (components: readonly string[]) => Promise<CaptureObserver>;

@@ -27,7 +27,7 @@ export async function runBackupOnAws(
 ): Promise<BackupResult & { readonly execution: string }> {
   const executions = await openExecutionsClientForNode(ctx.config, node.name);
   const vault = await openVault(ctx.config.vault, ctx.path);
-  // The run checks the guard too, unless an earlier release deployed the stack.
+  // The restore log is checked here too, because a stack deployed by an earlier release does not check it itself.
   const addresses = listDeployedSourceAddresses(ctx.config, node);
   const guard = await readOrWarn(ctx, 'the log of restores', () => buildBackupGuardFromRestoreLog(vault, node.name));
   if (guard !== undefined) assertBackupAllowed(node.name, guard, (component) => addresses.get(component));
