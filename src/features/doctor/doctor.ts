@@ -18,7 +18,7 @@ import { DEPLOY_CHECKS } from './deploy/registry.ts';
 import { CHECKS } from './registry.ts';
 
 export interface DoctorRequest {
-  /** Default: all enabled nodes. */
+  /** The name of the only node to check. Default: all enabled nodes. */
   readonly node?: string;
   /** An age identity file, or `kms`, with which decryption is tested. */
   readonly identity?: string;
@@ -84,7 +84,7 @@ async function runChecks<T extends Pick<Check, 'id' | 'title'>>(
   return { status: toHealthStatus(problemKinds), problemKinds, checks: results };
 }
 
-/** An unknown result outranks a failed external service, but no other problem. Exit codes have the same order. */
+/** Picks the worst status. As with exit codes, "unknown" outranks a failed external service, but no other error. */
 function toHealthStatus(kinds: readonly ErrorKind[]): DoctorReport['status'] {
   if (kinds.length === 0) return 'HEALTHY';
   const isUnknown = kinds.includes('unknown') && kinds.every((kind) => kind === 'unknown' || kind === 'external');

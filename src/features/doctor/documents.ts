@@ -49,7 +49,7 @@ async function checkDamagedDocuments({ vault, clock }: CheckContext, node: strin
   const head = getManifestKey(node, await findNewestSetSeq(vault, node));
   const { damaged } = await readNodeBackupStatus(vault, node, clock.now());
   const remedy = 'Run `ledgerhold verify --all`, and compare the files that it names with another copy of the vault.';
-  // Damage to the newest manifest has a finding already.
+  // Skips damage to the newest manifest, which `checkNewestSetManifestAndAge` reports.
   return damaged
     .filter(({ about }) => about !== head)
     .map(({ level, text }) => (level === 'violation' ? toFailFinding(text, remedy) : toUnknownFinding(text, remedy)));

@@ -34,7 +34,7 @@ export const signingCheck: Check = {
     if (problem !== undefined) return [(problem.blocks ? toFailFinding : toWarnFinding)(problem.text, problem.remedy)];
     const signs = toOkFinding(`fingerprint ${fingerprint}`);
     const { keyFile } = ctx.config.signing;
-    // The public key of KMS can be read from any machine.
+    // No key file means a KMS key. Any machine can fetch its public key, so there is no copy or file to check.
     if (keyFile === undefined) return [signs];
     return [signs, checkPublicKeyCopy(fingerprint, publicKeys), ...(await checkKeyFileIsGitIgnored(ctx.path(keyFile)))];
   },
@@ -123,7 +123,7 @@ async function testDecryptionOfNewestSets(ctx: CheckContext): Promise<readonly F
         const { node, seq } = manifest.value;
         if (artifact === undefined)
           return [toDecryptionNotTestedWarning(`${formatSetId(node, seq)} has no encrypted artifact`)];
-        // Only the end of the file shows that it is complete.
+        // Decrypts the whole stream and discards the bytes: truncation is detected only at the end of the file.
         for await (const _ of openDecodedArtifactStream(vault, artifact, decrypt));
         return [toOkFinding(`the identity opens ${artifact.key}`)];
       })),

@@ -23,7 +23,7 @@ async function collectConfigRisks(ctx: CheckContext): Promise<Finding[]> {
   for (const prepared of ctx.nodes) {
     const { name } = prepared.node;
     for (const warning of await listNodeConfigRisks(ctx, prepared)) {
-      // Some ledgers name the node themselves.
+      // Strips the node name that some warnings start with, so that equal warnings of several nodes are grouped.
       const risk = warning.replace(`${name}: `, '');
       nodesByRisk.set(risk, [...(nodesByRisk.get(risk) ?? []), name]);
     }

@@ -16,7 +16,7 @@ export const oldNodesCheck: Check = {
         const guard = await buildBackupGuardFromRestoreLog(vault, node.name);
         assertBackupAllowed(node.name, guard, (component) => addresses.get(component));
         const warning = await findReplacedNodeAddressWarning(vault, node);
-        // Only a warning: the new config may already be deployed without having produced a set yet.
+        // Only warns if the newest set came from other databases than the config's: no backup may have run since.
         const outdated = await findSourceMismatchError(vault, config, node);
         return [
           ...listPossiblyReplacedSources(node.name, guard, addresses).map(({ message, remedy }) =>

@@ -23,7 +23,7 @@ export const createRdsCheck = (open: (region?: string) => Promise<SourceInspecto
     const copied = config.secondVault !== undefined;
     const inspect = await open(config.aws?.region);
     const findings: Finding[] = [];
-    // One at a time: RDS limits the calls of the whole account.
+    // Queries the databases one at a time, because RDS rate-limits API calls per account.
     for (const source of sources) {
       findings.push(
         ...(await catchErrorAsFinding(async () =>
@@ -35,7 +35,7 @@ export const createRdsCheck = (open: (region?: string) => Promise<SourceInspecto
   },
 });
 
-/** Loads the AWS SDK only for databases in RDS. */
+/** The check of the RDS databases. It imports the AWS SDK only if the config has such a database. */
 export const rdsCheck = createRdsCheck(async (region) =>
   (await import('../../aws/snapshots/open.ts')).createRdsSourceValidator(region),
 );

@@ -25,13 +25,13 @@ import { type Check, type Finding, toOkFinding, toUnknownFinding, toWarnFinding 
 export interface NodeReplication {
   readonly node: string;
   readonly problems: readonly string[];
-  /** `serve` sends a new notification only if this changes. Default: the text of the problems. */
+  /** Identifies the problems: `serve` notifies again only if this value changes. Default: the problems' text. */
   readonly reason?: string;
 }
 
 type RdsTopologyReader = (source: Omit<SnapshotSource, 'component'>) => Promise<RdsReplicationInfo>;
 
-/** Checks that databases whose positions are compared replicate in a way that a failover cannot fork the network. */
+/** Checks for replication settings with which a database failover could lose commits and so fork the ledger. */
 export const createReplicationCheck = (open: (region?: string) => Promise<RdsTopologyReader>): Check => ({
   id: 'replication',
   title: 'replication',
@@ -82,7 +82,7 @@ interface ReplicationSurvey {
   readonly findings: readonly Finding[];
 }
 
-/** Queries the PostgreSQL servers that this machine can reach. `isMeasured`: also measures how long a commit takes. */
+/** Queries the replication of the PostgreSQL servers that this machine can reach, and optionally times a commit. */
 async function queryPostgresReplication(
   environment: Environment,
   prepared: PreparedNode,
@@ -115,7 +115,7 @@ async function queryRdsReplication(
   const readTopology = sources.length === 0 ? undefined : await open();
   for (const source of sources) {
     const topology = await readTopology?.(source).catch((error: unknown) => {
-      // `rdsCheck` reports this error.
+      // Skips a database that cannot be queried: `rdsCheck` already reports that error.
       if (error instanceof LedgerholdError) return undefined;
       throw error;
     });

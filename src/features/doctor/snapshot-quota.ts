@@ -20,7 +20,7 @@ export const createSnapshotQuotaCheck = (fetchQuotas: (region?: string) => Promi
   },
 });
 
-/** Loads the AWS SDK only for databases in RDS. */
+/** The check of the RDS snapshot quota. It imports the AWS SDK only if the config has a database in RDS. */
 export const snapshotQuotaCheck = createSnapshotQuotaCheck(async (region) => {
   const [{ createRdsClient }, { fetchSnapshotQuotas }] = await Promise.all([
     import('../../aws/snapshots/client.ts'),

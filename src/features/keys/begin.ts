@@ -28,7 +28,7 @@ export interface BeginRotationRequest {
 }
 
 export interface BegunRotation {
-  /** The complete fingerprint of the new key, as far as it is known. */
+  /** The new key's full fingerprint, or the prefix that the user gave if the node's keys could not be read. */
   readonly key: string;
   readonly check: RotationCheck;
 }
@@ -50,7 +50,7 @@ export async function backUpAndCheckNewKey(ctx: Context, request: BeginRotationR
       });
       throw error;
     }
-    // The set exists, and the check below says what it is missing.
+    // The backup was made despite the outdated deployment, so only print the error; the set is checked afterwards.
     for (const message of [error.message, error.remedy]) ctx.report({ type: 'progress', message });
   });
   const { manifest } = await requireSetBySelector(vault, slot, node.name);
@@ -78,7 +78,7 @@ async function recordRdsKeysOrWarn(ctx: Context, node: SetNode, slot: Slot, { ke
   }
 }
 
-/** The user may have named the key to revoke instead of its successor. */
+/** Warns if the key may predate this rotation: the user may have named the key to revoke instead of its successor. */
 async function warnIfKeyMayNotBeNew(ctx: Context, vault: Vault, set: StoredManifest, key: string): Promise<void> {
   const why = await findReasonKeyMayNotBeNew(ctx, vault, set, key);
   if (why === undefined) return;

@@ -70,7 +70,7 @@ async function verifySetInSecondVault(
 
 /** Reads the set's facts, and adds the keys that were recorded for its components in RDS. */
 async function readSetFactsWithRdsKeys(ctx: Context, { value }: StoredManifest, { inRds }: CurrentKeys) {
-  // Only a rotation records the keys before its run.
+  // Only backups made for a key rotation (`pre-revoke`) have a record of which keys the RDS databases held.
   if (inRds.length === 0 || value.reason !== 'pre-revoke') return value.facts;
   const vault = await ctx.openVault();
   const trust = await loadPinnedAndEndorsedKeys(vault, await ctx.readTrustedKeys());
@@ -99,7 +99,7 @@ function listMissingKeyBlockers(
   return [
     ...current.unread.map(({ component, why, remedy }): Blocker => {
       const what = `it is not known whether ${set} has the keys of ${component}: ${why}`;
-      // A snapshot has everything that was written before it began.
+      // Fallback advice: a snapshot contains every key that was created before the snapshot began.
       const otherwise = `If that is not possible: ${set} has every key that \`keys.secret.list()\` showed in the node’s console before ${slot}.`;
       return {
         kind: 'unknown',
@@ -126,7 +126,7 @@ function listMissingKeyBlockers(
 
 interface SecondVault {
   readonly vault: Vault;
-  /** Why nothing could be copied. */
+  /** Set if copying the set to the second vault failed: what the user can do about that. */
   readonly failure?: Pick<Blocker, 'remedy'>;
 }
 

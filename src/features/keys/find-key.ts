@@ -11,12 +11,12 @@ export const KeyNotFound = defineError('KeyNotFound', 'usage');
 
 export interface FoundKey {
   readonly node: SetNode;
-  /** The complete fingerprint, as far as it is known. */
+  /** The key's full fingerprint, or the prefix that the user gave if the node's keys could not be read. */
   readonly key: string;
   readonly current: CurrentKeys;
 }
 
-/** Finds the node that has a private key whose fingerprint starts with `wanted`. Rejects with `KeyNotFound`. */
+/** Finds the node that has a private key whose fingerprint starts with the prefix. Rejects with `KeyNotFound`. */
 export async function findNodeHoldingKey(
   ctx: Context,
   fingerprintPrefix: string,

@@ -41,7 +41,7 @@ export const toRotationBeginJson = ({ check, key }: BegunRotation): Json<typeof 
   key,
 });
 
-/** Has only `node` if no set was made for a rotation. */
+/** The JSON output of the rotation status: the check's result, or only `node` if no backup was made for a rotation. */
 export const RotationStatusJson = z.union([CheckJson, z.strictObject({ node: z.string() })]);
 
 export const toRotationStatusJson = ({ node, check }: RotationStatus): Json<typeof RotationStatusJson> =>

@@ -9,7 +9,7 @@ import { type RotationCheck, syncAndVerifyRotationSet } from './check-rotation.t
 import { readCurrentKeys } from './current-keys.ts';
 
 export interface RotationStatusRequest {
-  /** Default: the config's only node. */
+  /** The name of the node whose key rotation is checked. Default: the config's only node. */
   readonly node?: string;
 }
 

@@ -20,7 +20,7 @@ export interface ReplicaOptions extends ReplicaAddress {
   readonly key: string;
   /** The name under which the replica stores this node's writes. */
   readonly node: string;
-  /** The plugin's lease number from its settings: 1, or the result of `takeOver`. Without it, access is read-only. */
+  /** The fencing number that permits writes: 1 at first, raised by each restore. Without it, access is read-only. */
   readonly lease?: number;
   /** Milliseconds without a response before the replica counts as unreachable. */
   readonly timeoutMs?: number;

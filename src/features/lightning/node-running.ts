@@ -1,7 +1,7 @@
 import { createConnection } from 'node:net';
 import { join } from 'node:path';
 
-/** Whether lightningd listens in this network folder. Connects, because the socket file survives a crash. */
+/** Whether lightningd listens on its RPC socket in this folder. Connects, because the socket file survives a crash. */
 export const isNodeRunning = (folder: string): Promise<boolean> =>
   new Promise((resolve) => {
     const socket = createConnection(join(folder, 'lightning-rpc'));

@@ -24,11 +24,11 @@ export interface Target {
 export interface NodeReport {
   /** The `node_id` in hex. The replica rejects a report about another node than the one that it stores. */
   readonly nodeId?: string | undefined;
-  /** A version that the node has reached. A replica that is missing it restores nothing until it gets a snapshot. */
+  /** A database version that the node has reached. A replica without it refuses restores until it gets a snapshot. */
   readonly version?: number | undefined;
   /** From the plugin: lightningd stops, and commits nothing after this version. */
   readonly isStopped?: boolean | undefined;
-  /** Until the next report, this connection's changes come from the spool, and may fill a known gap on the replica. */
+  /** Whether the next changes on this connection were buffered in the node's spool, and so may fill a known gap. */
   readonly isDraining?: boolean | undefined;
 }
 

@@ -11,13 +11,13 @@ export const MAX_FRAME_BYTES = 256 * 1024 * 1024;
 
 /** The kinds of frames. The comments describe their bodies. */
 export const KIND = {
-  /** Protocol (1 byte), lease (4 bytes, 0 for a read-only client), name of the node. */
+  /** The client's first frame: protocol version (1 byte), lease (4 bytes, 0 if read-only), name of the node. */
   hello: 1,
-  /** Version (4 bytes), packed statements. */
+  /** Asks the replica to store a write. Body: database version (4 bytes), then the length-prefixed SQL statements. */
   append: 2,
   newest: 3,
   status: 4,
-  /** One byte if the client takes the node's spool into account. Empty from older clients, which know no spools. */
+  /** Asks for a new lease, locking out the old node. Body: one byte if the client handles spools, else empty. */
   takeOver: 5,
   /** Asks for the newest state as a file. */
   rebuild: 6,
@@ -42,9 +42,9 @@ export const KIND = {
   chunk: 67,
   /** A heartbeat, sent while a request takes long. */
   wait: 68,
-  /** Message, newline, remedy: `WriteRefused`. */
+  /** The reply for a `WriteRefused` error. Body: the error's message, a newline, and its remedy. */
   refused: 69,
-  /** Message, newline, remedy: `TargetAway`. */
+  /** The reply for a temporary `TargetAway` error. Body: the error's message, a newline, and its remedy. */
   unavailable: 70,
   /** Checks whether the client is alive. May arrive at any time. */
   ping: 71,

@@ -13,7 +13,7 @@ export interface AddMemberRequest extends DestinationOptions {
   readonly member: string;
   /** Makes the member a backup target if the check passes. */
   readonly deliver?: boolean;
-  /** Registers the same destination again, so that everything is delivered again. */
+  /** Registers the destination anew even if it is unchanged, so that all files are delivered to it again. */
   readonly again?: boolean;
   readonly chainFiles?: boolean;
 }

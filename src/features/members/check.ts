@@ -9,7 +9,7 @@ import { type OpenRegistry, openOrInitializeMemberRegistry, requireMember } from
 import { storeMemberAction } from './update.ts';
 
 export interface CheckMembersRequest {
-  /** Default: all members that have not left. */
+  /** The id of the only member to check. Default: all members that have not left. */
   readonly member?: string | undefined;
 }
 

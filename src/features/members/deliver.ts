@@ -10,7 +10,7 @@ import { openOrInitializeMemberRegistry, requireMember } from './registry.ts';
 import { storeMemberAction } from './update.ts';
 
 export interface DeliverRequest {
-  /** Default: every member that is a backup target. */
+  /** The id of the only member to deliver to. Default: every member that is a backup target. */
   readonly member?: string;
 }
 
@@ -40,9 +40,9 @@ export async function deliverToMembers(ctx: Context, request: DeliverRequest): P
   }
   const deployed = await openAwsDeliveryIfDeployed(registry);
   if (only !== undefined && deployed?.serves(only) === true) {
-    // Requesting a check makes a failed member due at once.
+    // Requests a check of a member whose deliveries have failed, so that it is retried now instead of after a delay.
     if (only.state === 'degraded') await storeMemberAction(registry, only, { what: 'ask' });
-    // An execution with a new name also finds the files that were sealed since the member last changed.
+    // Starts a fresh workflow execution, so that files sealed since the member's last change are delivered too.
     return { status: 'STARTED', execution: await deployed.start(), member: only.member };
   }
   const warnings = await listSigningKeyWarnings(ctx);

@@ -44,7 +44,7 @@ export const toMemberResultJson = ({ member, execution, remedy }: MemberResult):
 });
 
 export const MemberStatusJson = MemberJson.extend({
-  /** Unlike in the other results: the lag on each subscribed chain, not the list of their names. */
+  /** The member's lag on each subscribed chain. In other commands' JSON, `chains` is only a list of names. */
   chains: z.array(
     z.object({
       node: z.string(),
@@ -109,7 +109,7 @@ export const toMemberChecksJson = ({ checked, started, unchecked }: MemberChecks
 
 const SignedJson = z.object({
   key: z.string(),
-  /** Of the canonical form of `document`. */
+  /** The SHA-256 of the canonical JSON form of `document`. */
   sha256: Sha256,
   /** DER in base64, over the canonical form of `document`. */
   signature: z.string(),

@@ -11,7 +11,7 @@ export interface MemberList {
   readonly vault: string;
   readonly members: readonly { readonly status: MemberStatus; readonly isDisabled: boolean }[];
   readonly unreadable: readonly UnreadableMember[];
-  /** One for each damaged chain. */
+  /** One warning for each chain whose history is damaged. */
   readonly warnings: readonly string[];
   /** The ids of members that are in the config, but not in the registry. */
   readonly unregistered: readonly string[];

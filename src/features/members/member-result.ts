@@ -13,7 +13,7 @@ export interface MemberResult {
   readonly execution?: string;
   /** True if the member was to be resumed, but stays suspended. */
   readonly isRefused?: true;
-  /** What to do after a refusal, if the member's own fault does not say it. */
+  /** Advice for the user if the member could not be resumed, and its recorded failure has no advice of its own. */
   readonly remedy?: string;
 }
 

@@ -35,7 +35,7 @@ export async function readPlanToApply(ctx: BaseContext, request: Omit<ApplyReque
   return plan;
 }
 
-/** The first match handles the plan. `volumes` and `rds` also restore the dumps of a plan that has both. */
+/** Picks a plan's restore target: the first match wins. The volume and RDS targets also restore the plan's dumps. */
 const SET_TARGETS: readonly (readonly [matches: (plan: RestorePlan) => boolean, RestoreTarget<SetJob>])[] = [
   [(plan) => plan.components.some(({ target }) => target.kind === 'node'), nodeTarget],
   [(plan) => listVolumeComponents(plan).length > 0, volumesTarget],

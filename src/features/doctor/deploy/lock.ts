@@ -2,11 +2,11 @@ import type { LockPolicy } from '../../../core/object-lock.ts';
 import { type Finding, toOkFinding, toWarnFinding } from '../check.ts';
 import type { DeployCheck } from './check.ts';
 
-/** How files of a retained vault are locked. */
+/** The S3 Object Lock modes of a vault bucket that was retained from an earlier deployment. */
 export interface BucketLocks {
   /** The bucket's default mode, which applies to objects written without a lock of their own. */
   readonly byDefault?: LockPolicy['mode'] | undefined;
-  /** The lock mode of the vault's first file. */
+  /** The Object Lock mode of the first file that was written to the vault. */
   readonly records?: LockPolicy['mode'] | undefined;
 }
 

@@ -11,7 +11,7 @@ interface RetainedQuery {
   readonly network: string;
   readonly region: string;
   readonly vault: NonNullable<Config['vault']['s3']>;
-  /** Full ARNs. */
+  /** The full ARN of the KMS key that signs. `backups` is the full ARN of the KMS key that encrypts backups. */
   readonly signing: string;
   readonly backups: string;
 }

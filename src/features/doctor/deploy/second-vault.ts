@@ -23,7 +23,7 @@ export const createSecondBucketNameCheck = (open: () => Promise<BucketInspector>
   },
 });
 
-/** Loads the AWS SDK only for buckets. */
+/** The check of the second vault's bucket name. It imports the AWS SDK only if there is a bucket to check. */
 export const secondBucketCheck = createSecondBucketNameCheck(
   async () => (await import('../../../aws/open-bucket.ts')).fetchProtectionSettingsByAddress,
 );
@@ -39,7 +39,7 @@ const toBucketExistsFinding = (bucket: string, account: string): Finding =>
     'Then delete the bucket if it is empty, or write another name into `secondVault.s3.bucket`.',
   );
 
-/** HeadBucket "returns … 403 Forbidden, or 404 Not Found" without a body (S3 API reference), so the names are the SDK's. */
+/** S3's HeadBucket answers 403 or 404 without a body, so only the SDK's error name and the status give the cause. */
 function interpretHeadBucketError(bucket: string, error: unknown): Finding {
   if (!(error instanceof VaultUnavailable)) throw error;
   const { name } = error.cause as Error;

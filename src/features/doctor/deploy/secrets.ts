@@ -4,7 +4,7 @@ import { type Finding, toFailFinding, toOkFinding } from '../check.ts';
 import { catchAccessDeniedAsWarning, type DeployCheck } from './check.ts';
 import type { AccountNames } from './names.ts';
 
-/** Checks that the secrets that nodes refer to exist where the steps on AWS can read them. Never reads a value. */
+/** Checks that the nodes' secrets exist in the Region and account of the AWS backup workflow. Never reads a value. */
 export const createReferencedSecretsExistCheck = (
   open: (region?: string) => Promise<Pick<AccountNames, 'secret'>>,
 ): DeployCheck => ({

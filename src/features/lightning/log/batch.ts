@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 
 /** Bytes to write at a position in a log file. */
 export interface JournalEntry {
-  /** Relative to the journal's folder. */
+  /** The path of the log file to write to, relative to the journal's folder. */
   readonly file: string;
   readonly position: number;
   readonly bytes: Buffer;
@@ -20,7 +20,7 @@ export interface Batch {
 /** Batches start at page boundaries, so a torn write cannot damage the previous batch. */
 const PAGE_BYTES = 4096;
 
-/** `LHjn`, SHA-256 of what follows (32 bytes), epoch, number, length of the entries (4 bytes each), entries. */
+/** Starts a batch. Next: SHA-256 of the rest (32 bytes); epoch, number, entries' length (4 bytes each); entries. */
 const MAGIC = Buffer.from('LHjn');
 const DIGEST_END = MAGIC.length + 32;
 const HEADER_BYTES = DIGEST_END + 12;

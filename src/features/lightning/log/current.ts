@@ -2,7 +2,7 @@ import { type LogRecord, RECORD } from './record.ts';
 
 /**
  * Yields the records that make up the newest state, in order. Of several writes with one version, the last counts.
- * `toCommitted` leaves out the newest write, because the node may still replace it.
+ * `omitNewestWrite` leaves out the newest write, because the node may still replace it.
  */
 export function* dropReplacedWrites(records: Iterable<LogRecord>, omitNewestWrite = false): Generator<LogRecord> {
   let write: LogRecord | undefined;

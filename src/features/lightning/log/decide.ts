@@ -31,7 +31,7 @@ export function classifyWrite(newest: LogHead | undefined, incoming: IncomingWri
   const ahead = getVersionDelta(version, incoming.version);
   if (ahead > 1) return 'gap';
   if (incoming.digest === record) return 'repeat';
-  // PRAGMAs may be one version behind: the newest write was then never committed, and its replacement follows.
+  // A PRAGMA-only write may be one version behind: the node never committed its newest write, and will replace it.
   if (incoming.isPragmaOnly && ahead >= (write === undefined ? 0 : -1)) return ahead === 1 ? 'gap' : 'beside';
   if (ahead === 1) return 'append';
   if (ahead < 0 || write === undefined) return 'older';

@@ -54,11 +54,11 @@ export class Journal {
   #position = 0;
   #waiting: PendingEntry[] = [];
   #isBusy = false;
-  /** The logs with entries in the current file. */
+  /** The logs with entries in the journal file that is being filled. They are synced at the next file switch. */
   #touched = new Set<JournaledLog>();
-  /** The logs with entries in the other file. */
+  /** The logs with entries in the previous one of the two alternating journal files. */
   #before: ReadonlySet<JournaledLog> = new Set();
-  /** Resolves when the other file may be overwritten. */
+  /** Resolves when the logs have synced the previous journal file's entries, so that this file may be overwritten. */
   #other: Promise<unknown> = Promise.resolve();
   /** A failed write may have left a batch at the end of the file. It must be overwritten before a file switch. */
   #hasFailed = false;
@@ -169,8 +169,8 @@ function replayJournalIntoLogs(folder: string): number {
     batches.flatMap(({ entries }) => entries),
   );
   for (const { file, batches, beyond } of files) {
-    // A file without its first batch still has its earlier contents. Those are already in the logs, unless they are
-    // newer than the other file.
+    // Skips journal files without a gap. A file with no valid first batch is fine too if its remaining batches are
+    // older than the other journal file: those are leftovers that the logs already contain.
     if (beyond === undefined || (batches.length === 0 && beyond < newest)) continue;
     markAllNodeLogsDistrusted(folder, `batch ${batches.length} of ${file} is incomplete`);
     renameSync(file, `${file}.damaged`);
@@ -182,7 +182,7 @@ function writeEntriesToLogFiles(folder: string, entries: readonly JournalEntry[]
   const logs = new Map<string, number>();
   for (const { file, position, bytes } of entries) {
     const path = join(folder, file);
-    // A snapshot has replaced this log.
+    // Skips entries for a log file that compaction has already replaced with a snapshot.
     if (!existsSync(path)) continue;
     const fd = logs.get(path) ?? openSync(path, 'r+');
     logs.set(path, fd);

@@ -105,16 +105,16 @@ export class WriteLog {
     const { folder } = this;
     const { snapshot, logs } = listNewestSnapshotAndLogs(folder);
     const next = this.#file.number + 1;
-    // A failed attempt may have left the new log's file behind.
+    // Excludes the next log's file from compaction: an earlier, failed rotation may have created it already.
     const files = { snapshot, logs: logs.filter((number) => number < next) };
     const fd = await createEmptyLogFile(folder, next);
     return this.#enqueue(async () => {
       const finished = this.#file;
       await finished.flush();
       this.#file = this.#createLogFile({ number: next, fd, position: 0 });
-      // The journal retains the file's data until it has been synced.
+      // No need to await the close: the journal keeps the old log file's data until that file has been synced.
       finished.close().catch(() => undefined);
-      // Stored atomically: `foreign_keys = OFF` without the `ON` after it would apply to every later write.
+      // Copies records to the new log in one write, so a crash cannot part `foreign_keys = OFF` from its `ON`.
       const carried = Buffer.concat(this.#state.carried.map(({ bytes }) => bytes));
       if (carried.length > 0) await this.#appendThroughJournal(carried);
       return { folder, files, next };

@@ -122,7 +122,7 @@ function checkOpenDatabaseAndReadVersion(database: DatabaseSync, file: string): 
   }
 }
 
-/** A write's last statement raises the version only from its predecessor, so an out-of-order write changes no row. */
+/** A write's last statement updates the version only from its predecessor: out of order, it changes no row. */
 function assertOneRowChanged(changed: unknown): void {
   if (changed !== 1) throw new Error(`its last statement changes ${String(changed)} rows, not one`);
 }

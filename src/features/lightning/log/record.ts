@@ -14,7 +14,7 @@ export interface LogRecord {
 }
 
 export const RECORD = {
-  /** Produces its version. A later write with the same version replaces it: the node never committed the first. */
+  /** A change that creates a new database version. If never committed, a later write of that version replaces it. */
   write: 1,
   /** PRAGMA statements, which do not produce a new version. */
   pragmas: 2,

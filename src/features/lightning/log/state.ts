@@ -5,7 +5,7 @@ import { type LogRecord, RECORD } from './record.ts';
 /** Tracks what is needed from the records so far to validate the next record and to start a new log file. */
 export class LogState {
   #newest: LogHead | undefined;
-  /** Keyed by digest. */
+  /** The records to copy into the next log file (the newest write and all PRAGMAs), keyed by their digest. */
   readonly #carried = new Map<string, LogRecord>();
 
   /** `version` is that of the snapshot before the first record. */

@@ -7,7 +7,7 @@ const SUBDAEMON =
 interface Process {
   readonly isSibling: boolean;
   readonly program: string;
-  /** Such as `pipe:[4711]`. */
+  /** What the process's stdout links to in `/proc`, such as `pipe:[4711]`. */
   readonly stdout: string;
 }
 
@@ -24,7 +24,7 @@ export function createLastPluginCheck(): () => boolean {
       const others = listOtherProcesses();
       for (const { stdout } of others) if (stdout.startsWith('pipe:')) pipes.add(stdout);
       const programs = others.filter(({ isSibling }) => isSibling).map(({ program }) => program);
-      // Without connectd the parent may be a wrapper script, which says nothing about the other plugins.
+      // Our siblings must be only lightningd's subdaemons, including connectd: else the parent may be a wrapper script.
       if (!programs.includes('lightning_connectd') || !programs.every((name) => SUBDAEMON.test(name))) return false;
       const fds = readdirSync(`/proc/${process.ppid}/fd`).filter((fd) => Number(fd) > 2);
       return !fds.some((fd) => pipes.has(readOrEmpty(() => readlinkSync(`/proc/${process.ppid}/fd/${fd}`))));

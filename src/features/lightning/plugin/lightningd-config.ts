@@ -13,7 +13,7 @@ export interface LightningdOption {
 export interface LightningdConfig {
   /** Where lightningd keeps its database and starts its plugins, such as `~/.lightning/bitcoin`. */
   readonly folder: string;
-  /** The file to add options to. */
+  /** The path of the lightningd config file that the user should add options to. */
   readonly file: string;
   /** In the order in which lightningd reads them. */
   readonly options: readonly LightningdOption[];
@@ -35,7 +35,7 @@ export const LightningdConfigUnreadable = defineError(
   ],
 );
 
-/** Options that stand for `network=…`. */
+/** Maps each lightningd shorthand option, such as `--mainnet`, to the value of `network=` that it stands for. */
 const NETWORKS = new Map([
   ['mainnet', 'bitcoin'],
   ...['testnet', 'testnet4', 'signet', 'regtest'].map((name): [string, string] => [name, name]),

@@ -1,6 +1,6 @@
 /** A request, a notification (without `id`) or a response (without `method`) of JSON-RPC. */
 export interface Message {
-  /** A string. Old lightningd versions send a number. */
+  /** The JSON-RPC request id: a string, or a number from old lightningd versions. Absent in notifications. */
   readonly id?: string | number;
   readonly method?: string;
   readonly params?: unknown;

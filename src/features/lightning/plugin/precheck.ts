@@ -18,7 +18,7 @@ import { getSpoolFolder, readSpoolSummary, type SpoolInfo } from './spool.ts';
 export interface PrecheckResult {
   /** Each is a reason not to start lightningd. */
   readonly problems: readonly string[];
-  /** What could not be checked now. The plugin checks these before the first write. */
+  /** The checks that could not be done now, one message each. The plugin does them before the first write. */
   readonly open: readonly string[];
   /** The node that the database belongs to, if that is known. */
   readonly nodeId?: string | undefined;
@@ -46,7 +46,7 @@ export async function checkPluginAndDatabaseBeforeStart(
 const describeOptionSource = ({ location }: LightningdOption): string => location ?? 'the command line';
 
 /**
- * Whether the `clear-plugins` option at index `at` may remove our plugin: it removes all plugins listed before it.
+ * Whether the `clear-plugins` option at this index may remove our plugin: it removes all plugins listed before it.
  * lightningd versions differ in whether they read the command line before the config files.
  */
 function mayClearPlugin(options: readonly LightningdOption[], at: number): boolean {
@@ -131,7 +131,7 @@ async function diagnoseNodeRestoredElsewhere(
   const restored = isTaken ? spooled : restoredVersion;
   if (version === undefined || restored === undefined || getVersionDelta(restored, version) <= 0) return problem;
   const ahead = `${problem}, with version ${restored}, and this database has version ${version}. Keep it: the restored node has an old state`;
-  // Once a restored node has run, neither database has all changes.
+  // If the restored node has already run, the two databases have diverged, and neither has all changes.
   if (stored !== restored || lease !== ownLease + 1) return `${ahead}, and must close no channel itself`;
   await replica.report({ version });
   return `${ahead}, and has not run yet. Replace the restored database with this one, and run \`ledgerhold lightning snapshot\` there`;
@@ -158,7 +158,7 @@ async function findAndReportVersionMismatch(
   if (missing > 1)
     return `the database is old: it has version ${version}, and ${source} ${newest}. Never start it: restore the newest one with \`ledgerhold lightning restore\``;
   if (missing >= 0) return undefined;
-  // lightningd will not start after this problem, so the replica would otherwise never learn of this version.
+  // Tells the replica the database's version now: lightningd will not be started, so the plugin cannot report it.
   await replica.report({ version });
   return `the database has version ${version}, and ${source} ${newest ?? 'nothing of it'}: give it the whole database with \`ledgerhold lightning snapshot\``;
 }

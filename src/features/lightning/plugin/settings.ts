@@ -13,11 +13,11 @@ export const PluginSettings = z.strictObject({
   node: z.string().min(1),
   /** This node's private key in PEM. */
   key: z.string().startsWith('-----BEGIN PRIVATE KEY-----'),
-  /** The lease number: 1, or the one that a restore took over. */
+  /** The fencing number that lets this node write to the replica: 1 at first, raised by each restore. */
   lease: z.int().min(1),
-  /** Missing until the replica runs and its pin is known. */
+  /** The replica's address and key pin. Absent until the replica runs and its pin is known. */
   replica: z.strictObject({ host: z.string().min(1), port: z.int().min(1).max(65535), pin: z.string() }).optional(),
-  /** If absent, the node waits while the replica is unreachable. */
+  /** Lets the node buffer writes on its own disk while the replica is unreachable. If absent, the node waits. */
   spool: z
     .strictObject({
       /** How long the node waits for the replica before it continues and spools its writes locally. */

@@ -41,7 +41,7 @@ export const getSpoolFolder = (folder: string, node: string): string => join(fol
 
 const REPLICA_FILE = 'replica';
 
-/** Reads the pin of the replica that has recorded that it may be missing this spool's writes. */
+/** Reads the key fingerprint of the replica that was told that this node may buffer writes in this spool. */
 export function readSpoolReplicaPin(folder: string): string | undefined {
   const file = join(folder, REPLICA_FILE);
   return existsSync(file) ? readFileSync(file, 'utf8') : undefined;
@@ -175,7 +175,7 @@ export class Spool {
     this.#clearByStartingNewLog();
   }
 
-  /** Whether the replica with this pin has recorded that it may be missing spooled changes. */
+  /** Whether the replica with this key fingerprint was told that the node may buffer changes in this spool. */
   hasReplicaPin(pin: string): boolean {
     return readSpoolReplicaPin(this.folder) === pin;
   }
@@ -222,7 +222,7 @@ export class Spool {
     return record;
   }
 
-  /** Switches to a new file, so that the old file's acknowledged mark does not apply to it. */
+  /** Empties the spool by starting a new log file: truncating the old one would look like lost acknowledged writes. */
   #clearByStartingNewLog(): void {
     if (this.#size === 0) return;
     createEmptyLogFile(this.folder, this.#number + 1);
@@ -276,7 +276,7 @@ function createEmptyLogFile(folder: string, number: number): void {
   syncFolderSync(folder);
 }
 
-/** Logs before `number` have been sent to the replica completely. */
+/** Removes the spool's older log files, whose changes have all been sent to the replica. */
 function removeEarlierLogs(folder: string, number: number): void {
   for (const each of listNewestSnapshotAndLogs(folder).logs) if (each < number) rmSync(getLogPath(folder, each));
 }

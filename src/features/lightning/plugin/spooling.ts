@@ -16,9 +16,9 @@ export interface SpoolPolicy {
 }
 
 export interface SpoolConfig {
-  /** The result of `getSpoolFolder`. */
+  /** The folder in which this node buffers writes while its replica is unreachable. */
   readonly folder: string;
-  /** The pin of the replica. */
+  /** The SHA-256 fingerprint (pin) of the replica's public key. */
   readonly replica: string;
   /** When to spool. If undefined, the node always waits for the replica. */
   readonly policy: SpoolPolicy | undefined;

@@ -54,10 +54,10 @@ const STOP_REPORT_TIMEOUT_MS = 2000;
 /** The id and method of the request that makes the worker report the stop to the replica. */
 export const REPORT_STOP = 'report_stop';
 
-/** A request of this size fits a frame: a statement takes at most one byte more there than in JSON. */
+/** The largest JSON request that surely fits one frame to the replica: encoding adds at most a byte per statement. */
 const MAX_REQUEST_BYTES = (MAX_FRAME_BYTES / 16) * 15;
 
-/** An upgrade of lightningd can write millions of rows in one change. */
+/** The message for a change too large to replicate. An upgrade of lightningd can write millions of rows at once. */
 const describeOversizedChange = (size: number): string =>
   `a change of ${formatBytes(size)} is too large for the replica, so lightningd ends without it. If you have just updated lightningd: start it once with \`--offline --disable-plugin=PATH\`, where PATH is that of \`important-plugin=\`. When it runs, stop it, run \`ledgerhold lightning snapshot\`, and start it as usual.`;
 
@@ -134,7 +134,7 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
     sendToLightningd(`${message.toString()}\n\n`);
   };
 
-  /** If the report fails, the replica does not know how the node stopped, and a restore says so. */
+  /** Has the worker tell the replica that lightningd is stopping. If that fails, a later restore warns about it. */
   const askWorkerToReportStop = async (): Promise<void> => {
     if (pending.length > 0 || version === undefined || worker === undefined) return;
     stopReported ??= Promise.withResolvers();

@@ -14,7 +14,7 @@ export interface WriteForwarderPorts extends Pick<ConnectionPorts, 'pause'> {
   readonly open: (report: NodeReport) => Promise<Connection>;
   /** Reads the node id from the database. Called only while lightningd waits for a response, to avoid its lock. */
   readonly readNodeId?: () => string | undefined;
-  /** Also used by `open` for the handshake. If absent, the node always waits for the replica. */
+  /** Buffers writes locally while the replica is unreachable; shared with `open`. If absent, the node waits instead. */
   readonly spooling?: Spooling;
   /** Writes a line to the log of lightningd. */
   log(level: 'info' | 'error', text: string): void;
@@ -76,7 +76,7 @@ export class WriteForwarder {
     await this.#target.close();
   }
 
-  /** Infinite if the replica has rejected this node: a rejected node must not continue on its spool. */
+  /** How long to wait for the replica before buffering writes locally. Infinite if the replica rejected this node. */
   get #spoolAfterMs(): number {
     const { spooling } = this.#ports;
     return spooling === undefined || this.#refusal !== undefined ? Number.POSITIVE_INFINITY : spooling.spoolAfterMs;

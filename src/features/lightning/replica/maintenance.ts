@@ -41,7 +41,7 @@ export class LogMaintenance {
   readonly #pollTimer: NodeJS.Timeout;
   readonly #enqueue = pLimit(1);
   #isCompacting = false;
-  /** When the last check began, even if it failed: a rebuild is expensive. */
+  /** When the last verification began, in epoch ms. Failed ones count too, so that costly rebuilds are not repeated. */
   #tried = 0;
   #failure: string | undefined;
 
@@ -191,7 +191,7 @@ export class LogMaintenance {
   }
 }
 
-/** An update removes the files that a running process has not loaded yet. */
+/** Whether an import failed because its file is gone, as when Ledgerhold is updated while this process runs. */
 const isModuleMissing = (error: unknown): boolean =>
   /^(ERR_)?MODULE_NOT_FOUND$/.test(String((error as { readonly code?: unknown } | undefined)?.code));
 

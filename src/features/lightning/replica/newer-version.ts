@@ -3,17 +3,17 @@ import { join } from 'node:path';
 import { writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
 import { getVersionDelta } from '../log/decide.ts';
 
-/** The file with the highest version the node is known to have reached. An older log may have revoked states. */
+/** The file with the node's highest known database version. Restoring an older one risks revoked channel states. */
 const NAME = 'newer-version';
 
-/** The version that is recorded in a node's folder, if it is ahead of `newest`. */
+/** The version that is recorded in a node's folder, if it is ahead of the log's newest version. */
 export function readReachedVersionIfAhead(folder: string, newestInLog: number): number | undefined {
   const file = join(folder, NAME);
   const version = existsSync(file) ? Number(readFileSync(file, 'utf8')) : newestInLog;
   return getVersionDelta(newestInLog, version) > 0 ? version : undefined;
 }
 
-/** Durably records `version` if it is ahead of both `newest` and the recorded version. Returns whether it did. */
+/** Durably records `version` if it is ahead of both the log and the recorded version. Returns whether it did. */
 export function recordReachedVersionIfAhead(folder: string, newestInLog: number, version: number): boolean {
   if (getVersionDelta(readReachedVersionIfAhead(folder, newestInLog) ?? newestInLog, version) <= 0) return false;
   // `ship` also writes this file, from its own process.

@@ -85,7 +85,7 @@ export class ReplicatedNode {
   /** Throws `WriteRefused` for an outdated lease, and stores a higher one. Must be called before any change. */
   validateAndAdoptLease(lease: number): void {
     this.assertLeaseNotSuperseded(lease);
-    // This is how a replacement replica learns the lease that the lost one had.
+    // Adopts the client's higher lease number: that is how a new replica learns the number of the one it replaces.
     if (lease > this.#lease.number) this.#lease.raise(lease);
   }
 
@@ -94,7 +94,7 @@ export class ReplicatedNode {
     const start = performance.now();
     this.validateAndAdoptLease(lease);
     this.#stopMark.remove();
-    // PRAGMAs have the version of the change before them.
+    // A write proves that the previous version was committed. PRAGMAs already carry that previous version.
     const committed = areAllStatementsPragmas(packed) ? version : (version - 1) >>> 0;
     await this.recordReachedVersion(committed);
     if (!isSpooled) this.#assertNotOlderThanReachedVersion(committed);
@@ -134,7 +134,7 @@ export class ReplicatedNode {
       );
     // Throws before the lease changes: a damaged log cannot be restored, so the old node must be able to continue.
     const log = this.#requireLog();
-    // A spool may have the missing versions.
+    // A log that is behind the node is an error, unless the node's local spool may hold the missing versions.
     if (!this.maySpool) this.#assertLogNotBehindNode();
     this.#lease.raise(this.#lease.number + 1);
     await log.flush();
@@ -166,7 +166,7 @@ export class ReplicatedNode {
     return this.maintenance.rebuildAndOpenDatabase();
   }
 
-  /** Where an uploaded database is written before `resetFromUpload` uses it. */
+  /** The path at which an uploaded database is stored until the log is reset from it. */
   get uploadPath(): string {
     return join(this.#folder, `uploaded${UNFINISHED_SUFFIX}`);
   }

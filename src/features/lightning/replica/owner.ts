@@ -5,7 +5,7 @@ import { getLogPath, getSnapshotPath, listNewestSnapshotAndLogs } from '../log/f
 import { readRecordsUntilIncomplete } from '../log/read.ts';
 import { RECORD_HEADER_BYTES } from '../log/record.ts';
 
-/** lightningd writes its id within its first ten changes. */
+/** How many log records are searched for the node id. lightningd writes the id within its first ten changes. */
 const MAX_RECORDS = 1000;
 
 /** Reads the id of the node whose database is stored in this folder. Undefined if the database has no id yet. */
@@ -30,7 +30,7 @@ export function readStoredNodeId(folder: string): string | undefined {
   }
 }
 
-/** Throws `WriteRefused` unless a database with the node id `offered` may replace the one stored as `name`. */
+/** Throws `WriteRefused` if the replica already stores a database with another node id under this node name. */
 export function assertSameNode(name: string, owner: string | undefined, offeredNodeId: string | undefined): void {
   if (owner === undefined || owner === offeredNodeId) return;
   throw new WriteRefused(

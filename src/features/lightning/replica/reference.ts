@@ -99,7 +99,7 @@ class ReferenceSession {
       case PACKET.snapshot:
         return this.#sendPacket(PACKET.acknowledged, encodeUint32(await this.#receiveSnapshotAndResetLog(length)));
       case PACKET.rewind:
-        // Nothing is done: the next change has the version of the newest one, and replaces it.
+        // A rewind by one version needs no action: the next change replaces the newest. A deeper rewind is refused.
         if ((await this.#incoming.read(length)).readUInt32BE() !== committed) throw new RangeError('too far');
         return this.#sendPacket(PACKET.acknowledged, encodeUint32(committed));
       case PACKET.requestMetadata:
@@ -126,7 +126,7 @@ class ReferenceSession {
     const version = (await this.#incoming.read(4)).readUInt32BE();
     const text = inflateSync(await this.#incoming.read(length - 4), { maxOutputLength: MAX_FRAME_BYTES }).toString();
     await this.#node.append(LEASE, version, packStatements(text.split('\0')));
-    // The reference plugin never spools.
+    // Clears the flag that the node may have buffered writes locally: the reference `backup` plugin never does.
     if (this.#node.maySpool) this.#node.clearSpoolFlagIfCaughtUp(LEASE, version);
     return version;
   }

@@ -14,13 +14,13 @@ import { Session } from './session.ts';
 import { Writers } from './writers.ts';
 
 export interface ReplicaServerOptions extends MaintenanceOptions {
-  /** Has a folder for each node. */
+  /** The replica's data folder, with a subfolder for each node. */
   readonly folder: string;
   /** The replica's private key in PEM. */
   readonly key: string;
   /** The pins of the keys that are authorized for each node, by node name. */
   readonly nodes: ReadonlyMap<string, readonly string[]>;
-  /** Absent: every address of this machine. */
+  /** The address to listen on. Default: every address of this machine. */
   readonly host?: string;
   /** 0 picks a free port. */
   readonly port: number;

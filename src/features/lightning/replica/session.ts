@@ -82,7 +82,7 @@ export class Session implements Writer {
         if (each.kind !== KIND.pong) this.#waiting.push(each);
       }
     } catch {
-      // The client speaks another protocol.
+      // Closes the connection, because a frame that cannot be decoded means that the client speaks another protocol.
       this.end();
     }
     if (!this.#isBusy) void this.#answerWaitingFrames();

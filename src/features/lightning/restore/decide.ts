@@ -12,7 +12,7 @@ export type SourceReport =
   | { readonly place: RestoreSourceName; readonly away: string };
 
 export type RestoreDecision =
-  /** The replica has every write that was ever acknowledged, or will have them with those of the spool. */
+  /** Safe to restore: the replica, together with the node's spool if any, has every acknowledged write. */
   | { readonly kind: 'newest'; readonly version: number }
   /** A source is unreachable, and may have newer writes. */
   | { readonly kind: 'unknown'; readonly places: readonly RestoreSourceName[]; readonly why: string }

@@ -17,7 +17,7 @@ export interface StartCheck {
   readonly folder: string;
   /** Reasons not to start lightningd. */
   readonly problems: readonly string[];
-  /** What could not be checked. */
+  /** The checks that could not be done, one message each. */
   readonly open: readonly string[];
   /** Whether the node spools changes while its replica is unreachable. */
   readonly hasSpool: boolean;
@@ -42,7 +42,7 @@ export async function checkBeforeStart(ctx: BaseContext, { args, rows }: StartCh
 }
 
 function checkHsmSecretMatchesNode(config: LightningdConfig, nodeId: string | undefined): PrecheckResult {
-  // A new node accepts any secret, or creates one.
+  // Without a node id the database is new, so any `hsm_secret` fits, and lightningd creates a missing one.
   if (nodeId === undefined) return { problems: [], open: [] };
   const secret = compareHsmSecretWithNodeId(config, nodeId);
   if (secret.kind === 'unchecked') return { problems: [], open: [secret.why] };

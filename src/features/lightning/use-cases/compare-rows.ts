@@ -14,7 +14,7 @@ import type { LocalNode } from './local-node.ts';
 export async function compareLocalRowsWithReplica({ folder, database, connect }: LocalNode): Promise<PrecheckResult> {
   if (!existsSync(database)) return { problems: [], open: [] };
   return withLockedDatabase(folder, database, async () => {
-    // A file of this size may not fit in the folder for temporary files.
+    // Downloads into the node's own folder: the database may be too large for the system's temporary folder.
     const tempFolder = await mkdtemp(join(folder, 'ledgerhold-check-'));
     const replica = await connect();
     try {

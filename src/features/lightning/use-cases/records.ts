@@ -24,7 +24,7 @@ export interface ExportedRecords {
   readonly node: string;
   readonly file: string;
   readonly version: number;
-  /** When that version was shipped. */
+  /** When the exported database version was uploaded to the vault. */
   readonly at: string;
   /** The new names of the tables that have rows. */
   readonly tables: readonly string[];

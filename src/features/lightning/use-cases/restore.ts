@@ -68,7 +68,7 @@ function resolveSpoolsFolder(ctx: BaseContext, spool: string | undefined, node: 
   return folder;
 }
 
-/** Another node's spool would hide that this node's is missing, or permanently mark the replica as behind. */
+/** Rejects a spool made for another replica: it could hide lost writes, or mark this replica as behind for good. */
 function assertSpoolMatchesReplicaPin(spools: string, { settings }: LocalNode): void {
   const folder = join(spools, settings.node);
   const pin = readSpoolReplicaPin(folder);

@@ -8,7 +8,7 @@ import type { LightningdOption } from '../plugin/lightningd-config.ts';
 export type SecretStatus =
   | { readonly kind: 'matches' }
   | { readonly kind: 'missing' }
-  /** lightningd would exit with this secret. */
+  /** The `hsm_secret` file does not fit the database's node, so lightningd would exit at its start. */
   | { readonly kind: 'wrong'; readonly why: string }
   | { readonly kind: 'unchecked'; readonly why: string };
 

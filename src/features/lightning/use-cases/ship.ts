@@ -87,7 +87,7 @@ export async function shipToVault(
     } catch (error) {
       if (once === true || !(error instanceof LedgerholdError) || error.kind !== 'external') throw error;
       warn(`${error.message}. The replica continues, and shipping is retried in ${every} s.`);
-      // An entry may have been stored although the response was lost.
+      // Forgets the cached newest entry, so that it is read again: the failed upload may have been stored after all.
       newest = undefined;
     }
     await sleep(every * 1000, undefined, { signal });

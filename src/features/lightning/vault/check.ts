@@ -8,7 +8,7 @@ const CHECKS_PER_FULL_PASS = 30;
 const MAX_REPORTED_ENTRIES = 10;
 
 export interface EntriesToCheck extends LogLocation {
-  /** The newest entry. Only the entries from its `base` on are checked. */
+  /** The vault's newest entry. Only the entries that are needed to rebuild its database state are checked. */
   readonly newest: Link;
   /** The last check of this vault. */
   readonly before: VaultCheck | undefined;

@@ -65,7 +65,7 @@ export async function encodeAndSignEntry(
   return { header, payload, bytes, sha256: sha256(bytes) };
 }
 
-/** Throws `EntryDamaged` unless the entry is intact and signed, by the key with the fingerprint `signedBy` if given. */
+/** Throws `EntryDamaged` unless the entry is intact and signed, by the key with the expected fingerprint if given. */
 export function decodeAndVerifyEntry(name: string, bytes: Uint8Array, signedBy?: string): Entry {
   const { header, payload } = decodeAndVerifyHeader(name, bytes, signedBy);
   if (sha256(payload) !== header.payload) throw new EntryDamaged(name, 'its payload has changed');

@@ -20,7 +20,7 @@ export interface LogLocation {
   readonly signedBy?: string | undefined;
 }
 
-/** Resolves to undefined if entry `n` does not exist. Rejects with `EntryDamaged`. */
+/** Reads a vault entry by number. Resolves to undefined if it does not exist. Rejects with `EntryDamaged`. */
 export async function readVerifiedEntry({ vault, node, signedBy }: LogLocation, n: number): Promise<Entry | undefined> {
   const key = getLightningKey(node, n);
   const bytes = await vault.get(key, MAX_ENTRY_BYTES);
@@ -52,7 +52,7 @@ export interface NewEntryContent extends Pick<Header, 'kind' | 'version' | 'repl
   readonly beginsState: boolean;
 }
 
-/** Builds the compressed, encrypted and signed entry that follows `newest`. */
+/** Builds the compressed, encrypted and signed entry that follows the given entry. */
 export async function buildNextEncryptedEntry(
   { node, signer, encryption, clock }: LogWriter,
   newest: Link | undefined,

@@ -48,7 +48,7 @@ export class VaultNode extends ReplicatedNode {
     return this.#writes;
   }
 
-  /** Ships the new part of the log to the vault. Never rejects: single writes do not depend on it. */
+  /** Uploads the log's new part to the vault. Only warns on failure: each write is also stored there on its own. */
   async shipLogOrWarn(): Promise<void> {
     await this.#storeReachedVersionMarker()
       .then(() => this.#shipLogToVault())
@@ -108,7 +108,7 @@ export class VaultNode extends ReplicatedNode {
     await super.close();
   }
 
-  /** Stores an empty entry with a version that the earlier entries do not reach, which blocks recovery from them. */
+  /** Records in the vault, as an empty entry, that the node is ahead of it, so that no stale state is recovered. */
   async #storeReachedVersionMarker(): Promise<void> {
     const version = this.newerVersion;
     if (version === undefined) return;

@@ -77,7 +77,7 @@ async function rebuildFromLogAndSingleWrites(
       throw new VaultBehind(location.node, location.vault.url, last.header.version ?? 0, version);
     if (ahead < 0)
       throw new EntryDamaged(location.vault.url, `it leads to version ${version} of ${location.node} only`);
-    // The database may be one version ahead: the newest write may have been shipped before its single entry.
+    // The database may be one version ahead of the per-write entries. Any more, and the node bypassed the vault.
     if (ahead > 1)
       throw new NothingToRecover(location.node, location.vault.url, 'the node continued without waiting for it');
     return version;
@@ -131,7 +131,7 @@ async function appendUnshippedWritesToLog(
   const base = files.snapshot === undefined ? 0 : checkIntegrityAndReadVersion(getSnapshotPath(folder, files.snapshot));
   const version = written ?? base;
   const entries: Entry[] = [];
-  // After a reset, the log can be one version behind the preceding write.
+  // Walks back through the per-write entries to one version before the log's: a reset log may be that far behind.
   for (let entry = last; getVersionDelta(entry.header.version ?? 0, version) <= 1; ) {
     entries.push(entry);
     const { node, n } = entry.header;

@@ -41,7 +41,7 @@ async function isEntryValid(location: LogLocation, n: number): Promise<boolean> 
   }
 }
 
-/** Searches back from entry `n`. The header gives the vault's version, so a rolled-back replica is still detected. */
+/** Searches backwards for an intact entry header. Its version is needed to detect a replica that was rolled back. */
 async function findNewestValidHeader(
   { vault, node, signedBy }: LogLocation,
   n: number,

@@ -31,7 +31,7 @@ export const OtherShipper = defineError('OtherShipper', 'refused', (node: string
 
 /**
  * Uploads the next chunk of a replica's `folder` to the vault, reading the files directly. Resolves to the new entry,
- * or to undefined if the vault has everything that was acknowledged. `again` starts over with the entire state, for
+ * or to undefined if the vault has everything that was acknowledged. It can also start over with the entire state, for
  * when earlier entries are unusable.
  */
 export async function uploadNextEntry(
@@ -70,7 +70,7 @@ export async function uploadNextEntry(
 const getNewerVersion = (one: number | null, other: number | null): number | null =>
   one === null || (other !== null && getVersionDelta(one, other) > 0) ? other : one;
 
-/** An empty entry with a version that the replica misses, so `restore --vault` sees the gap even after a rollback. */
+/** Builds an empty vault entry with a version that the node reached but the replica lacks, so restores see the gap. */
 function buildNewerVersionMarker(
   folder: string,
   newest: Link | undefined,

@@ -79,7 +79,7 @@ const buildWriteEntry = (
     version,
     payload: bytes,
     beginsState: false,
-    // A placeholder: single writes do not come from a replica file.
+    // A dummy log position: this entry holds one write straight from the node, not a part of the replica's log file.
     replica: { log: 1, position: 0 },
   });
 

@@ -24,7 +24,7 @@ import { formatMemberTemplate, formatPrettyJsonAsLines, type TemplateKind } from
 
 export interface PolicyRequest extends BucketOptions {
   readonly kind: TemplateKind;
-  /** Default: the only member in the config. */
+  /** The id of the member whose bucket template is built. Default: the only member in the config. */
   readonly member?: string;
   /** The address of an S3 server other than AWS. */
   readonly endpoint?: string;
@@ -33,7 +33,7 @@ export interface PolicyRequest extends BucketOptions {
 export interface MemberPolicy {
   readonly network: string;
   readonly member: string;
-  /** Undefined if the template chooses the name. */
+  /** The name of the member's bucket. Undefined if the template chooses the name. */
   readonly bucket: string | undefined;
   readonly prefix: string;
   /** The ARN of the delivery role. Undefined on a server other than AWS. */
@@ -58,7 +58,7 @@ export async function buildMemberBucketTemplateOrPolicy(ctx: Context, request: P
   const location = account === undefined ? undefined : findMemberAccountAndRegion(account, region, spec);
   assertSpecFitsLocationAndTemplate(spec, location, request.kind);
   const partition = getOperatorPartition(config);
-  // An account-regional name contains the account and the Region.
+  // If the member's AWS account and Region are unknown, takes them from a bucket name that includes both.
   const stackLocation = location ?? parseAccountRegionalName(spec.bucket ?? '');
   const template = formatMemberTemplate(request.kind, spec, stackLocation, partition);
   const keyStatement = buildExistingKeyStatement(spec, location, partition);
@@ -116,9 +116,9 @@ function buildNonAwsPolicy(
 interface SelectedMember {
   readonly id: string;
   readonly bucket?: string | undefined;
-  /** Undefined if the configuration does not have the member. */
+  /** The member's AWS account id. Undefined if the member is not in the config. */
   readonly account?: string;
-  /** Undefined if the member registers its bucket itself. */
+  /** The AWS Region of the member's bucket, from the config. Undefined if the member registers its bucket itself. */
   readonly region?: string | undefined;
 }
 

@@ -7,7 +7,7 @@ import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
 export function getEarliestCaptureStart({ manifest, proof }: Pick<VerifiedSet, 'manifest' | 'proof'>): string {
   const starts = [...proof.receipts.values()].flatMap(({ start, end }) => [
     ...(start === undefined ? [] : [start.value.startedAt]),
-    // An imported dump is older than its import.
+    // Includes the start time in the capture's end receipt: an imported dump was taken before it was imported.
     ...(end === undefined ? [] : [end.value.startedAt]),
   ]);
   const { sealedAt } = manifest.value;

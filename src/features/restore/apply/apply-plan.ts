@@ -46,7 +46,7 @@ import {
 import { requireValidSetAndGetProtocol } from './valid-set.ts';
 
 export interface ApplyOptions extends VerifySetOptions, ToolOptions {
-  /** Absent if nothing is encrypted. */
+  /** Decrypts the set's artifacts. Absent if none is encrypted. */
   readonly decrypt?: ByteFilter;
   /** The config's database for a component, with its password. */
   readonly source: (component: string) => PostgresSource;
@@ -62,7 +62,7 @@ export interface ApplyOptions extends VerifySetOptions, ToolOptions {
   readonly assertNoFork?: () => Promise<void>;
   /** Called once all checks have passed, before anything is changed. Not called if all is in place. */
   readonly onBegin?: () => Promise<void>;
-  /** Readings of components that were restored elsewhere, by name. */
+  /** The ledger positions read from components that were restored by other means, keyed by component name. */
   readonly readings?: ReadonlyMap<string, Reading>;
 }
 
@@ -110,7 +110,7 @@ export async function restoreAndSwapDatabases(plan: RestorePlan, options: ApplyO
     )) {
       for (const warning of warnings) options.onWarning?.(component, warning);
     }
-    // If everything is in place the node may run already, so its databases may have changed.
+    // With no database left to restore, skips the content checks: the node may already run and have changed them.
     if (open.length === 0) return await swapInRestoredDatabases(destinations, { ...rest, fencedBy });
     assertNotTooOld(plan, set, options.clock.now());
     await options.assertNoFork?.();
@@ -217,7 +217,7 @@ async function restoreAndCheckStagingDatabases(
   );
   for (const destination of destinations.all) {
     const { next, names } = await queryNextStepOrThrow(destination);
-    // Only a database that this call has restored is still marked as unfinished.
+    // Skips databases that an earlier run has finished: only those restored just now still need finalizing.
     if (next !== 'restore') continue;
     await copyPropertiesAndMarkChecked(destination, names, options);
     options.onStep?.({ kind: 'checked', component: destination.component.component });
@@ -287,7 +287,7 @@ async function swapInRestoredDatabases(
   return applied;
 }
 
-/** Reads the result from the server, so that a second run reports the same. `earlier`: an earlier run put it in place. */
+/** Reads a database's restore result from the server, so that a repeated run reports the same as the first. */
 async function queryRestoreOutcome(destination: Destination, earlier: boolean): Promise<RestoredDatabase> {
   const { component, target, server } = destination;
   const state = await queryNextStepOrThrow(destination);

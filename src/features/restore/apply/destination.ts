@@ -54,7 +54,7 @@ export async function queryNextRestoreStep({
   for (;;) {
     const state = decideNextDatabaseRestoreStep(target, getRestoreMarkIdentity(plan, component), databases, used);
     if (state.next !== 'restore' || state.beside !== 'unmarked') return state;
-    // After an interruption there may be an empty database without a mark.
+    // An interrupted restore may have left an empty staging database without the comment that marks it as ours.
     if (await isDatabaseEmpty(source, state.names.beside, tools)) return state;
     used.add(state.names.beside);
   }
@@ -129,7 +129,7 @@ export async function restoreStagingDatabase(
   }
 }
 
-/** Without an old database, the mark of the restore replaces the comment of the restored one. */
+/** Reports the dump's database comment as lost if no old database exists: the restore's status then overwrites it. */
 async function listCommentOmissionIfOverwritten(
   { server, target }: Destination,
   { database }: OpenedDump,
@@ -202,7 +202,7 @@ export async function readOmissionsFromMark(
   return parseRestoreMark(found?.comment)?.leftOut ?? [];
 }
 
-/** When this plan last wrote one of these marks for the target. ISO 8601, UTC. */
+/** When this plan last recorded one of these states in a database comment of the target. ISO 8601, UTC. */
 export async function findLastMarkTime(
   { plan, component, server }: Destination,
   states: readonly RestoreMark['state'][],

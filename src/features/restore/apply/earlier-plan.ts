@@ -4,7 +4,7 @@ import { queryNextRestoreStep } from './destination.ts';
 import { type DestinationOptions, openDestinations } from './destinations.ts';
 
 /**
- * Looks for an earlier plan that put all databases in place except that of `only`, and returns `plan` with its id. So
+ * Looks for an earlier plan that put all databases in place except one component's, and returns `plan` with its id. So
  * `apply` continues from there, and refuses the plan if those databases have changed since. Undefined: there is none.
  */
 export async function findEarlierPlanMissingOnlyComponent(

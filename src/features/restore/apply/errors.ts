@@ -39,7 +39,7 @@ export const NotLeftOver = defineError('NotLeftOver', 'refused', (database: stri
   '`ledgerhold status` lists the databases that you may remove, and when. Nothing was removed.',
 ]);
 
-/** Some databases of a restore could go back, but not all. */
+/** The undo is refused: only some of the restore's databases could be switched back to their old versions. */
 export const PartialUndo = defineError('PartialUndo', 'refused', (component: string, staying: string) => [
   `${component} alone would go back, and ${staying} would stay: the node would fork`,
   'If a later restore is in place, undo that one first, with its own plan. If an old database was removed, restore a whole set: `ledgerhold restore plan`. Nothing was changed.',

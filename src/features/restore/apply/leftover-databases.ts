@@ -25,7 +25,7 @@ export interface FoundDatabase extends LeftoverDatabase {
 }
 
 export interface LeftoverOptions extends ToolOptions {
-  /** The node's own vault: other networks may have a node with the same name on a server. */
+  /** The node's vault, used to recognize its own restores: another network may have a node of the same name. */
   readonly vault: Vault;
 }
 

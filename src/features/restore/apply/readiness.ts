@@ -21,7 +21,7 @@ import { NotReadyToRestore } from './errors.ts';
 /** A database that will be restored. */
 export interface PendingRestore {
   readonly destination: Destination;
-  /** The name under which it will be restored. */
+  /** The name of the staging database that the dump is restored into, before it replaces the database in use. */
   readonly beside: string;
   /** The end receipt of the database's capture. */
   readonly receipt: Pick<EndReceipt, 'notes' | 'versions'> | undefined;
@@ -155,7 +155,7 @@ export async function checkDiskSpace(
   let usual = 0;
   for (const one of onServer) {
     const bytes = await estimateRestoredDatabaseBytes(one);
-    // A database can have had free space in its files. A dump has two digits for each byte of binary data.
+    // Lower bound: the original's size may include free space, and a dump's hex encoding at most doubles the data.
     least += Math.min(bytes, one.destination.component.artifact.plain.size / 2);
     usual += bytes;
   }

@@ -19,7 +19,7 @@ export interface RunningNodeOptions extends VerifySetOptions {
   /** The confirmation that the old node is stopped and stays stopped; absent if nobody gave one. */
   readonly statement?: Statement;
   readonly clock: Clock;
-  /** Absent for a ledger that cannot tell whether the old node can still act. */
+  /** Checks that the old node can no longer act. Absent for a ledger that has no way to tell. */
   readonly fence?: {
     readonly inspect: (old: OldNode) => Promise<FenceEvidence>;
     /** Pauses a new node that already has the old node's keys. */
@@ -151,7 +151,7 @@ export async function preflightComponentsIfDecryptable(
   return true;
 }
 
-/** Opens each component that goes into the node at `at`. */
+/** Decrypts each component that is restored into a running node, passes it to `use`, then wipes the bytes. */
 async function forEachDecryptedNodeComponent(
   { components }: RestorePlan,
   { vault, decrypt }: Pick<RunningNodeOptions, 'vault' | 'decrypt'>,

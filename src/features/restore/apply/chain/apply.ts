@@ -90,7 +90,7 @@ async function listFolderEntries(folder: string): Promise<string[]> {
   }
 }
 
-/** Creating `work` acts as a lock: if several restores start at the same time, only one continues. */
+/** Creating the work folder acts as a lock: if several restores start at the same time, only one continues. */
 async function createDatadirAndClaimWorkFolder(datadir: string, work: string): Promise<void> {
   try {
     // Not recursive: on a file system that allows no new folders, Node would try for ever.

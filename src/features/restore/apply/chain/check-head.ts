@@ -27,7 +27,7 @@ export function startClientAndVerifyHead(
       if (head[key] === expected[key]) continue;
       throw new RestoredChainDiffers(`the ${NAMES[key]} of its head is ${head[key]}, not ${expected[key]}`);
     }
-    // A block may be there without its state. The balance of any account shows that.
+    // A client can have a block without its state. Querying any account's balance at that block tests for the state.
     const balance = await call('eth_getBalance', `0x${'0'.repeat(40)}`, toHexQuantity(head.number));
     if ('result' in balance) return head;
     throw new RestoredChainDiffers(`it has block ${head.number}, but not its state: ${balance.error.message}`);

@@ -15,9 +15,9 @@ export async function isTesseraMissingAllPayloads(
   hashes: readonly string[],
 ): Promise<boolean> {
   const rules = getLowercasedGenesisConfig(genesis);
-  // With several private states, an answer is for one tenant only.
+  // Skips chains with multiple private states (`isMPS`): Tessera would answer for one tenant only.
   if (chain.client !== 'quorum' || hashes.length === 0 || rules['ismps'] === true) return false;
-  // Uses a separate, empty chain: a Raft node cannot both reach Tessera and keep Raft's port closed.
+  // Queries through a throwaway Istanbul chain: a Raft node cannot both reach Tessera and keep Raft's port closed.
   const config = isQuorumWithoutConsensusEngine(chain.client, genesis) ? { ...rules, istanbul: {} } : rules;
   const places = { ...chain.places, datadir: join(chain.work, 'payloads'), genesis: join(chain.work, 'payloads.json') };
   await writeFile(places.genesis, JSON.stringify({ ...lowercaseKeysAndDropNulls(genesis), config }));

@@ -39,13 +39,13 @@ export function createRunningClientImporter(chain: ChainClient, last: number, on
     await client?.stop();
     client = undefined;
   }
-  /** Imports the blocks that end with `number`. */
+  /** Imports consecutive blocks in one RPC call, given the number of the last of them. */
   async function importBlocksInOneCall(blocks: readonly Uint8Array[], number: number): Promise<void> {
     client ??= await startIsolatedClient(number > checkpoint ? archive : chain, 'import');
     await writeFile(part, Buffer.concat(blocks), { mode: 0o600 });
     const name = blocks.length === 1 ? `block ${number}` : `blocks ${number - blocks.length + 1} to ${number}`;
     await importWithRetry(client.call, part, name);
-    // This query makes the client store the checkpoint.
+    // Asking for the validators at a checkpoint block makes GoQuorum save its validator set to disk.
     if (number === checkpoint) await client.call('istanbul_getValidators', toHexQuantity(number));
     if (number === checkpoint || number === last) await close();
   }
@@ -55,7 +55,7 @@ export function createRunningClientImporter(chain: ChainClient, last: number, on
     let bytes = 0;
     for await (const block of splitBlocks(createReadStream(file))) {
       number += 1;
-      // Unlike the command `import`, this method does not skip the genesis.
+      // Skips the genesis block: unlike the client's `import` command, `admin_importChain` does not skip it.
       if (number === 0) continue;
       blocks.push(block);
       bytes += block.length;

@@ -118,9 +118,9 @@ async function importChainFilesInBatches(job: PreparedImport, runStep: RestoreSt
 }
 
 interface PreparedImport extends ChainRestore {
-  /** The network's genesis. Only GoQuorum's is read. */
+  /** The parsed genesis file of the network. It is read only if the client is GoQuorum. */
   readonly genesis: unknown;
-  /** The file for the first `init`. */
+  /** The path of the genesis file with which the client's database is initialized before the import. */
   readonly importGenesis: string;
   readonly method: ImportMethod['kind'];
   readonly scanner: PrivateScanner;
@@ -143,7 +143,7 @@ async function prepareImportMethodAndGenesis(job: ChainRestore): Promise<Prepare
   return { ...prepared, importGenesis };
 }
 
-/** Throws `PrivateStateMissing` unless the client reaches Tessera, or the operator accepts that. `why`: the evidence. */
+/** Throws `PrivateStateMissing` unless the client is set up for Tessera, or the operator waives private state. */
 export function assertTesseraLink(
   {
     client,

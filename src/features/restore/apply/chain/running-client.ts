@@ -55,7 +55,7 @@ export async function startIsolatedClient(chain: ChainClient, mode: Isolation['m
   const call: CallClient = async (method, ...params) => {
     const batch = await rpc([{ method, params }], chain.signal).catch(async (error: unknown) => {
       chain.signal?.throwIfAborted();
-      // A connection breaks a moment before the program's end is known.
+      // Waits after a failed call: if the client has crashed, its connection breaks before its exit is reported.
       await sleep(PAUSE_MS);
       throw end === undefined
         ? error

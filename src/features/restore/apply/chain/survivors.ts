@@ -9,7 +9,7 @@ import { mapConcurrent } from '../../../../vault/concurrency.ts';
 /** The part of a node or a history that a comparison needs. */
 export type Branch = Pick<LiveNode, 'readHead' | 'readHash'>;
 
-/** `records` are in order, from genesis on. */
+/** Gives access to the head and block hashes of a backed-up chain. `records` must be in order, from genesis on. */
 export function openHistoryBranch(vault: Vault, records: readonly ChainRecord[]): Branch {
   return {
     readHead: async () => getEndBlock(records.at(-1))?.number ?? 0,
@@ -17,7 +17,7 @@ export function openHistoryBranch(vault: Vault, records: readonly ChainRecord[])
   };
 }
 
-/** More blocks than any chain has. */
+/** Bounds the doubling step of the search for the highest block. No chain has this many blocks. */
 const MAX_STEP = 2 ** 32;
 
 /**
@@ -42,7 +42,7 @@ export async function compareSurvivorWithBackup(
   try {
     const other = await open();
     const head = await findHighestStoredBlockNumber(other);
-    // Read again, because a running chain has grown meanwhile.
+    // Reads the head that the node reports only after the search, because a running chain may have grown meanwhile.
     const shown = await other.readHead();
     const end = await restored.readHead();
     const hidden = shown < head ? `; as after a crash, it shows only the blocks up to ${shown}` : '';
@@ -74,8 +74,8 @@ export async function compareSurvivorWithBackup(
 }
 
 /**
- * Survivors that are ahead of the backup may have split after it. Marks those that are not on the branch of the highest.
- * `open` takes a position in `survivors`.
+ * Nodes and copies that are ahead of the backup may have forked from each other since. Marks those that are not on
+ * the same branch as the one with the highest block. The callback takes an index into `survivors`.
  */
 export async function markSurvivorsOffHighestBranch(
   survivors: readonly Survivor[],

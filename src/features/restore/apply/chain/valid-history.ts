@@ -22,7 +22,7 @@ export interface ValidHistory {
 
 export interface HistoryOptions {
   readonly vault: Vault;
-  /** PEM, from outside the vault. */
+  /** The trusted public keys in PEM that verify the history's signatures. They must come from outside the vault. */
   readonly publicKeys: readonly string[];
   readonly signal?: AbortSignal;
 }

@@ -39,7 +39,7 @@ export async function verifyPlanAndRecordApproval(
   return appendRestoreEntryForPlan(options.vault, options.signer, plan, { act: 'approved', at, until, user, by });
 }
 
-/** Rejects with `ApprovalMissing` if fewer than `people` agree. The user who restores is one of them. */
+/** Rejects with `ApprovalMissing` if fewer than `requiredPeople` agree. The user who restores is one of them. */
 export async function assertApproved(
   plan: RestorePlan,
   requiredPeople: number,
