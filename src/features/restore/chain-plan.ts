@@ -140,7 +140,7 @@ async function readGenesisIfUsable({ client, genesis }: ClientSettings): Promise
     : await readGenesis(genesis).catch(ignoreClientMissingOrFailed);
 }
 
-/** Writes the changed genesis and resolves to `file`, if the import needs one. */
+/** If the import needs a modified genesis, writes it to `outputPath` and resolves to that path. */
 async function writeImportGenesisIfNeeded(method: ImportMethod | undefined, file: string): Promise<string | undefined> {
   if (method?.kind !== 'offline' || method.genesis === undefined) return undefined;
   await writeNewFile(file, `${JSON.stringify(method.genesis, undefined, 2)}\n`);

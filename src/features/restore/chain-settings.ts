@@ -20,7 +20,7 @@ export interface ClientSettings {
   readonly client: Client;
   /** A path, or the name of a program on PATH. */
   readonly binary: string;
-  /** Absolute. */
+  /** The absolute path of the genesis file; undefined if none is known. */
   readonly genesis: string | undefined;
   readonly args: readonly string[];
 }
@@ -34,7 +34,7 @@ export async function findNamedOrOnlyChain(vault: Vault, named: string | undefin
   if (named !== undefined) return chains.includes(named) ? named : undefined;
   const [only, another] = chains;
   if (only === undefined) return undefined;
-  // The payloads of a chain do not count as another node.
+  // A chain's private Tessera payloads are stored under a node name of their own. Do not count that as another node.
   const payloads = chains.map(toTesseraNodeName);
   if ((await listVaultSubfolderNames(vault)).some((node) => !payloads.includes(node))) return undefined;
   if (another === undefined) return only;

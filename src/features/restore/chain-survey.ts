@@ -39,7 +39,7 @@ export interface Survey {
   readonly conflicts: Conflict[];
 }
 
-/** `open` rejects with a `LedgerholdError` if a secret of the address is missing. */
+/** A live node to compare with. `open` connects, and rejects with a `LedgerholdError` if its secret is missing. */
 export interface NamedNode {
   readonly name: string;
   readonly open: () => Promise<LiveNode>;
@@ -62,8 +62,8 @@ export function findChainConfig(
 }
 
 /**
- * Compares the config's nodes, and those at `urls`, with the blocks to restore and with the genesis, if it is known.
- * Rejects if one of `urls` cannot be compared.
+ * Compares the config's nodes, and those at `extraNodeUrls`, with the blocks to restore and with the genesis, if it is
+ * known. Rejects if one of `extraNodeUrls` cannot be compared.
  */
 export async function compareLiveNodesWithBackup(
   { signal }: Pick<BaseContext, 'signal'>,
@@ -74,7 +74,7 @@ export async function compareLiveNodesWithBackup(
 ): Promise<Survey> {
   const config = findChainConfig(configured, chain);
   const userNamed = urls.map((url): NamedNode => {
-    // Path and login may be secret.
+    // Name the node by its host only, because the URL's path and credentials may be secret.
     const name = new URL(toRpcEndpoint({ name: '--survivor', url }).url).host;
     return { name, open: async () => openLiveNode({ name, url }, signal) };
   });
@@ -127,8 +127,8 @@ export async function compareGenesisWithNodeRules(
 }
 
 /**
- * Compares the copies at `locations`, the second vault, and the folders of registered members with the blocks to restore.
- * Only what a trusted key has signed counts. Rejects if one of `locations` cannot be compared.
+ * Compares the copies at `extraVaultLocations`, the second vault, and the folders of registered members with the blocks
+ * to restore. Only what a trusted key has signed counts. Rejects if one of `extraVaultLocations` cannot be compared.
  */
 export async function compareVaultCopiesWithBackup(
   { resolvePath, signal, findConfig }: VaultContext,

@@ -19,7 +19,7 @@ export interface ExtractRequest extends ComponentSource {
 export const ExtractJson = z.strictObject({
   set: z.string(),
   component: z.string(),
-  /** Absolute. */
+  /** The absolute path of the extracted file or folder. */
   file: z.string(),
   bytes: z.number(),
   content: z.string(),

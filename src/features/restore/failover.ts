@@ -44,11 +44,14 @@ export interface FailoverResult {
   readonly assessment: FailoverAssessment;
   /** The plan's file. Null if the failover must not happen, or not yet. */
   readonly file: string | null;
-  /** If some readers are ahead: the file of a plan that promotes only the others. Else null. */
+  /**
+   * If some components have read more than their source would have after the failover: the file of a plan that
+   * promotes only the other standbys. Else null.
+   */
   readonly partial: string | null;
   /** The command to run after the promotions. */
   readonly check: string | undefined;
-  /** The command that plans a restore of the readers that are ahead. */
+  /** The command that plans a restore of the components that would be ahead of their source after the failover. */
   readonly repair: string | undefined;
 }
 
@@ -94,7 +97,8 @@ export async function planFailover(ctx: Context, request: FailoverRequest): Prom
   const repair = readers.length === 0 ? undefined : ctx.formatCommand(['restore', 'plan', '--lost', ...readers]);
   const status = classifyAssessment(assessment);
   const file = status === 'planned' ? await writeFailoverPlan(ctx, request, plan) : null;
-  // The standbys that fit can still be promoted, and the events that this undoes must be recorded too.
+  // Even if some components are ahead of their source, the other standbys can be promoted. They get a plan of their
+  // own, so that the events lost by their promotion are recorded.
   const moves = plan.moves.filter(({ id }) => !readers.includes(id));
   const isPartial = assessment.open.length === 0 && readers.length > 0 && moves.length > 0;
   const partial = isPartial ? await writeFailoverPlan(ctx, request, { ...plan, moves, ahead: readers }) : null;
@@ -106,7 +110,7 @@ export async function planFailover(ctx: Context, request: FailoverRequest): Prom
 function toPlannedMove({ id, from, to, gone, reading, standby }: StandbyMove): FailoverPlan['moves'][number] {
   const { hasUntil, isPrimary } = standby;
   if (hasUntil === undefined) return { id, from, to, gone, reading };
-  // A standby that is already promoted may have advanced since.
+  // Record the position only before the promotion: a promoted standby may have accepted new writes since.
   const position = reading.status === 'known' && !isPrimary ? reading.counters : undefined;
   const has = { to: toInstant(new Date(hasUntil)), ...(position && { position }) };
   return { id, from, to, gone, reading, has };

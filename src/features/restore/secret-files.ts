@@ -80,12 +80,12 @@ const isEmptyFolder = (path: string): Promise<boolean> =>
     () => false,
   );
 
-/** Rejects with `FileExists`. */
+/** Rejects with `FileExists` if anything exists at `path`. */
 export async function assertPathFree(path: string): Promise<void> {
   if (await exists(path)) throw createFileExistsError(path);
 }
 
-/** The path is checked first, to avoid needless decryption. `open` and `link` report other problems. */
+/** An early check that avoids needless decryption. Any error counts as absent: the later write reports it. */
 const exists = (path: string): Promise<boolean> =>
   lstat(path).then(
     () => true,

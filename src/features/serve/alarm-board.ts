@@ -190,7 +190,7 @@ function createNotificationRetryQueue(channel: Channel, clock: Clock, warn: (lin
         if (error instanceof NotificationRefused || (isStuck && refusals.length <= MAX_STUCK_SKIPS)) continue;
         break;
       }
-      // The channel accepted this notification, so it works, and would refuse the earlier ones again.
+      // The channel accepted this notification, so it works: drop the earlier ones that it refused, with a warning.
       for (const refusal of refusals)
         warn(`${channel.name} refused a notification, which is not sent again: ${refusal}`);
       waiting.splice(0, refusals.length + 1);

@@ -83,9 +83,9 @@ async function runNotifyCommand(
     stderr = (stderr + text).slice(-500);
   });
   child.on('error', (error) => ended.resolve(error.message));
-  // Not `close`: a child of the program may keep stderr open.
+  // Listen for `exit`, not `close`: `close` waits for stderr, which a child of the program may keep open.
   child.on('exit', (code, by) => ended.resolve(code === 0 ? '' : `it exited with ${by ?? code}: ${stderr.trim()}`));
-  // A program need not read its stdin.
+  // Ignore write errors such as EPIPE: the program may exit without reading its stdin.
   child.stdin.on('error', () => {});
   child.stdin.end(`${JSON.stringify(notification)}\n`);
   const failure = await ended.promise;

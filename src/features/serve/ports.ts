@@ -120,7 +120,7 @@ async function warnOfMissingSecrets(ctx: Context): Promise<void> {
   }
 }
 
-/** When the node's newest verified backup was sealed. Undefined if there is none after `since`. */
+/** When the node's newest verified backup was sealed. Undefined if there is none after `ignoreSealedBefore`. */
 async function readNewestVerifiedBackupTime(ctx: ServeContext, node: string, since: Date): Promise<Date | undefined> {
   const { vault } = ctx;
   const trust = await loadPinnedAndEndorsedKeys(vault, await readConfigPublicKeys(ctx));
@@ -136,7 +136,7 @@ async function readNewestVerifiedBackupTime(ctx: ServeContext, node: string, sin
     isChainNode(configured) ? await readChainRecoveryPoint() : await readNewestVerifiedSealTime(node),
     ...(payloads === undefined ? [] : [await readNewestVerifiedSealTime(payloads.name)]),
   ];
-  // A chain with payloads is only as current as the older of the two.
+  // A chain's backup is only as current as the older of its blocks' and its private payloads' backups.
   const oldest = Math.min(...times.map((time) => (time === undefined ? Number.NaN : Date.parse(time))));
   return Number.isNaN(oldest) ? undefined : new Date(oldest);
 }

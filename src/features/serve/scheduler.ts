@@ -55,7 +55,7 @@ export async function runSchedulerOnce(
 ): Promise<readonly { readonly node: string; readonly slot: string; readonly end: SlotResult }[]> {
   const limit = pLimit(RUN_CONCURRENCY);
   let isPinging = false;
-  // After a failure no other node pings: a hanging receiver delays the end only once.
+  // After a failed ping of the dead man's switch, skip further pings, so that a hanging receiver delays only once.
   const ping = async () => {
     if (isPinging) return;
     isPinging = true;
@@ -89,7 +89,7 @@ export async function runScheduler(
   signal: AbortSignal,
 ): Promise<never> {
   const end = new AbortController();
-  // Each node adds listeners.
+  // Lift the listener limit, because every node's loop adds abort listeners to this signal.
   setMaxListeners(0, end.signal);
   const stop = () => end.abort(signal.reason);
   if (signal.aborted) stop();
@@ -193,7 +193,7 @@ async function runNewestDueSlot(node: ServedNode, startedAt: Date | undefined, p
   if (due === undefined) return updateReplacedBlocksAndRpoAlarms(node, startedAt, ports, signal).then(() => undefined);
   const slot = toSlot(await chooseDueOrContinuationSlot(node, due, ports.log));
   const end = await runBackupRetentionAndCopy(node.name, slot, ports, signal);
-  // After an unfinished run the next one follows at once, so the age is checked only when that one ends.
+  // If a chain export hit its file limit, the next run follows at once, so skip the backup-age (RPO) alarm for now.
   await (isSealedWithMoreToExport(end)
     ? updateBlocksReplacedAlarm(node, ports, signal)
     : updateReplacedBlocksAndRpoAlarms(node, startedAt, ports, signal));
@@ -225,7 +225,7 @@ async function updateReplacedBlocksAndRpoAlarms(
   await updateRpoAlarm(node, startedAt, ports, signal);
 }
 
-/** Raises or clears RPO_EXCEEDED. `startedAt` is when this process started; undefined with `serve --once`. */
+/** Raises or clears RPO_EXCEEDED. `processStartedAt` is undefined with `serve --once`. */
 async function updateRpoAlarm(node: ServedNode, startedAt: Date | undefined, ports: ServePorts, signal: AbortSignal) {
   const { alarms, clock, readLastVerifiedTime } = ports;
   const { name } = node;

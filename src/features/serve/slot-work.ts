@@ -8,9 +8,9 @@ export type RunResult =
       readonly outcome: 'sealed';
       readonly set: string;
       readonly verdict: 'proven' | 'unknown';
-      /** The run reached its limit: the next one may start at once. */
+      /** The chain export reached its limit of files per run, so the next run may start at once. */
       readonly unfinished?: boolean;
-      /** Absent if the ledger has none. */
+      /** Whether the set has the node's identities. Absent if the ledger has no identities to back up. */
       readonly identities?: IdentitiesState;
     }
   /** Another run has sealed the slot. */
@@ -154,7 +154,7 @@ async function copyToSecondVaultAndUpdateAlarm(job: SlotJob): Promise<unknown[]>
   return [];
 }
 
-/** Runs `act`. If it fails, raises an alarm and returns the error. Rejects if `signal` has aborted. */
+/** Runs `work`. If it fails, raises an alarm and returns the error. Rejects if `signal` has aborted. */
 async function runAndRaiseAlarmOnError<T>(
   { node, slot, ports: { alarms }, signal }: SlotJob,
   getAlarm: (errorName: string) => ServeAlarm,

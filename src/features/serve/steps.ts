@@ -121,7 +121,7 @@ async function exportChain(
     if (outcome === 'already-sealed') return { outcome: 'already' };
     for (const warning of (await readRunWarnings(vault, manifest.value)).warnings)
       logWarning(ctx, `${node.name}: ${warning}`);
-    // Every block of a history was agreed on and verified.
+    // A chain export always counts as `proven`, because each exported block was agreed on by the nodes and verified.
     const set = formatSetId(node.name, manifest.value.seq);
     return { outcome, set, verdict: 'proven', unfinished: hasReachedFilesPerRunLimit(manifest.value) };
   } catch (error) {

@@ -22,7 +22,7 @@ export interface DeployedConfigValues {
 const Outputs = z.record(z.string(), z.record(z.string(), z.string()));
 const Vault = z.object({ s3: z.object({ prefix: z.string() }) });
 
-/** Finds the parts of a network in the outputs of all stacks. Throws `OutputsMissing`. */
+/** Finds a network's vault, signing and encryption settings in the CDK stack outputs. Throws `OutputsMissing`. */
 export function extractConfigValuesFromOutputs(outputs: unknown, network: string | undefined): DeployedConfigValues {
   const stacks = Outputs.safeParse(outputs).data ?? {};
   for (const stack of Object.values(stacks)) {

@@ -42,7 +42,7 @@ export const PostgresInstallJson = z.object({
       part: z.literal('server'),
       version: z.string(),
       folder: z.string(),
-      /** Whether it was installed already. */
+      /** True if this PostgreSQL version was already installed, so that nothing was downloaded. */
       kept: z.boolean(),
     }),
   ),

@@ -26,7 +26,7 @@ export interface PreparedNode {
   readonly protocol: Protocol;
   readonly components: readonly ConfiguredComponent[];
   readonly plan: WavePlan;
-  /** By component. Contains passwords: never print it, or put it into a handle. */
+  /** Each component's database connection. Contains passwords: never print it, or put it into a capture's handle. */
   readonly databases: ReadonlyMap<string, PostgresSource>;
 }
 
@@ -81,7 +81,7 @@ async function resolveDatabases(
   return databases;
 }
 
-/** Resolves a database's URL. `name` is the database's name; without it, the config's `database` command is run. */
+/** Resolves a database's URL. Without `databaseName`, runs the config's `database` command to get the name. */
 export async function resolvePostgresSource(
   { config, path, secrets }: LoadedConfig,
   postgres: PostgresConfig,

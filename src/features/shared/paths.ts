@@ -4,8 +4,8 @@ import { findHomeFolder } from '../../io/system/user.ts';
 import { UsageError } from './usage-error.ts';
 
 /**
- * Makes a path absolute. Relative paths start at `folder`. Expands `~`, because no shell does that in a file or after `=`.
- * Throws `UsageError` for `~user`, and if there is no home folder.
+ * Makes a path absolute. Relative paths start at `baseFolder`. Expands `~`, because no shell does that in a file or
+ * after `=`. Throws `UsageError` for `~user`, and if there is no home folder.
  */
 export function resolveUserPath(folder: string, path: string): string {
   if (path === '~' || path.startsWith('~/')) {

@@ -29,7 +29,7 @@ export async function openWritableVault(location: VaultLocation, path: (relative
   return vault;
 }
 
-/** Tests a vault's folder or bucket. False if no test write was made, as on AWS. `again`: repeat an earlier test. */
+/** Tests whether a folder or bucket can hold a vault. False if no test write was made, as on AWS. */
 export async function checkVaultLocationSuitability(
   { folder, s3 }: VaultLocation,
   path: (relative: string) => string,
@@ -42,7 +42,7 @@ export async function checkVaultLocationSuitability(
   if ((await createFolderVault(target).stat(FORMAT_KEY)) !== undefined) return true;
   await assertRecordedDiskStillMounted(path('.ledgerhold'), target);
   await assertOnlyVaultFiles(target);
-  // In an earlier version `~` was a folder beside the config.
+  // Look for a vault that an earlier version, which did not expand `~`, created in a folder literally named `~`.
   const before = path(`./${folder}`);
   if (!folder.startsWith('~') || (await createFolderVault(before).stat(FORMAT_KEY)) === undefined) return true;
   throw new FolderTaken(`an earlier version created the vault in ${before}`, `Move it to ${target}.`);
@@ -68,7 +68,7 @@ export async function openJanitor(location: VaultLocation, path: (relative: stri
 
 /** Reads the address of a vault: a path, `file:///…`, or `s3://bucket/prefix?region=…&endpoint=…`. */
 export function parseVaultLocation(text: string, cwd: string): VaultLocation {
-  // With a slash too few, a bucket would be an empty folder.
+  // Anything that starts with `s3:` or `file:` is a URL, so that a typo like `s3:/bucket` is not taken for a folder.
   if (!/^([a-z0-9]+:\/\/|s3:|file:)/i.test(text)) return { folder: resolveUserPath(cwd, text) };
   const url = URL.parse(text);
   if (url?.protocol === 'file:' && url.host === '') return { folder: fileURLToPath(url) };

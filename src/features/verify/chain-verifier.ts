@@ -53,7 +53,7 @@ export function createChainVerifier(
     const included = new Set(canonical);
     const sealed = verified.filter(({ record }) => included.has(record));
     const sealFindings = listValidatorSealFindings(first.node, sealed, consensus);
-    // If only the newest files were read, the validators may depend on earlier ones.
+    // Without the blocks from 0 on, the validator set may be unknown, so `unknown` findings become mere notes.
     return first.start.number === 0 ? sealFindings : sealFindings.map(downgradeUnknownToNote);
   };
 }

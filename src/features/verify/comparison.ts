@@ -55,7 +55,7 @@ interface VaultToCompare {
 interface OtherCopy {
   readonly where: string;
   readonly trails: readonly ManifestLog[];
-  /** Why a part is not compared. */
+  /** Why some of this copy's histories could not be compared. */
   readonly findings: readonly Finding[];
 }
 

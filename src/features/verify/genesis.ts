@@ -16,7 +16,7 @@ export interface Genesis {
   readonly consensus: Consensus;
 }
 
-/** Reads the genesis file of a network. `name` is for messages. Rejects with `UsageError`. */
+/** Reads the genesis file of a network. `displayName` is for messages. Rejects with `UsageError`. */
 export async function readGenesis(file: string, name: string): Promise<Genesis> {
   const createGenesisUsageError = (what: string) =>
     new UsageError(`the genesis ${name} ${what}`, 'Give the genesis file of the network.');

@@ -22,7 +22,7 @@ import { type TrackFiles, verifyFilesInThreads } from './threads.ts';
 export interface VerifiedRecord {
   readonly record: ChainRecord;
   readonly findings: readonly Finding[];
-  /** Empty without a consensus. */
+  /** Which keys sealed the file's blocks. Empty if the chain's consensus rules (its genesis) are unknown. */
   readonly seals: readonly SealSpan[];
 }
 

@@ -58,13 +58,13 @@ export interface RestoredCopy {
 }
 
 export interface SnapshotsRestored {
-  /** One for each component. Those that shared an instance share the new one. */
+  /** The new RDS instance of each component. Components that shared the old instance share the new one. */
   readonly copies: readonly RestoredCopy[];
   /** Settings of the old instances that the new ones lack, one sentence each. */
   readonly dropped: readonly string[];
   /** Components whose positions could not be read: then the restored node is not checked. */
   readonly positionsUnknown: readonly string[];
-  /** The readings of the other components. */
+  /** By component name: the ledger positions that were read from its restored database. */
   readonly readings: ReadonlyMap<string, Reading>;
 }
 
@@ -269,7 +269,7 @@ async function checkRestoredPositions(
   const positionsUnknown: string[] = [];
   const readings = new Map<string, Reading>();
   for (const { component, role, target } of plan.components) {
-    // No set has a reading for a point in time.
+    // A point-in-time restore has no positions recorded at capture to compare the restored database with.
     const isPoint = target.kind === 'rds' && target.log !== undefined;
     const attested = isPoint ? undefined : proof.receipts.get(component)?.end?.value.reading;
     const copy = copies.find((each) => each.component === component);

@@ -97,7 +97,7 @@ async function findRestoredDatabaseOutsidePlan({ plan, component, server }: Dest
   return databases.find(({ oid }) => others.some(({ by }) => by === oid))?.name;
 }
 
-/** Renames in one transaction, and drops only afterwards. */
+/** Undoes the restore on one server: renames its databases in one transaction, then drops the unused copies. */
 async function undoServerDatabases(
   server: DatabaseServer,
   ours: readonly DestinationState[],

@@ -30,7 +30,7 @@ export interface ChainDrillOptions extends HistoryOptions, StepOptions {
   readonly clock: Clock;
   /** The folder for the temporary chain; default: the system's folder for temporary files. */
   readonly dir?: string;
-  /** The history as it was with this manifest; default: the newest. */
+  /** The number of the manifest up to which the chain's history is restored; default: the newest. */
   readonly seq?: number;
   readonly signal?: AbortSignal;
   readonly batchBytes?: number;
@@ -86,7 +86,7 @@ async function restoreTemporaryChain(
     const datadir = join(folder, 'datadir');
     const places = { ...options.places, datadir };
     const hasTessera = await hasPayloadSets(options.vault, records[0]?.node ?? '');
-    // No node starts from a drill. Its last step says if private state was left out.
+    // Missing private state is acceptable, because no node runs on a drill's data. The drill's last step reports it.
     const job = { ...options, places, work: join(folder, 'work'), records, hasTessera, acceptsNoPrivateState: true };
     await restoreChain(job, runStep);
   } finally {

@@ -30,7 +30,7 @@ export async function drillOnAwsIfConfigured(
 ): Promise<AwsDrill | undefined> {
   const config = ctx.access.vault === undefined ? ctx.findConfig()?.config : undefined;
   const name = node ?? (config?.nodes.length === 1 ? config.nodes[0]?.name : undefined);
-  // AWS only opens dumps, whereas this machine can restore them.
+  // Use the AWS drill only if it restores the node. It merely opens dumps, which this machine can fully restore.
   const isDeployed =
     config !== undefined && getDrilledNodes(config).some((each) => each.restores && each.node === name);
   if (set !== undefined || config?.aws === undefined || name === undefined || !isDeployed) {
@@ -44,7 +44,7 @@ export async function drillOnAwsIfConfigured(
 /** A local server cannot restore RDS snapshots. Without this check, the drill would record the set as `unknown`. */
 async function assertNoRdsSnapshots(vault: Vault, setSelector: string, node: string | undefined, isDeployed: boolean) {
   const set = await requireSetBySelector(vault, setSelector, node).catch((error: unknown) => {
-    // The node may be a chain. If not, the drill reports the missing set.
+    // Ignore a missing set here: a chain node has no sets, and for other nodes the drill itself reports the error.
     if (error instanceof NoSuchSet) return undefined;
     throw error;
   });

@@ -101,13 +101,13 @@ async function runSetDrill(ctx: VaultContext, request: DrillRequest, options: Co
       ...(start && { start }),
       ...(decrypt && { decrypt }),
     });
-  // Nothing is written to a vault that is named by its URL, not even a hold.
+  // Protect the set from retention only in the config's vault: a vault given by its URL is never written to.
   return ctx.access.vault === undefined
     ? withSetProtectedFromRetention(ctx, vault, { node, seq }, 'drill', run)
     : run();
 }
 
-/** Needs no hold, because retention never removes chains. */
+/** Drills a chain's restore. Unlike a set, a chain needs no protection from retention, which never removes chains. */
 async function runChainDrill(
   ctx: VaultContext,
   request: DrillRequest & { readonly node: string; readonly seq: number | undefined },

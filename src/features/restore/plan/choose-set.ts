@@ -55,7 +55,7 @@ export async function chooseStoredSet(
   const reports = await verifySets({ ...options, depth: 'structure' }, [node]);
   const policy = await readAgePolicy(node, reports, options);
   const candidates = new Map(reports.map((report) => [report.set, toCandidate(report)]));
-  // Each round checks one more set in detail.
+  // Each iteration verifies the best remaining set in detail, until one passes or none is left.
   for (;;) {
     const all = [...candidates.values()].map((each) => ({ ...each, ...options.compared?.get(each.id) }));
     const choice = chooseSetToRestore(all, { ...criteria, now, policy });
@@ -192,7 +192,7 @@ export function toCandidate(report: SetReport): Candidate {
     expired,
     verdict: order.length > 0 ? 'violated' : findings.some(isUnverified) ? 'unknown' : 'proven',
     missing: missing.map(({ about }) => about),
-    // This version cannot restore a manifest of a later version.
+    // `damage` also covers a manifest in a newer format, which this version cannot restore.
     ...(damage === undefined ? {} : { damage }),
   };
 }

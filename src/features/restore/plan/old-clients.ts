@@ -35,7 +35,7 @@ export async function queryClientsOfReplacedInstances(
     }
     const source = await resolvePostgresSource(ctx, positions);
     const { host, database } = parseConnection(source);
-    // After a restore the config may have the new instance.
+    // Skip the restored instance (named `beside`): after a restore the config may already point to it.
     if (host.startsWith(`${beside}.`)) continue;
     try {
       const environment = omitSecretVariables(ctx.secrets.env, ctx.config);

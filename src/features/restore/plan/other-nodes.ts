@@ -86,7 +86,8 @@ export async function findConflictsWithUnrestoredDatabases(
 }
 
 /**
- * An undone event is a certain conflict only for a restored reader: a reader that stays may have been rolled back too.
+ * Whether a conflict is certain. Having read an event that a restore undid is certain only if the reading component
+ * (the `lower` side) is the restored one: a reader that is not restored may have been rolled back too.
  */
 const isCertainConflict = ({ kind }: StateConflict, side: 'lower' | 'upper'): boolean =>
   ['ahead', 'absent', 'pruned', 'foreign'].includes(kind) || (kind === 'undone' && side === 'lower');

@@ -28,17 +28,17 @@ import { readRdsWindow } from './rds.ts';
 import { findPgBackRestConfig, getServerKey, readServerArchive } from './wal/servers.ts';
 
 export interface PointOptions {
-  /** A time, or `latest`. */
+  /** The point in time to restore to, or `latest`. */
   readonly at?: string;
   readonly apart?: number;
 }
 
 export interface Points {
-  /** By the id of their component. */
+  /** The point in time that each component is restored to, by part id (`node/component`). */
   readonly points: ReadonlyMap<string, Point>;
   /** The requested time; undefined for `latest`. */
   readonly at?: number;
-  /** Components without a log, and why. */
+  /** By part id: why the component has no transaction log to restore from. */
   readonly unlogged: ReadonlyMap<string, string>;
 }
 
@@ -75,12 +75,13 @@ export async function resolveRestorePoints(
   const [first] = unlogged;
   if (logs.length === 0 && first !== undefined) throw new LogMissing(...first);
   const pairs = listReaderSourcePairs(parts, invariants);
-  // Databases of one server have one clock, and one log.
+  // Only pairs on different servers can have clock skew: the databases of one server share a clock and a log.
   const between = pairs.filter(([reader, source]) => getLogKey(reader) !== getLogKey(source));
   const clocks = logs.flatMap(({ clock, parts: same }) => (clock ? same.map(({ id }) => [id, clock] as const) : []));
   assertClockSkewWithinMargin(new Map(clocks), between, apart);
   const delays = computeRestorePointOffsetsByServer(new Map(parts.map(({ id }) => [id, getLogKey(id)])), pairs, apart);
-  // The requested time applies to the applications, even if none of them is rolled back.
+  // Sources are restored to a later time than the applications that read from them. The requested time is that of
+  // the applications, even if none is restored, so each restored role keeps its offset from it.
   const least = Math.min(...parts.map(({ role }) => createRestorePointOffsetLookup(invariants, apart)(role)));
   const found = chooseRestorePoints(
     time,

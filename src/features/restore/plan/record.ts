@@ -62,7 +62,7 @@ function warnRecordFailedOrRethrow(ctx: BaseContext, error: unknown): void {
 interface RecordedPart {
   readonly node: NodeName;
   readonly database: NonNullable<RestoreEntry['databases']>[number];
-  /** Milliseconds since 1970. */
+  /** The time to record for the change, in milliseconds since 1970. */
   readonly at: number;
 }
 

@@ -21,6 +21,6 @@ export async function resolveSourcesWithSuperuserLogin(
 
 const USER = /^([a-z]+:\/\/)(?:([^@/]*)@)?/;
 
-/** `url` with the user and password of `other`. */
+/** Returns `url` with the user and password of `credentialsUrl`. */
 const withCredentials = (url: string, credentialsUrl: string): string =>
   url.replace(USER, (_, scheme: string) => `${scheme}${USER.exec(credentialsUrl)?.[2] ?? ''}@`);

@@ -71,7 +71,7 @@ export async function readSetsAndPositionsOfAffectedParts(
     // The vault remembers a restore also after its old databases were removed.
     const recorded = listComponentRestores(part.component, logs.get(node) ?? []);
     const { promotion } = now;
-    // Without `restore check`, only the server itself knows of its promotion.
+    // A standby's promotion is in the vault only if `restore check` ran afterwards. Otherwise only the server knows it.
     const isKnown = promotion === undefined || recorded.some(({ at }) => at >= promotion.at);
     const promoted = isKnown ? [] : [{ ...promotion, set: '' }];
     present.set(id, { ...now, restored: [...restored, ...recorded, ...promoted] });

@@ -59,7 +59,7 @@ const NodeStatusJson = z.object({
   kept: z.int(),
   last: LastSetJson.nullable(),
   rpoSeconds: z.record(z.string(), z.number()),
-  /** Null if the archived logs could not be queried. */
+  /** By component: the seconds that its archived transaction log is behind. Null if the logs could not be queried. */
   rpoByLogSeconds: z.record(z.string(), z.number()).nullable().optional(),
   inProgress: z.object({ run: z.string(), since: z.string(), step: z.string() }).nullable(),
   /** Why Step Functions could not be queried. */

@@ -16,7 +16,7 @@ import { estimateNetworkCost, type MonthlyCost } from '../cost/cost.ts';
 import { type NodeBackupPlan, planNodeBackup } from './node-plan.ts';
 
 export interface BackupPlanRequest {
-  /** Default: all enabled nodes. */
+  /** The node whose backup is planned. Default: all enabled nodes. */
   readonly node?: string;
   /** A JSON file with prices in US dollars, which override the built-in ones. */
   readonly prices?: string;

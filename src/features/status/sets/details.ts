@@ -12,7 +12,7 @@ export interface SetDetailsRequest {
 type Receipts = Awaited<ReturnType<typeof readReceipts>>;
 
 export interface SetDetails extends ReadableSet {
-  /** By component. */
+  /** The start and end receipts of each capture, by component name. */
   readonly receipts: ReadonlyMap<string, Receipts>;
 }
 

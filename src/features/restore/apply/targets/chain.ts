@@ -50,7 +50,8 @@ async function applyChain(job: ChainJob): Promise<ChainRestored> {
     if (state !== 'same' && state !== 'unknown') ctx.report({ type: 'progress', message: text });
   }
   const { head, privateState } = await applyChainPlan(plan, checked, options);
-  // Also if this node has no private state: Raft's steps import into every node, and others may be parties.
+  // Tessera is needed even if this node has no private state: a Raft restore imports the blocks into every node, and
+  // other nodes may be parties to private transactions.
   const needsTessera = privateState !== 'none' && detectTesseraLinkSetting(client, plan.args, {}) === 'unset';
   return {
     kind: 'chain-restored',
@@ -121,7 +122,7 @@ async function openVaultAndBuildApplyOptions(
 function resolveNetworkGenesisPath({ ctx, plan, request }: ChainJob, loaded: LoadedConfig | undefined): string {
   if (request.chain?.genesis !== undefined) return ctx.resolvePath(request.chain.genesis);
   if (plan.networkGenesis !== undefined) return plan.networkGenesis;
-  // A plan without `start` may name only the copy that was changed for the import.
+  // In a plan without `start`, `plan.genesis` may be the copy modified for the import, not the network's genesis.
   const isForImport = plan.start === undefined && plan.hazards.some((each) => each.includes('is only for the import'));
   if (!isForImport) return requireGenesis({ genesis: plan.genesis });
   const configured = findChainConfig(loaded, plan)?.restore?.genesis;
@@ -130,7 +131,7 @@ function resolveNetworkGenesisPath({ ctx, plan, request }: ChainJob, loaded: Loa
 
 /**
  * Updates the plan's survey with the nodes that answer now. A node that has become unreachable may still come back, so
- * it keeps its planned state. `newest` is the vault's newest block.
+ * it keeps its planned state.
  */
 function mergePlannedAndCurrentSurvey(
   plan: ChainRestorePlan,
@@ -157,7 +158,8 @@ function mergePlannedAndCurrentSurvey(
   if (newestVaultBlock <= plan.head.number) return { survivors, conflicts };
   const text = `the vault is at block ${newestVaultBlock}, ${newestVaultBlock - plan.head.number} ahead of the plan`;
   survivors.push({ name: 'the vault', kind: 'copy', state: 'ahead', head: newestVaultBlock, text });
-  // Without a config no node was asked, and the network may well be running.
+  // The vault's newer blocks count as the only copy only if nodes were surveyed: without a config none was, and the
+  // network may still be running.
   const isOnlyCopy =
     currentSurvey.survivors.length > 0 &&
     !currentSurvey.survivors.some(({ state, head = 0 }) => state === 'ahead' && head >= newestVaultBlock);

@@ -32,7 +32,7 @@ export const databasesTarget: RestoreTarget<SetJob> = {
 async function previewDatabases(job: SetJob): Promise<DatabasesPreviewed> {
   const { plan, options } = job;
   const databases = await previewDatabaseRestores(plan, options);
-  // If everything is in place, the node may already be running again.
+  // Skip the fork check if every database is already restored, because the node may be running again by now.
   if (databases.some(({ state }) => state.next !== 'nothing')) await options.assertNoFork?.();
   return { kind: 'databases-previewed', status: getPreviewStatus(job, databases), plan, databases };
 }

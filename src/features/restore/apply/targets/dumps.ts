@@ -20,7 +20,7 @@ export const createWarningCallbacks = ({ report }: BaseContext): Pick<ApplyOptio
     report({ type: 'warning', message: `the node is not stopped: ${database} is in use by ${client}` }),
 });
 
-/** Connected clients only block a dry run that claims the node is stopped. Without that claim, the node may still run. */
+/** A dry run's status. Connected clients make it `blocked` only if the operator confirmed that the node is stopped. */
 export function getPreviewStatus(
   { statement }: SetJob,
   previews: readonly DatabasePreview[],

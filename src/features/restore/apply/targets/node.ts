@@ -47,7 +47,7 @@ async function applyNode(job: SetJob): Promise<NodeRestored> {
   const { node } = job.prepared;
   const { options, ports, warnings } = buildPreflightAndFenceOptions(job);
   const gate = getSetLedger(node.protocol).gate?.(node);
-  // A killed restore may have left the gate closed.
+  // A killed restore may have left the node's gate service (stopped during imports) down, so restart it.
   if (gate !== undefined)
     await restartStoppedNodesOrWarn(ctx, ctx.clock, (message) => ctx.report({ type: 'warning', message }));
   const withGateServiceStopped = async <T>(work: () => Promise<T>): Promise<T> => {
@@ -102,7 +102,7 @@ function assertNodeAddressMatchesPlan({ components }: RestorePlan, node: SetNode
   }
 }
 
-/** Undefined for a ledger that relies on a person's confirmation alone. */
+/** Creates the callbacks that check the old node and pause the new one. Undefined if the ledger has no such checks. */
 function createFenceCallbacks(
   node: SetNode,
   ports: NodePorts,

@@ -53,7 +53,7 @@ export async function recordRdsUndoAndUndoDumps({ ctx, plan, request, options, g
   return { kind: 'rds-undone', status: 'undone', plan, copies, databases, isDeployed: ctx.config.aws !== undefined };
 }
 
-/** Each restored instance with the one that it replaced, which after an earlier restore is not the snapshot's source. */
+/** Pairs each restored RDS instance with the one in use before, which may differ from the snapshot's source. */
 function listNewAndReplacedInstances(plan: RestorePlan, ownEntries: readonly RestoreEntry[]): RdsUndone['copies'] {
   const moves = ownEntries.findLast(({ act }) => act === 'moved')?.sources ?? [];
   return listRdsTargets(plan).map(([component, { snapshot, log, beside }]) => {
@@ -63,7 +63,7 @@ function listNewAndReplacedInstances(plan: RestorePlan, ownEntries: readonly Res
   });
 }
 
-/** Throws `PlanOutdated` if one of the plan's RDS components was restored after `applied`, and that was not undone. */
+/** Throws `PlanOutdated` if an RDS component of the plan was restored after `appliedEntry`, and not undone since. */
 function assertNoLaterRestore(plan: RestorePlan, log: readonly RestoreEntry[], applied: RestoreEntry): void {
   const components = new Set(listRdsTargets(plan).map(([component]) => component));
   const restores = log.filter(

@@ -107,7 +107,7 @@ export interface ChainPreviewed extends Result<'chain-previewed', 'previewed', C
 export interface ChainRestored extends Result<'chain-restored', 'restored', ChainRestorePlan>, RestoredChain {
   readonly datadir: string;
   readonly survivors: readonly Survivor[];
-  /** The conflicts that the request accepted. */
+  /** Conflicts with the restore, such as a surviving node on another branch, that the operator chose to accept. */
   readonly conflicts: readonly Conflict[];
   readonly after: readonly string[];
   readonly start: NonNullable<ChainRestorePlan['start']>;

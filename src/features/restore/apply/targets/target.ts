@@ -32,7 +32,7 @@ export interface ChainRequest {
 
 export interface RestoreProgress {
   readonly onStep: (step: RestoreStep) => void;
-  /** May be called more than once. */
+  /** Closes the progress display. May be called more than once. */
   readonly close: () => Promise<void>;
 }
 

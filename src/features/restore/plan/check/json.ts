@@ -20,7 +20,7 @@ export const RestoreCheckJson = z.strictObject({
   outside: z.array(OutsideMembers),
   readers: z.array(z.string()),
   waits: z.array(NetworkPlan.shape.waits.element.extend({ isOver: z.boolean(), progress: z.array(ProgressJson) })),
-  /** Only after a failover. */
+  /** The manual follow-up steps for the operator. Present only when a failover was checked. */
   after: z.array(z.string()).optional(),
 });
 

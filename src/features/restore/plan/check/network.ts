@@ -28,14 +28,14 @@ import { getWaitSeconds } from '../tolerance.ts';
 
 /** The state of a network during its restore. */
 export interface NetworkComparison {
-  /** Pairs that would fork. One sentence each. */
+  /** One sentence for each pair of databases whose positions conflict, so that starting them would fork the ledger. */
   readonly forks: readonly string[];
   /** Components that could not be read, or are not restored yet. One sentence each. */
   readonly open: readonly string[];
   readonly compared: number;
-  /** Members that are not compared. */
+  /** Synchronizer members outside the plan, whose positions are not compared. */
   readonly outside: readonly OutsideMembers[];
-  /** The ids of the readers that were compared with a rolled-back source. */
+  /** The ids of the components that read from a rolled-back database and were compared with it. */
   readonly readers: readonly string[];
   readonly waits: readonly (NetworkPlan['waits'][number] & { readonly progress: readonly WaitProgress[] })[];
 }
@@ -144,13 +144,13 @@ function findUndoneEventConflict(
 /** The result of inspecting one database. */
 interface InspectedPart extends Pick<NetworkComparison, 'open' | 'waits'> {
   readonly part?: Part;
-  /** See `RestoredDatabase`. Undefined if the database is not restored. */
+  /** When the database was restored, in milliseconds since 1970. Undefined if it is not restored. */
   readonly since?: number | undefined;
 }
 
 interface PartContext {
   readonly plan: ComparedPlan;
-  /** Undefined if the part stays as it is. */
+  /** The plan that restores this database. Undefined if the database is left unchanged. */
   readonly restore: RestorePlan | undefined;
   readonly prepared: PreparedNode;
 }

@@ -31,7 +31,7 @@ type Move = FailoverPlan['moves'][number];
 
 /** A standby that has taken over. */
 export interface Promoted extends Pick<ConfiguredPart, 'node' | 'component'>, Pick<Move, 'has'> {
-  /** Milliseconds since 1970. */
+  /** When the standby was promoted, in milliseconds since 1970. */
   readonly at: number;
 }
 
@@ -138,7 +138,7 @@ async function readPromotedPositionAndWaits(
   }
 }
 
-/** Finds the config's source with the address `to`: the standby, or the database if the config was already updated. */
+/** Finds the config's database at `address`: the standby, or the primary if the config was already updated. */
 async function findSourceByAddress(
   ctx: LoadedConfig,
   part: ConfiguredPart,

@@ -27,7 +27,7 @@ export function listManualStepsForLostCommits(
   ];
 }
 
-/** The members that a failover does not compare. `moved`: the ids of the components that take over. */
+/** Finds the synchronizer members that read from a failed-over database, but whose positions are not compared. */
 export const findMembersOutsideFailover = (
   successors: readonly PostFailoverComponent[],
   moved: readonly string[],

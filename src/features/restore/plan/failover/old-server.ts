@@ -42,7 +42,7 @@ export async function checkOldPrimaryCannotWrite(
     if (!(error instanceof CaptureFailed)) throw error;
     const code = getErrorCode(error.cause) ?? '';
     if (code === 'ECONNREFUSED') return { gone: { kind: 'stopped' } };
-    // The server has answered, so it runs.
+    // A five-character SQLSTATE code comes from PostgreSQL itself, so the old server is still running.
     if (/^[0-9A-Z]{5}$/.test(code)) return { why: error.message };
     if (statement !== undefined) return { gone: { kind: 'said', by: statement } };
     return { why: `${where} does not answer, and may still run behind a cut network` };

@@ -104,7 +104,7 @@ async function readConfiguredSuperuserName(
     : parseConnection(await resolvePostgresSource(ctx, { url }, parseConnection(standby).database)).user;
 }
 
-/** Describes a server that was wrongly configured as the standby of `old`. Undefined if it is or was its standby. */
+/** Says why the configured standby is not a standby of the old primary. Undefined if it is or was one. */
 function describeWrongStandby(old: string, standby: string): string | undefined {
   if (old === standby) return 'the old server itself:';
   return old.split(' ')[0] === standby.split(' ')[0] ? undefined : 'no copy of the old server';
@@ -122,7 +122,7 @@ async function resolvePrimaryAndStandbySources(
     );
   }
   const source = await resolvePostgresSource(ctx, standby);
-  // The deployment of a lost node does not answer, but a standby has the same databases.
+  // Take the old database's name from the standby, which has the same databases: a lost node cannot be asked.
   return { source, old: await resolvePostgresSource(ctx, postgres, parseConnection(source).database) };
 }
 

@@ -26,8 +26,8 @@ export async function appendSignedBackupGuardEntry(
 }
 
 /**
- * Runs `work`. If it fails, warns about `effect` and resolves to false. A restore must continue without its record,
- * because the signing key or write permission may be lost too.
+ * Runs `work`. If it fails, warns with `warningPrefix` and resolves to false. A restore must continue without its
+ * record, because the signing key or write permission may be lost too.
  */
 export async function warnOnFailure(ctx: Context, effect: string, work: () => Promise<void>): Promise<boolean> {
   try {

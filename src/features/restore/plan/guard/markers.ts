@@ -21,7 +21,7 @@ const listRolledBackParts = ({ parts }: NetworkPlan): PlannedPart[] =>
 
 /**
  * Blocks the backups of all nodes that the network plan rolls back. Does nothing for a standalone plan, or one that is
- * already applied. `file`: the file of the node's plan.
+ * already applied.
  */
 export async function blockBackupsForNetworkRestore(
   context: GuardContext,
@@ -89,7 +89,7 @@ export async function unblockBackupsIfAllUndone(context: GuardContext, plan: Res
   if (plan.partOf === undefined) return;
   await warnOnFailure(ctx, 'backups of the nodes in this restore may still be refused', async () => {
     const network = await readAdjacentNetworkPlan(ctx, plan, file);
-    // No record shows whether the operator has rolled back whole servers.
+    // Keep backups blocked if the plan restores whole servers: no record shows whether the operator has undone that.
     if (network === undefined || network.servers !== undefined || (await countPartsRestoredByPlan(vault, network)) > 0)
       return;
     await recordRestoreEndedForNodes(context, listRolledBackParts(network), (planned) => planned === plan.createdAt);

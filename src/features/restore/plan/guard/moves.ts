@@ -41,7 +41,7 @@ export async function recordAddressesReplacedByRestore(
   return warnOnFailure(ctx, UNGUARDED, async () => {
     const digest = computePlanDigest(plan);
     const log = await readRestoreLog(vault, plan.node);
-    // A plan that is applied again after another one moves the node again.
+    // Skip if this plan's address change is already recorded, unless the plan was applied again or undone since.
     if (log.findLast((entry) => entry.plan === digest && MOVING_ACTS.includes(entry.act))?.act === 'moved') return;
     const guard = deriveBackupRestrictions(log);
     const newest = await readNewestManifest(vault, plan.node);

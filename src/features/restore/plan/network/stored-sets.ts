@@ -103,7 +103,7 @@ export interface AssessedParts {
   readonly accepted: ReadonlyMap<string, readonly Accepted[]>;
   /** By part: the hazards that the operator could accept to make more sets usable. */
   readonly acceptable: ReadonlyMap<string, readonly AcceptableHazard[]>;
-  /** `<part> <set>` for each state that the age limit does not apply to. */
+  /** The pairs of database and set, as `<part id> <set id>`, that are exempt from the age limit for restores. */
   readonly ageless: ReadonlySet<string>;
 }
 

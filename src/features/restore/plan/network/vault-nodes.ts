@@ -95,7 +95,7 @@ export interface VaultNetwork extends AssessedParts {
 
 /**
  * Reads the sets that a restore of `lost` must be consistent with. `lost`: nodes, or databases as `node/component`.
- * `chosen`: the sets already planned for other lost nodes. Undefined if the protocol does not compare nodes.
+ * `alreadyPlannedSets` are those of other lost nodes. Undefined if the protocol does not compare nodes.
  */
 export async function readSetsOfAffectedNodes(
   lost: readonly string[],
@@ -170,7 +170,7 @@ async function omitRenamedDatabases(
   });
 }
 
-/** Makes `set` the part's only usable state. The other states stay listed, because they show the part's history. */
+/** Makes the chosen set the part's only usable state. The other states stay listed, because they show its history. */
 function rejectStatesOfOtherSets(part: Part, set: string | undefined): Part {
   if (set === undefined) return part;
   const states = part.states.map((state) => {
@@ -185,7 +185,7 @@ function chooseSetsOfEarlierStartingNodes({ sets, others }: VaultNetwork, node: 
   return sets.choose(others.filter((other) => sets.nodes.indexOf(other) < sets.nodes.indexOf(node)));
 }
 
-/** Compares each set of a node with the other nodes' sets. `only`: the one component that is restored. */
+/** Compares each set of a node with the other nodes' sets. With `onlyComponent`, compares just that component. */
 export function mapCrossNodeConflictsBySet(
   network: VaultNetwork,
   node: string,

@@ -16,11 +16,11 @@ import { type PartSurvey, PositionUnread } from '../survey-parts.ts';
 export interface VerifiedStatesOptions {
   readonly verify: VerifySetOptions;
   readonly invariants: readonly Invariant[];
-  /** See `chooseConsistentRestoreStates`. */
+  /** Component roles, cheapest to rebuild first. Decides which components are rebuilt if no consistent sets exist. */
   readonly repairedFirst: readonly string[];
-  /** Whether the others are restored if something has no state that fits. */
+  /** Whether to restore the other components even if some have no consistent backup and must be rebuilt. */
   readonly withRepairs: boolean;
-  /** Adds states that depend on which sets are good. */
+  /** Adds point-in-time restore candidates to the parts. Called again whenever a set turns out to be damaged. */
   readonly addStates: (parts: readonly Part[]) => readonly Part[];
 }
 

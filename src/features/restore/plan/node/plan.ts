@@ -32,7 +32,7 @@ export interface NodePlanResult extends PlannedNode {
   readonly runbook?: string;
 }
 
-/** Plans the restore of one node or chain. `earlier`: the sets that were just planned for other nodes. */
+/** Plans the restore of one node or chain. `alreadyPlannedSets`: the sets that were just planned for other nodes. */
 export async function planNodeRestore(
   ctx: VaultContext,
   original: RestorePlanRequest,

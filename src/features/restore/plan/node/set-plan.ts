@@ -35,7 +35,7 @@ import { findCrossRegionSnapshotCopies, type RegionCopies } from './other-region
 /** The parts of a request that affect the plan for a chosen set. */
 export interface SetPlanOptions {
   readonly only?: string;
-  /** Components that fit with everything that stays. */
+  /** The components to restore, already found consistent with all databases that are not restored. */
   readonly fitting?: readonly string[];
   readonly identity?: string | undefined;
 }

@@ -37,7 +37,7 @@ export async function describeUsersAddedSinceSet(
   try {
     return nodes.length === 0 ? [] : await describeAddedUsersPerParticipant(ctx, plan, nodes, vault, identity);
   } catch (error) {
-    // The databases can be restored without this list.
+    // Report an expected error as text instead of failing the plan: a restore does not need the list of added users.
     if (!(error instanceof LedgerholdError)) throw error;
     return [`Nobody knows which users were added since the set: ${error.message}`];
   }
@@ -119,7 +119,7 @@ async function describeAddedUsers(
   }
 }
 
-/** Keeps the plan short enough to read. */
+/** The most added users that a plan lists by name, so that it stays short enough to read. */
 const MAX_LISTED = 50;
 
 async function readCapturedUsers(

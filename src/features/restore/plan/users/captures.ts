@@ -10,7 +10,7 @@ import { readOrAddFinding } from '../../../../vault/verify-log.ts';
 export interface ParticipantState {
   readonly component: string;
   readonly identity: string;
-  /** When its capture began. */
+  /** When the capture of this participant's database began. */
   readonly at: string;
 }
 

@@ -7,7 +7,7 @@ export interface LostEbsVolume {
   readonly volume: EbsVolume;
   /** The id of the current volume, which the restore replaces. */
   readonly old: string;
-  /** `snap-…` */
+  /** The id of the EBS snapshot to restore, such as `snap-…`. */
   readonly snapshot: string;
   /** The components on the volume, for display. */
   readonly components: readonly string[];

@@ -9,8 +9,8 @@ import { getDatabaseVolumes, listNodeVolumes } from '../../../shared/node-snapsh
 import { buildEbsVolumeReplacementCommands } from './ebs-steps.ts';
 
 /**
- * Adds the steps that create volumes from their snapshots, before the databases are verified. `fetch` formats the
- * command that writes a component's artifact to a file.
+ * Adds the steps that create volumes from their snapshots, before the databases are verified. `formatExtractCommand`
+ * formats the command that writes a component's artifact to a file.
  */
 export function addVolumeReplacementSteps(
   plan: RestorePlan,

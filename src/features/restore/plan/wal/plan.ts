@@ -55,7 +55,7 @@ export async function planWalRestoreIfArchived(
   const dumped = others.filter(({ id, config, component }) => lost.has(id) && config.components[component]?.postgres);
   if (request.lost === undefined && dumped.length > 0) throw createNoArchiveError(dumped.map(({ id }) => id));
   if (others.length > 0) {
-    // The others are restored from RDS logs or from sets.
+    // Some databases have no WAL archive, so plan a network restore, which also uses RDS logs and backup sets.
     const { node: _, ...rest } = request;
     return planNetworkRestore(ctx, { ...rest, lost: [...lost] });
   }
@@ -117,7 +117,8 @@ async function listCrossNodeConflictCautions(
       ...(await listOtherNodeCautions(ctx, identity, choices, options)),
     ];
   } catch (error) {
-    // The archives need neither the vault's sets nor a key, and `restore check` compares the positions.
+    // Only warn if the comparison with other nodes fails: a WAL restore needs neither the vault's sets nor a key, and
+    // `restore check` compares the positions later.
     if (!(error instanceof LedgerholdError)) throw error;
     ctx.report({ type: 'warning', message: `not compared with other nodes: ${error.message}` });
     return [];
