@@ -78,7 +78,7 @@ export async function splitStreamIntoHeadAndRest(
   }
 }
 
-/** Not a generator, because `return` on one that has not started would not close the source. */
+/** Yields `first`, then the iterator's chunks. Not a generator, whose early `return` would not close the source. */
 function prependChunk(first: Uint8Array, iterator: AsyncIterator<Uint8Array>): RemainingBytes {
   let pending = first.length > 0 ? first : undefined;
   const rest: RemainingBytes = {

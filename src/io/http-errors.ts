@@ -1,7 +1,7 @@
 import { defineError } from '../core/errors.ts';
 import { formatBytes } from '../core/format-bytes.ts';
 
-/** In all errors, `where` is an origin and a path, because a query may have a secret. */
+/** A URL may not be called. Errors in this file name only origin and path, because a query may hold a secret. */
 export const OriginNotAllowed = defineError('OriginNotAllowed', 'usage', (why: string) => [
   `no call was made: ${why}`,
   'Write the URL into the config in its plain form: scheme, host and port.',
@@ -27,7 +27,7 @@ export const HostUnreachable = defineError(
   ],
 );
 
-/** The second argument names the proxy, as `Proxy.describeRoute` formats it. */
+/** The HTTP proxy refused to connect to the host. `viaProxy` is a phrase such as ` through the proxy HOST`. */
 export const ProxyRefused = defineError(
   'ProxyRefused',
   'external',

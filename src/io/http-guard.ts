@@ -145,6 +145,6 @@ const FORBIDDEN4 = createBlockList('ipv4', [
   '224.0.0.0/3',
 ]);
 const PRIVATE6 = createBlockList('ipv6', ['fc00::/7']);
-/** Metadata over IPv6, Teredo, documentation, 6to4. */
+/** IPv6 ranges that are never called: AWS instance metadata, Teredo tunnels, documentation, and 6to4 tunnels. */
 const FORBIDDEN6 = createBlockList('ipv6', ['fd00:ec2::/32', '2001::/32', '2001:db8::/32', '2002::/16']);
 const GLOBAL6 = createBlockList('ipv6', ['2000::/3']);

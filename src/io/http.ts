@@ -208,7 +208,7 @@ async function readBoundedBody(
   const chunks: Buffer[] = [];
   let size = 0;
   const ended = Promise.withResolvers<void>();
-  // `for await` takes as long as the rest of a small call.
+  // Uses `data` events, because `for await` on the response would double the time of a small request.
   response.on('data', (chunk: Buffer) => {
     chunks.push(chunk);
     size += chunk.length;

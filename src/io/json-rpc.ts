@@ -37,7 +37,7 @@ export interface Endpoint {
   readonly url: string;
   /** Value of the `Authorization` header, if the endpoint needs one. */
   readonly authorization?: string | undefined;
-  /** The endpoint sends RPC errors with a non-200 status, as Bitcoin and its forks do. A JSON-RPC body then wins. */
+  /** True if RPC errors come with a non-200 HTTP status, as in Bitcoin. The body's error is then used instead. */
   readonly errorsHaveStatus?: boolean;
   readonly http: Http;
 }
@@ -98,7 +98,7 @@ function parseBatchResponse(
   count: number,
 ): RpcBatch {
   const { name } = source;
-  // An endpoint without batches may refuse them in any way. A single call then shows the real reason.
+  // An endpoint without batch support may answer with any 4xx status. Retrying with one call shows the real reason.
   if (count > 1 && status >= 400 && status < 500 && !SIZE_INDEPENDENT_STATUSES.has(status))
     return { kind: 'too much', why: `${name} answers ${status}` };
   if (status !== 501 && (status === 408 || status === 429 || status >= 500)) {
@@ -124,7 +124,7 @@ function parseBatchResponse(
   return { kind: 'too much', why: `${name} answers ${only.outcome.error.code} ${only.outcome.error.message}` };
 }
 
-/** Statuses that a smaller request does not change: the caller is unknown, too slow or too busy. */
+/** HTTP statuses that a smaller batch would not avoid, such as failed authentication, timeout and rate limit. */
 const SIZE_INDEPENDENT_STATUSES: ReadonlySet<number> = new Set([401, 407, 408, 429]);
 
 interface RpcResponse {

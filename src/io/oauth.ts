@@ -54,7 +54,7 @@ export function createTokenProvider(auth: Auth, url: string, http: Http, now: ()
   };
 }
 
-/** Returns a warning if `auth` is the unsafe kind. */
+/** Returns a warning if `auth` uses self-signed test tokens (secret `unsafe`), which anybody can forge. */
 export function getUnsafeAuthWarning(auth: object): string | undefined {
   if (!('unsafe' in auth)) return undefined;
   return (
@@ -73,7 +73,7 @@ async function fetchToken(auth: ClientCredentials, http: Http, now: () => Date, 
       http(url, { method, headers, body: String(body), ...(signal === undefined ? {} : { signal }) }).then(
         toFetchResponseAndWipeBody,
       ),
-    // `http` checks itself which origins may use plain HTTP.
+    // Turns off the OAuth library's HTTPS check: our HTTP client enforces which origins may use plain HTTP.
     [oauth.allowInsecureRequests]: true,
   });
   const { status } = response;
@@ -109,7 +109,7 @@ async function createClientAuth({
     { key: importSigningKey(secret), ...(keyId !== undefined && { kid: keyId }) },
     {
       [oauth.modifyAssertion]: (header, payload) => {
-        // RFC 7523 §3: the URL of the token endpoint. We know nothing else about the server.
+        // The token's audience is the token endpoint's URL, as RFC 7523 §3 allows: the server's issuer id is unknown.
         payload['aud'] = tokenUrl;
         // Servers expect the name from RFC 8037.
         if (header['alg'] === 'Ed25519') header['alg'] = 'EdDSA';
@@ -170,7 +170,7 @@ function toTokenError(where: string, clientId: string, status: number, body: unk
   return new CredentialsRefused(`${where} refused client '${clientId}' (HTTP ${status}, ${reason})`);
 }
 
-/** A token that anybody can forge is acceptable only on this machine. */
+/** Whether a host name means this machine. Forgeable test tokens are accepted only for such hosts. */
 function isLoopbackHost(hostname: string): boolean {
   return /^(?:(?:.+\.)?localhost|127(?:\.\d+){3}|\[::1\])$/.test(hostname);
 }

@@ -1,7 +1,7 @@
-/** Abandoned calls that have not returned, by location. Each still blocks a thread. */
+/** By folder path: file system calls that timed out and have still not returned. Each blocks a thread. */
 const stuck = new Map<string, Set<Promise<unknown>>>();
 
-/** Returns the stuck calls at one location. Check them before making new calls there. */
+/** Returns the timed-out file system calls that still hang on a folder. Check it before making new calls there. */
 export function getOrCreateStuckCallSet(location: string): Set<Promise<unknown>> {
   const calls = stuck.get(location) ?? new Set();
   stuck.set(location, calls);

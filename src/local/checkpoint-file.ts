@@ -13,8 +13,8 @@ interface Signed {
 }
 
 /**
- * Stores a vault's newest checkpoint, signed, in a file below the folder `state`. A checkpoint that is unreadable or
- * not signed by `signer` counts as absent.
+ * Stores a vault's newest verification checkpoint, signed, in a file below `stateDir`. A checkpoint that is unreadable
+ * or not signed by `signer` counts as absent.
  */
 export function createSignedCheckpointStore(
   stateDir: string,

@@ -31,7 +31,7 @@ export async function translateDiskErrors<T>(path: string, operation: Promise<T>
   }
 }
 
-/** Like `translateDiskErrors`, but resolves to undefined for an error code in `codes`. */
+/** Like `translateDiskErrors`, but resolves to undefined if the error has one of the given codes. */
 export async function ignoreOrTranslateDiskErrors<T>(
   path: string,
   codes: readonly string[],

@@ -63,7 +63,7 @@ function createBackgroundFlusher(flush: () => Promise<void>) {
       running = flush().then(() => {
         running = undefined;
       });
-      // `done` reports the error.
+      // Avoids an unhandled rejection. The caller gets the flush error when it awaits `done()`.
       running.catch(() => {});
     },
     done: () => running ?? Promise.resolve(),

@@ -69,7 +69,7 @@ async function statFile(tree: FolderTree, path: string, key: string): Promise<St
 
 export async function* listObjects(tree: FolderTree, prefix: string, startAfter = ''): AsyncGenerator<StoredObject> {
   assertValidPrefix(prefix);
-  // Any name below the prefix will do: `resolveKeyPathIfFolderExists` rejects symbolic links among its parent folders.
+  // Checks that the prefix's folder exists and is not behind a symbolic link. `x` is only a dummy file name.
   if ((await resolveKeyPathIfFolderExists(tree, `${prefix}x`)) === undefined) return;
   const query = { tree, prefix, after: startAfter };
   yield* walkObjectsDepthFirst(query, await listFolderEntries(query, prefix.slice(0, prefix.lastIndexOf('/') + 1)));
@@ -100,10 +100,10 @@ async function* walkObjectsDepthFirst(query: ListQuery, entries: readonly Entry[
   }
 }
 
-/** Folders with at most this many entries are expanded at once. Most runs have their own folder with a file or two. */
+/** A folder with at most this many entries has them read right away, not lazily. Most folders hold a file or two. */
 const MAX_EAGER_ENTRIES = 4;
 
-/** Lists the matching entries of the folder `inside` (empty, or ending in `/`) in key order. */
+/** Lists the matching entries of the folder `folderKey` (empty, or ending in `/`) in key order. */
 async function listFolderEntries(query: ListQuery, folderKey: string): Promise<Entry[]> {
   const { tree, prefix, after } = query;
   const found =

@@ -16,11 +16,11 @@ export interface FolderTree {
   readonly root: string;
   /** Folders whose creation is already durable. */
   readonly settled: Set<string>;
-  /** By folder: the running sync, and the one that starts after it. */
+  /** By folder path: the fsync in progress, and the next one, which all callers that arrive meanwhile share. */
   readonly syncs: Map<string, { running: Promise<void>; next: Promise<void> | undefined }>;
-  /** The real path of the root at the last check. */
+  /** The vault root with symbolic links resolved, as of the last check. Undefined before the first. */
   real: string | undefined;
-  /** Rejects if the root must not be used. Called before the root is created, and when a real path has changed. */
+  /** Rejects if the vault root must not be used. Called before creating the root, and if its real path changes. */
   readonly guard: () => Promise<void>;
 }
 

@@ -20,7 +20,7 @@ export async function listUpgradesSinceNewestSets(
   for (const node of nodes ?? []) {
     const seq = heads.find((each) => each.node === node.name)?.seq;
     if (seq === undefined || isChainNode(node)) continue;
-    // An unreadable manifest is a finding already.
+    // Findings are discarded here (`[]`): the main verification has already reported an unreadable manifest.
     const manifest = await readOrAddFinding([], node.name, () => readManifest(vault, node.name, seq));
     const upgrade = manifest && (await describeUpgradeSinceSet(node, manifest.value, ctx.signal));
     if (upgrade === undefined) continue;

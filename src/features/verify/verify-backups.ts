@@ -34,7 +34,7 @@ import { createSnapshotExistenceVerifier } from './volume-snapshots.ts';
 export type VerifyMode = 'structure' | 'without-chain-files' | 'bytes' | 'deep';
 
 export interface VerifyRequest extends ComparisonRequest {
-  /** `newest`: the newest set of each node. A list has ids, numbers, slots or `latest`. */
+  /** Which backup sets to verify. `newest`: each node's newest. A list has set ids, numbers, slots or `latest`. */
   readonly sets: 'newest' | 'all' | readonly string[];
   readonly mode: VerifyMode;
   /** Genesis files for checking the validators' seals: `CHAIN=FILE`, or `FILE` if the vault has one chain. */
@@ -43,7 +43,7 @@ export interface VerifyRequest extends ComparisonRequest {
   readonly identity?: string;
   /** The SHA-256 of a manifest that must exist. */
   readonly expectHead?: string;
-  /** False: also reads what an earlier checkpoint covers. */
+  /** If false, ignores the checkpoint of the last verification, and reads the data that it covers again. */
   readonly checkpoint?: boolean;
   readonly trackFiles?: TrackFiles;
 }

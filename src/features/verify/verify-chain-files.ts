@@ -31,7 +31,7 @@ import { type TrackFiles, verifyFilesInThreads } from './threads.ts';
 export interface ChainFilesRequest {
   /** Exports, archives, checksum lists or folders of them, in any order. */
   readonly files: readonly string[];
-  /** Hashes are lower case, with `0x`. */
+  /** What the caller expects of the block history, such as its last hash. Hashes are lower case, with `0x`. */
   readonly expected?: HistoryExpectation;
   /** The network's genesis file. With it, the validators' seals are checked too. */
   readonly genesis?: string;
@@ -39,7 +39,7 @@ export interface ChainFilesRequest {
   readonly trackFiles?: TrackFiles;
 }
 
-/** A file as part of the history: `problems` includes gaps and wrong checksums. */
+/** The result for one exported file. `problems` also has gaps between files and mismatches with checksum lists. */
 export interface VerifiedChainFile extends Omit<ChainFileReport, 'last'> {
   readonly status: ChainStatus;
   readonly last: { readonly number: number; readonly hash: string } | undefined;
@@ -52,7 +52,7 @@ export interface ChainFilesResult {
   readonly files: readonly VerifiedChainFile[];
   readonly totals: BlockTotals;
   readonly expected: HistoryExpectation;
-  /** Who committed the blocks. Undefined if the seals were not checked. */
+  /** Block ranges, each with the validators that signed its blocks. Undefined if signatures were not checked. */
   readonly ranges: readonly CommittedRange[] | undefined;
   /** The number of blocks whose committed seals were not checked against known validators. */
   readonly uncheckedSeals: number;

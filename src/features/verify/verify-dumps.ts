@@ -95,7 +95,7 @@ async function readNodePositionsFromDump(ctx: BaseContext, file: string): Promis
   };
 }
 
-/** Splice's queries also work for participants of older versions, but give only the ledger position. */
+/** Protocols whose queries are tried, in order. Splice's also read older Canton participants' ledger position. */
 const PROTOCOLS = [canton, splice];
 
 /** Reads the database's positions with the first role that matches its tables. */

@@ -1,4 +1,4 @@
-/** Buffered reader of a byte stream, for parsers. `within` names the structure being read, for truncation errors. */
+/** Buffered reader of a byte stream, for parsers. Methods take the name of what is read, for truncation errors. */
 export interface ByteReader {
   /** Whether more bytes follow. */
   hasMore(): Promise<boolean>;
@@ -12,7 +12,7 @@ export interface ByteReader {
   readChunks(size: number, within: string): AsyncGenerator<Uint8Array>;
   /** Streams all remaining bytes, and closes the source when the generator ends. */
   readRest(): AsyncGenerator<Uint8Array>;
-  /** Streams the remaining bytes to a consumer that may read too far. Bytes beyond the used count are put back. */
+  /** Streams the rest to a consumer that may read ahead. `giveBack` unreads all after the first `getUsedBytes()`. */
   lend(getUsedBytes: () => number): LentBytes;
   getOffset(): number;
   close(): Promise<void>;
@@ -24,7 +24,7 @@ export interface LentBytes {
   giveBack(): Promise<void>;
 }
 
-/** The second argument builds the error for a stream that ends at `offset`, inside the structure named `within`. */
+/** `createTruncationError` builds the error for a stream that ends in the middle of a structure being read. */
 export function createByteReader(
   source: AsyncIterable<Uint8Array>,
   createTruncationError: (offset: number, within: string) => Error,

@@ -82,7 +82,7 @@ async function* runDecompressor(source: AsyncIterable<Uint8Array>, decompress: T
       ? new CompressionDamaged(`it cannot be decompressed: ${error.message}`, { cause: error })
       : error;
   } finally {
-    // The data may end before its source does.
+    // Release the decompressor explicitly: the compressed data may end before the source stream does.
     decompress.destroy();
   }
 }

@@ -54,7 +54,7 @@ function decompressBlock(block: Buffer, output: Buffer, start: number): number {
     if (distance === 0 || distance > end || end + length > output.length) {
       throw new CompressionDamaged('lz4: a block refers to bytes outside of the data');
     }
-    // A match that is longer than its distance repeats itself.
+    // An LZ4 match copies `length` bytes from `distance` bytes back. If the ranges overlap, the bytes repeat.
     if (length > distance) output.fill(output.subarray(end - distance, end), end, end + length);
     else output.copyWithin(end, end - distance, end - distance + length);
     end += length;

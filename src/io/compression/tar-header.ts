@@ -13,7 +13,7 @@ export const TAR_FIELDS = {
   prefix: [345, 155],
 } as const;
 
-/** A number is NaN if its field is malformed. The caller decides what it accepts. */
+/** The fields of a tar header. A numeric field is NaN if it is malformed; the caller must check for that. */
 export interface TarHeader {
   readonly path: string;
   readonly size: number;
@@ -21,7 +21,7 @@ export interface TarHeader {
   readonly type: string;
   readonly mode: number;
   readonly modifiedAt: Date;
-  /** As stored. Compare it with `computeTarChecksum`. */
+  /** The header checksum as stored, not verified. Compare it with the result of `computeTarChecksum`. */
   readonly checksum: number;
 }
 

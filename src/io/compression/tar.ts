@@ -83,7 +83,7 @@ function parseAndVerifyTarHeader(head: Buffer, at: number): TarHeader {
   return { ...header, type: header.type || '0' };
 }
 
-/** The `pax` keys allowed besides `path` and `size`. They do not affect the content of a block file. */
+/** The `pax` keys allowed besides `path` and `size`. They are ignored: they do not affect a file's content. */
 const IGNORED_PAX_KEYS = new Set(['mtime', 'atime', 'ctime', 'uid', 'gid', 'uname', 'gname']);
 
 /** Reads lines of `length key=value`. The length is that of the whole line. */

@@ -85,7 +85,7 @@ const createHiddenBytesError = (input: ByteReader, what: string): Error =>
 /** Returns the length of a frame's header, and whether a checksum follows its blocks. */
 async function peekFrameHeader(input: ByteReader): Promise<{ length: number; checksum: boolean }> {
   const descriptor = (await input.peek(5, 'a frame')).readUInt8(4);
-  // Decompressors ignore one of these bits, so a change to it would go unnoticed.
+  // Reject the frame header's reserved and unused bits: decompressors ignore one, so damage there would go unnoticed.
   if ((descriptor & 0x18) !== 0)
     throw new CompressionDamaged(`byte ${input.getOffset() + 4}: an unused bit of zstd is set`);
   const single = (descriptor & 0x20) !== 0;
@@ -108,7 +108,7 @@ function decodeWindowSize(descriptor: number): number {
   return base + (base / 8) * (descriptor & 7);
 }
 
-/** A frame with a single segment uses its content as the window. */
+/** Decodes a zstd frame header's field for the decompressed size. A two-byte field stores the size minus 256. */
 const decodeContentSize = (field: Buffer): number =>
   field.length === 8
     ? Number(field.readBigUInt64LE())

@@ -2,7 +2,7 @@ import { MAX_NAME_BYTES, truncateUtf8 } from '../../core/restore/state.ts';
 import { BadPostgresSource } from './errors.ts';
 import { splitShellWords } from './shell-words.ts';
 
-/** A database as in the config. Has a password, so never print it or put it into a handle. */
+/** A configured database. Holds a password, so never print it or include it in data that is stored or passed on. */
 export interface PostgresSource {
   /** `postgres://user:password@host:port/database`, with libpq's parameters such as `?sslmode=require`. */
   readonly url: string;
@@ -32,7 +32,7 @@ export interface Connection {
   readonly tools: string | undefined;
 }
 
-/** Throws `BadPostgresSource`. The message does not have the URL, because it has the password. */
+/** Parses a configured database URL. Throws `BadPostgresSource`, which omits the URL because of its password. */
 export function parseConnection(source: PostgresSource): Connection {
   const url = parsePostgresUrl(source.url);
   const hostname = url.hostname === NO_HOST ? '' : decodeUrlPart(url.hostname.replace(/^\[(.*)\]$/, '$1'));
@@ -143,7 +143,7 @@ export function formatSourceWithoutCredentials(source: PostgresSource): string {
   return via.length === 0 ? url : `${url} by ${via.join(' ')}`;
 }
 
-/** Extracts the database name from the output of `describeSource`; undefined for any other text. */
+/** Extracts the database name from the output of `formatSourceWithoutCredentials`; undefined for other text. */
 export function parseDatabaseNameFromAddress(text: string): string | undefined {
   const url = /^postgres:\S+/.exec(text)?.[0];
   const path = url === undefined ? undefined : URL.parse(url)?.pathname.slice(1);

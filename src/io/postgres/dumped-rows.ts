@@ -109,7 +109,7 @@ interface ArchiveReadOptions {
   readonly tables: readonly string[];
   readonly options: ToolOptions;
   readonly minor: number | undefined;
-  /** Arguments for a dump that is not on standard input. */
+  /** Extra `pg_restore` arguments that name the dump's path, if the dump is not piped to standard input. */
   readonly from?: readonly string[];
 }
 
@@ -141,7 +141,7 @@ async function* readArchiveRows(
   }
 }
 
-/** `pg_restore` only writes SQL, which suits every server. */
+/** Server version for selecting a `pg_restore` that only prints SQL: it connects to no server, so any will do. */
 const NO_SERVER = Number.POSITIVE_INFINITY;
 
 /** Always reads the dump to its end, because only then can its source detect a changed file. */

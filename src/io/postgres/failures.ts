@@ -17,13 +17,13 @@ import { quoteIdentifier } from './quote.ts';
 interface FailureRule {
   readonly codes: RegExp;
   readonly pattern: RegExp;
-  /** The text must match too, even if the code does. */
+  /** If set, the rule applies only if the error text matches `pattern`; a matching error code is not enough. */
   readonly requiresPattern?: true;
   readonly error: new (message: string, remedy: string, options?: ErrorOptions) => CaptureFailed;
   readonly remedy: string | ((connection: Connection) => string);
 }
 
-/** The first match counts. Codes: PostgreSQL, appendix A; for sockets, Node's. */
+/** Rules that classify failures; the first match wins. Codes are SQLSTATEs, or Node's codes for socket errors. */
 const FAILURES: readonly FailureRule[] = [
   // Failures of the command that runs PostgreSQL's programs.
   {

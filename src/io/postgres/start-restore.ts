@@ -97,8 +97,8 @@ async function startRestoreViaPsql(
 }
 
 /**
- * Pipes `reader` into `psql`. Resolves to the exit of the one that failed first. `psql`'s stdin is closed normally
- * only if `reader` succeeded.
+ * Pipes `pg_restore` into `psql`. Resolves to the exit of the one that failed first. `psql`'s stdin is closed normally
+ * only if `pg_restore` succeeded.
  */
 async function pipeIntoPsql(reader: LargeOutputProgram, psql: Program): Promise<ProgramEnd> {
   let psqlExited = false;
@@ -124,9 +124,9 @@ async function pipeIntoPsql(reader: LargeOutputProgram, psql: Program): Promise<
 }
 
 const TIMEOUT = 'SET transaction_timeout = 0;\n';
-/** Every `pg_dump` version writes this after the timeouts, long before the first data. */
+/** The statement that follows the timeout settings in every SQL dump. The search for them stops there. */
 const AFTER_TIMEOUT = 'SET client_encoding = ';
-/** No dump has a longer preamble. Pass anything else on unchanged. */
+/** Limit for the SET statements at the start of an SQL dump. Beyond it, the dump is passed on unchanged. */
 const MAX_PREAMBLE_BYTES = 65_536;
 
 /** Removes `SET transaction_timeout`, which servers up to version 16 reject, from the preamble of an SQL dump. */

@@ -33,7 +33,7 @@ export async function openBufferedNamedPipe(): Promise<LargePipe> {
   try {
     const path = join(folder, 'pipe');
     await promisify(execFile)('mkfifo', ['-m', '600', path]);
-    // In this order, neither call blocks.
+    // Open the read end first and non-blocking: opening a FIFO for writing blocks until it has a reader.
     const readEnd = await openFile(path, constants.O_RDONLY | constants.O_NONBLOCK);
     const writeEnd = await openFile(path, 'w');
     await tryEnlargePipeBuffer(writeEnd);
@@ -81,7 +81,7 @@ function createChunkReader(readEnd: number): Pick<LargePipe, 'chunks' | 'close'>
   socket.once('error', (error) => {
     failure = error;
   });
-  // `socket.closed` becomes true a moment earlier, and the last bytes would be lost.
+  // Set by the `close` event. `socket.closed` turns true earlier, so a reader using it would miss the last chunk.
   let ended = false;
   socket.once('close', () => {
     ended = true;

@@ -15,7 +15,7 @@ export async function findLockHolderPid(path: string): Promise<string | undefine
   });
   if (found === undefined) return undefined;
   const locks = (await readFile('/proc/locks', 'latin1')).split('\n');
-  // 1: POSIX  ADVISORY  WRITE 4679 fe:00:9980483 0 EOF
+  // A line of /proc/locks has the pid, then device:inode, as in `1: POSIX  ADVISORY  WRITE 4679 fe:00:9980483 0 EOF`.
   const holders = locks.flatMap((line) => {
     const [, pid, inode] = /^\d+: POSIX +\S+ +\S+ +(\d+) \S+:\S+:(\d+) /.exec(line) ?? [];
     return pid !== undefined && inode === String(found.ino) ? [pid] : [];

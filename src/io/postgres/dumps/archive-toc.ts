@@ -22,7 +22,7 @@ export interface ArchiveHead {
   readonly database: string | null;
   readonly serverVersion: string | null;
   readonly dumpVersion: string | null;
-  /** Position of the number of entries. */
+  /** Byte range of the archive field that holds the number of table-of-contents entries. */
   readonly count: Span;
   readonly entries: readonly TocEntry[];
 }

@@ -57,7 +57,7 @@ function* readArchive(
       const rows =
         createRowReaderIfQueried(entry, head, folds) ?? (verifiesAllRows ? createRowSkipper(entry) : undefined);
       yield* readBlockChunks(input, entry.tag, rows && createDecompressingRowSink(rows, entry, head, pending));
-      // Finish this table first, or the bytes of all tables could be queued for their decoders at once.
+      // Wait for this table's decompression, or the compressed bytes of all tables could pile up in memory.
       if (verifiesAllRows) pending.beforeNextChunk.push(...pending.atEnd.splice(0));
     }
   }
@@ -213,7 +213,7 @@ function createBackgroundDecompressionSink(
         resolve();
       });
     });
-    // After an error, a decoder does not call back.
+    // Backpressure. Also waits on `decoded`, because a failed decompressor never calls the write callback.
     if (decoder.writableLength > MAX_QUEUED_BYTES) pending.beforeNextChunk.push(Promise.race([written, decoded]));
     [buffer, size] = [Buffer.allocUnsafe(ENCODED_BYTES), 0];
   };

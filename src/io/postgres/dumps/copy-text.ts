@@ -15,7 +15,7 @@ export function unescapeCopy(raw: string): string | null {
   return raw.includes('\\') ? raw.replace(/\\(.)/gs, (_, letter: string) => ESCAPES[letter] ?? letter) : raw;
 }
 
-/** Encodes a value from an SQL literal. */
+/** Escapes a value for PostgreSQL's COPY text format; null becomes `\N`. */
 export const escapeCopy = (value: string | null): string =>
   value === null ? '\\N' : value.replace(/[\\\t\n]/g, (byte) => ({ '\\': '\\\\', '\t': '\\t' })[byte] ?? '\\n');
 

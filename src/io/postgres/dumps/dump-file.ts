@@ -14,7 +14,7 @@ import { createTarDumpReader } from './tar-dump.ts';
 
 export interface DumpFileOptions {
   readonly queries: readonly FactQuery[];
-  /** For finding `xz`. */
+  /** Environment variables, whose PATH is used to find the `xz` program for xz-compressed dumps. */
   readonly environment: NodeJS.ProcessEnv;
   readonly signal: AbortSignal;
 }
@@ -38,7 +38,7 @@ export async function readDumpFileSummariesAndFacts(
 
 export type DumpFormat = 'custom' | 'tar' | 'directory' | 'plain';
 
-/** Reads only the beginning. Rejects like `readDumpFile`. */
+/** Detects a dump's format from its first bytes. Rejects like `readDumpFileSummariesAndFacts`. */
 export async function detectDumpFormat(path: string, options: DumpFileOptions): Promise<DumpFormat> {
   const stats = await stat(path).catch((cause: unknown) => {
     throw new FileUnreadable(path, { cause });

@@ -12,7 +12,7 @@ import { startToolWithLargeOutput, type ToolOptions } from '../tools.ts';
 import { createDumpReader } from './reader.ts';
 import { requireCompatiblePgDump } from './tool.ts';
 
-/** `Artifact.content` of these dumps. */
+/** The content type (`Artifact.content`) stored for dumps in `pg_dump`'s custom format. */
 export const CUSTOM_DUMP = 'pg_dump-custom';
 
 /**
@@ -25,12 +25,12 @@ const DUMP_ARGS = ['--format=custom', '--compress=0', '--lock-wait-timeout=300s'
 export interface OpenedSnapshot {
   readonly snapshot: Snapshot;
   readonly at: Instant;
-  /** For the receipt. */
+  /** Notes about the database, by name, to store in the backup's receipt. */
   readonly notes?: Readonly<Record<string, string>>;
 }
 
 export interface DumpOptions extends ToolOptions {
-  /** Default: a new snapshot. The dump closes it. */
+  /** An already open database snapshot to dump. Default: a new one. Either is closed when the dump ends. */
   readonly opened?: OpenedSnapshot;
   /** Reads the positions in the same snapshot, before the dump begins. */
   readonly readPositions: ReadPositions;
@@ -95,7 +95,7 @@ async function* streamVerifiedDump(
   await rethrowAsDumpCutShort(async () => reader.end());
 }
 
-/** Runs `work`, then closes `open`. If the signal aborts, closes it immediately. */
+/** Runs `work`, then closes the resource. If the signal aborts, closes the resource immediately. */
 async function withCloseOnAbortOrFinish<T>(
   open: { close(): Promise<void> },
   signal: AbortSignal | undefined,

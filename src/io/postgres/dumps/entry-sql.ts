@@ -47,7 +47,7 @@ const KINDS_WITH_PLAIN_NAME = [
   'SERVER',
   'SUBSCRIPTION',
 ];
-/** Kinds whose name has arguments. The DROP statement has them. */
+/** Object kinds that are identified by name and argument types. Both are taken from the entry's DROP statement. */
 const KINDS_WITH_ARGUMENTS = ['AGGREGATE', 'FUNCTION', 'PROCEDURE', 'OPERATOR', 'OPERATOR CLASS', 'OPERATOR FAMILY'];
 
 /** Statements that make `owner` the owner of an entry's objects. Empty for objects without an owner. */
@@ -141,7 +141,7 @@ export function formatEntryTitle({ kind, schema, tag }: Pick<TocEntry, 'kind' | 
 /** The role gets no password: the operator must set one. */
 export const buildCreateLoginRoleSql = (role: string): string => `CREATE ROLE ${quoteIdentifier(role)} LOGIN;`;
 
-/** Returns a reminder to set a password if the statement creates a login role. Sets do not contain passwords. */
+/** Returns a reminder to set a password if the statement creates a login role: backups hold no passwords. */
 export const formatPasswordHintIfLoginRole = (statement: string): string =>
   parseCreatedRole(statement) !== undefined && / LOGIN\b/.test(statement)
     ? '; if it logs in with a password, set one'

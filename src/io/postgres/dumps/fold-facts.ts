@@ -39,7 +39,7 @@ export interface FactCollector {
 interface TableQueryState {
   readonly query: FactQuery;
   readonly shape: TableShape;
-  /** Keys of the tables that the rows come from. */
+  /** Keys (schema and name) of the tables that hold the rows: the table itself, or its leaf partitions. */
   readonly sources: readonly string[];
   readonly queriedColumns: readonly string[];
   readonly rows: RowCollector;

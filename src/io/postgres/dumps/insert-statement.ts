@@ -59,7 +59,7 @@ function* parseInsertedRows({ head, sql }: InsertStatement): Generator<string[]>
   }
 }
 
-/** Unquoted values in COPY's format. `pg_dump` writes booleans as words. */
+/** Maps unquoted SQL keywords in an INSERT to the same values in COPY's text format. */
 const BARE: Readonly<Record<string, string>> = { NULL: '\\N', true: 't', false: 'f' };
 
 const toCopyValue = (bare: string): string => BARE[bare] ?? bare;
@@ -84,7 +84,7 @@ const END = ';\n\n\n';
 
 /** Returns a reader that only checks that a table's `INSERT` statements are complete. */
 export function createInsertRowSkipper(): RowReader {
-  // A table without rows has only the empty lines.
+  // Starts as if a statement had just ended, so that a table without rows (only two empty lines) counts as complete.
   let last = ';\n';
   const feed = (chunk: Buffer) => {
     last = (last + chunk.toString('latin1', Math.max(0, chunk.length - END.length))).slice(-END.length);

@@ -63,7 +63,7 @@ export function* waitForMoreInput(input: Input): Parser<boolean> {
   return true;
 }
 
-/** Like `hasMore`, but throws `DumpDamaged` at the end of the input. */
+/** Like `waitForMoreInput`, but throws `DumpDamaged` at the end of the input. */
 export function* requireMoreInput(input: Input, within: string): Parser<void> {
   if (yield* waitForMoreInput(input)) return;
   throw new DumpDamaged(`it ends after ${getBytesRead(input)} bytes, within ${within}`);

@@ -5,7 +5,7 @@ import type { Captured } from '../../../core/sets/receipts.ts';
 import type { DumpOptions } from './dump.ts';
 import { readDumpSummaryAndFacts } from './reader.ts';
 
-/** `Artifact.content` of these dumps. */
+/** The content type (`Artifact.content`) stored for dumps in plain SQL. */
 export const PLAIN_DUMP = 'pg_dump-plain';
 
 /** With column names, rows do not depend on the order of the columns. */

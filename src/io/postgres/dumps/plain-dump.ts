@@ -29,7 +29,7 @@ import {
 export const createPlainDumpReader = (queries: readonly FactQuery[]): DumpReader =>
   createPushReaderFromParser((input) => readSingleDatabaseDump(input, queries));
 
-/** Reads several such dumps, one after the other, as `pg_dumpall` writes them. Returns a reading for each database. */
+/** Reads `pg_dumpall` output: several plain SQL dumps in a row. Returns a summary and facts for each database. */
 export const createClusterDumpReader = (queries: readonly FactQuery[]): DumpReader<readonly DumpSummaryAndFacts[]> =>
   createPushReaderFromParser((input) => readPgDumpallOutput(input, queries));
 
@@ -37,7 +37,7 @@ const BEGIN = '-- PostgreSQL database dump';
 const COMPLETE = '-- PostgreSQL database dump complete';
 const CLUSTER_BEGIN = '-- PostgreSQL database cluster dump';
 const CLUSTER_COMPLETE = '-- PostgreSQL database cluster dump complete';
-/** Only these lines may follow. */
+/** Matches the only lines allowed after the "dump complete" comment: empty, `--`, or psql's `\unrestrict`. */
 const AFTER_COMPLETE = /^(?:--|\\unrestrict \S+)?$/;
 const DATA_HEADER = /^-- Data for Name: (.*); Type: TABLE DATA; Schema: (.*); Owner: /;
 const VERSION = /^-- Dumped (from database|by pg_dump) version (.*)$/;
@@ -55,7 +55,7 @@ interface DumpState {
   encoding: string | undefined;
   entries: number;
   complete: boolean;
-  /** Created at the first rows, by which time all tables have been declared. */
+  /** Collects answers to fact queries. Created at the first table data, when all tables have been declared. */
   folds: FactCollector | undefined;
   readonly onInsert: (sql: string) => void;
 }

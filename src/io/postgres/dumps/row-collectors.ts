@@ -69,7 +69,7 @@ const cloneSlice = (value: Slice): Slice => {
   return copy;
 };
 
-/** Copies a value into the buffer of `old`. For short values this loop is faster than `Buffer.copy`. */
+/** Copies a value into the buffer of `target`. For short values this loop is faster than `Buffer.copy`. */
 function overwriteSlice(target: Slice, { bytes, start, end }: Slice): void {
   const length = end - start;
   if (length > target.bytes.length) target.bytes = Buffer.alloc(2 * length);

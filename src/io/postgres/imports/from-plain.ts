@@ -10,7 +10,7 @@ import {
 import { ENTRY_HEADER, hasData, inferDependencies, type PlainDumpToc, type PlainEntry } from './plain-contents.ts';
 import type { SqlPart } from './scan-sql.ts';
 
-/** Archive version 1.14, which `pg_restore` reads from version 12 on, with integers of 4 bytes and positions of 8. */
+/** Archive header bytes: version 1.14.0, which `pg_restore` 12 and later reads, then the integer size (4 bytes). */
 const VERSION = [1, 14, 0, 4];
 const OFFSET_BYTES = 8;
 const SECTIONS = { none: 1, before: 2, rows: 3, after: 4 };
@@ -68,7 +68,7 @@ function encodeArchiveHeaderAndToc({ entries, about }: PlainDumpToc, at: Date): 
   return Buffer.concat([
     Buffer.from('PGDMP'),
     Buffer.of(...VERSION, OFFSET_BYTES, CUSTOM_FORMAT),
-    // No compression, then C's `struct tm`.
+    // Header fields: compression level 0, then the creation time as the members of C's `struct tm`.
     ...[0, ...time, at.getUTCFullYear() - 1900, 0].map(encodeInteger),
     encodeText(entries.find(({ kind }) => kind === 'DATABASE')?.tag ?? ''),
     encodeText(about.get('Dumped from database version') ?? null),
@@ -94,12 +94,12 @@ function encodeTocEntry(entry: PlainEntry, id: number, section: number, needs: r
   const accessMethod = isStored && entry.accessMethod !== '' ? entry.accessMethod : null;
   // With `--use-set-session-authorization`, a trailing SET SESSION AUTHORIZATION belongs to the next entry.
   const sql = entry.statements.join('').replace(/^SET SESSION AUTHORIZATION .*\n$(?![\s\S])/m, '');
-  // With that option there is no ALTER … OWNER to derive a function's DROP statement from, so build it here.
+  // Dumps made with `--use-set-session-authorization` lack the ALTER … OWNER that DROP is derived from, so build it.
   const drop = entry.drop === '' && kind === 'FUNCTION' ? `DROP FUNCTION ${schema}.${tag};\n` : entry.drop;
   return Buffer.concat([
     encodeInteger(id),
     encodeInteger(entry.hasData ? 1 : 0),
-    // A plain dump does not have the object's catalogue and number.
+    // The two zeros replace the object's catalog OID and its own OID, which a plain dump does not record.
     ...['0', '0', tag, kind].map(encodeText),
     encodeInteger(section),
     ...[sql, drop, copy, schema === '' ? null : schema, tablespace, accessMethod, owner, 'false'].map(encodeText),

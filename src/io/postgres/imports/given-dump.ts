@@ -23,13 +23,13 @@ export interface VerifiedDumpFile {
   readonly reading: DumpSummaryAndFacts;
   /** Creation time by the dumping machine's clock. Only a plain dump may have a zone, and it needs `--verbose`. */
   readonly createdAt: string | undefined;
-  /** Streams the dump in the custom format, which sets use. `dumpedAt` goes into the header for a plain dump only. */
+  /** Streams the dump in `pg_dump`'s custom format. `dumpedAt` is written to the header only for a plain dump. */
   open(dumpedAt: Date): AsyncIterable<Uint8Array>;
 }
 
 /**
- * Reads a dump of one database to its end, in any format of `pg_dump`, also compressed. No server is needed, and none of its
- * SQL runs. Rejects like `readDumpFile`.
+ * Reads a dump of one database to its end, in any format of `pg_dump`, also compressed. No server is needed, and none
+ * of its SQL runs. Rejects like `readDumpFileSummariesAndFacts`.
  */
 export async function readAndVerifyDumpFile(file: string, options: DumpFileOptions): Promise<VerifiedDumpFile> {
   const format = await detectDumpFormat(file, options);

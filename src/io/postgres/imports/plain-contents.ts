@@ -30,7 +30,7 @@ const METADATA_COMMENT = /^-- (Dumped from database version|Dumped by pg_dump ve
 const BEGIN = '-- PostgreSQL database dump';
 const COMPLETE = '-- PostgreSQL database dump complete';
 
-/** Settings that an archive has as entries. */
+/** Settings that a `pg_dump` archive stores as table-of-contents entries: entry kind, and a pattern for its SQL. */
 const SETTING_ENTRIES = Object.entries({
   ENCODING: /^SET client_encoding = /,
   STDSTRINGS: /^SET standard_conforming_strings = /,
@@ -123,7 +123,7 @@ function classifyAndRecordStatement(
     throw new UnsupportedDump('its strings have escapes', DUMP_AGAIN_REMEDY);
   }
   if (setting !== undefined) {
-    // An archive has the value of STDSTRINGS in quotes.
+    // A `pg_dump` archive writes `standard_conforming_strings = 'on'` with quotes, but a plain dump without.
     const statements = [sql.replace('= on;', "= 'on';")];
     if (entry === undefined) entries.push({ ...createEmptyTocEntry(setting), statements });
   } else if (SESSION_SETTING.test(sql) && !(entry?.kind === 'ACL' && sql.startsWith('SET SESSION'))) {

@@ -23,7 +23,7 @@ export interface CondaPackage {
 }
 
 export interface FetchOptions {
-  /** `CONDA_CHANNEL_ALIAS` names a mirror in it, as it does for conda. */
+  /** Environment variables. `CONDA_CHANNEL_ALIAS`, if set, is the URL of a mirror to download from, as in conda. */
   readonly environment: NodeJS.ProcessEnv;
   readonly signal: AbortSignal;
 }

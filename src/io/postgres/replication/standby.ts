@@ -15,7 +15,7 @@ const CAUGHT_UP_WAIT_EVENTS = `'^Recovery(WalStream|WalAll|RetrieveRetryInterval
 const SUPERUSER =
   'SELECT rolname FROM pg_roles WHERE rolsuper AND rolcanlogin ORDER BY rolname = current_user DESC, oid LIMIT 1';
 
-/** Reads a standby's state, then runs `work` in a snapshot. `upTo` is the primary's WAL position, if reachable. */
+/** Reads a standby's state, then runs `work` in a snapshot. The WAL position is undefined if the primary is down. */
 export async function queryStandbyStateThenRunInSnapshot<T>(
   source: PostgresSource,
   primaryWalPosition: string | undefined,
@@ -80,7 +80,7 @@ async function queryEpochMs(session: Session, time: string): Promise<number | un
 
 /** A primary without any clients that write. */
 export interface IdlePrimary {
-  /** As in `StandbyState`. */
+  /** Identifies the running server by its system id and start time. Comparable with `StandbyState.server`. */
   readonly server: string;
   /** The end of its write-ahead log. */
   readonly end: string;

@@ -160,7 +160,7 @@ function listUnrestorableOwnerships(
   });
 }
 
-/** Settings of the database that the user may not give to it. */
+/** Lists the dumped database-level settings that the restoring user has no permission to apply. */
 function listUnrestorableSettings({ database, name, owner }: ReplacedDatabase, facts: ServerFacts): LeftOut[] {
   if (facts.superuser || database === undefined) return [];
   const isSettableOrIrrelevant = (statement: string): boolean => {

@@ -75,16 +75,16 @@ function getRestorePhase(entry: TocEntry): Phase {
  */
 export class DatabaseFiller {
   readonly leftOut: LeftOut[] = [];
-  /** Entries that were left out, with their titles. */
+  /** Maps the id of each dump entry that was not restored to its title, such as `TABLE app.box`. */
   private readonly omitted = new Map<number, string>();
   private readonly entries: readonly TocEntry[];
   private readonly attempts: StatementRunner;
   private readonly context: FillContext;
-  /** Statements for objects that could not be given to their owner, by owner. */
+  /** By role name: SQL to run later, to transfer the objects that could not be given to that role. */
   private readonly ownerless = new Map<string, string[]>();
-  /** Statements for objects that are not in their original tablespace, by tablespace. */
+  /** By tablespace name: SQL to run later, to move the objects that could not be created in that tablespace. */
   private readonly displaced = new Map<string, string[]>();
-  /** Permissions of missing roles. */
+  /** By role name: the statements, such as GRANT, that were skipped because that role does not exist. */
   private readonly ungranted = new Map<string, string[]>();
 
   constructor(entries: readonly TocEntry[], attempts: StatementRunner, context: FillContext) {
@@ -176,7 +176,7 @@ export class DatabaseFiller {
     if (refusal !== undefined) this.leftOut.push({ what: 'ACL SCHEMA public', why: refusal.why, make });
   }
 
-  /** Gives `database` the settings and permissions of the dumped one. `as` is its final name. */
+  /** Gives `database` the dumped database's settings and permissions. SQL for the report uses its final name. */
   async applyDatabaseProperties(database: string, as: string): Promise<void> {
     const { dumped, facts } = this.context;
     if (dumped === undefined) return;
@@ -239,7 +239,7 @@ export class DatabaseFiller {
   private async assignOwner(entry: TocEntry): Promise<void> {
     const { owner } = entry;
     const newOwner = chooseObjectOwner(owner, this.context);
-    // The schema `public` exists already and has an owner. Up to version 14, that was a superuser.
+    // True for an object that every new database has: the schema `public`, owned by a superuser up to version 14.
     const found = isPresentInEmptyDatabase(entry);
     if (owner === '' || (newOwner === this.context.creator && !found)) return;
     if (found && !this.context.facts.superuser && this.context.facts.roles.get(newOwner)?.superuser === true) return;
@@ -341,7 +341,7 @@ export class DatabaseFiller {
 
 /** Objects that call functions while they are created. */
 const FUNCTION_CALLING_KINDS = ['MATERIALIZED VIEW DATA', 'INDEX'];
-/** `undefined_function`, `undefined_table`. */
+/** Matches the SQLSTATE codes `undefined_function` and `undefined_table`. */
 const UNKNOWN_NAME = /^(?:42883|42P01)$/;
 const SET_PATH = '-- first set the search_path of the function: ALTER FUNCTION … SET search_path = …;';
 

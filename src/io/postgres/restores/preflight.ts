@@ -87,7 +87,7 @@ export const listMissingReplacePermission = (database: string, { owner, user, al
         },
       ];
 
-/** Missing permissions that every restore needs. */
+/** Reports that the user may not create databases, which every restore needs. Empty if the user may. */
 export function listMissingCreateDbPermission({ user, mayCreateDatabases }: ServerFacts): LeftOut[] {
   if (mayCreateDatabases) return [];
   const why = `${user} may not create databases, but a restore needs a new one next to the old one`;

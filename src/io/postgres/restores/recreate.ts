@@ -19,8 +19,8 @@ interface OwnerContext {
 }
 
 /**
- * The new owner for objects of `name`. Objects of the database's owner get the database's new owner, unless the old
- * owner exists and is not a superuser.
+ * Chooses the role that owns a restored object: normally its original owner. If that role owned the dumped database,
+ * and is missing here or is a superuser, the restored database's owner replaces it.
  */
 export function chooseObjectOwner(name: string, { facts, dumped, owner }: OwnerContext): string {
   const role = facts.roles.get(name);

@@ -2,7 +2,7 @@ import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import { quoteLiteral } from '../sessions/session.ts';
 import { type Session } from '../sessions/session-port.ts';
 
-/** A connection to a database that is not the server's own. */
+/** A client's connection to a database. The server's own background processes do not count as clients. */
 export interface DatabaseClient {
   /** For display: program, user, address, start time, and whether it writes. */
   readonly text: string;

@@ -74,8 +74,8 @@ export const isDefaultReadOnlySetting = ({ name, value }: DatabaseSetting): bool
   name === 'default_transaction_read_only' && value === 'on';
 
 /**
- * Statements that give `to` the permissions and the connection limit of `from`, in one transaction. Leaves out
- * permissions that would lock out an owner of something in `to`.
+ * Statements that copy one database's permissions and connection limit to another, in one transaction. Copies only the
+ * limit if the permissions would lock out the owner of the target or of an object in it.
  */
 export async function buildSqlToCopyDatabaseAccess(session: Session, from: string, to: string): Promise<string[]> {
   const database = quoteIdentifier(to);

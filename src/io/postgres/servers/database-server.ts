@@ -167,7 +167,7 @@ interface CreateOptions {
   readonly dumped: DumpedDatabase | undefined;
 }
 
-/** Uses template0: other templates may have tables, and only this one allows another locale. */
+/** Creates an empty database from template0: other templates may have tables, and allow no other locale. */
 async function createDatabase(
   session: Session,
   { name, like, dumped }: CreateOptions,
@@ -275,7 +275,7 @@ async function copyDatabaseProperties(
     if (!isDefaultReadOnlySetting(setting)) await tryApplySetting(to, setting, open);
 }
 
-/** Uses a separate connection, because a refusal makes it unusable. `listLostSettings` reports what was refused. */
+/** Applies a setting and ignores a refusal. Uses an extra session, because an error makes a session unusable. */
 async function tryApplySetting(
   database: string,
   setting: DatabaseSetting,

@@ -11,7 +11,7 @@ export interface ServerFacts {
   readonly mayCreateDatabases: boolean;
   /** Whether the user may change the settings of other roles. */
   readonly mayCreateRoles: boolean;
-  /** Every role. `within`: whether the user may give objects to it. */
+  /** Every role on the server, by name. `within`: whether the connected user may make that role an object's owner. */
   readonly roles: ReadonlyMap<string, { readonly superuser: boolean; readonly within: boolean }>;
   /** Every tablespace, and whether the user may use it. */
   readonly tablespaces: ReadonlyMap<string, boolean>;
@@ -22,10 +22,10 @@ export interface ServerFacts {
   readonly settings: ReadonlySet<string>;
 }
 
-/** From PostgreSQL 16 on, members of a role may act as it only with the option SET. */
+/** SQL for the privilege needed to act as another role: `SET` from PostgreSQL 16 on, `MEMBER` before. */
 export const ACTS_AS = `CASE WHEN current_setting('server_version_num')::int >= 160000 THEN 'SET' ELSE 'MEMBER' END`;
 
-/** Builds SQL that lets a user act as a role. From 16 on, a role's creator is a member, but without these options. */
+/** Builds a GRANT that lets a user act as a role. From PostgreSQL 16 on, that needs the options INHERIT and SET. */
 export const buildMembershipGrant = (role: string, user: string, version: number): string =>
   `GRANT ${quoteIdentifier(role)} TO ${quoteIdentifier(user)}${version >= 16 ? ' WITH INHERIT TRUE, SET TRUE' : ''};`;
 

@@ -25,7 +25,7 @@ export async function queryFreeSpace(
   return found === undefined ? undefined : found.bavail * found.bsize;
 }
 
-/** The fourth line of `postmaster.pid` is the port. */
+/** Whether the folder belongs to the PostgreSQL server on `port`, according to line 4 of its `postmaster.pid`. */
 async function hasPostmasterPidWithPort(folder: string, port: number): Promise<boolean> {
   const lines = await readFile(join(folder, 'postmaster.pid'), 'utf8').catch(() => '');
   return lines.split('\n')[3] === String(port);

@@ -120,7 +120,7 @@ async function initAndStartServerOnFreePort(
   }
 }
 
-/** PostgreSQL refuses to run as root. */
+/** If this process is root, finds another user to run PostgreSQL, which refuses to run as root. */
 async function findUnprivilegedUserIfRoot(): Promise<Owner> {
   if (process.getuid?.() !== 0) return {};
   const users = (await readFile('/etc/passwd', 'utf8')).split('\n').map((line) => line.split(':'));

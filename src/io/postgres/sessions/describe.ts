@@ -3,7 +3,7 @@ import { formatDatabaseOptions, queryDatabaseOptions } from '../servers/database
 import { queryRequiredValue, quoteLiteral } from './session.ts';
 import { type Session } from './session-port.ts';
 
-/** Notes about a database for the receipt: its size, or SQL or names, one on each line. Never a setting's value. */
+/** Keys of a receipt's notes about a database. A note is a size, or lines of SQL or names; never a setting's value. */
 const DATABASE_NOTES = ['database', 'bytes', 'roles', 'extensions', 'settings', 'superuser', 'undumped'] as const;
 
 /** SQL condition: the member may act as the role. From version 16 on, a role's creator is a member who may not. */

@@ -108,7 +108,7 @@ const isIntegerColumn = ({ columns }: FoundTable, name: string): boolean =>
 const buildTextExpression = (name: string): string =>
   `CASE WHEN ${quoteIdentifier(name)} IS NOT NULL THEN format('%s', ${quoteIdentifier(name)}) END`;
 
-/** Whether an index can give the largest integer of each key. Keys must not be NULL. */
+/** Whether an index can give the maximum of an integer column for each group. Group columns must be NOT NULL. */
 function hasIndexForSkipScan(table: FoundTable, columns: readonly string[], max: string): boolean {
   const areNotNull = columns.every((name) => table.columns.some((column) => column.name === name && column.notNull));
   const wanted = JSON.stringify([...columns, max]);

@@ -44,7 +44,7 @@ interface RepositorySpan extends Span {
   readonly timeline: number;
   /** Oldest first. */
   readonly backups: readonly BaseBackup[];
-  /** Reads the span's WAL segments from the last one back to `until`. */
+  /** Yields the commit times of each WAL segment in the span, from the newest back to the named segment. */
   readBackwards(until: string): AsyncGenerator<SegmentTimes, void>;
 }
 

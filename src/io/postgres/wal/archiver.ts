@@ -7,7 +7,7 @@ export interface WalArchiverStatus {
   /** Major version. */
   readonly major: number;
   readonly isOn: boolean;
-  /** The last attempt has failed. */
+  /** Whether the server's last attempt to archive a WAL segment failed. */
   readonly isFailing: boolean;
   /** The last WAL segment that `archive_command` has accepted. Undefined if that is not known. */
   readonly lastArchived: string | undefined;

@@ -13,7 +13,7 @@ export interface SegmentTimes {
 
 const PAGE_HEADER = { short: 24, long: 40 };
 const RECORD_HEADER = 24;
-/** Enough for the headers of a record without pages, and for the time after them. */
+/** Bytes to read of each WAL record: enough for its headers and the timestamp of a commit or restore point. */
 const RECORD_START = 48;
 const POSTGRES_EPOCH = Date.UTC(2000, 0, 1);
 
@@ -21,7 +21,7 @@ const POSTGRES_EPOCH = Date.UTC(2000, 0, 1);
 export const isWalSegment = (bytes: Buffer): boolean =>
   bytes.length > PAGE_HEADER.long && bytes.readUInt16LE(0) >> 12 === 0xd && bytes.readUInt32LE(32) === bytes.length;
 
-/** `next` is the following segment. Without it, a record that continues there is ignored. */
+/** Scans a WAL segment for timestamps. A record that continues in the next segment needs that segment too. */
 export function findLastCommitAndLatestTime(segment: Buffer, next?: Buffer): SegmentTimes {
   let commit: SegmentTimes['commit'];
   let latest: number | undefined;
@@ -40,7 +40,7 @@ export function findLastCommitAndLatestTime(segment: Buffer, next?: Buffer): Seg
 /** Sizes of the headers that may precede a record's data, by id: origin, top-level transaction, data length. */
 const SUBHEADERS: Readonly<Record<number, number>> = { 253: 3, 252: 5, 254: 5, 255: 2 };
 
-/** The data of these records begins with microseconds since 2000. */
+/** Returns the time of a WAL commit, abort or restore point in epoch milliseconds, or 0 if it has none. */
 function parseRecordTimestamp(start: Buffer): number {
   let at = RECORD_HEADER;
   for (let id = 0; id < 254 && at < start.length; ) {

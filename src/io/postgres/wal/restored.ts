@@ -7,7 +7,7 @@ export type RecoveryStatus =
   | { readonly since: number; readonly why?: never }
   | { readonly why: string; readonly since?: never };
 
-/** `to` is the target time. The server must have it in `recovery_target_time`, or else in the `RESTORED_TO` setting. */
+/** Checks a recovery. Its target time must be in `recovery_target_time`, or else in the `RESTORED_TO` setting. */
 export async function readRecoveryStatus(
   source: PostgresSource,
   to: string,
