@@ -9,7 +9,7 @@ const GROWTH = 1.2;
 export const DiskTooFull = defineError('DiskTooFull', 'external');
 export type DiskTooFull = InstanceType<typeof DiskTooFull>;
 
-/** Rejects with `DiskTooFull` if the next set will not fit. `lastBytes` is the size of the last set, if any. */
+/** Rejects with `DiskTooFull` if the next backup set, estimated from the last one's size, will not fit on disk. */
 export async function assertSpaceForNextSet(
   folder: string,
   lastSetBytes: number | undefined,

@@ -55,8 +55,7 @@ async function readPrivateKeyFile(path: string): Promise<string> {
 
 /**
  * Whether others than the owner can use a key file. As for PostgreSQL's own key, the group may read a file that root
- * owns: Kubernetes mounts a Secret that way for a pod's `fsGroup`, and the pod cannot change it. `user` is this
- * process's uid.
+ * owns: Kubernetes mounts a Secret that way for a pod's `fsGroup`, and the pod cannot change it.
  */
 export function isAccessibleToOthers(
   { mode, uid, gid }: Pick<Stats, 'mode' | 'uid' | 'gid'>,
@@ -86,7 +85,7 @@ function parseP256PrivateKey(path: string, pem: string): KeyObject {
   try {
     key = createPrivateKey(pem);
   } catch {
-    // No cause: its message may contain bytes of the key.
+    // The parser's error is not attached as `cause`: its message may contain bytes of the key.
     throw new KeyFileUnusable(path, 'it is not a private key in PEM without a passphrase');
   }
   if (!isP256(key)) throw new KeyFileUnusable(path, 'its key is not ECDSA P-256');

@@ -19,7 +19,7 @@ const readRecordedMountPoints = (stateDir: string): Promise<Mounts> =>
       () => ({}),
     );
 
-/** Records the mount point of `vault` in the folder `state`, unless both are on one disk or `state` is read-only. */
+/** Records the mount point of `vaultDir` in `stateDir`, unless both are on one disk or `stateDir` is read-only. */
 export async function recordMountPoint(stateDir: string, vaultDir: string): Promise<void> {
   const mounts = await readRecordedMountPoints(stateDir);
   const mount = await findMountPoint(vaultDir);

@@ -7,7 +7,7 @@ import { findNearestExistingPath } from './disk.ts';
 import { ignoreOrTranslateDiskErrors, translateDiskErrors } from './disk-errors.ts';
 import { NOT_FOUND_CODES } from './folder-tree.ts';
 
-/** Length of the longest file name in a vault: the signature of one key over another. */
+/** Length of the longest file name in a vault: that of the file in which one signing key signs another. */
 const MAX_NAME_LENGTH = 145;
 
 /**

@@ -38,7 +38,7 @@ export async function readSeenFile(path: string): Promise<Seen | undefined> {
 }
 
 async function readRegularFileWithSizeLimit(path: string): Promise<Uint8Array> {
-  // Does not wait for the writer of a pipe.
+  // `O_NONBLOCK`: if the path is a named pipe, a plain open would hang until something writes to it.
   const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
     const stats = await file.stat();

@@ -18,7 +18,7 @@ export interface NodePorts extends Calls {
   now(): Date;
 }
 
-/** For stopping and starting a service. */
+/** The dependencies that a `StoppableService` gets for stopping and starting its service. */
 export interface ServicePorts extends NodePorts {
   /** Runs a command of the config, without a shell. Rejects with `CommandFailed`, also if it has not ended in time. */
   run(command: string, withinSeconds: number): Promise<void>;
@@ -39,7 +39,7 @@ export interface ArtifactChunk {
   bytes(): AsyncIterable<Uint8Array>;
 }
 
-/** A component that the ledger's own code captures. Its role is its name. */
+/** A backup component that the ledger's own code captures, not a database dump. Its name also serves as its role. */
 export interface Fetched {
   readonly component: string;
   /** Kind and address of the source, for people and receipts. */

@@ -72,7 +72,7 @@ export interface DumpCommandPorts extends LedgerCommandPorts {
 }
 
 export interface LedgerCommandResult {
-  /** For `--json`, in capitals, such as `IN_SYNC`. */
+  /** The result code that `--json` prints, in capitals, such as `IN_SYNC`. */
   readonly code: string;
   readonly data: Readonly<Record<string, unknown>>;
   /** The human-readable output, line by line. */

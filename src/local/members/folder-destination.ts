@@ -154,7 +154,7 @@ async function putDeliverable(
   body: () => AsyncIterable<Uint8Array>,
   signal: AbortSignal,
 ): Promise<Stored> {
-  // Errors of the source are ours; errors of the disk are the member's.
+  // Remembers an error from reading our own data, so that it is not reported as a failure of the member's disk.
   let sourceError: unknown;
   const recordAndRethrowSourceError = (error: unknown): never => {
     sourceError = error;

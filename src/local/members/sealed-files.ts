@@ -19,7 +19,7 @@ const MAX_CACHED_VERIFICATIONS = 10_000;
  */
 export class SealedFiles {
   readonly #tree: FolderTree;
-  /** By key: size and times of the file when it was hashed. */
+  /** Maps a vault object's key to its digest check, which resolves to the file's inode, size and mtime when hashed. */
   readonly #verifications = new Map<string, Promise<string>>();
 
   constructor(path: string) {

@@ -14,7 +14,7 @@ export const defineKeysComponent = ({ rpc, vpc }: TemplateNode): Fetched => ({
   component: 'keys',
   source: { kind: 'keys', at: rpc },
   call: `export_keys of ${rpc}`,
-  // Keys travel over TLS, or inside the node's private network.
+  // A Lambda may fetch the keys only over TLS or inside the node's VPC. Otherwise they are captured outside AWS.
   onAws:
     vpc === undefined && !rpc.startsWith('https:')
       ? { elsewhere: { kind: 'keys', at: rpc } }

@@ -33,7 +33,7 @@ const ParticipantId = z.string().regex(/^PAR::.+::1220[0-9a-f]{64}$/);
 export const UsersDocument = z.object({
   format: z.literal('ledgerhold/canton-users/1'),
   participant: ParticipantId,
-  /** When the lists were complete. */
+  /** The time at which the capture finished fetching the lists in this document. */
   at: Instant,
   identityProviders: z.array(IdentityProvider),
   users: z.array(z.object({ user: User, rights: z.array(Right) })),

@@ -14,7 +14,7 @@ export const cantonUsersLedger: SetLedger<CantonUsersNode> = {
   fetched: (node) => [createUsersComponent(node)],
   warnings: ({ name, auth }) => (auth === undefined || 'unsafe' in auth ? [`${name}: ${NO_AUTH_WARNING}`] : []),
   checks: [usersCheck],
-  // The secret of its login.
+  // One Secrets Manager secret: the client secret or private key for logging in to the Ledger API.
   secretsOnAws: 1,
   onAws: cantonUsersOnAws,
   explainWhyUnsupportedOnAws: explainUsersNotOnAws,

@@ -5,7 +5,7 @@ import type { Login } from '../login.ts';
 import { captureUsers } from './capture.ts';
 import type { CantonUsersNode } from './schema.ts';
 
-/** A login without its secret. */
+/** The capture Lambda's settings: the Ledger API login config without its secret, which is passed separately. */
 const Settings = z.strictObject({ login: z.record(z.string(), z.unknown()) });
 const Secrets = z.strictObject({ secret: z.string() });
 

@@ -98,7 +98,7 @@ export function readSequencerPosition(facts: Facts): readonly Counter[] {
   ];
 }
 
-/** Name of the second query to `sequencer_watermarks`. */
+/** Key in `Facts` of the query that lists each sequencer instance's watermark and whether it is online. */
 export const SEQUENCER_INSTANCES = 'sequencer_watermarks.sequencer_online';
 
 /**
@@ -123,7 +123,7 @@ function readLowestOnlineWatermark(facts: Facts): Pick<Counter, 'value' | 'sourc
     : { value: String(least), source: `least ${table}.${column} of those online` };
 }
 
-/** Name of the second query to `seq_block_height`. */
+/** Key in `Facts` of the query for the sequencer's highest block height. */
 export const SEQUENCER_HEIGHT = 'seq_block_height.height';
 
 /** The newest block in the orderer's own database. */

@@ -13,7 +13,7 @@ export const LEDGER_RELATION_QUERIES: readonly FactQuery[] = [
   { table: 'lapi_parameters', as: PRUNED_OFFSET, columns: [PRUNED_COLUMN] },
   { table: 'update_history_descriptors', columns: ['participant_id'], max: 'id' },
   { table: 'store_descriptors', columns: ['descriptor'] },
-  // Each wallet has stores of its own, so the query above can have too many rows.
+  // Fallback that reads one descriptor: with many wallets, reading all of them can exceed the row limit.
   { table: 'store_descriptors', as: ONE_DESCRIPTOR, columns: [], max: 'descriptor' },
 ];
 
@@ -38,7 +38,7 @@ export function readAppSourceParticipants(facts: Facts): Relations {
 const parseStoreParticipant = (row: FactRow): string | undefined =>
   /"participant": ?"([^"\\]+)"/.exec(row['descriptor'] ?? '')?.[1];
 
-/** Reads the pruning bound. An app requests the events after its offset, so it may be at the last pruned offset. */
+/** Reads the offset up to which the participant has pruned: the oldest one from which an app can still resume. */
 export function readParticipantPruningBound(facts: Facts): Relations {
   const value = readUnlessPositionUnclear(
     () => requireTableRows(facts, PRUNED_OFFSET).map((row) => requireInteger(row, 'lapi_parameters', PRUNED_COLUMN))[0],
@@ -54,7 +54,8 @@ export function readSequencerBoundMembersAndPeers(
   counters: readonly Counter[],
 ): Relations {
   const position = counters.find(({ name }) => name === 'position');
-  // A member subscribes from its last event, which must be later than the bound (Canton's `SequencerReader`).
+  // The oldest position from which a member can resubscribe: its last event must be later than the sequencer's
+  // pruning bound (Canton's `SequencerReader`).
   const servesFrom =
     position &&
     readUnlessPositionUnclear(() =>

@@ -6,7 +6,7 @@ export const toLogicalSynchronizerId = (physical: string): string => physical.re
 
 export const getSynchronizerSerial = (physical: string): number => Number(PHYSICAL.exec(physical)?.[1] ?? 0);
 
-/** Explains which synchronizer in `then` (from a set) has a newer serial in `now`. Undefined if none was upgraded. */
+/** Describes a synchronizer whose serial is now higher than in the backup set. Undefined if none was upgraded. */
 export function describeSynchronizerUpgradeSinceSet(
   idsInSet: readonly string[],
   currentIds: readonly string[],

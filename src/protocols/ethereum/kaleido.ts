@@ -3,7 +3,7 @@ import { BlockHash, BlockNumber } from '../../core/chain/chain.ts';
 
 const Block = z.object({ block: BlockNumber, hash: BlockHash, parent_hash: BlockHash });
 
-/** The part of Kaleido's history that we import. */
+/** The fields that an import reads from the Kaleido blockchain service's list of exported block files. */
 export const KaleidoHistory = z.object({
   history: z.array(
     z.object({

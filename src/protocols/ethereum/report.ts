@@ -15,7 +15,7 @@ export interface ChainFileReport {
   readonly last?: LastBlock;
   /** The number of blocks for each hash rule. */
   readonly rules: Readonly<Partial<Record<HashRule, number>>>;
-  /** The number of items that no known header field covers. */
+  /** The number of block body items that could not be verified, because no known header field has their hash. */
   readonly unchecked: number;
   /** The first problems found. `moreProblems` counts the rest. */
   readonly problems: readonly ChainProblem[];

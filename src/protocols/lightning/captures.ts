@@ -73,7 +73,7 @@ const Recovery = z.object({
   backed_up_channel_ids: z.array(z.string()).optional(),
 });
 
-/** An entry for each channel in the database. lightningd writes `emergency.recover` from them. */
+/** lightningd's static channel backups, one per channel in its database. It writes `emergency.recover` from them. */
 const StaticBackup = z.object({ scb: z.array(z.unknown()) });
 
 async function captureEmergencyRecoverFile(folder: string, rpc: LightningRpc, ports: FetchPorts) {

@@ -20,8 +20,8 @@ import {
 type KeysNode = TwinNode & Pick<MultiChainNode, 'walletPassphrase' | 'addresses'>;
 
 /**
- * Captures the wallet's keys over JSON-RPC while the node runs. `copied` lists the addresses owned by an earlier copy
- * of the wallet; the capture fails unless it gets the key of each.
+ * Captures the wallet's keys over JSON-RPC while the node runs. `copiedAddresses` lists the addresses owned by an
+ * earlier copy of the wallet; the capture fails unless it gets the key of each.
  */
 export async function captureKeys(
   node: KeysNode,

@@ -103,7 +103,7 @@ async function rescanIfNeededAndListAddresses(
   return listed;
 }
 
-/** Sorts watch-only addresses first: only for those is re-importing known to trigger a rescan on a real node. */
+/** Addresses that still need a rescan, watch-only ones first: only re-importing those is known to trigger one. */
 const listUnsynchronized = (listed: ReadonlyMap<string, ListedAddress>): ListedAddress[] =>
   [...listed.values()]
     .filter(({ synchronized }) => !synchronized)

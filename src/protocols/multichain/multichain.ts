@@ -25,7 +25,8 @@ export const multichain: Protocol = {
   },
   contents: { [KEYS_CONTENT]: parseKeysReading, ...WALLET_FILE_READINGS },
   sameIdentity: [['state', 'keys']],
-  // Watch-only addresses are checked only through the total, because their number drops when their keys are imported.
+  // Counts that indicate data loss if they drop from one set to the next. Watch-only addresses are covered only by the
+  // total, because their own count drops when their keys are imported.
   losses: { 'keys.keys': isFewer, 'keys.scripts': isFewer, 'keys.addresses': isFewer },
   restore: {
     maxAgeDays: 3650,

@@ -16,7 +16,7 @@ export type HashRule = (typeof HASH_RULES)[number];
 /** With `auto`, the header determines the candidate rules, and the next block's parent hash selects one. */
 export type RuleChoice = 'auto' | HashRule;
 
-/** The mix hash of all Istanbul headers: "tically byzantine fault tolerance". */
+/** The fixed `mixHash` that marks IBFT and QBFT headers: the ASCII bytes of "ctical byzantine fault tolerance". */
 export const ISTANBUL_MIX = Buffer.from('63746963616c2062797a616e74696e65206661756c7420746f6c6572616e6365', 'hex');
 
 export const hasIstanbulMixHash = (bytes: Uint8Array, layout: BlockLayout): boolean =>
@@ -66,10 +66,10 @@ export function parseBftExtraDataOffsets(bytes: Uint8Array, layout: BlockLayout)
 }
 
 const LEGACY_IBFT_SHAPE = [true, false, true] as const;
-/** The vote may be a list or an empty string. */
+/** Which of the five items of QBFT/IBFT2 extraData must be a list. The vote (undefined) may be a list or a string. */
 const FIVE_ITEM_SHAPE = [false, true, undefined, false, true] as const;
 
-/** Reads a list from `at` to `end`. `kinds` says which items must be lists (true) or strings (false). */
+/** Returns an RLP list's item offsets, if each item is as expected: list (true), string (false), any (undefined). */
 function parseListOffsetsIfShapeMatches(
   bytes: Uint8Array,
   at: number,

@@ -3,7 +3,7 @@ import type { RlpItem } from './rlp-write.ts';
 
 /** Converts a JSON-RPC field value to an RLP item. Throws a `ZodError` if the value is malformed. */
 export type FieldCodec = (value: unknown) => RlpItem;
-/** The fields of a list, in order. */
+/** The JSON field names of a header, transaction or other object, each with its converter, in RLP list order. */
 export type Fields = readonly (readonly [name: string, codec: FieldCodec])[];
 
 const Data = z.string().regex(/^0x(?:[0-9a-f]{2})*$/i);

@@ -7,14 +7,14 @@
 /** Positions in the module's memory. After `input` there are `INPUT_BYTES` for the caller. */
 export const MEMORY = { state: 0, constants: 200, input: 1024 } as const;
 export const BLOCK_BYTES = 136;
-/** A multiple of the block size. */
+/** Size of the input buffer in the module's memory. Must be a multiple of the Keccak block size. */
 export const INPUT_BYTES = 400 * BLOCK_BYTES;
 
 const LANES = 25;
 const ABSORBED_LANES = BLOCK_BYTES / 8;
 const ROUNDS = 24;
 
-/** Rotation of lane x + 5y. */
+/** Bits by which Keccak's rho step rotates each 64-bit lane of the state. Lane (x, y) has the index x + 5y. */
 const ROTATIONS = [
   0, 1, 62, 28, 27, 36, 44, 6, 55, 20, 3, 10, 43, 25, 39, 41, 45, 15, 21, 8, 18, 2, 61, 56, 14,
 ] as const;
@@ -50,7 +50,7 @@ const LOOP: Code = [0x03, 0x40];
 const REPEAT_IF = [0x0d, 0];
 const END = 0x0b;
 
-/** Local variables: the two parameters, a pointer to the constants, and the lanes. */
+/** Indexes of the WebAssembly locals: `absorb`'s two parameters, a pointer to the round constants, and the lanes. */
 const AT = 0;
 const BLOCKS = 1;
 const CONSTANT = 2;
@@ -63,7 +63,7 @@ const LANE_LOCALS = 2 * LANES + 15;
 
 const FIVE = [0, 1, 2, 3, 4] as const;
 
-/** Emits one Keccak round from the locals at `from` to those at `to`. `constant`: address of the round constant. */
+/** Emits one Keccak round, which reads the state from one run of 25 locals and writes it to another. */
 function emitRound(from: number, to: number, constant: number): Code {
   const parity = FIVE.flatMap((x) => [
     ...emitLocalGet(from + x),

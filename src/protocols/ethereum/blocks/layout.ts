@@ -65,7 +65,7 @@ export const createEmptyBlockLayout = (): BlockLayout => ({
   number: 0,
 });
 
-/** Finds the parts of the block at `at`. Throws `RlpInvalid`. */
+/** Writes the byte offsets of an RLP block's parts into the given layout. Throws `RlpInvalid`. */
 export function parseBlockOffsetsIntoLayout(bytes: Uint8Array, at: number, end: number, into: BlockLayout): void {
   into.number = -1;
   into.itemCount = readItemOffsets(bytes, at, end, into.items);
@@ -98,6 +98,6 @@ export function parseHeaderOffsetsIntoLayout(bytes: Uint8Array, at: number, end:
 export const getFieldEnd = ({ fields, headerEnd }: BlockLayout, field: number): number =>
   fields[field + 1] ?? headerEnd;
 
-/** Start of a field's content. */
+/** Byte offset at which a header field's value starts, after its RLP prefix. */
 export const getFieldPayloadStart = (bytes: Uint8Array, { fields, headerEnd }: BlockLayout, field: number): number =>
   getPayloadStart(bytes, fields[field] ?? headerEnd);

@@ -24,10 +24,10 @@ function getKeyByte(index: number, at: number): number {
   return at === 0 ? 0x80 + length : (index >>> (8 * (length - at))) & 0xff;
 }
 
-/** RLP length of a part of a key in a node (yellow paper, appendix C). */
+/** Bytes that a trie node's path of this many nibbles takes, hex-prefix and RLP encoded (yellow paper, appendix C). */
 export const getEncodedPathLength = (nibbles: number): number => (nibbles < 2 ? 1 : 2 + (nibbles >> 1));
 
-/** Writes the nibbles `from` to `to` of a key. `flag` is 0x20 in a leaf, else 0. Returns the end position. */
+/** Writes a nibble range of an item's trie key, with the flag 0x20 in a leaf, else 0. Returns the end offset. */
 export function writeHexPrefixPath(
   index: number,
   from: number,

@@ -25,7 +25,7 @@ const MAX_NIBBLES = 10;
 
 export function createListRootHasher(keccak: Keccak): ListRoot {
   const empty = keccak(Uint8Array.of(0x80));
-  // One unfinished node for each depth. A branch has 16 references of 33 bytes, and a value.
+  // One scratch buffer per trie depth, sized for a leaf or a branch node (16 references of 33 bytes, and a value).
   const nodes = Array.from({ length: MAX_NIBBLES + 2 }, () => new Uint8Array(LEAF_BYTES + 64));
   return (bytes, items, count) => {
     if (count === 0) return empty;
@@ -50,7 +50,7 @@ const getItemIndex = ({ count }: Trie, position: number): number => toItemIndexF
 const getScratchBufferAtDepth = ({ nodes }: Trie, depth: number): Uint8Array =>
   nodes[depth] ?? new Uint8Array(LEAF_BYTES + 64);
 
-/** Writes the reference to the node with the keys `from` to `to`, which are equal before `depth`. Returns the end. */
+/** Writes the hash or inline node for a range of sorted keys that are equal before `depth`. Returns the end offset. */
 function writeSubtrieReference(
   trie: Trie,
   from: number,
@@ -76,7 +76,7 @@ function writeSubtrieReference(
   return wrapNodeAndWriteReference(trie, node, end, out, at);
 }
 
-/** Number of equal nibbles of two keys from `depth` on. Keys between them have the same ones. */
+/** Counts the nibbles that two trie keys share from `depth` on. All keys sorted between them share these too. */
 function countSharedNibbles(trie: Trie, first: number, last: number, depth: number): number {
   const a = getItemIndex(trie, first);
   const b = getItemIndex(trie, last);

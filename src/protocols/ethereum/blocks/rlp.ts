@@ -14,13 +14,13 @@ export const isList = (bytes: Uint8Array, at: number): boolean => (bytes[at] ?? 
 const countLengthBytes = (first: number): number =>
   first >= 0xf8 ? first - 0xf7 : first >= 0xb8 && first < 0xc0 ? first - 0xb7 : 0;
 
-/** Start of the content of the item at `at`. A single byte is its own content. */
+/** Offset of an RLP item's content, after its prefix. A single byte below 0x80 has no prefix. */
 export function getPayloadStart(bytes: Uint8Array, at: number): number {
   const first = bytes[at] ?? 0;
   return first < 0x80 ? at : at + 1 + countLengthBytes(first);
 }
 
-/** Returns the end of the item at `at`. Throws `RlpInvalid` if it exceeds `limit` or is not canonically encoded. */
+/** Returns the end offset of an RLP item. Throws `RlpInvalid` if it exceeds `limit` or is not canonically encoded. */
 export function findItemEnd(bytes: Uint8Array, at: number, limit: number): number {
   if (at >= limit) throw new RlpInvalid(at, 'an item is missing');
   const first = bytes[at] ?? 0;
@@ -31,7 +31,7 @@ export function findItemEnd(bytes: Uint8Array, at: number, limit: number): numbe
   return end;
 }
 
-/** Returns the length of the item at `at`, including its RLP prefix. Undefined if `limit` cuts off the prefix. */
+/** Returns the length of an RLP item, including its prefix. Undefined if `limit` cuts off the prefix. */
 export function readItemLength(bytes: Uint8Array, at: number, limit: number): number | undefined {
   if (at >= limit) return undefined;
   const first = bytes[at] ?? 0;
@@ -50,7 +50,7 @@ function readLongItemLength(bytes: Uint8Array, at: number, limit: number, count:
   return 1 + count + length;
 }
 
-/** Fills `into` with the start offset of each list item, followed by the list's end. Returns the number of items. */
+/** Fills the given array with the start offset of each list item, then the list's end. Returns the item count. */
 export function readItemOffsets(bytes: Uint8Array, at: number, limit: number, into: number[]): number {
   const end = findItemEnd(bytes, at, limit);
   if (!isList(bytes, at)) throw new RlpInvalid(at, 'there is a string instead of a list');

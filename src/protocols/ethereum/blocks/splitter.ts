@@ -73,7 +73,7 @@ export function createBlockSplitter(onBlock: OnBlock, maxBytes = MAX_BLOCK_BYTES
   };
 }
 
-/** Length of the block at `at`. Undefined if too few bytes have arrived. */
+/** Reads a block's byte length from its RLP prefix. Undefined if the prefix has not fully arrived. */
 function readBlockLength(
   bytes: Uint8Array,
   at: number,

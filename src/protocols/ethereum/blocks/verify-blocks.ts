@@ -35,7 +35,7 @@ interface BlockSummary {
   readonly number: number;
   readonly hash: Uint8Array;
   readonly rules: readonly HashRule[];
-  /** A copy of the header, if several rules are possible. */
+  /** A copy of the header, kept only if several hash rules are possible, so that it can be hashed by the others. */
   readonly header: Uint8Array | undefined;
   readonly unclear: boolean;
 }

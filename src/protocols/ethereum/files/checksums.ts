@@ -27,7 +27,7 @@ export interface HashedFile {
 const FIRST_LINE = /^(?:(?:0x)?[0-9a-f]{64}\s|(?:0x)?[0-9a-f]{64}$|SHA(?:2-)?256 ?\()/i;
 const SUM = /(?:^(?:0x)?|= ?)([0-9a-f]{64})(?=\s|$)/i;
 
-/** Enough for 20,000 files. */
+/** Size limit of a checksum list: enough for the lines of 20,000 files. */
 const MAX_LIST_BYTES = 4 * 1024 * 1024;
 
 export const isChecksumList = (head: Buffer): boolean => FIRST_LINE.test(head.toString('latin1'));

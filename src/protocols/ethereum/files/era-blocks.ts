@@ -60,10 +60,10 @@ export async function* readEraBlocks(
   }
 }
 
-/** `mainnet-00000-5ec1ffb8.era1`, `mainnet-00000-c31b362e-noproofs.ere`. */
+/** Captures the id in an archive's name: `mainnet-00000-5ec1ffb8.era1`, `mainnet-00000-c31b362e-noproofs.ere`. */
 const ERA_NAME = /-([0-9a-f]{8})(?:-[a-z-]+)?\.(?:era1|erae?|ere)$/;
 
-/** `found` is eight hex digits: the start of the accumulator (era1) or of the last block's hash (ere). */
+/** The id is eight hex digits: the start of the accumulator (era1) or of the last block's hash (ere). */
 function assertNameMatchesContent(name: string, found: string | undefined): void {
   const id = ERA_NAME.exec(basename(name))?.[1];
   if (id === undefined || id === found) return;
@@ -75,7 +75,7 @@ function createEraRecordVerifier(keccak: Keccak) {
   const layout = createEmptyBlockLayout();
   const items: number[] = [];
   const headers: Header[] = [];
-  /** Positions of the records of each kind. */
+  /** Byte offsets in the archive of the records read so far, by record type. */
   const positions = {
     headers: [] as number[],
     bodies: [] as number[],
@@ -192,7 +192,7 @@ function createEraRecordVerifier(keccak: Keccak) {
 
   return {
     id: () => id,
-    /** Returns the block that the record completes. */
+    /** Processes the archive's next record. Returns a block's RLP if the record is its body, otherwise undefined. */
     take(record: StoreRecord): Uint8Array | undefined {
       try {
         return dispatchRecord(record);

@@ -152,14 +152,14 @@ async function readBlocksOrChecksums(
 /** The version record that starts every e2store (era) archive. */
 const ERA_MAGIC = '6532000000000000';
 
-/** The second record of an `era` file has a block of the beacon chain. */
+/** Whether an e2store file is a beacon chain `era` archive: its second record has type 1, a beacon block. */
 const isBeaconChainEra = (head: Buffer): boolean => head.length >= 10 && head.readUInt16LE(8) === 1;
 const BEACON: FileFormat = {
   is: 'an era archive of the beacon chain',
   remedy: 'Give the era1 or ere archives of the same network: they have its blocks.',
 };
 
-/** Without a leading header record, the archive is probably in another format, which the first read detects. */
+/** Whether an e2store file's second record is a block header (type 3). If not, it is probably not era1 or ere. */
 const hasLeadingHeaderRecord = (head: Buffer): boolean => head.length >= 10 && head.readUInt16LE(8) === 3;
 
 /** Puts an item that was already read back in front of the stream. */

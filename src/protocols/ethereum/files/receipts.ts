@@ -27,11 +27,11 @@ function addBloomToShortReceipt(bytes: Uint8Array, at: number, end: number, kecc
     bloom,
     bytes.subarray(logs, end),
   ]);
-  // 0 is written as an empty string.
+  // A legacy receipt (type 0, which RLP encodes as 0x80) gets no type prefix.
   return bytes[type] === 0x80 ? receipt : prependRlpPrefix(0x80, [bytes.subarray(type, status), receipt]);
 }
 
-/** The filter for addresses and topics (yellow paper, section 4.4.1): three bits for each. */
+/** Computes a receipt's bloom filter (yellow paper, section 4.4.1): each log address and topic sets three bits. */
 function computeLogsBloom(bytes: Uint8Array, at: number, end: number, keccak: Keccak): Uint8Array {
   const bloom = new Uint8Array(BLOOM_BYTES);
   const addToBloom = (from: number, to: number) => {

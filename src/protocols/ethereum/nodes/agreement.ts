@@ -131,7 +131,7 @@ async function createValidatorPoll(props: AgreementProps, bottom: number): Promi
 /** Validators that are on another chain or did not answer. */
 async function findSilentOrOtherChainValidators(props: AgreementProps): Promise<[string, Answer][]> {
   const [hash] = await props.monitor.fetchHashes([0], props.signal);
-  // A pruned node does not have block 0. Then the later blocks decide.
+  // A pruned monitor node has no block 0 to compare, so no validator is excluded here; later blocks are compared.
   if (hash === undefined) return [];
   const answers = await compareBlockWithValidators(props.validators, { number: 0, hash }, props);
   return answers.flatMap((answer): [string, Answer][] => {
@@ -185,7 +185,7 @@ async function callWithTimeout<T>(
     signal?.throwIfAborted();
     if (timeout.signal.aborted) return { failure: `no answer within ${patienceMs} ms` };
     if (!(error instanceof LedgerholdError)) throw error;
-    // Only the error's name, because members see the evidence, and a message may have an address.
+    // Return only the error's name: consortium members can read this result, and a message may contain a node's URL.
     return { failure: error.name };
   } finally {
     clearTimeout(timer);

@@ -68,7 +68,7 @@ async function queryAndDescribeDisagreeingValidators(
   });
 }
 
-/** Returns the time of the block after the end. Falls back to the end block's time if `holder` cannot return it. */
+/** Returns the time of the first block after the agreed end block, or the end block's own if that cannot be read. */
 async function fetchTimeOfBlockAfterAgreedEnd(
   holder: ChainNode | undefined,
   monitor: ChainNode,

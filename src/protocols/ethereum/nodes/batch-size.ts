@@ -17,7 +17,7 @@ export function createBatchSizer(budget = TARGET_RESPONSE_BYTES): BatchSizer {
   let limit = INITIAL_ITEMS;
   let perItem = 0;
   let everRefused = false;
-  /** The last rejected size, and the number of responses before it is retried, which doubles on each rejection. */
+  /** The last batch size that the node rejected. It is tried again only after `retryAfter` successful responses. */
   let refusedAt = Number.POSITIVE_INFINITY;
   let retryAfter = 1;
   let responses = 0;

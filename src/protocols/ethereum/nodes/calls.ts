@@ -74,8 +74,8 @@ export async function fetchFinalizedNumber(node: NodeConnection, signal: AbortSi
   let outcome = await queryTag('finalized');
   const isUnclear =
     'error' in outcome && outcome.error.code === INTERNAL_ERROR && !isFinalityUnsupported(outcome.error);
-  // An internal error is either transient or caused by the unknown tag. It is the tag if `latest` works and the
-  // error repeats.
+  // An internal error is either transient or means that the node does not know the block tag `finalized`. Assume the
+  // latter if a query for `latest` works and the one for `finalized` fails again.
   if (isUnclear && 'result' in (await queryTag('latest'))) {
     outcome = await queryTag('finalized');
     if ('error' in outcome && outcome.error.code === INTERNAL_ERROR) return undefined;

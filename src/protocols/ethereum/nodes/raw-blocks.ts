@@ -59,7 +59,7 @@ async function fetchBlockRangeInBatches(
 ): Promise<readonly Uint8Array[]> {
   const received = new Map<number, Uint8Array>();
   let wanted = Array.from({ length: count }, (_, at) => first + at);
-  /** Halves after each request that yields no block, independently of the shared batch size, so the loop ends. */
+  /** Most blocks per request for this range. Halves after each request that yields no block, so that the loop ends. */
   let limit = count;
   while (wanted.length > 0) {
     let requested = wanted.slice(0, Math.min(limit, size.getNextSize()));

@@ -69,7 +69,7 @@ const buildGethIsolationArgs = ({ rpc, config, mode }: Isolation): string[] => [
   mode === 'import' ? 'eth,web3,admin,istanbul' : 'eth,web3',
 ];
 
-/** Any valid public key will do: this is the generator of secp256k1. */
+/** Node id of the nonexistent qlight server. Any valid public key will do: this is the generator of secp256k1. */
 const NO_SERVER_KEY =
   '79be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798483ada7726a3c4655da4fbfc0e1108a8fd17b448a68554199c47d08ffb10d4b8';
 

@@ -32,7 +32,8 @@ export function chooseImportMethod(client: Client, genesis: unknown): ImportMeth
   const legacy = convertLegacyIstanbulGenesisForImport(genesis);
   const changed = legacy.changed ? legacy.genesis : addOneSecondBlockPeriodIfMissing(genesis);
   if (changed === undefined) return { kind: 'offline' };
-  // A second `init` is refused if it drops a past transition, or if one has `2FPlus1Enabled` (`params/config.go`).
+  // An offline import would need a second `geth init` to put the original genesis back. GoQuorum refuses that if it
+  // drops a past transition, or if one has `2FPlus1Enabled` (`params/config.go`).
   return readTransitions(getLowercasedGenesisConfig(changed)).length > 0
     ? toLiveImport('the genesis has no block period, and the rules change at a block')
     : { kind: 'offline', genesis: changed };

@@ -27,7 +27,7 @@ export function isNonZeroConfigValue(value: unknown): boolean {
 
 const ENGINES = ['clique', 'istanbul', 'ibft', 'ibft2', 'qbft'];
 
-/** Settings without a block or a time that decide whether a block is valid. */
+/** Chain config keys that affect block validity, other than the fork activation keys (`…block`, `…time`). */
 const SETTINGS = ['chainid', 'ismps', 'contractsizelimit', 'zerobasefee', 'fixedbasefee', 'maxcodesizeconfig'];
 
 /** Engine settings that may differ between nodes, because they do not affect consensus. */

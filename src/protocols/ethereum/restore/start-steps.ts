@@ -59,8 +59,8 @@ const LATE_NODE_STEP = createCommentOnlyStep(
 );
 
 function listBftOrCliqueStartSteps(input: StartInput): StartSteps {
-  // Besu seals whenever it has a validator key. That is safe: only one node at a time is behind, and one node alone
-  // cannot commit a block.
+  // Besu cannot be started with block signing off if it has a validator key. That is safe: only one node at a time is
+  // behind, and one node alone cannot commit a block.
   const canHoldBack = input.client !== 'besu';
   const shown = findHighestNodeAheadOfBackup(input)?.shown;
   const goal =

@@ -9,7 +9,7 @@ export interface Consensus {
   readonly engine: 'bft' | 'clique' | 'none';
   /** The validators of block 1. */
   readonly validators: readonly string[];
-  /** From `block` on, votes start again every `length` blocks, counted from `origin`. */
+  /** Epoch rules: from `block` on, pending validator votes are dropped every `length` blocks, counted from `origin`. */
   readonly epochs: readonly Epochs[];
   /** The blocks at which validator selection by a smart contract is switched on or off. */
   readonly contracts: readonly { readonly block: number; readonly on: boolean }[];
@@ -17,9 +17,9 @@ export interface Consensus {
   readonly sets: readonly { readonly block: number; readonly validators: readonly string[] }[];
   /** GoQuorum: blocks before this block number needed the older quorum of 2F + 1. */
   readonly newQuorumFrom: number;
-  /** GoQuorum: where the older quorum is switched on or off. */
+  /** GoQuorum: the blocks at which the older quorum of 2F + 1 signatures is switched on or off. */
   readonly oldQuorum: readonly { readonly block: number; readonly on: boolean }[];
-  /** A Clique network that changes to proof of stake. */
+  /** Whether this is a Clique network that changes to proof of stake at some block. */
   readonly merges: boolean;
 }
 
@@ -151,7 +151,7 @@ function listTransitions({ transitions, ibft2, qbft }: z.infer<typeof Config>, q
     .toSorted(compareByBlock);
 }
 
-/** Empty if the entry does not say how validators are chosen. */
+/** Reads whether a genesis entry turns validator selection by contract on or off. Empty if it does not say. */
 function readValidatorContractSwitch(
   entry: z.infer<typeof Selection> & { readonly block: number },
 ): Consensus['contracts'] {

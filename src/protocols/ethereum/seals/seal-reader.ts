@@ -25,17 +25,17 @@ export async function createSealReaderFactory(keccak: Keccak, consensus: Consens
   return () => createSealReader(tools, consensus);
 }
 
-/** Limit on the kinds of invalid seals that a span distinguishes. Higher than the number a report shows. */
+/** Most distinct groups of invalid seals per block span; further ones are merged. More than a report shows. */
 const MAX_GROUPS = 256;
 
 function createSealReader(tools: SealTools, consensus: Consensus): SealReader {
   const clique = consensus.engine === 'clique';
   const spans: SealSpan[] = [];
-  /** Positions in the newest span's `groups`. */
+  /** Maps a pattern of seals, such as their count or their signers, to its index in the newest span's `groups`. */
   const groups = new Map<string, number>();
-  /** The newest vote of each validator on each address, since validators or epoch changed. */
+  /** Maps "voter candidate" addresses to the newest vote (true: add), since the validators or the epoch changed. */
   const votes = new Map<string, boolean>();
-  /** Clique: the last block of each signer. */
+  /** Clique only: maps each signer's address to the number of the last block that it signed. */
   const signed = new Map<string, number>();
 
   function continueOrStartSpan({ protocol, listed }: BlockSeals, number: number, byContract: boolean): SealSpan {
@@ -46,9 +46,11 @@ function createSealReader(tools: SealTools, consensus: Consensus): SealReader {
       last.byContract === byContract &&
       isSameList(last.listed, listed) &&
       !resetsVotesAtBlock(consensus, number);
-    // Clique does not list its validators, so a vote may count again after any change.
+    // Forget the recorded votes if the validators may have changed. In Clique that is always possible, because ordinary
+    // headers do not list them.
     if (!same || clique) votes.clear();
-    // A quorum change starts a new span, because each group of a span is checked only at its first block.
+    // Continue the current span of blocks only if the quorum rule is unchanged and its last block cast no vote: each
+    // group of seals in a span is verified only at its first block.
     if (same && !changesQuorumRuleAtBlock(consensus, number) && last.vote === undefined && last.first > 0) return last;
     const span = {
       first: number,
@@ -129,7 +131,7 @@ function createSealReader(tools: SealTools, consensus: Consensus): SealReader {
   };
 }
 
-/** Whether the key could be a validator, going by the header's validator list alone. */
+/** Whether an address could be a validator, going by the header's validator list alone. */
 const isPossibleValidator = ({ protocol, listed }: BlockSeals, key: string): boolean =>
   key !== '' && (protocol === 'clique' || listed.length === 0 || listed.includes(key));
 

@@ -13,7 +13,7 @@ export interface SealSpan {
   readonly byContract: boolean;
   /** Whether an epoch begins at one of the span's blocks. */
   startsEpoch: boolean;
-  /** How many blocks each key has sealed. */
+  /** Maps each signer's address to the number of blocks that it has signed in this span. */
   readonly sealed: Record<string, number>;
   readonly groups: SealGroup[];
   /** The vote in the span's last block, if it counts. */
@@ -29,14 +29,14 @@ export interface Vote {
   readonly add: boolean;
 }
 
-/** Blocks of a span that get the same verdict. `proposer` and `signers` come from block `first`. */
+/** Blocks whose signatures are alike, so only block `first` is verified. `proposer` and `signers` come from it. */
 export interface SealGroup {
   readonly proposer: string;
-  /** Sorted. An empty string stands for a seal that is not a valid signature. */
+  /** The signers' addresses, sorted. An empty string stands for a seal that is not a valid signature. */
   readonly signers: readonly string[];
   /** The seals are valid for this round, not for the one in the header. */
   readonly otherRound?: number;
-  /** Clique: the signer's smallest distance from its previous block, if that block is in the same file. */
+  /** Clique: the fewest blocks since this signer last signed one. Absent if that block is not in the same file. */
   readonly since?: number;
   /** The group's other blocks also have invalid seals, but for different reasons. */
   readonly isMixed?: true;

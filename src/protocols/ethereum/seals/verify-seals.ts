@@ -16,10 +16,10 @@ export interface CommittedRange {
   readonly quorum: number | null;
   /** The genesis lets a contract select the validators, so signers cannot be checked against a known list. */
   readonly byContract?: true;
-  /** Fewest and most seals of a block. */
+  /** The fewest (`least`) and the most validator signatures that any block of the range has. */
   least: number;
   most: number;
-  /** How many blocks each key has sealed. */
+  /** Maps each signer's address to the number of blocks that it has signed in this range. */
   readonly sealed: Record<string, number>;
 }
 
@@ -34,8 +34,8 @@ type SealReport = Pick<ChainFileReport, 'problems' | 'moreProblems' | 'seals'>;
 const MAX_PROBLEMS = 16;
 
 /**
- * Checks each block's signers against the active validators. The reports must be in block order. `trusted`: the last
- * block's hash is known, so the first headers can be trusted for the initial validator list.
+ * Checks each block's signers against the active validators. The reports must be in block order. If the last block's
+ * hash is trusted, the initial validator list is taken from the first headers.
  */
 export function verifySeals<Report extends SealReport>(
   reports: readonly Report[],
@@ -57,15 +57,15 @@ export function verifySeals<Report extends SealReport>(
 function createSpanVerifier(consensus: Consensus, trusted: boolean) {
   const ranges: CommittedRange[] = [];
   let validators: ValidatorSet | undefined;
-  /** Whether votes before the first known validators may still count. */
+  /** True if verification began mid-chain, so that earlier, unseen votes may still change the validators. */
   let votesMissing = false;
   /** Reports unknown validators only once, not for each span. */
   let reportedUnknown = false;
-  /** Blocks of the genesis's validator overrides that the headers have adopted. */
+  /** Block numbers of the validator lists set in the genesis file that the headers were seen to switch to. */
   const appliedSets = new Set<number>();
-  /** Former validators, and the first block without them. */
+  /** Maps each former validator's address to the number of the first block at which it is not a validator. */
   const removedAt = new Map<string, number>();
-  /** Clique: the last block of each signer. */
+  /** Clique only: maps each signer's address to the number of the last block that it signed. */
   const signed = new Map<string, number>();
 
   function replaceValidators(next: readonly string[], number: number): void {

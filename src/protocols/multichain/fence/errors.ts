@@ -6,7 +6,7 @@ export const StandbyMissing = defineError('StandbyMissing', 'usage', (node: stri
   'Write its `rpc` and `auth` under `standby` of this node.',
 ]);
 
-/** `first` is advice to follow before pausing the standby. It may be empty. */
+/** The standby node is not paused. The advice in `first`, which may be empty, precedes the remedy of pausing it. */
 export const StandbyActive = defineError(
   'StandbyActive',
   'refused',

@@ -106,7 +106,7 @@ async function checkStandbyIsPaused(node: MultiChainNode, ports: NodePorts): Pro
   }
 }
 
-/** `own` holds the new node's handshake addresses. The new node may use the same address as the old node. */
+/** Asks each peer if the old node is still connected. Discounts the new node, which may use the same address. */
 async function queryPeersAboutOldNode(
   node: MultiChainNode,
   old: OldNode,
@@ -134,7 +134,7 @@ async function queryPeersAboutOldNode(
   );
 }
 
-/** `links` is the number of connections from the old node's handshake address that belong to the new node. */
+/** The old node is connected if a peer has more connections from its address than the new node accounts for. */
 function checkPeerListForOldNode(
   { identity }: OldNode,
   who: string,
@@ -213,14 +213,14 @@ interface NewNode {
   readonly own: Handshakes;
 }
 
-/** Finds the node in the config whose RPC URL is `at`, a URL from a set or a takeover record. */
+/** Finds the node in the config that has this RPC URL, which comes from a backup set or a takeover record. */
 const findConfiguredNode = ({ replaces, standby, peers = [] }: MultiChainNode, at: string): OtherNode | undefined =>
   [replaces, standby, ...peers].find((each) => each?.rpc === at);
 
 /**
  * Probes a URL that is not in the config. Sends no password, because anyone who can write to the vault could have
- * planted the URL. A 401 response shows that a MultiChain node runs there; otherwise the result is `unknown`, with the
- * text `otherwise`.
+ * planted the URL. A 401 response shows that a MultiChain node runs there; otherwise the result is `unknown`, with
+ * `unknownText` as its text.
  */
 async function probeUnconfiguredNode(at: string, unknownText: string, ports: NodePorts): Promise<FenceObservation> {
   return (await isPasswordRequired(at, ports))

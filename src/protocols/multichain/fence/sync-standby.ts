@@ -183,9 +183,7 @@ async function copyMissingAddressesToStandby(
   );
 }
 
-/**
- * Finds the addresses of `from` whose entry, private key or script is missing in `to`. `all` counts those of `from`.
- */
+/** Finds the addresses whose entry, private key or script the standby is missing. `all` counts the source's. */
 export async function findMissingAddresses(
   from: WalletRpc,
   to: WalletRpc,

@@ -43,7 +43,7 @@ export async function assertWalletUsableAfterRestart(
   if ((await readWalletInfoUnlessDamaged(rpc)) === undefined) throw new WalletDamaged(node.name);
 }
 
-/** `until` is the wallet's `unlocked_until` before the stop. It is undefined when recovering from a killed run. */
+/** Restores the wallet's `unlocked_until` from before the stop, which is undefined after a killed run. */
 async function unlockWalletUntilPreviousExpiry(
   node: MultiChainNode,
   ports: NodePorts,

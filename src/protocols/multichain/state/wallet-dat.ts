@@ -36,7 +36,7 @@ export function extractOwnedPublicKeys(wallet: Buffer): Buffer[] | undefined {
 /** Record types that hold a private key: plain, legacy and encrypted. */
 const KEY_RECORDS: readonly string[] = ['key', 'wkey', 'ckey'];
 const RESERVE = Buffer.from('pool');
-/** In a reserve record, a version and a timestamp precede the public key. */
+/** Bytes of version and timestamp before the public key in a `pool` record, which holds an unused reserve key. */
 const RESERVE_HEAD_BYTES = 12;
 
 const DELETED = 0x10000;
