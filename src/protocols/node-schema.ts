@@ -12,7 +12,7 @@ const source = {
   rdsCluster: RdsIdentifier.describe('Aurora or Multi-AZ cluster, by its identifier'),
 };
 
-/** Address for reading the positions of a database in RDS after a restore. */
+/** PostgreSQL connection settings used to read how far a restored RDS database has got in the ledger. */
 const Positions = Postgres.pick({ url: true, sslRootCert: true });
 
 /** How a component's database is replicated to its standby server. */
@@ -23,7 +23,7 @@ const Replication = z.strictObject({
     .describe('The standby that takes over. `restore failover` reads its position'),
 });
 
-/** The source of a component. `role` is needed only if its name is not its role. */
+/** Config of one database of a node: where it is captured from. Its `role` defaults to the component's name. */
 const Component = z
   .strictObject({
     ...z.strictObject(source).partial().shape,
@@ -101,7 +101,7 @@ export const defineSetNodeSchema = <Name extends string, More extends z.ZodRawSh
 /** A node that is backed up as sets, for any ledger. */
 export type SetNode = Omit<z.infer<typeof AnySetNode>, 'protocol'> & {
   readonly protocol: string;
-  /** The chain that this node is captured after. The config lists only the chain. */
+  /** The chain node that this node is derived from. Its blocks are backed up first, and only it is in the config. */
   readonly chain?: EthereumNode;
 };
 const AnySetNode = defineSetNodeSchema('', {});

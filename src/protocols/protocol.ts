@@ -2,14 +2,14 @@ import type { DeploymentSteps } from '../core/restore/plan.ts';
 import type { FactQuery, Facts } from '../core/sets/facts.ts';
 import type { Invariant, Reading } from '../core/sets/positions.ts';
 
-/** Describes the components of a role. */
+/** One kind of component that a ledger's nodes have, such as a participant's database, and how it is captured. */
 export interface Role {
   /**
    * `database`: PostgreSQL, captured as a dump or snapshot. `fetched`: captured from the node by the ledger's own code.
    * `identities`: the same, but a set may lack them.
    */
   readonly kind: 'database' | 'fetched' | 'identities';
-  /** One line for `plan` and the docs. */
+  /** What data a component of this role contains, in one line for the `plan` command and the docs. */
   readonly holds: string;
   /** Whether every node must have a component with this role. */
   readonly required: boolean;
@@ -49,7 +49,7 @@ export interface ContentReader {
 export interface Wait {
   readonly id: string;
   readonly role: string;
-  /** What may be done only afterwards, and after what, in one sentence. */
+  /** One sentence for the operator: which action is unsafe until the component has caught up, and up to when. */
   readonly text: string;
   /** The target time, in seconds after the old component was stopped. */
   readonly seconds: number;
@@ -58,10 +58,13 @@ export interface Wait {
   readProgress(facts: Facts): readonly { readonly source: string; readonly value: string }[];
 }
 
-/** A ledger, mostly as data. `order` and `laws` use roles. A component's name is its role, unless it has a `role`. */
+/**
+ * How a ledger is captured, verified and restored. `order` and the invariants in `laws` refer to components by role.
+ * A component's role is its name, unless the config gives it a `role`.
+ */
 export interface Protocol extends ProtocolOrdering {
   readonly laws: readonly Invariant[];
-  /** Queries for a database, and how to read the answers for a role. In doubt, the reading is `unknown`. */
+  /** SQL queries for a database's identity and ledger positions, and their parser. Unclear results give `unknown`. */
   readonly positions: {
     readonly queries: readonly FactQuery[];
     /** `refused`: this is certainly the wrong database (empty, or of another role), so the run fails. */
@@ -71,10 +74,10 @@ export interface Protocol extends ProtocolOrdering {
   readonly contents?: Readonly<Record<string, ContentReader>>;
   /** Pairs of roles that must have the same identity. */
   readonly sameIdentity: readonly (readonly [string, string])[];
-  /** For each numeric fact: whether the change from `before` to `now` means that data needed for a restore was lost. */
+  /** By name of a numeric fact, such as a key count: whether its change since the last set means that data was lost. */
   readonly losses?: Readonly<Record<string, (now: number, before: number) => boolean>>;
   readonly restore: {
-    /** A node restored from an older set cannot join the network again. No API gives the limit. */
+    /** Maximum age of a restorable set: with an older one, the node cannot rejoin the network. No API reports it. */
     readonly maxAgeDays: number;
     readonly maxAgeReason: string;
     /** What a restore cannot bring back. */
@@ -87,20 +90,20 @@ export interface Protocol extends ProtocolOrdering {
     readonly after: readonly string[];
     /** Conditions that a restored component must meet before it is fully operational. */
     readonly waits?: readonly Wait[];
-    /** By role: ways to recover a component that no set can restore, cheapest first. One sentence each. */
+    /** By role: one sentence on how to recover such a component if no set can restore it. Cheapest repair first. */
     readonly repairs?: Readonly<Record<string, string>>;
     /** A consumer of the restored component that is often not in the config, and the counter that it follows. */
     readonly outsideReader?: { readonly role: string; readonly counter: string; readonly text: string };
     /**
-     * Describes a network upgrade since a component had the scopes `then`. `now` lists all known scopes. Returns
-     * undefined if there was no upgrade.
+     * Describes a network upgrade since the capture, or returns undefined if there was none. A scope is what a position
+     * refers to, such as a synchronizer id: `then` lists the component's scopes at the capture, `now` all known ones.
      */
     readonly upgraded?: (then: readonly string[], now: readonly string[]) => string | undefined;
-    /** How to stop a node before and start it after, if the config has no `deployment`. */
+    /** Generic instructions to stop the node before a restore and start it after, if the config has no `deployment`. */
     readonly steps?: Omit<DeploymentSteps, 'kind'>;
     /** Environment variables that `docker compose` needs to start only PostgreSQL. */
     readonly composeEnvironment?: (deployed: ComposeDeployment) => Readonly<Record<string, string>>;
   };
-  /** Default for `every`, in hours. */
+  /** Default interval between backups, in hours, if the node's config has no `every`. */
   readonly everyHours: number;
 }

@@ -6,7 +6,7 @@ import { type RetryPolicy, withRetry } from '../io/retry.ts';
 /** The sleep and jitter functions for retries, injectable for tests. */
 export interface RetryTiming {
   readonly pause: (seconds: number, signal: AbortSignal) => Promise<void>;
-  /** At least 0, less than 1. */
+  /** Returns a random number for the jitter: at least 0, less than 1. */
   readonly random: () => number;
 }
 

@@ -28,7 +28,7 @@ export async function* splitIntoBlocks(
 /** Yields from `source` until `signal` aborts, and then throws the reason. Always closes an open source. */
 export async function* withAbortSignal<T>(source: AsyncIterable<T>, signal: AbortSignal): AsyncGenerator<T> {
   const iterator = source[Symbol.asyncIterator]();
-  // One promise for each step. A race against a single long-lived promise would keep every chunk in memory.
+  // Each read gets its own promise to reject on abort. Racing one long-lived promise would keep every chunk in memory.
   let interrupt: (reason: unknown) => void = () => {};
   const onAbort = () => interrupt(signal.reason);
   signal.addEventListener('abort', onAbort);

@@ -18,7 +18,7 @@ export async function mapConcurrent<T, R>(
   }
 }
 
-/** Like `mapConcurrent`, but lazily in pages, for callers that may stop early. Page sizes double from `first`. */
+/** Like `mapConcurrent`, but lazily, for callers that may stop early. Batch sizes double from `firstBatchSize`. */
 export async function* mapLazilyInGrowingBatches<T, R>(
   items: readonly T[],
   work: (item: T) => Promise<R>,

@@ -1,6 +1,6 @@
 import { NoSuchKey, ObjectTooLarge, type Vault } from '../core/vault.ts';
 
-/** Implements `Vault.get` with `Vault.read`. `limit` is in bytes. */
+/** Implements `Vault.get` with `Vault.read`: buffers a whole object in memory, up to a size limit. */
 export async function readSmallObject(
   read: Vault['read'],
   key: string,

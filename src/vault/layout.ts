@@ -65,7 +65,7 @@ export const getChainManifestsPrefix = (node: string): string => `${getChainPref
 export const getChainManifestKey = (node: string, seq: number): string =>
   `${getChainManifestsPrefix(node)}${padToEightDigits(seq)}.json`;
 export const getChainRunsPrefix = (node: string, slot: string): string => `${getChainPrefix(node)}runs/${slot}/`;
-/** The end that an attempt agreed on before it read the first block. */
+/** Key of the document that records up to which block an attempt exports, as agreed by the validators beforehand. */
 export const getAgreementKey = (run: { node: string; slot: string; fence: number }): string =>
   `${getChainRunsPrefix(run.node, run.slot)}${run.fence}/agreement.json`;
 
@@ -112,7 +112,7 @@ export const getReadBacksPrefix = (member: string): string => `proofs/${member}/
 export const getReadBackKey = (member: string, seq: number): string =>
   `${getReadBacksPrefix(member)}${padToEightDigits(seq)}.json`;
 
-/** The changes of a Core Lightning node's database. */
+/** Prefix of the objects that record the changes to a Core Lightning node's database. */
 export const getLightningPrefix = (node: string): string => `lightning/${node}/`;
 export const getLightningKey = (node: string, n: number): string =>
   `${getLightningPrefix(node)}${padToEightDigits(n)}.entry`;

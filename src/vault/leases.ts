@@ -71,7 +71,7 @@ export async function claimSlotLease<M extends ManifestFields>(
     const since = latest?.value.head ?? 0;
     const manifest = searched ? await findSlotManifest(ports.vault, log, { node, slot }, since) : undefined;
     if (manifest !== undefined) return { outcome: 'sealed', manifest };
-    // The same run calls again, because the first answer was lost.
+    // We hold the lease already: this run is retrying its claim, because the response to the first call was lost.
     if (latest?.value.state === 'held' && latest.value.holder === holder) {
       return { outcome: 'taken', fence: latest.value.fence, why: 'ours already' };
     }
@@ -80,7 +80,7 @@ export async function claimSlotLease<M extends ManifestFields>(
     if (decision.outcome === 'sealed') throw createLostManifestError(node, slot);
     const newestManifest = await readHeadManifest(ports.vault, log, node);
     const head = latest?.value.head ?? newestManifest?.value.seq ?? 0;
-    // If leases were lost, the files may show a higher fence than the leases.
+    // Use a fencing token above any in the slot's stored files: if leases were lost, those may have a higher one.
     const fence = Math.max(decision.fence, highestFence + 1);
     const { won } = await putNextLeaseVersion(
       ports.vault,
@@ -101,7 +101,7 @@ export async function assertAndRenewLease(ports: LeasePorts, attempt: Attempt): 
   if (!needsRenewal(latest.value, ports.clock.now())) return;
   const renewed = buildHeldLease(ports, latest.value);
   const { won } = await putNextLeaseVersion(ports.vault, attempt, latest, renewed);
-  // A parallel capture of the same run may have renewed the lease first. Only another fence means that we lost it.
+  // A parallel capture of this run may have renewed the lease first, so check again: only a new fence means a loss.
   if (!won) await assertAndRenewLease(ports, attempt);
 }
 

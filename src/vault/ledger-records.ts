@@ -82,7 +82,7 @@ export function createLedgerRecords(ledger: string, ports: RecordPorts): LedgerR
     remove: async (name) => {
       const { places, remains } = await ports.deletion();
       for (const location of places) {
-        // The document sorts last, so a retry after an interrupted removal still finds it.
+        // The record's JSON document sorts last and so is deleted last: a retry after an interruption still finds it.
         const keys = (await Array.fromAsync(location.vault.list(getKey(name)))).map(({ key }) => key);
         for (const key of keys) await location.janitor.remove(key);
       }

@@ -92,9 +92,7 @@ export async function readHeadManifest<M extends ManifestFields>(
   return head === 0 ? undefined : readSealedManifest(vault, log, node, head);
 }
 
-/**
- * Finds the manifest of a slot among those after number `head`. Rejects with `ChainDamaged` if it meets a damaged one.
- */
+/** Finds a slot's manifest among those after the given number. Rejects with `ChainDamaged` at a damaged one. */
 export async function findSlotManifest<M extends ManifestFields>(
   vault: Vault,
   log: ManifestLog<M>,

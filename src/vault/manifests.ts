@@ -15,7 +15,7 @@ export type StoredManifest = Document<Manifest>;
 
 /**
  * The vault does not have the requested set. `known` lists its sets, if the caller has read them. `candidates` lists
- * the matches if `wanted` is ambiguous.
+ * the matches if `selector` is ambiguous.
  */
 export const NoSuchSet = defineError(
   'NoSuchSet',

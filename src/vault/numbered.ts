@@ -28,8 +28,8 @@ export async function listDocumentNumbersAndGapStarts(vault: Vault, prefix: stri
 const DOCUMENTS_PER_PAGE = 256;
 
 /**
- * The newest number, or 0 if there is none. Needs few listings, even for long sequences. `near`: where the newest
- * number was before; then one listing is usually enough.
+ * The newest document number, or 0 if there is none. Needs few listings, even for long sequences. Given the result of
+ * an earlier call as `previousNewest`, one listing is usually enough.
  */
 export async function findNewestNumber(vault: Vault, numbered: NumberedKeys, previousNewest = 0): Promise<number> {
   const still = previousNewest > 0 && (await hasLaterDocument(vault, numbered, previousNewest - 1));

@@ -60,8 +60,8 @@ export async function findNewestRestoreOrUndo(vault: Vault, node: string): Promi
 }
 
 /**
- * All restores of a node's databases, oldest first. An entry `undone` or `fits` counts only with a good signature: a forged
- * one would make events valid that a restore has undone.
+ * Reads a node's restore log, oldest first. Entries of kind `restored` always count. Others, such as `undone`, need a
+ * trusted signature, because a forged one would make events that a restore rolled back appear valid again.
  */
 export async function readRestoredOrTrustedEntries(
   vault: Vault,

@@ -82,7 +82,7 @@ export async function listKeyFingerprints(vault: Vault): Promise<string[]> {
   return found;
 }
 
-/** Checks for a signature of `signer` over these bytes. */
+/** Checks that the signer is trusted, and that the vault has its valid signature over these bytes. */
 export async function checkTrustedSignature(
   vault: Vault,
   trust: Trust,

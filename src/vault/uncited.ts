@@ -33,7 +33,7 @@ const FOLDERS = [
   'takeovers',
   'restores',
   'ledgers',
-  // In a member's store: test files of checks.
+  // Only in a member's store: the folder for the test files that destination checks write.
   'canary',
 ];
 

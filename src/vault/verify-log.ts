@@ -28,14 +28,14 @@ export interface LogEntry {
 
 interface VerifiedLog {
   readonly entries: readonly LogEntry[];
-  /** About the log as a whole. */
+  /** Problems with the manifest log as a whole, rather than with one manifest. */
   readonly findings: readonly Finding[];
 }
 
 /** What an earlier verification has found valid. */
 export interface CheckpointBaseline<T> {
   readonly log: T;
-  /** Whether an object was written since then. */
+  /** Whether the object with this key was written after the checkpoint. */
   readonly isNew: (key: string) => boolean;
 }
 
@@ -89,7 +89,7 @@ export interface VerifyContext {
   readonly node: string;
   readonly network: string | undefined;
   readonly trust: Trust;
-  /** Slots so far, with the number of their manifest. */
+  /** Maps each slot seen so far to the number of its manifest, to detect two manifests for one slot. */
   readonly slots: Map<string, number>;
 }
 

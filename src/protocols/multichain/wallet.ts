@@ -16,7 +16,7 @@ import { ignoreRefusedCall, type WalletRpc } from './rpc.ts';
 const ListedAddress = z.object({
   address: z.string().min(1),
   ismine: z.boolean(),
-  /** Absent for an address that `wallet.dat` has lost. */
+  /** Whether the wallet watches the address without its key. The node omits this if `wallet.dat` lost the address. */
   iswatchonly: z.boolean().default(false),
   isscript: z.boolean().default(false),
   /**
@@ -26,14 +26,14 @@ const ListedAddress = z.object({
     .string()
     .optional()
     .transform((hex) => (hex === '' ? undefined : hex)),
-  /** The label. */
+  /** The address's label in the wallet. */
   account: z.string().optional(),
   /** Whether the node has found all transactions of the address. Version 1 wallets omit this field. */
   synchronized: z.boolean().default(true),
 });
 export type ListedAddress = z.infer<typeof ListedAddress>;
 
-/** Keeps each response well below the size limit. */
+/** Entries to request per call of a list method; keeps each JSON-RPC response well below the size limit. */
 const PAGE_SIZE = 2000;
 
 /** Fetches every page of a list method, with the filter "*". */
@@ -63,15 +63,15 @@ export async function listOwnedAndWatchedAddresses(rpc: WalletRpc): Promise<Read
 export const createNoPrivateKeysError = async (node: string, rpc: WalletRpc): Promise<Error> =>
   new NoPrivateKeys(node, (await listAllPages(rpc, 'listaddresses', ListedAddress)).length);
 
-/** Each round fetches only the keys that are still missing, so later rounds are short. */
+/** How often a changing wallet is read before giving up. Later rounds are short: they fetch only missing keys. */
 const MAX_READ_ROUNDS = 10;
 
 type Wallet = Pick<KeysDocument, 'keys' | 'watchOnly' | 'scripts'>;
 
 /**
  * Reads all keys and addresses of a live wallet, repeating until every owned address that the node lists has its key.
- * `copied` lists the addresses owned by a copy of the wallet; their keys are marked. Rejects with `KeyOfOtherAddress`,
- * `NoPrivateKeys`, `WalletChanging` or `CopiedKeyMissing`.
+ * `copiedAddresses` are those owned by a copy of the wallet; their keys get `copied: true`. Rejects with
+ * `KeyOfOtherAddress`, `NoPrivateKeys`, `WalletChanging` or `CopiedKeyMissing`.
  */
 export async function exportKeysAndAddresses(
   node: string,
@@ -107,7 +107,8 @@ export async function exportKeysAndAddresses(
 }
 
 /**
- * Marks the keys of the `copied` addresses, and fetches those that the node does not list, such as change addresses.
+ * Sets `copied: true` on the keys of `copiedAddresses`, which a copy of the wallet owns. Also fetches the keys of those
+ * that the node does not list, such as change addresses.
  */
 async function fetchAndMarkCopiedWalletKeys(
   node: string,
@@ -134,7 +135,7 @@ async function fetchAndMarkCopiedWalletKeys(
   return { ...wallet, keys: keys.map((each) => (copiedSet.has(each.address) ? { ...each, copied: true } : each)) };
 }
 
-/** The keys of those `wanted` addresses that the node owns and does not list, such as from `getrawchangeaddress`. */
+/** Fetches the keys of those given addresses that the node owns but does not list, such as change addresses. */
 export async function readUnlistedKeys(
   node: string,
   rpc: WalletRpc,

@@ -38,7 +38,7 @@ const IdentitiesResponse = z.object({
   }),
 });
 
-/** The public facts about a dump. `id` and keys are the participant's. */
+/** The non-secret facts about a super validator's identities dump. `id` and the keys are those of its participant. */
 interface SvFacts extends IdentitiesFacts {
   readonly sequencer: string;
   readonly mediator: string;

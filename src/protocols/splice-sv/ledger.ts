@@ -43,7 +43,7 @@ export const spliceSvLedger: SetLedger<SvNode> = {
   listMissingFacts: listUnavailableFacts,
   describeNetworkUpgrade: async (node, set, ports) =>
     spliceLedger.describeNetworkUpgrade?.(toValidatorNode(node), set, ports),
-  // One secret for the client, and one for the copy of the identities.
+  // Secrets Manager secrets, for the cost estimate: the OAuth client secret, and the copy of the node's identities.
   secretsOnAws: 2,
   onAws: spliceSvOnAws,
 };

@@ -38,7 +38,7 @@ async function captureNodeIdentities(node: SpliceNode, ports: FetchPorts): Promi
   return fetchAndAddScanNotes(captured, node, ports);
 }
 
-/** Adds facts about the network at the time of the set, if the config has a Scan. */
+/** Adds the network's migration id and synchronizer to the capture's notes, if the config has a Splice Scan URL. */
 async function fetchAndAddScanNotes(
   captured: Captured,
   { scan }: SpliceNode,
@@ -48,7 +48,7 @@ async function fetchAndAddScanNotes(
   return { ...captured, notes: { ...captured.notes, ...(await fetchScanFacts(scan, http([scan]), signal)) } };
 }
 
-/** Undefined if the identities are kept elsewhere. */
+/** Returns the validator API to fetch identities from; undefined if the operator backs them up by other means. */
 export function getIdentitiesApiUnlessKeptElsewhere(
   { identities, participant }: SpliceNode,
   { secret }: Pick<NodePorts, 'secret'>,

@@ -1,6 +1,6 @@
 import { defineError } from '../../core/errors.ts';
 
-/** Names of the settings in Splice 0.10: the chart splice-participant, and a file next to compose.yaml. */
+/** Remedy that says how to allow key downloads, with the Helm and Compose setting names of Splice 0.10. */
 const ENABLE_KEY_DOWNLOAD =
   'Allow the participant to give them out. Helm: enableKeyDownload: true in the values of splice-participant. ' +
   'Compose: add -f compose-enable-key-download.yaml to the files in start.sh for docker compose.';

@@ -36,7 +36,7 @@ const PURPOSES = ['namespace', 'signing', 'encryption'] as const;
 /** The smallest known real dump has 2.5 kB. */
 const MIN_BYTES = 1024;
 
-/** The public facts about a dump. */
+/** The non-secret facts about a validator's identities dump, which may be printed and stored unencrypted. */
 export interface IdentitiesFacts {
   readonly id: string;
   /** `plaintext`: whoever has the dump can act as the participant. `kms`: the dump is useless without its KMS keys. */

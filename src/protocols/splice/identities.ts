@@ -22,12 +22,12 @@ export interface IdentitiesSource {
   /** Base of the validator's API, such as `https://wallet.validator.example.com/api/validator`. */
   readonly url: string;
   readonly auth: Auth;
-  /** The participant of this node. Unknown at the first capture. */
+  /** The participant id that the fetched identities must have. Undefined at the first capture, when it is unknown. */
   readonly registered?: string | undefined;
 }
 
 export interface Calls {
-  /** Can call only `url` and the token server. */
+  /** HTTP client that is restricted to the validator's API and its token server. */
   readonly http: Http;
   readonly now: () => Date;
   readonly signal?: AbortSignal;
@@ -92,9 +92,9 @@ function validateIdentitiesResponse(
 }
 
 /**
- * Captures identities: fetches, validates and stores them, and overwrites our copy. `store` gets only validated bytes.
- * If the identities are not available, the databases must still be backed up: then `without` makes the capture from the
- * error (default: rejects with it).
+ * Fetches, validates and stores a validator's identities, then wipes the copy in memory. `store` gets only validated
+ * bytes. If the identities are not available, the databases must still be backed up: `captureAbsence` then turns the
+ * error into a capture that records their absence (default: rejects with the error).
  */
 export async function captureIdentities(
   source: IdentitiesSource,

@@ -26,6 +26,6 @@ export const spliceLedger: SetLedger<SpliceNode> = {
     scan === undefined
       ? undefined
       : describeSynchronizerChange(facts, await fetchScanFacts(scan, http([scan]), signal)),
-  // One secret for the client, and one for the copy of the identities.
+  // Secrets Manager secrets, for the cost estimate: the OAuth client secret, and the copy of the node's identities.
   secretsOnAws: 2,
 };

@@ -16,7 +16,7 @@ export const listUnavailableFacts = (facts: Readonly<Record<string, string>>): s
     .map(([name, value]) => `${name} is ${value}`);
 
 const ActiveSerial = z.object({ serial: z.int().min(0) });
-/** `migrationId` is -1 if there is a serial: since Splice 0.6.2, networks use serials. */
+/** A sequencer as Scan lists it. From Splice 0.6.2 on, a serial number replaces `migrationId`, which is then -1. */
 const Sequencer = z.object({ migrationId: z.int().min(-1), synchronizerSerial: z.int().min(0).nullish() });
 const DsoSequencers = z.object({
   domainSequencers: z.array(z.object({ domainId: z.string().min(1).max(400), sequencers: z.array(Sequencer) })),
@@ -24,8 +24,8 @@ const DsoSequencers = z.object({
 type SynchronizerSequencers = z.infer<typeof DsoSequencers>['domainSequencers'];
 
 /**
- * Reads the facts. Rejects only with the reason of `signal`: without Scan, the set is still made, and says that the
- * facts are missing. `scan`: base URL, such as `https://scan.example.com`.
+ * Fetches the network's migration id and synchronizer from a Scan base URL, such as `https://scan.example.com`. Rejects
+ * only if `signal` aborts: if Scan is unreachable, the facts are marked unavailable, and the backup goes on.
  */
 export async function fetchScanFacts(scan: string, http: Http, signal?: AbortSignal): Promise<ScanFacts> {
   const base = `${scan.replace(/\/+$/, '')}/api/scan/v0`;

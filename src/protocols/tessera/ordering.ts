@@ -10,7 +10,7 @@ export const tesseraOrdering: ProtocolOrdering = {
       required: true,
     },
   },
-  // The chain is not a component of a set. The run begins after the chain's history is sealed.
+  // No capture order is needed: a set has only Tessera's database, and the chain's blocks are backed up before it.
   order: [],
   orderReason:
     'after the end of the chain is fixed: a payload is stored before its hash can be in a block, so a later dump has it',

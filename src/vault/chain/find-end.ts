@@ -22,9 +22,9 @@ export interface FoundEnd extends Pick<ChainAgreement, 'after' | 'base' | 'orpha
 }
 
 /**
- * Finds the end that the network agrees on, and which of the newest records are no longer part of the chain. Changes
- * nothing. Rejects with `AnotherChain`, with `ConsensusStalled`, also if a node keeps every new block from being
- * exported, or with `NodeBehind` if the monitor is on the same chain but has fewer blocks than the history.
+ * Finds the newest block that the validators agree on, and which of the newest records a reorganisation removed from
+ * the chain. Changes nothing. Rejects with `AnotherChain`; with `ConsensusStalled`, also if one node prevents agreement
+ * on every new block; or with `NodeBehind` if the monitor (the node that blocks are read from) is behind the backup.
  */
 export async function findAgreedEndAndOrphanedRecords(
   vault: Vault,
@@ -88,7 +88,7 @@ const VALIDATORS_BEHIND_REMEDY =
   'Do not wait: validators that go on from an older block replace blocks that are backed up. Stop those that lack the ' +
   'history’s last block and are not fetching it from a peer, then follow docs/runbooks/blocks-replaced.md.';
 
-/** If even the first block differs, the monitor is on another chain; this is not a reorganisation. */
+/** Throws if the node's genesis block differs from the backup's: that is another chain, not a reorganisation. */
 async function assertSameGenesis([first]: readonly HistoryEntry[], { monitor }: ChainSource, signal?: AbortSignal) {
   const start = first?.record.value.start;
   if (start === undefined) return;

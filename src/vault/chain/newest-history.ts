@@ -25,7 +25,7 @@ export async function* readChainManifestsNewestFirst(
 export const hasChainManifestForSlot = (vault: Vault, node: string, slot: string): Promise<boolean> =>
   hasManifestForSlot(readChainManifestsNewestFirst(vault, node), slot);
 
-/** The newest manifest that was sealed after `since` and is signed by a trusted key. */
+/** The chain's newest manifest that a trusted key has signed, ignoring those sealed before the given time. */
 export const findNewestTrustedChainManifest = (
   vault: Vault,
   node: string,
@@ -34,7 +34,7 @@ export const findNewestTrustedChainManifest = (
 ): Promise<Document<ChainManifest> | undefined> =>
   findNewestTrustedManifest(vault, readChainManifestsNewestFirst(vault, node), trust, since);
 
-/** The slot that continues the newest run if that run exported as much as one run may. Otherwise undefined. */
+/** If the newest run stopped at the files-per-run limit, returns the slot time for a run that exports the rest. */
 export async function findCatchUpSlotIfFileLimitReached(vault: Vault, node: string): Promise<Date | undefined> {
   for await (const { value } of readChainManifestsNewestFirst(vault, node))
     return hasReachedFilesPerRunLimit(value) ? getCatchUpSlot(value) : undefined;

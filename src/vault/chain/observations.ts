@@ -44,7 +44,7 @@ export async function readFinalBlockReplacement(
   return replaced && toReplacement(manifest, replaced);
 }
 
-/** The newest replacement that is recent enough for the alarm. */
+/** Finds the newest case of final blocks being replaced that is recent enough to keep `BLOCKS_REPLACED` raised. */
 export async function findRecentFinalBlockReplacement(
   vault: Vault,
   node: string,

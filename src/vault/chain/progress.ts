@@ -15,7 +15,10 @@ interface ChainProgress {
   readonly file: string | null;
 }
 
-/** A run takes at most 12 hours. Manually named slots do not sort by time, so the first claim gives their age. */
+/**
+ * How far back to look for a run that still holds a lease; a run takes at most 12 hours. Manually named slots do not
+ * sort by time, so their age is taken from their first claim.
+ */
 const LOOKBACK_MS = 2 * 86_400_000;
 
 /** The run that holds a lease now. Undefined if there is none. */

@@ -29,7 +29,7 @@ export async function findReplacedFinalBlocks(
   if (!(await hasFinality(newest, monitor, signal))) return undefined;
   const hashes = await readBlockHashes(vault, oldest);
   let first = oldest.start.number;
-  // Nodes with the same block also have the same blocks before it.
+  // Binary search for the first replaced block: if a block's hash still matches, so do those of all earlier blocks.
   for (let differs = oldest.end.number; first < differs; ) {
     const middle = Math.floor((first + differs) / 2);
     const [now] = await monitor.fetchHashes([middle], signal);
@@ -57,7 +57,7 @@ export async function findStoredBlockHash(
   return (await readBlockHashes(vault, record, number)).get(number);
 }
 
-/** The hashes of a file's blocks up to `last`, from the parent hash of each next block. Stops at any damage. */
+/** A chain file's block hashes by number, each taken from the next block's parent hash. Stops at any damage. */
 async function readBlockHashes(
   vault: Vault,
   { node, file, end }: ChainRecord,

@@ -63,7 +63,7 @@ async function listUncitedRecords(vault: Vault, agreement: ChainAgreement): Prom
     const record = await readDocument(vault, key, ChainRecord);
     if (record === undefined) continue;
     const { slot: from } = record.value;
-    // Records of a sealed slot are cited already, even if a reorganisation removed them since.
+    // Cache by slot whether it has a manifest. If so, its records are cited already, even if orphaned since.
     if (!sealed.has(from)) sealed.set(from, await hasChainManifestForSlot(vault, node, from));
     if (sealed.get(from) === false) found.push(record);
   }

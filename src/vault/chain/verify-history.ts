@@ -214,7 +214,7 @@ function checkAndApplyRecordsToCanonicalList(
       findings.push(createViolation('RECORD_CHANGED', key, `${key} is not the record that was sealed`));
     }
     const entry = { record, seq: value.seq };
-    // A record that is added again moves to the end: a file's seals count only if no later file has the same blocks.
+    // Move a re-added record to the end: a file's block signatures count only if no later file has the same blocks.
     knownRecords.delete(sha256);
     knownRecords.set(sha256, entry);
     canonical.push(entry);
@@ -285,8 +285,8 @@ async function verifyChainFiles(
 }
 
 /**
- * Tells a member that takes no chain files how to leave them out. Each file is still reported as missing, because
- * somebody may have deleted them all.
+ * If all chain files are missing, adds a note that suggests `verify --no-chain-files`, since a member's copy may omit
+ * them on purpose. Each file is still reported as missing, because somebody may have deleted them all.
  */
 function noteIfAllChainFilesMissing(
   node: string,

@@ -70,7 +70,7 @@ export async function copyObjectOrMarkDamaged(
   return true;
 }
 
-/** Resolves to the size of the copy. Throws `damage` if the object does not match `sha256`. */
+/** Copies an object and resolves to its size. Throws the given `CopyRefused` error if it does not match `sha256`. */
 async function copyObjectCheckingDigest(
   { from, to, signal, large }: CopyContext,
   { key, size }: StoredObject,

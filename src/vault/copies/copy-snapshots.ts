@@ -29,11 +29,11 @@ export interface CopySnapshotsPorts {
 }
 
 interface CopySnapshotsResult {
-  /** Copied, or no longer needed because the set has expired. */
+  /** Number of snapshots that are copied, or need no copy because their set has expired. */
   readonly copied: number;
-  /** Being copied. */
+  /** Number of snapshots whose copy is in progress. */
   readonly going: number;
-  /** Not started yet, because RDS is busy. */
+  /** Number of snapshots whose copy has not started yet, because RDS is busy. */
   readonly waiting: number;
   /** Seconds until the running copies should be polled again. */
   readonly lookAgainSeconds: number;

@@ -73,7 +73,7 @@ interface NodeSets {
   readonly sets: readonly SealedSet[];
 }
 
-/** A node with hourly backups has 17,520 manifests and tombstones after a year. */
+/** Documents to read at once: a node with hourly backups has 17,520 manifests and tombstones after a year. */
 const READ_CONCURRENCY = 16;
 
 async function readSetsOfAllNodes({ from, damaged }: CopyContext): Promise<NodeSets[]> {
@@ -146,13 +146,13 @@ const SET_LOG = /^sets\/[^/]+\/(?:manifests|tombstones)\//;
 const SET_RUN = /^sets\/[^/]+\/runs\//;
 
 interface CopyScanResult {
-  /** Manifests and tombstones of sets that `to` has. */
+  /** Keys of the set manifests and tombstones that the target vault already has. */
   readonly held: ReadonlySet<string>;
   /** Cited keys that neither vault has. */
   readonly missing: ReadonlySet<string>;
 }
 
-/** Copies everything except sets' manifests and tombstones. Histories' manifests come last, if in `histories`. */
+/** Copies everything except sets' manifests and tombstones. Of chain manifests, copies only the given ones, last. */
 async function copyObjectsExceptSetManifests(
   context: CopyContext,
   cited: ReadonlyMap<string, string>,

@@ -32,7 +32,7 @@ export async function recordPercentAndGetStallSeconds(
   return first === undefined ? 0 : (now.getTime() - Date.parse(first.value.at)) / 1000;
 }
 
-/** The longest time without progress, in seconds. The last pause ends at `ended`. */
+/** The longest time that a capture's percentage did not change, in seconds, including the time before it ended. */
 export async function readLongestStallSeconds(vault: Vault, capture: CaptureRef, ended: Date): Promise<number> {
   const times = [ended.getTime()];
   for await (const { key } of vault.list(getProgressPrefix(capture))) {

@@ -51,7 +51,7 @@ interface Delivery {
   readonly failures: readonly unknown[];
 }
 
-/** Each member's delivery has four files open. */
+/** Members to deliver to at once. Each delivery keeps four files open. */
 const MEMBER_CONCURRENCY = 50;
 
 /**
@@ -79,7 +79,7 @@ export async function deliverToMembers(
   return { ends: all.flatMap(({ end }) => end ?? []), failures: [...failures.values()] };
 }
 
-/** Delivers to one member, using its registry state at `asOf`. Never rejects. */
+/** Delivers to one member, based on its registry state as it was read at the given time. Never rejects. */
 async function deliverToMember(
   ports: DeliverPorts,
   member: Member,

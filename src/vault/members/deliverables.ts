@@ -44,9 +44,9 @@ const READ_CONCURRENCY = 16;
 const MAX_READ_AHEAD = 8;
 
 /**
- * Yields a chain's units after the manifest `after` (undefined: from the first), oldest first. Rejects with an error
- * for which `isDamageError` is true, before the damaged unit: nothing after it may be delivered. Reads ahead only as
- * many units as it has found so far, because most deliveries need one.
+ * Yields one unit (a manifest and the objects it adds) for each manifest after the given one (undefined: from the
+ * first), oldest first. At a damaged unit, rejects with an error for which `isDamageError` is true: nothing after it
+ * may be delivered. Reads ahead only as many units as it has found so far, because most deliveries need one.
  */
 export async function* readDeliveryUnits(
   vault: Vault,
@@ -71,7 +71,7 @@ export async function* readDeliveryUnits(
       const unit = await ahead.shift();
       if (unit === undefined) {
         if (await hasNoManifestAtOrAfterSeq(vault, node, seq)) return;
-        // This manifest was sealed after it was read, so the prefetched results for later ones may be stale too.
+        // The manifest was missing when read but exists now, so the prefetched later ones may be stale too.
         ahead.length = 0;
         continue;
       }

@@ -33,11 +33,11 @@ import {
 export interface DeliveredState {
   /** The newest receipt of any destination. The next receipt cites it. */
   readonly head: Pick<Document<DeliveryReceipt>, 'value' | 'sha256'> | undefined;
-  /** For each chain, the manifest up to which the member has every object. */
+  /** By chain node name: the manifest up to which the member has every object. */
   readonly cursors: Readonly<Record<string, Cursor>>;
   /**
-   * Objects that the member has beyond the cursors, by key, with the format and the public keys. Other deliveries may
-   * have stored some of them.
+   * By object key: what the member has beyond its last completely delivered manifests, plus the format file and the
+   * public keys. Other deliveries may have stored some of these objects.
    */
   readonly held: ReadonlyMap<string, DeliveredObjectRef>;
   readonly totals: DeliveryTotals;
@@ -53,7 +53,7 @@ export async function* readDeliveryReceiptsNewestFirst(vault: Vault, member: str
   yield* readReceiptsBackwards(vault, member, await findNewestDocumentSeq(vault, RECEIPTS, member), 1);
 }
 
-/** Like `readDeliveryReceiptsNewestFirst`, but starts at number `newest` and reads `concurrency` receipts at a time. */
+/** Like `readDeliveryReceiptsNewestFirst`, but starts at the given number and reads `concurrency` at a time. */
 async function* readReceiptsBackwards(
   vault: Vault,
   member: string,
@@ -79,10 +79,10 @@ async function* readReceiptsBackwards(
   }
 }
 
-/** A year has thousands of small receipts. */
+/** Receipts to read at once, because a year of deliveries leaves thousands of small ones. */
 const READ_AHEAD = 16;
 
-/** Receipts of the current destination, newest first, beginning at number `newest`. Rejects with `NotADocument`. */
+/** Receipts of the member's current destination, from the given number backwards. Rejects with `NotADocument`. */
 export async function* readCurrentRegistrationReceipts(
   vault: Vault,
   { member, since }: Member,
@@ -109,7 +109,7 @@ export async function hasReceiptForDestination(vault: Vault, member: string, url
   return false;
 }
 
-/** Reads the newest receipt, the one before it, and those that list objects beyond the cursors. */
+/** Reads what a member has received, from the newest two receipts and those about partly delivered manifests. */
 export async function readDeliveredState(vault: Vault, { member, since }: Member): Promise<DeliveredState> {
   const signers = createSignerKeyCache(vault);
   const requireReceipt = (seq: number) => requireSignedDocument(vault, RECEIPTS, member, seq, signers);
@@ -206,7 +206,7 @@ const hasSameCursors = (a: Cursors, b: Cursors): boolean =>
       getDeliveredFilesPosition(a[node])?.seq === getDeliveredFilesPosition(b[node])?.seq,
   );
 
-/** Two deliveries at once may each have moved the cursor of another chain. */
+/** Merges delivery positions chain by chain, because two concurrent deliveries may have advanced different chains. */
 function mergeCursors(a: Cursors, b: Cursors): Cursors {
   const moved = Object.entries(b).map(([node, cursor]) => [node, mergeChainCursors(a[node], cursor)]);
   return { ...a, ...Object.fromEntries(moved) };

@@ -45,7 +45,7 @@ export class MemberDeliverySession {
   readonly member: Member;
   /** Objects stored in this delivery. */
   count: number;
-  /** Resolves when all units closed so far are sealed at the member. Never rejects. */
+  /** Resolves when all manifest uploads queued so far have finished. Never rejects. */
   closed: Promise<void> = Promise.resolve();
   /** Why this delivery has stopped. */
   error: unknown;
@@ -59,7 +59,7 @@ export class MemberDeliverySession {
   #cursors: Record<string, Cursor>;
   #hasUnrecordedCursors = false;
   #registryPolledAt: number;
-  /** The member's newest version in the registry. Chains that it has added since wait for the next delivery. */
+  /** The member's newest version in the registry. Chains that it subscribed to mid-delivery wait for the next one. */
   #newest: Member | undefined;
   #failure: { readonly error: unknown } | undefined;
 
@@ -142,7 +142,7 @@ export class MemberDeliverySession {
     }
   }
 
-  /** Whether the member has another object at this key. False if there is none. Stops the delivery like `mayRead`. */
+  /** Whether the member's object at this key has another digest; false if absent. A failed read stops the delivery. */
   async hasDifferentBytesAtDestination({ key, sha256 }: Pick<Deliverable, 'key' | 'sha256'>): Promise<boolean> {
     try {
       const existing = await this.#destination.read?.(key, this.#signal);
@@ -153,7 +153,7 @@ export class MemberDeliverySession {
     }
   }
 
-  /** A document at the member; undefined if it is missing or may not be read. Stops the delivery like `mayRead`. */
+  /** Reads a document from the member's store; undefined if missing or unreadable. A failed read stops the delivery. */
   async readDocumentFromDestination(key: string): Promise<Uint8Array | undefined> {
     try {
       const existing = await this.#destination.read?.(key, this.#signal);
@@ -259,7 +259,7 @@ export class MemberDeliverySession {
     await this.#flushReceipts();
   }
 
-  /** A receipt has a limited number of objects. If a unit needs several receipts, the last one moves the cursor. */
+  /** Writes receipts for the delivered objects, in batches. Only the last advances the member's delivery position. */
   async #flushReceipts(): Promise<void> {
     try {
       while (this.#failure === undefined && (this.#delivered.length > 0 || this.#hasUnrecordedCursors)) {

@@ -73,7 +73,7 @@ export async function deliverChains(
   };
   await awaitAndCollectDamageError(share.isNew ? stopIfForeignHistory(context) : stopIfMemberHasNewerHistory(context));
   await awaitAndCollectDamageError(sendFormatAndPublicKeys(context));
-  // With damaged keys, members could verify nothing.
+  // Stop if the public keys or other initial files are damaged: without them, the member could verify nothing.
   if (damages.length > 0) return damages;
   for (const node of await listVaultSubfolderNames(ports.vault, 'chain')) {
     if (share.isActive && share.isSubscribed(node)) await awaitAndCollectDamageError(deliverChain(context, node));
@@ -95,7 +95,10 @@ async function stopIfForeignHistory({ vault, share }: DeliveryContext): Promise<
   if (fault !== undefined && share.isActive) share.stopAndDiscardUnrecordedObjects(fault);
 }
 
-/** Stops a delivery from a vault that was rolled back with its receipts. Checks only when a manifest is due. */
+/**
+ * Stops the delivery if the member has signed manifests that the vault lacks, as after the vault and its receipts were
+ * restored from an older copy. Checks only chains that have a manifest to deliver.
+ */
 async function stopIfMemberHasNewerHistory({ vault, share }: DeliveryContext): Promise<void> {
   if (share.member.check?.reads !== true) return;
   for (const node of await listVaultSubfolderNames(vault, 'chain')) {
@@ -106,7 +109,7 @@ async function stopIfMemberHasNewerHistory({ vault, share }: DeliveryContext): P
   }
 }
 
-/** Compares the first manifests, then the newest. Undefined if the destination has none, or only ours. */
+/** Detects another vault's history by comparing the member's first and newest manifests with ours, for each chain. */
 async function detectForeignHistoryByReading(
   vault: Vault,
   share: MemberDeliverySession,
@@ -175,7 +178,7 @@ async function deliverChain(context: DeliveryContext, node: string): Promise<voi
   const failures: unknown[] = [];
   const finishOldestUnit = async (): Promise<void> => {
     const first = inFlight.shift();
-    // The session does not seal a unit after one that failed.
+    // Continuing after a failure is safe: the session never uploads a manifest whose predecessor was not delivered.
     if (first !== undefined)
       await awaitUnitThenQueueManifest(context, first.unit, first.sent).catch((error) => failures.push(error));
   };

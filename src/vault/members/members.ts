@@ -127,8 +127,8 @@ const MAX_VERSIONS_PER_DAY = 200;
 
 /**
  * Registers a destination. If the member has this destination already, as when a client repeats a call, nothing
- * changes: a new registration would send all files again. `again` asks for exactly that. Rejects with
- * `MemberActRefused`, or with `TooManyActs`.
+ * changes, because a new registration would send all files again; `forceReregistration` asks for exactly that.
+ * Rejects with `MemberActRefused`, or with `TooManyActs`.
  */
 export async function registerDestination(
   ports: RegistryPorts,
@@ -151,7 +151,7 @@ export async function registerDestination(
   return (await updateMember(ports, id, { what: 'register', destination })).value;
 }
 
-/** Whether anybody except `ports.by` has changed a member since version `n`. */
+/** Whether anybody except the actor `by` has changed a member since the given version number. */
 export async function wasChangedByOthers({ vault, by }: Pick<RegistryPorts, 'vault' | 'by'>, id: string, n: number) {
   for await (const version of readVersionsNewestFirst(vault, id, await readMember(vault, id))) {
     if (version.n <= n) return false;

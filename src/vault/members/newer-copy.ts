@@ -26,7 +26,7 @@ export async function detectSignedManifestOnlyAtMember(
   const signer = tryParseManifestSigner(key, bytes);
   if (signer === undefined) return undefined;
   const ownKey = await vault.get(getPublicKeyKey(signer));
-  // A key that was rotated in after the vault's state is only at the member.
+  // Fall back to the member's copy of the key: a vault restored from before a key rotation lacks the newer key.
   const publicKey = ownKey ?? (await session.readDocumentFromDestination(getPublicKeyKey(signer)));
   const signature = await session.readDocumentFromDestination(getSignatureKey(key, sha256(bytes)));
   if (publicKey === undefined || signature === undefined || !matchesKeyFingerprint(signer, publicKey)) return undefined;

@@ -23,7 +23,7 @@ interface ReadDayPorts {
 }
 
 export interface ReadBounds {
-  /** Limit for one reading. The rest is read next time; an object larger than this is never read. */
+  /** Maximum bytes to read back in one run. The rest is read next time; an object larger than this is never read. */
   readonly bytes: number;
   /** No new object is started after this time. */
   readonly until?: Date;
@@ -114,7 +114,7 @@ function addObjectToReadBackCounts(
   read.newlyProven += unproven;
 }
 
-/** Returns the leading objects that fit into `budget` bytes. Objects over `maxObjectBytes` count as 0 bytes. */
+/** Returns the leading objects that fit into the byte budget. Objects over `maxObjectBytes` count as 0 bytes. */
 function takeLeadingObjectsWithinBudget(
   due: readonly DueObject[],
   budget: number,
@@ -125,7 +125,7 @@ function takeLeadingObjectsWithinBudget(
   return full === -1 ? due : due.slice(0, full);
 }
 
-/** The objects that belong to this day, after the last one that was read. */
+/** Lists the member's objects that the read-back cycle assigns to this day, skipping those already read. */
 async function listDueObjects({ vault }: ReadDayPorts, { member, place, backs }: ReadBackJob) {
   const byKey = new Map<string, DueObject>();
   const seen = backs.newest?.upTo[place.day % READ_BACK_DAYS] ?? 0;

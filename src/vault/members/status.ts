@@ -21,11 +21,11 @@ import { loadNewestReadBack } from './read-backs.ts';
 /** How far a member is behind one chain's history. */
 interface ChainLag {
   readonly node: string;
-  /** The member's last block, and the last one of the history; null if there is none. */
+  /** Number of the last block delivered to the member (`head`: the last one backed up); null if there is none. */
   readonly block: number | null;
   readonly head: number | null;
   readonly blocks: number;
-  /** Manifests that the member lacks. */
+  /** Number of the chain's manifests that the member has not received. */
   readonly manifests: number;
   /** When the oldest missing manifest was sealed; null if none is missing. */
   readonly behindSince: string | null;

@@ -48,7 +48,7 @@ export interface MemberReport {
 /** The newest numbers of a member's receipts and proofs. */
 export type MemberHeads = Pick<MemberReport, 'member' | 'receipts' | 'proofs'>;
 
-/** Each member takes a few listings. */
+/** Members to inspect at once; each takes a few listing requests. */
 const MEMBER_CONCURRENCY = 16;
 
 /**
@@ -218,7 +218,7 @@ function reportDamageFromLastReadBack(
 ): Finding[] {
   const fault = last?.fault ?? undefined;
   if (last === undefined || fault === undefined || !READ_BACK_FAULTS.includes(fault.name)) return [];
-  // The member has registered again since then.
+  // Ignore the damage if the member has registered a destination again since that read-back, which resends all files.
   if ((newest?.value.since ?? 0) > last.since) return [];
   const about = getReadBackKey(last.member, last.seq);
   const text = `${about} says ${fault.name} about ${fault.key} at ${last.destination}, and no later proof says that it is good again`;

@@ -74,7 +74,7 @@ async function findNextExistingSeq<T extends MemberDocument>(
 ): Promise<number> {
   for await (const { key } of vault.list(getPrefix(member), getKey(member, seq - 1))) {
     const found = parseKeyNumber(key);
-    // A number with more digits sorts before `seq`.
+    // Keys sort as text, so a listed key may have a lower number than `seq` if it has a different number of digits.
     if (found !== undefined && found >= seq) return found;
   }
   return seq;

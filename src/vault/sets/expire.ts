@@ -26,7 +26,7 @@ export interface ExpirePorts {
 /** A snapshot in RDS, or of a volume. */
 export type ExternalSnapshot = ManagedSnapshot | ManagedVolumeSnapshot;
 
-/** A set and its snapshots, by the keys of their references. */
+/** A stored set, with its RDS and volume snapshots keyed by the vault key of the artifact that refers to each. */
 export interface SetWithSnapshots {
   readonly stored: StoredSet;
   readonly snapshots: ReadonlyMap<string, ExternalSnapshot>;

@@ -17,7 +17,7 @@ export interface NewestAttempt {
 /** Slots of schedules are named by time (`toSlot`), so they sort by time. Names from people do not. */
 const SCHEDULED = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/;
 
-/** Finds the newest attempt at slot `due` or later, with one listing and one read. */
+/** Finds the newest backup attempt at `earliestSlot` or a later slot, with one listing and one read. */
 export async function findNewestAttemptSinceSlot(
   vault: Vault,
   node: string,

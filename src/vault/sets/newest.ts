@@ -37,7 +37,7 @@ export async function hasManifestForSlot(
   return false;
 }
 
-/** The first manifest, newest first, that was sealed after `since`, is signed by a trusted key and passes `accepts`. */
+/** The newest manifest that a trusted key signed and that passes `accepts`. Stops at those sealed before the cutoff. */
 export async function findNewestTrustedManifest<M extends SealedManifestFields>(
   vault: Vault,
   manifests: AsyncIterable<Document<M>>,
@@ -57,7 +57,7 @@ export async function findNewestTrustedManifest<M extends SealedManifestFields>(
   return undefined;
 }
 
-/** The newest set after `since` that is signed by a trusted key and has a verified capture order. */
+/** The newest set, sealed no earlier than the cutoff, that a trusted key signed and whose capture order is verified. */
 export const findNewestTrustedSetWithProvenVerdict = (
   vault: Vault,
   node: string,

@@ -154,7 +154,7 @@ export interface RetentionResult {
   readonly busy: readonly string[];
 }
 
-/** Unfinished writes are kept as long as unfinished attempts. */
+/** Age at which temporary files of interrupted writes are deleted: the same grace period as for unsealed attempts. */
 const UNFINISHED_WRITE_MS = SWEEP_GRACE_HOURS * 3_600_000;
 
 /**
@@ -260,7 +260,7 @@ const hasCompleteSnapshot = ({ snapshots }: SetWithSnapshots, key: string): bool
   return snapshot !== undefined && (snapshot.kind === 'volume' ? snapshot.isReady : isSnapshotAvailable(snapshot));
 };
 
-/** By key: the snapshots of volumes that a set refers to. */
+/** Maps the vault key of each artifact that refers to a volume snapshot to that snapshot's id. */
 const getVolumeSnapshotIds = ({ manifest: { value } }: StoredSet): ReadonlyMap<string, string> =>
   new Map(
     value.components.flatMap(({ component, artifacts: [reference] }) => {
@@ -269,7 +269,7 @@ const getVolumeSnapshotIds = ({ manifest: { value } }: StoredSet): ReadonlyMap<s
     }),
   );
 
-/** Whether `key` refers to a snapshot that should appear in the request's RDS or volume listing. */
+/** Whether the artifact with this key refers to a snapshot that should be in the request's RDS or volume listing. */
 const shouldSnapshotBeInListing = (
   stored: StoredSet,
   key: string,
@@ -302,7 +302,7 @@ function attachSnapshots(
   return { stored, snapshots };
 }
 
-/** Why sets must stay: somebody holds them, or their snapshots cannot be deleted from here. */
+/** By set number: why the set must stay. Either it is on hold, or its snapshots cannot be deleted from here. */
 async function findReasonsBlockingSetDeletion(
   { vault, node, now, snapshots, volumes }: RetentionRequest,
   sets: readonly LiveSet[],

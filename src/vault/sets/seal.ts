@@ -50,9 +50,9 @@ type UnnumberedManifest = Omit<Manifest, 'seq' | 'previous'>;
 
 /**
  * Seals one attempt as a set: verifies the capture order and the positions, signs the manifest and writes it as the
- * node's next one. If several calls seal the same slot, one wins and all return its manifest. `since` is the number of
- * the newest manifest when the slot was claimed; only later ones can belong to this slot. Rejects with `OrderViolated`,
- * `StaleSet`, `IdentityChanged`, `SetShrunk` or `ChainDamaged`; then there is no set.
+ * node's next one. If several calls seal the same slot, one wins and all return its manifest; only manifests newer than
+ * the newest one when the slot was claimed can belong to this slot. Rejects with `OrderViolated`, `StaleSet`,
+ * `IdentityChanged`, `SetShrunk` or `ChainDamaged`; then there is no set.
  */
 export async function sealManifest(
   run: Run,
@@ -155,7 +155,7 @@ function collectFacts(receipts: Receipts): Record<string, string> {
   );
 }
 
-/** Seconds between the first and last capture start. Ignores identities: they suit any time, as in imports. */
+/** Seconds between the first and last capture start. Ignores node identities, which are valid for any capture time. */
 function computeCaptureStartSpreadSeconds({ components }: Run, receipts: Receipts): number {
   const starts = components.flatMap(({ component, role }) => {
     const end = receipts.get(component)?.end.value;
@@ -184,7 +184,7 @@ const createSpreadError = (run: Run, seconds: number) =>
 const MAX_SETS_SEARCHED = 50;
 
 interface CapturedFrom {
-  /** The addresses that were captured. */
+  /** Addresses of the sources that this run captured, to compare with the target of an earlier restore. */
   readonly from: readonly string[];
   readonly losses: NonNullable<Protocol['losses']>;
 }
@@ -210,19 +210,19 @@ async function assertNoIdentityChangeOrDataLoss(
       const was = `${before} in ${formatSetId(node, earlier.seq)}`;
       const isLoss = losses[fact];
       if (isLoss !== undefined) {
-        // This applies after a restore too, because an interrupted restore puts back only part of the data.
+        // Reject data loss even right after a restore, because an interrupted restore puts back only part of the data.
         if (isLoss(Number(now), Number(before))) throw new SetShrunk(node, fact, now, was);
       } else if (before !== now && !(await wasRestoredIntoSource(node, earlier.sealedAt, from, vault))) {
         throw createIdentityChangedError(node, fact, now, was);
       }
       uncheckedFacts.delete(fact);
     }
-    // The identity was changed on purpose here. Older sets have another one.
+    // This earlier set changed the node's identity on purpose, so stop: the sets before it have the old identity.
     if (earlier.reason === 'config-change') return;
   }
 }
 
-/** Whether a restore after `since` moved the keys into the captured node, which explains its different identity. */
+/** Whether a restore after the given time moved the keys into the captured node, which explains its new identity. */
 async function wasRestoredIntoSource(
   node: string,
   since: string,

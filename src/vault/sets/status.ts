@@ -34,7 +34,7 @@ interface SetStatusOptions {
   readonly lookupProtocol: (name: string) => Protocol;
   /** Whether this snapshot exists and is available. */
   readonly isSnapshotAvailable: (id: string) => Promise<boolean>;
-  /** Number of the newest manifest when it was last read. */
+  /** Hint that speeds up finding the newest manifest: its number at the previous lookup. */
   readonly near?: number;
 }
 

@@ -8,8 +8,8 @@ import { getChainManifestKey } from '../layout.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 /**
- * For captures that were taken after a chain was exported: checks in the chain's history which blocks they cover. Does
- * not verify the history itself.
+ * A receipt may claim that its capture was taken after certain blocks of a chain were backed up. Checks each such claim
+ * against the chain manifest that it names. Does not verify the chain's history itself.
  */
 export async function verifyChainManifestsCitedByReceipts(
   vault: Vault,

@@ -88,7 +88,8 @@ async function isCheckpointUsable(
   if (previous.vault !== vault.url || previous.version !== version || age < 0 || age >= CHECKPOINT_DAYS * DAY_MS)
     return false;
   const hasSets = listing.objects.some(({ key }) => key.startsWith('sets/'));
-  // A checkpoint has no results for older sets. In a vault without sets, verification reads all chain files.
+  // A checkpoint has no results for older sets, so a vault with sets can use it only to verify the newest. Without
+  // sets, a byte-level verification can use it only if the checkpoint's run also read the chain files.
   if (hasSets ? newest !== true : depth === 'bytes' && !previous.filesRead) return false;
   const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
   if (!previous.signers.every((signer) => trust.has(signer))) return false;

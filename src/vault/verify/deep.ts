@@ -61,7 +61,7 @@ export async function verifySetContents(
         ...(await verifyStoredSha256(artifact, options)),
         ...(await verifySnapshotReference(options.vault, artifact, { ...manifest, component })),
       );
-      // Only a restore can read it again.
+      // An RDS snapshot cannot be read without restoring it, so use the position that its receipt records.
       reread.push(toRecordedPosition({ component, role }, verification.receipts.get(component)?.end?.value));
       continue;
     }
@@ -102,7 +102,7 @@ export async function readPositionsAndCompareWithReceipt(
   const reading = await readArtifactPositions(artifact, role, protocol, options, findings);
   if (reading === undefined) return undefined;
   const recorded = receipts.get(component)?.end?.value.reading;
-  // The receipt has no positions. A later version may read them, or give another reason.
+  // Accept a match, or a receipt with unknown positions: a later release may read them, or give another reason.
   if (recorded?.status === 'unknown' || (recorded !== undefined && matchesRecordedReading(recorded, reading)))
     return reading;
   const text = `${component} has ${describeReading(reading)}, but its receipt says ${describeReading(recorded)}`;

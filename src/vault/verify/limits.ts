@@ -13,7 +13,7 @@ export interface Limit {
 
 /** Data other than sets and chains that was not read. */
 export interface Unread {
-  /** Artifacts under `ledgers/`. */
+  /** Number of artifacts under `ledgers/` whose bytes were not read. */
   readonly records: number;
   readonly hasLightning: boolean;
 }
@@ -38,7 +38,7 @@ const selectApplicableLimits = (
   ...limits: readonly (readonly [applies: boolean, code: string, text: string])[]
 ): Limit[] => limits.filter(([applies]) => applies).map(([, code, text]) => ({ code, text }));
 
-/** Lists claims in documents that cannot be checked: a signature shows only who made them. `stored`: live sets. */
+/** Lists the claims in documents that cannot be checked, because a signature shows only who made them. */
 export function listUnverifiableClaims(
   { sets, chains, members }: VerifyResults,
   stored: readonly Manifest[],

@@ -91,7 +91,7 @@ function withCachedListing(vault: Vault, objects: readonly StoredObject[]): Vaul
   };
 }
 
-/** Hashes the names, sizes and times of the documents modified up to `upTo` (default: all). Undefined if none. */
+/** Hashes the names, sizes and times of the documents modified up to a time (default: all). Undefined if none. */
 export function computeListingDigest(
   { objects }: Pick<Listing, 'objects'>,
   upTo?: string,

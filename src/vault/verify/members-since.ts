@@ -41,7 +41,8 @@ export async function buildMemberCheckpoints(
   const reached = await mapConcurrent(members, async ({ member, status, head, proofs }): Promise<KnownMember[]> => {
     if (status !== 'proven' || head === null) return [];
     const { value } = await requireSignedDocument(vault, RECEIPTS, member, head.seq);
-    // No object is listed twice, so comparing the counts shows whether the member has objects beyond its cursors.
+    // Whether the member has objects beyond its last completely delivered manifests. No object is listed twice, so
+    // comparing the counts is enough.
     const isAhead = buildContextAfterReceipt(value, shared, units).deliveredObjects.size !== value.totals.objects;
     const last = proofs === 0 ? null : await requireSignedDocument(vault, PROOFS, member, proofs);
     const newest = last && { seq: last.value.seq, sha256: last.sha256 };

@@ -55,7 +55,7 @@ export async function verifyPublicKeys(vault: Vault, trust: Trust, signers: Read
   ];
 }
 
-/** Notes about keys: a successor that signs now, and missing keys. `newest`: signers of the newest manifests. */
+/** Returns notes if a successor of a given key signs the newest manifests, or if a signer's key is not trusted. */
 export function noteSuccessorAndUntrustedSigners(
   signers: ReadonlySet<string>,
   newest: ReadonlySet<string>,
@@ -85,8 +85,8 @@ export function noteSuccessorAndUntrustedSigners(
 const SEEN = /^leases\/[^/]+\/[^/]+\/seen\/.+\.json$/;
 
 /**
- * Checks the leases that are `isNew` for damage. Leases are not signed, so a lease that claims a sealed slot without a
- * manifest is `unknown`, not a violation. `sealed` has the slots with a manifest, as `<node>/<slot>`.
+ * Checks leases for damage, skipping those whose key fails `isNew`. Leases are not signed, so one that claims a sealed
+ * slot without a manifest is `unknown`, not a violation. Slots that have a manifest are given as `<node>/<slot>`.
  */
 export async function verifyLeases(
   vault: Vault,
@@ -118,7 +118,7 @@ export async function verifyLeases(
   return found;
 }
 
-/** Reports a lease marked `sealed` without a manifest. Manifests are written first, so it was removed or not copied. */
+/** Reports a lease that says "sealed" but has no manifest. That is written first, so it was removed or not copied. */
 async function verifySealedLeaseHasManifest(
   vault: Vault,
   key: string,
@@ -142,7 +142,7 @@ const findManifestInAnyLog = async (
   head: number,
 ) => (await findSlotManifest(vault, SETS, slot, head)) ?? (await findSlotManifest(vault, HISTORY, slot, head));
 
-/** Verifies the drills that are `isNew`. */
+/** Verifies the signed records of restore drills, skipping those whose key fails `isNew`. */
 export async function verifyDrills(
   { vault, network, trust }: Pick<VerifyContext, 'vault' | 'network' | 'trust'>,
   isNew: (key: string) => boolean,
@@ -232,7 +232,7 @@ async function verifyNamedManifestExistsAndMatches(
   const { node, set, manifest } = named;
   const seq = Number(set.slice(node.length + 1));
   if (set !== formatSetId(node, seq)) return [createViolation(code, key, describeMovedRecord(key, named))];
-  // A chain can be restored in a test, too.
+  // Look among both set and chain manifests, because a drill can also restore a chain.
   const manifests = await Promise.all(
     [getManifestKey(node, seq), getChainManifestKey(node, seq)].map((each) => vault.get(each)),
   );

@@ -49,13 +49,13 @@ export interface VerifyOptions {
   readonly lookupProtocol: (name: string) => Protocol;
   /** Ids of the sets to verify; absent: all. The manifests of their nodes are always verified. */
   readonly sets?: readonly string[];
-  /** Verifies only sets: no histories of chains, and nothing of members. */
+  /** If true, verifies only backup sets, and skips chain histories and deliveries to members. */
   readonly setsAlone?: boolean;
   /** Verifies only the newest set of each node and the newest chain files. Without sets, reads all files. */
   readonly newest?: boolean;
   /** `structure` does not read the artifacts' bytes. */
   readonly depth: 'structure' | 'bytes';
-  /** False: ignores the files of chains, as for a member that takes none. */
+  /** If false, skips the block files of chains, as for the copy of a member that does not receive them. */
   readonly chainFiles?: boolean;
   /** Reads a set's artifacts to their end and compares them with the receipts. Also verifies their bytes. */
   readonly deep?: (proof: SetVerification, manifest: StoredManifest) => Promise<{ findings: Finding[]; bytes: number }>;
@@ -65,7 +65,7 @@ export interface VerifyOptions {
   readonly expectHead?: string;
   /** Reads only what came after this checkpoint. If the result is not `proven`, verify again without it. */
   readonly known?: CheckpointBaseline<Checkpoint>;
-  /** How many of each log's newest manifests are left out of `reached`, so that they are always verified again. */
+  /** How many of each log's newest manifests the next checkpoint omits, so that they are always verified again. */
   readonly alwaysProved?: number;
   readonly onBytes?: (count: number, about: string) => void;
   readonly signal?: AbortSignal;
@@ -94,9 +94,9 @@ export interface VerifyReport {
   readonly sets: readonly SetReport[];
   /** Histories of chains. Empty if only some sets were asked for. */
   readonly chains: readonly HistoryReport[];
-  /** Receipts and proofs of members. Empty if `chains` was not asked for. */
+  /** Results for each member's delivery receipts and read-backs. Empty if chain histories were not verified. */
   readonly members: readonly MemberReport[];
-  /** About logs and the vault as a whole. */
+  /** Problems with the manifest logs and the vault as a whole, rather than with one set, chain or member. */
   readonly findings: readonly Finding[];
   /** Claims in documents that verification cannot check. */
   readonly claimed: readonly Limit[];
@@ -392,7 +392,7 @@ const getLogHeads = (trails: readonly ManifestLog[]): VerifyReport['heads'] =>
 /** The sizes of a node's stored objects, and cached results of reading them. */
 interface StoredBytes {
   readonly sizes: ReadonlyMap<string, number>;
-  /** Findings about objects that were read, by key: sets may share them. */
+  /** By object key: the cached findings from reading that object, because several sets may share it. */
   readonly read: Map<string, Promise<Finding[]>>;
 }
 
@@ -424,7 +424,7 @@ async function verifySetAndBuildReport(
     const missing: Finding[] = [];
     const parts = await listArtifactsWithTheirChunks(options.vault, proof.artifacts, missing);
     missing.push(...parts.flatMap(({ artifact }) => verifySize(artifact, stored.sizes)));
-    // A tombstone of a newer format may say why.
+    // Do not report missing artifacts if a tombstone has a newer, unreadable format: it may explain their removal.
     if (!entry.findings.some(({ code }) => code === 'FORMAT_UNKNOWN')) findings.push(...missing);
     const read =
       missing.length > 0 ? undefined : await verifyArtifactsAtRequestedDepth(proof, parts, manifest, stored, options);

@@ -38,8 +38,8 @@ export function explainPlaceholders(command: string): string {
 type StartOptions = Readonly<Record<string, string | null>>;
 
 /**
- * Appends `more` to the config's start command; if an option occurs twice, the script uses the last. Each option in the
- * second argument is a default, added only if the command does not have it.
+ * Builds the `start.sh` command line from the one in the config. Each option in `defaults` is added only if missing.
+ * `extraArgs` come last and so override the rest: if an option occurs twice, the script uses the last.
  */
 export function buildStartCommand(compose: Compose, defaults: StartOptions, more: readonly string[]): string {
   const added = Object.entries(defaults).filter(([option]) => !hasOption(compose.start, option));

@@ -75,7 +75,7 @@ const FROM_SNAPSHOT =
 
 interface IdentityRowSource {
   readonly rows: AsyncIterable<DumpedRow>;
-  /** Describes the source in messages. */
+  /** Names the dump that the rows come from, for messages to the operator. */
   readonly title: string;
 }
 

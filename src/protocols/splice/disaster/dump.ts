@@ -23,7 +23,7 @@ const SnapshotResponse = z.object({
   }),
 });
 
-/** The public facts about a dump. */
+/** The non-secret facts about a validator's migration dump, which may be printed and stored unencrypted. */
 export interface DumpFacts {
   readonly participant: string;
   readonly stateOf: string;

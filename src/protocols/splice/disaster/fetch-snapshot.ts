@@ -16,7 +16,7 @@ import {
 } from './errors.ts';
 
 export interface SnapshotRequest {
-  /** The time as the super validators wrote it. */
+  /** The past time to get the participant's state for, exactly as the super validators announced it. */
   readonly at: string;
   /** Skips Splice's check that the participant's state at that time is settled. */
   readonly isForced: boolean;

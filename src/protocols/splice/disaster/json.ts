@@ -7,7 +7,7 @@ const KeyStorage = z.enum(['plaintext', 'kms']);
 
 export const RecoverJson = z.object({
   node: z.string(),
-  /** Null if the identities came from a file. */
+  /** Id of the backup set that the identities were read from; null if they came from a file. */
   set: z.string().nullable(),
   /** The id of the old participant. */
   from: z.string(),

@@ -1,6 +1,6 @@
 import type { LedgerCommandOption } from '../../ledger-command.ts';
 
-/** The machine used for a recovery may not have the signing key that the config names. */
+/** Option to name the trusted keys directly, because the recovery machine may lack the config's signing key. */
 export const PUBLIC_KEY: LedgerCommandOption = {
   flags: '--public-key <file...>',
   about: 'PEM file or fingerprint of each trusted signing key; default: those under `signing` in the config',

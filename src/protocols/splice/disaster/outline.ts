@@ -49,7 +49,7 @@ export class Outline {
   /** Consumes a chunk, and returns the parts of it that belong to the field's value. */
   consumeAndExtractFieldBytes(bytes: Uint8Array): Uint8Array[] {
     const passed: Uint8Array[] = [];
-    // Start offsets of the bytes not yet copied to the outline, and of the bytes to pass through.
+    // Chunk offsets: `from` is the first byte not yet copied to the outline, `passFrom` the first to return.
     let from = 0;
     let passFrom = 0;
     for (let at = 0; at < bytes.length; at += 1) {

@@ -19,7 +19,7 @@ export function parseParticipantId(id: string): { readonly name: string; readonl
 const ReservedId = z.strictObject({
   format: z.literal('ledgerhold/splice-participant-id/1'),
   node: NodeName,
-  /** The new participant. */
+  /** Id of the new participant that the recovery creates. */
   id: z.string(),
   /** The old participant, whose identities the new participant gets. */
   from: z.string(),

@@ -15,7 +15,7 @@ export interface PartyHint {
 }
 
 interface HintInputs {
-  /** The old participant. */
+  /** Id of the lost participant, whose validator's party hint is wanted. */
   readonly id: string;
   /** The value of `--party-hint`. */
   readonly given: string | undefined;
@@ -57,7 +57,7 @@ const APP = 'validator-app';
 const TABLES = ['store_descriptors'];
 
 interface StoreRowSource {
-  /** Describes the source in messages. */
+  /** Names the database or dump that the rows come from, for messages to the operator. */
   readonly where: string;
   readonly rows: AsyncIterable<DumpedRow>;
 }
@@ -80,7 +80,7 @@ const ValidatorStore = z.object({ name: z.literal('DbValidatorStore'), party: z.
 
 interface PartyHintSearchResult {
   readonly hints: readonly string[];
-  /** Where the hints were read, or why there are none. */
+  /** Text for messages: where the party hints were read from, or why none were found. */
   readonly found: string;
 }
 

@@ -6,7 +6,7 @@ import { PositionUnclear } from '../../tables.ts';
 
 type OrUnknown<T> = T | { readonly unknown: string };
 
-/** Every version of Canton has this column. */
+/** Queries the time of the newest event that the participant received. Every Canton version has this column. */
 const RECEIVED: FactQuery = { table: 'common_sequenced_events', as: 'received', columns: [], max: 'ts' };
 
 /** The newest event that the participant has received from the network, or why it is unknown. */
@@ -37,10 +37,10 @@ const BY_SYNCHRONIZER: readonly FactQuery[] = [
 
 /** The physical synchronizer that the participant follows. */
 export interface ActiveSynchronizer {
-  /** `name::namespace::<protocol version>-<serial>` */
+  /** The physical synchronizer's id: `name::namespace::<protocol version>-<serial>`. */
   readonly synchronizer: string;
   readonly newest: Date;
-  /** `newest` in microseconds, which is more precise than a `Date`. */
+  /** Time of the newest received event in microseconds since 1970, more precise than the `Date` in `newest`. */
   readonly microseconds: string;
 }
 

@@ -15,13 +15,13 @@ export type Health = z.infer<typeof Health>;
 export const SnapshotRecord = z.strictObject({
   format: z.literal('ledgerhold/splice-data-snapshot/1'),
   node: NodeName,
-  /** The time that the super validators have confirmed, as it was typed. */
+  /** The time that the super validators agreed to restart the network from, exactly as the operator typed it. */
   confirmed: z.string(),
   isForced: z.boolean(),
   takenAt: Instant,
   by: z.string(),
   participant: z.string(),
-  /** The time of the state according to the dump itself. */
+  /** The point in time whose participant state the dump contains, according to the dump itself. */
   stateOf: z.string(),
   /** Migration id of the new network. */
   migrationId: z.int().min(0),

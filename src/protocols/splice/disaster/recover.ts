@@ -82,7 +82,7 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
     }
   },
   checkRestore: async ({ facts }, records) => {
-    // The participant's database has its id without the prefix.
+    // An id read from the participant's database lacks the `PAR::` prefix, so add the prefix where it is missing.
     const ids = Object.entries(facts).flatMap(([name, id]) =>
       name.endsWith('.identity') ? [`PAR::${id.replace(/^PAR::/, '')}`] : [],
     );
@@ -103,7 +103,7 @@ interface LoadedIdentities {
   /** Names the set or file in messages. */
   readonly from: string;
   readonly set?: Manifest;
-  /** Resolves to the path that `prepareFile` will give. Rejects if a new file's path is taken. */
+  /** Resolves to the path that `prepareFile` would return, without writing. Rejects if a new file's path is taken. */
   chooseFile(newName: string): Promise<string>;
   /** Writes the identities to a file unless they came from one, and resolves to its path. */
   prepareFile(newName: string): Promise<string>;
@@ -152,7 +152,7 @@ function assertNoByteOrderMark(path: string, bytes: Buffer): void {
   throw new IdentitiesUnusable(path, why, `Convert it with \`dos2unix ${quoteShellPath(path)}\`, and run this again.`);
 }
 
-/** The same size limit as for a capture. */
+/** Maximum size of an identities file; the same limit applies when identities are captured from a validator. */
 const MAX_BYTES = 4 * 2 ** 20;
 
 interface Recovery {
@@ -164,7 +164,7 @@ interface Recovery {
   readonly from: string;
   readonly facts: IdentitiesFacts;
   readonly migrationId: string | undefined;
-  /** The command that makes a set. */
+  /** The command line that the operator runs to back up the recovered node. */
   readonly backup: string;
 }
 
@@ -232,7 +232,7 @@ function buildRecoverySteps(node: SpliceNode, recovery: Recovery): Step[] {
 
 interface DeploymentRecoverySteps {
   readonly before: readonly Step[];
-  /** What the operator must do before the `forget` commands. Appended to the step's title. */
+  /** Text for the title of the step that removes the unencrypted keys: what to do before running its commands. */
   readonly first: string;
   readonly forget: readonly string[];
   readonly later: string;
@@ -252,11 +252,11 @@ function buildComposeRecoverySteps(
     ...(!hasSponsorOptionInStartCommand(compose) && !hasUnsafeAuth && { '-a': null }),
     '-s': 'SPONSOR_SV_URL',
     '-p': party.hint,
-    // Leave a full start command as it is: newer scripts need no -m, and name the database after it. A set from a
-    // network that uses serials has no numeric migration id.
+    // Add `-m` (migration id) only if the configured start command has no arguments of its own: newer scripts need no
+    // `-m`, and name the database after it. A set from a network that uses serials has no numeric migration id.
     ...(!hasSponsorOptionInStartCommand(compose) && { '-m': /^\d+$/.test(migrationId) ? migrationId : 'MIGRATION_ID' }),
   };
-  // The script uses the last -p. The one in the config may be another hint, or a variable that is unset here.
+  // `start.sh` uses the last `-p` (party hint). The configured one may differ, or be a variable that is unset here.
   const hasOtherHint = hasOption(compose.start, '-p') && parsePartyHint(compose.start) !== party.hint;
   const hint = hasOtherHint ? ['-p', party.hint] : [];
   const start = buildStartCommand(compose, defaults, [...hint, '-o', '', '-i', file, '-P', name, '-w']);

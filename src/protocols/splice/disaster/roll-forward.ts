@@ -113,7 +113,7 @@ function computeRollForwardVerdict({ announced, caughtUp, successor }: RollForwa
 function buildRollForwardSteps(now: string | undefined, successor: string) {
   const id = 'com.digitalasset.canton.topology.PhysicalSynchronizerId';
   return [
-    // A stopped participant also receives no events, so it would look caught up.
+    // First have the operator confirm that the participant runs: a stopped one gets no events, so it looks caught up.
     {
       title:
         'Make sure that the participant runs, and that its log has no new `Processing event at`. If not, run this again later.',

@@ -55,7 +55,7 @@ async function groupIdentityRowsByDatabaseAndTable(rows: AsyncIterable<DumpedRow
 const getNodeId = (stored: RowsByTable): string =>
   (stored[NODE] ?? []).map(({ identifier, namespace }) => `${identifier}::${namespace}`).join();
 
-/** `TopologyMapping.Code` in Canton. */
+/** Values of the `transaction_type` column of topology transactions, from `TopologyMapping.Code` in Canton. */
 const NAMESPACE_DELEGATION = '1';
 const OWNER_TO_KEY = '4';
 
@@ -67,7 +67,7 @@ const isOwnTopologyTransaction = (row: FactRow, stored: RowsByTable): boolean =>
   row['rejection_reason'] === null &&
   isAuthorizedStore(row['store_id'], stored[STRINGS] ?? []);
 
-/** The authorized store holds what the node signed itself. Rows name it up to Canton 3.4, and later use its number. */
+/** Canton's authorized store holds what the node signed itself. Rows give its name up to 3.4, and later its number. */
 const isAuthorizedStore = (store: string | null | undefined, strings: readonly FactRow[]): boolean =>
   store === AUTHORIZED ||
   strings.some(({ id, string, source }) => id === store && string === AUTHORIZED && source === TOPOLOGY_STORES);
