@@ -41,14 +41,14 @@ const stdout = createFlushableOutput(process.stdout);
 const stderr = createFlushableOutput(process.stderr);
 
 /** Exits after all output is written. Lost output turns a success into an external failure. */
-async function flushAndExit(code: ExitCode): Promise<never> {
+async function flushAndExit(exitCode: ExitCode): Promise<never> {
   const lost = await stdout.flush();
   if (lost !== undefined)
     stderr.write(
       `not all of the output could be written: ${lost.message}\n  Make room there, or name another place.\n`,
     );
   await stderr.flush();
-  exitDespiteStuckCalls(lost !== undefined && code === 0 ? 4 : code);
+  exitDespiteStuckCalls(lost !== undefined && exitCode === 0 ? 4 : exitCode);
 }
 
 if (isNodeJsTooOld(engines.node)) {

@@ -27,11 +27,11 @@ export function ensureStepBundleFolder(stepName: string, outdir: string = join(R
 }
 
 /** Copies a step's bundle to `folder` and adds `list` as canonical JSON, so that key order does not affect the asset. */
-export function copyBundleAndAddListFile(stepName: string, list: object, folder: string): string {
-  rmSync(folder, { recursive: true, force: true });
-  cpSync(ensureStepBundleFolder(stepName), folder, { recursive: true });
-  writeFileSync(join(folder, LIST_FILE), toCanonicalBytes(list));
-  return folder;
+export function copyBundleAndAddListFile(stepName: string, listFileContent: object, targetFolder: string): string {
+  rmSync(targetFolder, { recursive: true, force: true });
+  cpSync(ensureStepBundleFolder(stepName), targetFolder, { recursive: true });
+  writeFileSync(join(targetFolder, LIST_FILE), toCanonicalBytes(listFileContent));
+  return targetFolder;
 }
 
 /** The folder that the dump task's image is built from: its Dockerfile and the program as one file. */

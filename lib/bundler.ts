@@ -5,7 +5,7 @@ import { type BuildOptions, build, type Plugin } from 'esbuild';
 const ROOT = join(import.meta.dirname, '..');
 
 /** Parts of the SDK that no step needs: the search for credentials (118 KB) and event streams (21 KB). */
-const REPLACED = {
+const SDK_MODULE_REPLACEMENTS = {
   '@aws-sdk/credential-provider-node': join(ROOT, 'lambdas/sdk-parts/credentials.ts'),
   '@smithy/core/event-streams': join(ROOT, 'lambdas/sdk-parts/event-streams.ts'),
 };
@@ -75,7 +75,7 @@ export async function bundleSteps(steps: readonly string[], outdir: string): Pro
       ...extraOptions,
       entryPoints: stepNames.map((step) => ({ in: join(ROOT, 'lambdas', step, 'handler.ts'), out: `${step}/index` })),
       outdir,
-      alias: REPLACED,
+      alias: SDK_MODULE_REPLACEMENTS,
       plugins: [treeShakeSdkPlugin, sdkVersionOnlyPlugin],
       minify: true,
     });

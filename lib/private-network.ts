@@ -36,14 +36,14 @@ function importSubnet(scope: Construct, id: string, subnetId: string): ISubnet {
 }
 
 /** The VPC endpoints that captures need in a private network. S3's is a gateway endpoint, the others are interfaces. */
-export const listCaptureVpcEndpoints = (region: string, dumps: boolean): readonly string[] =>
-  ['s3', 'kms', 'secretsmanager', 'rds', ...(dumps ? ['ecs', 'ecr.api', 'ecr.dkr', 'logs'] : [])].map(
+export const listCaptureVpcEndpoints = (region: string, hasDumpTasks: boolean): readonly string[] =>
+  ['s3', 'kms', 'secretsmanager', 'rds', ...(hasDumpTasks ? ['ecs', 'ecr.api', 'ecr.dkr', 'logs'] : [])].map(
     (service) => `com.amazonaws.${region}.${service}`,
   );
 
 /** The VPC endpoints that a chain's steps need. With members, the last step starts deliveries in Step Functions. */
-export const listChainVpcEndpoints = (region: string, members: boolean): readonly string[] =>
-  ['s3', 'kms', 'secretsmanager', ...(members ? ['states'] : [])].map(
+export const listChainVpcEndpoints = (region: string, hasMembers: boolean): readonly string[] =>
+  ['s3', 'kms', 'secretsmanager', ...(hasMembers ? ['states'] : [])].map(
     (service) => `com.amazonaws.${region}.${service}`,
   );
 

@@ -55,11 +55,13 @@ export function listMissingAwsSectionWarnings({ aws, secondVault, members = [] }
 export const listSnapshotQuotaRemarks = (
   { retention }: Pick<Config, 'retention'>,
   nodes: readonly SnapshotNode[],
-  keep: RetentionCounts | undefined,
+  effectiveRetention: RetentionCounts | undefined,
 ): Remark[] =>
-  computeSnapshotBudgets(nodes, keep).map((budget) => {
-    const usesDefault = retention === undefined && keep !== undefined;
-    const by = usesDefault ? `. The config has no \`retention\`, so it is { ${formatRetention(keep)} }` : '';
+  computeSnapshotBudgets(nodes, effectiveRetention).map((budget) => {
+    const usesDefault = retention === undefined && effectiveRetention !== undefined;
+    const by = usesDefault
+      ? `. The config has no \`retention\`, so it is { ${formatRetention(effectiveRetention)} }`
+      : '';
     if (budget.failsOnDay === undefined) {
       return {
         id: `ledgerhold:${budget.kind}-snapshots`,

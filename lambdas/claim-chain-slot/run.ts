@@ -39,15 +39,15 @@ export async function run(
 }
 
 async function findDueSlot(
-  start: { readonly node: string; readonly slot: string },
-  tick: ChainTick,
+  requestedRun: { readonly node: string; readonly slot: string },
+  configuredSchedule: ChainTick,
   ports: LeasePorts,
 ) {
-  const settings = await readStoredOrDefaultSettings(ports.vault, start.node, tick);
-  const at = new Date(start.slot);
+  const settings = await readStoredOrDefaultSettings(ports.vault, requestedRun.node, configuredSchedule);
+  const at = new Date(requestedRun.slot);
   const due =
-    findSlotDueSinceLastTick(settings, tick.timeZone, at) ??
-    (settings.enabled && (await shouldStartCatchUpRun(start.node, ports)) ? at : undefined);
+    findSlotDueSinceLastTick(settings, configuredSchedule.timeZone, at) ??
+    (settings.enabled && (await shouldStartCatchUpRun(requestedRun.node, ports)) ? at : undefined);
   return due === undefined ? undefined : toSlot(due);
 }
 

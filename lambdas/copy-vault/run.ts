@@ -38,9 +38,9 @@ export async function run(
   const copied = { objects: 0, bytes: 0 };
   const controller = new AbortController();
   const end = clock.now().getTime() + timeBudgetMs;
-  const onObject = (_key: string, size: number): void => {
+  const onObject = (_key: string, sizeBytes: number): void => {
     copied.objects += 1;
-    copied.bytes += size;
+    copied.bytes += sizeBytes;
     if (copied.objects >= MAX_OBJECTS || clock.now().getTime() >= end) controller.abort(BUDGET_EXHAUSTED);
   };
   const done = await didCopyFinishWithinBudget(copyAll(vault, second, { signal: controller.signal, onObject, large }));

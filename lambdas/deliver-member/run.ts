@@ -49,8 +49,8 @@ export async function run(
  * Whether new work has appeared for the member. No other execution starts for a member while the current execution
  * runs, so it must check again before it ends.
  */
-async function isCheckOrDeliveryDue({ vault, clock }: DeliverMemberPorts, id: string): Promise<boolean> {
-  const member = (await readMember(vault, id))?.value;
+async function isCheckOrDeliveryDue({ vault, clock }: DeliverMemberPorts, memberId: string): Promise<boolean> {
+  const member = (await readMember(vault, memberId))?.value;
   if (member === undefined) return false;
   if (isDestinationCheckDue(member, clock.now())) return true;
   if (!isDeliveryDue(member, clock.now())) return false;
@@ -60,8 +60,11 @@ async function isCheckOrDeliveryDue({ vault, clock }: DeliverMemberPorts, id: st
 }
 
 /** Returns the delivery's outcome and any damage found in the vault. Other operator-side errors are thrown. */
-async function deliverFiles(ports: DeliverPorts & DeliverMemberPorts, member: Member, until: Date) {
-  const { ends, failures } = await deliverToMembers(ports, [member], { until, concurrency: COPY_CONCURRENCY });
+async function deliverFiles(ports: DeliverPorts & DeliverMemberPorts, member: Member, deadline: Date) {
+  const { ends, failures } = await deliverToMembers(ports, [member], {
+    until: deadline,
+    concurrency: COPY_CONCURRENCY,
+  });
   const [end] = ends;
   const internalErrors = failures.filter((error) => end === undefined || !isDamageError(error));
   if (internalErrors.length > 0) throw internalErrors[0];
@@ -83,13 +86,13 @@ const MAX_READ_BACK_BYTES = 8 * 2 ** 30;
 async function readBackAndDetectStaleState(
   ports: DeliverPorts & DeliverMemberPorts,
   member: Member,
-  until: Date,
+  deadline: Date,
 ): Promise<boolean> {
   const now = (await readMember(ports.vault, member.member))?.value;
   if (now === undefined) return false;
   const { outcome, objects, bytes, fault } = await readBackAndVerifyMemberFiles(ports, now, {
     bytes: MAX_READ_BACK_BYTES,
-    until,
+    until: deadline,
   });
   if (outcome === 'idle') return now.n !== member.n;
   const about = { member: member.member, outcome, objects, bytes };
@@ -103,10 +106,10 @@ async function readBackAndDetectStaleState(
  */
 async function checkDestinationOrDegradeMember(
   ports: DeliverMemberPorts,
-  found: Member,
+  registeredMember: Member,
 ): Promise<Member | 'failed' | 'off'> {
   try {
-    const { member, unanswered } = await checkMemberOrMarkDegraded(ports, found);
+    const { member, unanswered } = await checkMemberOrMarkDegraded(ports, registeredMember);
     if (unanswered === undefined) return member;
     ports.journal.failure('not checked', { member: member.member }, unanswered);
     return 'failed';

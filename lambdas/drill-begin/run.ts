@@ -50,19 +50,19 @@ export async function run({ asked, holder }: InputOf<typeof drillBegin>, ports: 
 /** If two drills of the same node run concurrently, the one that started later fails with `DrillRunning`. */
 async function assertNoEarlierDrillRunning(
   node: string,
-  holder: string,
+  ownExecutionId: string,
   { executions }: DrillBeginPorts,
 ): Promise<void> {
-  const ownExecution = await executions.describe(holder);
+  const ownExecution = await executions.describe(ownExecutionId);
   for (const id of await executions.listRunning()) {
-    if (id === holder) continue;
+    if (id === ownExecutionId) continue;
     const other = await executions.describe(id);
     const { asked } = (other?.input ?? {}) as { readonly asked?: unknown };
     const drilled = DrillRequest.safeParse(asked).data?.node;
     if (other?.status !== 'running' || drilled !== node) continue;
     const otherStartedAt = other.startedAt.getTime();
     const ownStartedAt = ownExecution?.startedAt.getTime() ?? Number.POSITIVE_INFINITY;
-    if (otherStartedAt < ownStartedAt || (otherStartedAt === ownStartedAt && id < holder))
+    if (otherStartedAt < ownStartedAt || (otherStartedAt === ownStartedAt && id < ownExecutionId))
       throw new DrillRunning(node, id);
   }
 }

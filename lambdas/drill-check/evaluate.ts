@@ -79,12 +79,12 @@ function selectComponentDatabaseReading(
 export function checkRestoredReadingsAndInvariants(
   set: DrilledSet,
   { laws, sameIdentity }: Protocol,
-  read: readonly RestoredDatabaseReading[],
+  restoredReadings: readonly RestoredDatabaseReading[],
 ): DrillStepResult {
   const mismatches: string[] = [];
   const readings = set.manifest.value.components.map((part): ComponentReading => {
     const { inSnapshot: _, ...captured } = toRecordedPosition(part, set.receipts.get(part.component));
-    const now = read.find(({ component }) => component === part.component)?.reading;
+    const now = restoredReadings.find(({ component }) => component === part.component)?.reading;
     if (now === undefined) return captured;
     if (now.status === 'refused') {
       mismatches.push(`${part.component}: ${now.reason}`);

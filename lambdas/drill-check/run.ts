@@ -5,7 +5,7 @@ import { tryParseJson } from '../../src/core/json.ts';
 import { formatSetId, toInstant } from '../../src/core/names.ts';
 import type { Clock, Signer } from '../../src/core/ports.ts';
 import type { SnapshotCopies } from '../../src/core/restore/rds.ts';
-import { getOpenStepName } from '../../src/core/sets/drill.ts';
+import { getOpenFilesStepName } from '../../src/core/sets/drill.ts';
 import { isSnapshotReferenceKey } from '../../src/core/snapshots/janitor.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
@@ -115,7 +115,7 @@ async function runRestoreChecks(
 
 /** Converts the `drill-open` result for a component. `isLeft` means that its files could not be opened. */
 function toFileCheckStep({ component, drillOpen, failure }: OpenedComponent) {
-  const name = getOpenStepName(component);
+  const name = getOpenFilesStepName(component);
   const { outcome, text, milliseconds } = drillOpen ?? {
     outcome: 'unknown' as const,
     milliseconds: 0,

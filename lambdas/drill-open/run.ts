@@ -55,18 +55,18 @@ class OutOfTime extends Error {}
 
 /** Reads one file completely, decrypting it if permitted. Reports `unopened` if the time limit is reached. */
 async function verifyArtifactWithinTimeLimit(
-  part: ComponentArtifact,
+  componentArtifact: ComponentArtifact,
   verification: SetVerification,
   ports: DrillOpenPorts,
   startedAtMs: number,
 ): Promise<FileResult> {
   let read = 0;
-  const onBytes = (count: number) => {
-    read += count;
+  const onBytes = (byteCount: number) => {
+    read += byteCount;
     if (ports.clock.now().getTime() - startedAtMs > MAX_MINUTES * 60_000) throw new OutOfTime();
   };
   try {
-    return await verifyArtifactDecryptingIfAllowed(part, verification, { ...ports, onBytes });
+    return await verifyArtifactDecryptingIfAllowed(componentArtifact, verification, { ...ports, onBytes });
   } catch (error) {
     if (!(error instanceof OutOfTime)) return toStepResultOrRethrow(error);
     const text = `only ${formatBytes(read)} could be read in ${MAX_MINUTES} minutes, the longest that a drill on AWS reads a file`;
@@ -75,14 +75,14 @@ async function verifyArtifactWithinTimeLimit(
 }
 
 async function verifyArtifactDecryptingIfAllowed(
-  part: ComponentArtifact,
+  componentArtifact: ComponentArtifact,
   verification: SetVerification,
-  { onBytes, ...ports }: DrillOpenPorts & { readonly onBytes: (count: number) => void },
+  { onBytes, ...ports }: DrillOpenPorts & { readonly onBytes: (byteCount: number) => void },
 ): Promise<FileResult> {
   const { vault, decrypt } = ports;
   const { protocol } = verification;
   const findings: Finding[] = [];
-  const files = await listArtifactsWithTheirChunks(vault, [part], findings);
+  const files = await listArtifactsWithTheirChunks(vault, [componentArtifact], findings);
   const skipReason =
     protocol === undefined ? 'this version does not know its ledger' : explainWhyUndecryptable(files, decrypt);
   if (skipReason !== undefined || protocol === undefined) {
@@ -90,7 +90,7 @@ async function verifyArtifactDecryptingIfAllowed(
       findings.push(...(await verifyArtifactWithoutDecrypting(artifact, { vault, onBytes })));
   } else {
     await readPositionsAndCompareWithReceipt(
-      part,
+      componentArtifact,
       { ...verification, protocol },
       { vault, onBytes, ...(decrypt && { decrypt }) },
       findings,
@@ -103,7 +103,7 @@ async function verifyArtifactDecryptingIfAllowed(
   if (violations.length > 0) return { outcome: 'failed', text: violations.join('; ') };
   const why = [skipReason, ...unread].filter((text) => text !== undefined).join('; ');
   if (why !== '') return { outcome: 'unopened', text: `${why}. Its stored bytes are those that were sealed` };
-  return { outcome: 'passed', text: `${formatBytes(part.artifact.plain.size)}, as captured` };
+  return { outcome: 'passed', text: `${formatBytes(componentArtifact.artifact.plain.size)}, as captured` };
 }
 
 /** Explains why the drill cannot decrypt these files. Undefined if it can. */

@@ -115,7 +115,7 @@ const matchesRange = ({ start, end }: ChainRecord, expected: ExpectedRange): boo
 
 /** Exports the blocks under `name`. Returns undefined if another writer took that name first. */
 async function exportBlocksUnlessNameTaken(
-  name: string,
+  fileName: string,
   expected: ExpectedRange,
   { node }: ChainAgreement,
   { monitor, compression, sealCheck }: ChainSource,
@@ -127,11 +127,11 @@ async function exportBlocksUnlessNameTaken(
   const { bytes, getVerifiedRange } = verifyBlockStream(blocks, expected, await createKeccak256(), sealCheck?.());
   const options = { content: 'rlp', compress: compression, encryption: noEncryption, context: {} };
   try {
-    const { size, sha256, plain } = await storeArtifact(vault, getChainFileKey(node, name), bytes, {
+    const { size, sha256, plain } = await storeArtifact(vault, getChainFileKey(node, fileName), bytes, {
       ...options,
       ...(signal && { signal }),
     });
-    const file = { name, size, sha256, compression, blockBytes: plain.size };
+    const file = { name: fileName, size, sha256, compression, blockBytes: plain.size };
     return { file, proven: getVerifiedRange(), adopted: false };
   } catch (error) {
     if (error instanceof KeyTaken) return undefined;
@@ -202,5 +202,5 @@ async function* streamBlocksWithProgress(
 
 const REPORT_EVERY = 1000;
 
-const createReorgError = (what: string) =>
-  new ReorganisedMeanwhile(what, 'Nothing to do: the next run agrees on a new end.');
+const createReorgError = (message: string) =>
+  new ReorganisedMeanwhile(message, 'Nothing to do: the next run agrees on a new end.');

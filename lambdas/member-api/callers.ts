@@ -24,19 +24,22 @@ export function getCaller({ requestContext: { identity } }: ApiEvent): Caller | 
  */
 export function authorizeCaller(
   caller: Caller | undefined,
-  who: Route['who'],
-  id: string,
+  allowedCallerKind: Route['who'],
+  pathId: string,
   { operator, members }: ApiPorts,
 ): Caller {
   if (caller === undefined) {
     const remedy = 'Sign it with Signature Version 4, for the service execute-api.';
     throw new ApiRefused('CallerUnknown', 'this call is not signed', remedy);
   }
-  if (who === 'operator' && caller.account !== operator) {
+  if (allowedCallerKind === 'operator' && caller.account !== operator) {
     const remedy = 'Ask the operator: members cannot see or change its nodes.';
     throw new ApiRefused('OperatorOnly', `account ${caller.account} is not the operator’s`, remedy);
   }
-  if (who === 'member' && (!Object.hasOwn(members, id) || members[id as never] !== caller.account)) {
+  if (
+    allowedCallerKind === 'member' &&
+    (!Object.hasOwn(members, pathId) || members[pathId as never] !== caller.account)
+  ) {
     const remedy = 'Call with the account that the operator has put on the network’s list for this member.';
     throw new ApiRefused('NotYourMember', `account ${caller.account} may not act for this member`, remedy);
   }

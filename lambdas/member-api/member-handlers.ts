@@ -79,10 +79,14 @@ export const memberHandlers: { readonly [Id in MemberRoute]: Handler<Id> } = {
   },
 };
 
-async function requireRegisteredMember(vault: ApiPorts['vault'], id: string): Promise<Member> {
-  const found = await readMember(vault, id);
+async function requireRegisteredMember(vault: ApiPorts['vault'], memberId: string): Promise<Member> {
+  const found = await readMember(vault, memberId);
   if (found !== undefined) return found.value;
-  throw new ApiRefused('NotRegistered', `${id} is not registered yet`, `PUT /members/${id}/destination registers it.`);
+  throw new ApiRefused(
+    'NotRegistered',
+    `${memberId} is not registered yet`,
+    `PUT /members/${memberId}/destination registers it.`,
+  );
 }
 
 async function checkRateLimitAndGetRegistry(
@@ -143,12 +147,13 @@ const toReadBackView = ({ seq, at, day, whole, objects, bytes, unread, fault, pr
 });
 
 /** A new registration ends a suspension, unless the operator ordered it. Throws `ApiRefused`. */
-function assertNotSuspendedOrRemovedByOperator(before: Member | undefined): void {
-  if (before !== undefined && isBarredFromRejoining(before)) throw createMemberRemovedError(before.member);
-  if (before?.state !== 'suspended' || before.fault?.name !== MANUAL_SUSPENSION_FAULT) return;
+function assertNotSuspendedOrRemovedByOperator(existingMember: Member | undefined): void {
+  if (existingMember !== undefined && isBarredFromRejoining(existingMember))
+    throw createMemberRemovedError(existingMember.member);
+  if (existingMember?.state !== 'suspended' || existingMember.fault?.name !== MANUAL_SUSPENSION_FAULT) return;
   throw new ApiRefused(
     'SuspendedByOperator',
-    redactOperatorLogin(before.fault).message,
+    redactOperatorLogin(existingMember.fault).message,
     'Ask the operator: only the operator can end this.',
   );
 }
@@ -191,9 +196,9 @@ function validateCallerOwnsDestination(
   return { kind: 'bucket', bucket, region, account, ...(kmsKey !== undefined && { kmsKey }) };
 }
 
-async function assertChainsExist(wanted: readonly string[], { vault, chains }: ApiPorts): Promise<void> {
+async function assertChainsExist(chainNames: readonly string[], { vault, chains }: ApiPorts): Promise<void> {
   const known = await listConfiguredAndStoredChains(vault, Object.keys(chains));
-  const unknown = wanted.find((name) => !known.includes(name));
+  const unknown = chainNames.find((name) => !known.includes(name));
   if (unknown === undefined) return;
   throw new ApiRefused('NoSuchChain', `the network has no chain ${unknown}`, 'GET the member: `behind` names them.');
 }

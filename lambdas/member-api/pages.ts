@@ -44,11 +44,11 @@ export const pageHandlers: {
 };
 
 /** Reads one page of a chain's manifests, with their files, starting after the given sequence number. */
-export async function readHistoryPage(vault: ApiPorts['vault'], node: string, after: number): Promise<HistoryPage> {
+export async function readHistoryPage(vault: ApiPorts['vault'], node: string, afterSeq: number): Promise<HistoryPage> {
   const limit = pLimit(READ_CONCURRENCY);
   const manifests = [];
   let files = 0;
-  let link = await readSealedManifest(vault, HISTORY, node, after + 1);
+  let link = await readSealedManifest(vault, HISTORY, node, afterSeq + 1);
   while (link !== undefined && manifests.length < MAX_PAGE_MANIFESTS && (files === 0 || files < MAX_PAGE_FILES)) {
     const { key, sha256, value } = link;
     const records = await Promise.all(
@@ -66,13 +66,13 @@ export async function readHistoryPage(vault: ApiPorts['vault'], node: string, af
 async function readSignedDocumentPage<T extends MemberDocument>(
   vault: ApiPorts['vault'],
   kind: DocumentKind<T>,
-  id: string,
-  after: number,
+  memberId: string,
+  afterSeq: number,
 ) {
-  const last = await findNewestDocumentSeq(vault, kind, id);
+  const last = await findNewestDocumentSeq(vault, kind, memberId);
   const documents: Signed[] = [];
   let bytes = 0;
-  for await (const found of readSignedDocuments(vault, kind, id, { after, last })) {
+  for await (const found of readSignedDocuments(vault, kind, memberId, { after: afterSeq, last })) {
     const { seq } = found.value;
     const document = new TextDecoder().decode(found.bytes);
     const signature = Buffer.from(found.signature).toString('base64');
@@ -87,19 +87,20 @@ async function readSignedDocumentPage<T extends MemberDocument>(
 /** Returns the requested chain, or by default the only chain the member receives. Rejects with `ApiRefused`. */
 async function requireRequestedOrOnlySubscribedChain(
   vault: ApiPorts['vault'],
-  id: string,
-  requested: string | undefined,
+  memberId: string,
+  requestedChain: string | undefined,
 ): Promise<string> {
-  const member = (await readMember(vault, id))?.value;
-  if (isBarredFromRejoining(member)) throw createMemberRemovedError(id);
+  const member = (await readMember(vault, memberId))?.value;
+  if (isBarredFromRejoining(member)) throw createMemberRemovedError(memberId);
   const chains = member?.chains ?? null;
   const wanted = (await listVaultSubfolderNames(vault, 'chain')).filter((node) =>
     isSubscribedToChain({ chains }, node),
   );
   const [only, another] = wanted;
-  const node = requested ?? (another === undefined ? only : undefined);
+  const node = requestedChain ?? (another === undefined ? only : undefined);
   if (node !== undefined && wanted.includes(node)) return node;
-  const what = requested === undefined ? `there are ${wanted.length} chains` : `there is no chain ${requested}`;
+  const what =
+    requestedChain === undefined ? `there are ${wanted.length} chains` : `there is no chain ${requestedChain}`;
   throw new ApiRefused('NoSuchChain', what, wanted.length === 0 ? 'Wait for the first run.' : `Name one with ?node=.`);
 }
 

@@ -75,8 +75,8 @@ function createRouter(ports: ApiPorts): Hono<Env> {
   return app;
 }
 
-const readMemberVersionNumber = async (id: string, { vault }: ApiPorts): Promise<number> =>
-  (await readMember(vault, id))?.value.n ?? 0;
+const readMemberVersionNumber = async (memberId: string, { vault }: ApiPorts): Promise<number> =>
+  (await readMember(vault, memberId))?.value.n ?? 0;
 
 const EMPTY_OBJECT = z.strictObject({});
 
@@ -86,11 +86,11 @@ const getRouteHandler = (name: RouteId) => HANDLERS[name] as (call: Call, ports:
 /** Truncates the list of invalid fields, which may have hundreds of entries. */
 const MAX_VALIDATION_MESSAGE_LENGTH = 500;
 
-function validateRequestPart(schema: z.ZodType, value: unknown, what: string): object {
+function validateRequestPart(schema: z.ZodType, value: unknown, partName: string): object {
   const result = schema.safeParse(value);
   if (result.success) return result.data as object;
   const why = z.prettifyError(result.error).slice(0, MAX_VALIDATION_MESSAGE_LENGTH);
-  throw new ApiRefused('RequestInvalid', `the ${what} is not valid: ${why}`, 'Compare it with docs/member-api.md.');
+  throw new ApiRefused('RequestInvalid', `the ${partName} is not valid: ${why}`, 'Compare it with docs/member-api.md.');
 }
 
 async function readJsonBody({ req }: Context<Env>): Promise<unknown> {

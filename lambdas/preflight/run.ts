@@ -19,7 +19,7 @@ export async function run(
   if (sources.length === 0) return { snapshots: 0 };
   // Query sequentially, because the RDS API rate limit is shared by the whole account.
   for (const { kind, id } of sources) await inspectSource(kind, id).catch(rethrowUnlessBusy);
-  const countSourcesOfKind = (of: SnapshotKind) => sources.filter(({ kind }) => kind === of).length;
+  const countSourcesOfKind = (wantedKind: SnapshotKind) => sources.filter(({ kind }) => kind === wantedKind).length;
   assertSnapshotQuotaAvailable(
     node,
     { instance: countSourcesOfKind('instance'), cluster: countSourcesOfKind('cluster') },

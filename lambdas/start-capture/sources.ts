@@ -39,30 +39,36 @@ export function createCaptureSourceByKind(
   if ('fetched' in source) return createHttpCaptureSource(source.fetched, deps);
   const { identities } = source;
   const at = getIdentitiesEndpoint(identities);
-  const take = async (store: StoreBytes, order: CaptureOrder) => {
+  const captureIdentitiesWithSecretCopy = async (store: StoreBytes, order: CaptureOrder) => {
     const secretId = getIdentitiesSecretName(order.network, order.node);
     return captureWithSecretsManagerCopy(secretId, order, deps.secrets, store, (storeWithSecretCopy) =>
       captureNodeIdentities(identities, deps, storeWithSecretCopy, order),
     );
   };
-  return createLambdaSource({ kind: 'identities', at, take }, deps);
+  return createLambdaSource({ kind: 'identities', at, take: captureIdentitiesWithSecretCopy }, deps);
 }
 
 function createHttpCaptureSource(source: FetchedSource, deps: CaptureDeps): DeployedSource {
-  const take = async (store: StoreBytes, order: CaptureOrder) => {
+  const captureOverHttpWithSecretCopy = async (store: StoreBytes, order: CaptureOrder) => {
     const secretId = getComponentSecretName(order.network, order.node, order.component);
     return captureWithSecretsManagerCopy(secretId, order, deps.secrets, store, (storeWithSecretCopy) =>
       captureComponentOverHttp(source, deps, storeWithSecretCopy, order),
     );
   };
-  return { ...createLambdaSource({ kind: source.protocol, at: source.at, take }, deps), end: ENDED };
+  return {
+    ...createLambdaSource({ kind: source.protocol, at: source.at, take: captureOverHttpWithSecretCopy }, deps),
+    end: ENDED,
+  };
 }
 
 function createAbsentIdentitiesSource(source: KeptIdentities, deps: CaptureDeps): DeployedSource {
   const { keptElsewhere, participant } = source;
-  const take = async (_store: StoreBytes, order: CaptureOrder) =>
+  const recordIdentitiesKeptElsewhere = async (_store: StoreBytes, order: CaptureOrder) =>
     fetchAndAddScanNotes(await storeAbsentIdentitiesMarker(order, { keptElsewhere }, participant, deps), source, deps);
-  return createLambdaSource({ kind: 'identities', at: `kept elsewhere: ${keptElsewhere}`, take }, deps);
+  return createLambdaSource(
+    { kind: 'identities', at: `kept elsewhere: ${keptElsewhere}`, take: recordIdentitiesKeptElsewhere },
+    deps,
+  );
 }
 
 function createDumpSource(source: DumpedDatabase, { place, ecs, clock }: CaptureDeps): DeployedSource {

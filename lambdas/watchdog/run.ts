@@ -33,7 +33,7 @@ export async function run(
   const getTrustedKeys = memoizeAsync(async () => loadPinnedAndEndorsedKeys(vault, [await publicKeyPem()]));
   const limit = pLimit(NODE_CONCURRENCY);
   const emitReplicationAndNodeMetrics = async (watched: WatchedNode) => {
-    const isSnapshotAvailable = async (id: string) => (await getInventory()).available.has(id);
+    const isSnapshotAvailable = async (snapshotId: string) => (await getInventory()).available.has(snapshotId);
     const createWatchContext = async (): Promise<WatchContext> => ({
       network,
       now: clock.now(),
@@ -103,7 +103,7 @@ async function emitNodeMetrics(
 
 async function emitChainMetrics(
   watched: WatchedNode,
-  initial: ChainSettings,
+  defaultSettings: ChainSettings,
   context: WatchContext,
   ports: WatchdogPorts,
   tryMeasure: Measurer['tryMeasure'],
@@ -111,7 +111,7 @@ async function emitChainMetrics(
   const { node } = watched;
   const { network } = context;
   const settings = await tryMeasure('Settings', { node }, () =>
-    readStoredOrDefaultSettings(ports.vault, node, initial),
+    readStoredOrDefaultSettings(ports.vault, node, defaultSettings),
   );
   if (settings === undefined) return false;
   const seen = await tryMeasure('RpoAge', { node }, async () => {

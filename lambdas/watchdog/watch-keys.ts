@@ -36,12 +36,12 @@ export async function emitEndangeredKmsKeyCount(
   const limit = pLimit(KEY_CONCURRENCY);
   // Check each key once, although many snapshots and sets share it.
   const keys = [...new Set([...ownKeys, ...kept.byKey.keys()])];
-  const checkAndLogKeyRisk = async (key: string): Promise<boolean> => {
-    const keyStatus: KmsKeyStatus = ownKeySet.has(key)
-      ? { fault: await ports.findKeyProblem(key) }
-      : await ports.inspectKey(key);
-    const sets = formatSetRanges(vaultKeys.includes(key) ? kept.all : (kept.byKey.get(key) ?? []));
-    const about = { key, ...(sets !== '' && { sets }) };
+  const checkAndLogKeyRisk = async (kmsKey: string): Promise<boolean> => {
+    const keyStatus: KmsKeyStatus = ownKeySet.has(kmsKey)
+      ? { fault: await ports.findKeyProblem(kmsKey) }
+      : await ports.inspectKey(kmsKey);
+    const sets = formatSetRanges(vaultKeys.includes(kmsKey) ? kept.all : (kept.byKey.get(kmsKey) ?? []));
+    const about = { key: kmsKey, ...(sets !== '' && { sets }) };
     if (keyStatus.unseen !== undefined) journal.note('key not watched', { ...about, why: keyStatus.unseen });
     if (keyStatus.fault !== undefined) journal.note('key endangered', { ...about, why: keyStatus.fault });
     return keyStatus.fault !== undefined;

@@ -24,7 +24,8 @@ const ORDER_VIOLATION_CODES: readonly string[] = ['ORDER_VIOLATED', 'POSITIONS_V
 /** Limits the log lines per set, because a set may have a finding for each document. */
 const MAX_LOGGED_FINDINGS = 20;
 
-const getElapsedSeconds = (then: Date, now: Date): number => Math.max(0, (now.getTime() - then.getTime()) / 1000);
+const getElapsedSeconds = (startTime: Date, now: Date): number =>
+  Math.max(0, (now.getTime() - startTime.getTime()) / 1000);
 
 /** Emits the age of the newest verified set and the findings for the newest set. Returns the newest set. */
 export async function emitNewestSetMetrics(watched: WatchedNode, context: WatchContext, ports: WatchdogPorts) {
@@ -65,8 +66,8 @@ export async function emitNewestSetMetrics(watched: WatchedNode, context: WatchC
   return { newest, violations: countMatchingFindings(isOrderViolation) };
 }
 
-const areIdentitiesMissing = (newest: SetStatus | undefined): boolean =>
-  [...(newest?.receipts.values() ?? [])].some(
+const areIdentitiesMissing = (newestSet: SetStatus | undefined): boolean =>
+  [...(newestSet?.receipts.values() ?? [])].some(
     ({ artifacts, notes }) => artifacts.some(isAbsentIdentitiesArtifact) && notes['absent'] === 'missing',
   );
 
@@ -91,16 +92,19 @@ export async function emitScheduleSilenceAndRunDuration(
   { node, everySeconds, timeZone }: WatchedNode,
   { network, now }: WatchContext,
   ports: WatchdogPorts,
-  due: Date | null = findLastCronStart(everySeconds, timeZone, now),
+  dueSlotTime: Date | null = findLastCronStart(everySeconds, timeZone, now),
 ): Promise<NewestAttempt> {
   const attempt = await findNewestAttemptSinceSlot(
     ports.vault,
     node,
-    toSlot(due ?? findLastCronStart(everySeconds, timeZone, now)),
+    toSlot(dueSlotTime ?? findLastCronStart(everySeconds, timeZone, now)),
   );
   const { gauges, journal } = ports;
   for (const { code, text } of attempt.findings) journal.note('found', { node, code, text });
-  gauges.set('ScheduleSilence', attempt.claimed || due === null ? 0 : getElapsedSeconds(due, now), { network, node });
+  gauges.set('ScheduleSilence', attempt.claimed || dueSlotTime === null ? 0 : getElapsedSeconds(dueSlotTime, now), {
+    network,
+    node,
+  });
   const { lease } = attempt;
   const runs = lease?.state === 'held' && Date.parse(lease.expiresAt) > now.getTime();
   gauges.set('RunningFor', runs ? getElapsedSeconds(new Date(lease.slot), now) : 0, { network, node });
@@ -117,7 +121,7 @@ const PROMOTION_SECONDS = 900;
 /** Counts the secrets that cannot be used or whose current version is not the newest set's. */
 export async function emitSecretFaultCount(
   { node, credentials, identities }: WatchedNode,
-  newest: SetStatus | undefined,
+  newestSet: SetStatus | undefined,
   { network, now }: WatchContext,
   { secretState, gauges, journal }: WatchdogPorts,
 ): Promise<void> {
@@ -125,7 +129,7 @@ export async function emitSecretFaultCount(
   for (const secret of [...credentials, ...(identities === undefined ? [] : [identities])]) {
     const { fault, current } = await secretState(secret);
     if (fault !== undefined) faults.push({ secret, why: fault });
-    else if (secret === identities && isSecretOutdated(newest, current, now)) {
+    else if (secret === identities && isSecretOutdated(newestSet, current, now)) {
       faults.push({ secret, why: 'its current version is not the one that the newest set stored' });
     }
   }
@@ -133,10 +137,10 @@ export async function emitSecretFaultCount(
   gauges.set('IdentityFaults', faults.length, { network, node });
 }
 
-function isSecretOutdated(newest: SetStatus | undefined, current: string | undefined, now: Date): boolean {
-  if (newest?.sealedAt === undefined || getElapsedSeconds(newest.sealedAt, now) < PROMOTION_SECONDS) return false;
-  const stored = [...newest.receipts.values()].map(getStoredSecretVersion).find((version) => version !== undefined);
-  return stored !== undefined && stored !== current;
+function isSecretOutdated(newestSet: SetStatus | undefined, currentVersionId: string | undefined, now: Date): boolean {
+  if (newestSet?.sealedAt === undefined || getElapsedSeconds(newestSet.sealedAt, now) < PROMOTION_SECONDS) return false;
+  const stored = [...newestSet.receipts.values()].map(getStoredSecretVersion).find((version) => version !== undefined);
+  return stored !== undefined && stored !== currentVersionId;
 }
 
 const getStoredSecretVersion = ({ notes }: EndReceipt): string | undefined => notes['secret.versionId'];

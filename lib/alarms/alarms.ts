@@ -91,10 +91,10 @@ export class Alarms extends Construct {
   #createAlarms(name: AwsAlarm, subject: AlarmSubject, { network }: AlarmsProps) {
     const rule = getCloudWatchAlarmRule(name);
     return buildMetrics(rule, subject).map(({ metric, suffix }) => {
-      const title = getAlarmName(network, ...subject.about, name, ...suffix);
+      const alarmName = getAlarmName(network, ...subject.about, name, ...suffix);
       const alarm = new Alarm(this, [name, ...subject.about, ...suffix].join('_'), {
-        alarmName: title,
-        alarmDescription: this.#buildDescription(name, title),
+        alarmName: alarmName,
+        alarmDescription: this.#buildDescription(name, alarmName),
         metric,
         threshold: computeAlarmThreshold(rule, subject),
         comparisonOperator:
@@ -109,9 +109,9 @@ export class Alarms extends Construct {
   }
 
   /** CloudWatch limits an alarm's description to 1,024 characters. */
-  #buildDescription(name: AwsAlarm, title: string): string {
+  #buildDescription(name: AwsAlarm, alarmName: string): string {
     const { region } = Stack.of(this);
-    const console = `https://${region}.console.aws.amazon.com/cloudwatch/home?region=${region}#alarmsV2:alarm/${title}`;
+    const console = `https://${region}.console.aws.amazon.com/cloudwatch/home?region=${region}#alarmsV2:alarm/${alarmName}`;
     return `${ALARMS[name].means}. Runbook: ${getRunbookPath(name)}. Console: ${console}`;
   }
 
@@ -122,7 +122,7 @@ export class Alarms extends Construct {
       for (const alarm of paging) (alarm as Alarm).addAlarmAction(topics.wake);
       return;
     }
-    const buildPagingAlarmName = (...parts: string[]) => getAlarmName(network, ...part, 'PAGE', ...parts);
+    const buildPagingAlarmName = (...nameSegments: string[]) => getAlarmName(network, ...part, 'PAGE', ...nameSegments);
     const groups = chunkAlarms(paging).map((group, index) => {
       const compositeAlarmName = buildPagingAlarmName(String(index + 1));
       return new CompositeAlarm(this, `Page${index + 1}`, { compositeAlarmName, alarmRule: buildAnyAlarmRule(group) });
@@ -200,15 +200,15 @@ function listAlarmSubjects(name: AwsAlarm, props: AlarmsProps): AlarmSubject[] {
 
 /** Returns the resource that an AWS service metric refers to, or undefined if this stack does not have it. */
 function findMetricDimensionValue(
-  each: AwsRule['each'],
+  subjectKind: AwsRule['each'],
   { of }: Exclude<AlarmMetric, { namespace: 'Ledgerhold' }>,
   { workflow, retain, retention, deadLetters, secondVault, drills }: AlarmsProps,
 ): string | undefined {
   if (of === 'QueueName') return deadLetters?.queueName;
-  if (of === 'FunctionName') return (each === 'workflow' ? workflow?.failRun : retain)?.functionName;
-  if (each === 'workflow') return workflow?.stateMachine.stateMachineArn;
-  if (each === 'drills') return drills?.stateMachine.stateMachineArn;
-  return (each === 'retention' ? retention : secondVault)?.stateMachineArn;
+  if (of === 'FunctionName') return (subjectKind === 'workflow' ? workflow?.failRun : retain)?.functionName;
+  if (subjectKind === 'workflow') return workflow?.stateMachine.stateMachineArn;
+  if (subjectKind === 'drills') return drills?.stateMachine.stateMachineArn;
+  return (subjectKind === 'retention' ? retention : secondVault)?.stateMachineArn;
 }
 
 /** One alarm for each metric, because an expression over several fails if one has no value. */

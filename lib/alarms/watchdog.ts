@@ -129,8 +129,10 @@ function allowWatchdogReads(role: Role, storage: Storage): void {
 
 function allowDescribingDatabases(role: Role, databases: NonNullable<WatchedNode['replication']>['databases']): void {
   const named = databases.map(({ rds }) => toRdsRef(rds));
-  const listDatabaseArnsByKind = (wanted: SnapshotKind, prefix: string) =>
-    named.filter(({ kind }) => kind === wanted).map(({ id }) => formatArnInRoleAccount(role, 'rds', `${prefix}:${id}`));
+  const listDatabaseArnsByKind = (wantedKind: SnapshotKind, arnResourceType: string) =>
+    named
+      .filter(({ kind }) => kind === wantedKind)
+      .map(({ id }) => formatArnInRoleAccount(role, 'rds', `${arnResourceType}:${id}`));
   const because = 'It checks whether a database replicates as the config declares.';
   addRolePermission(role, {
     because,

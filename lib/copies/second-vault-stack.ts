@@ -48,7 +48,7 @@ export class SecondVaultStack extends NetworkStack {
     const regionInNames = getRegionIfUsedInNames(config);
     const sidSuffix = `Ledgerhold: second vault of ${network}`;
     super(app, config, getSecondVaultStackName(network, regionInNames), sidSuffix, { account, region });
-    const buildRoleArn = (role: string) => `arn:${this.partition}:iam::${from.account}:role/${role}`;
+    const buildRoleArn = (roleName: string) => `arn:${this.partition}:iam::${from.account}:role/${roleName}`;
     const retained = config.aws?.retained?.second;
     // A retained key keeps its policy, which already names the same roles.
     this.key = createOrImportRetainedKey(this, 'BucketKey', {
@@ -111,8 +111,8 @@ function allowCrossAccountWriter(bucket: Bucket, key: Key, { name, account, role
 }
 
 /** Nobody from the first account can delete anything here. If both vaults are in one account, its owner still can. */
-function denyDeletionByOtherAccount(bucket: Bucket, from: string, account: string): void {
-  if (from === account) return;
+function denyDeletionByOtherAccount(bucket: Bucket, firstVaultAccount: string, bucketOwnerAccount: string): void {
+  if (firstVaultAccount === bucketOwnerAccount) return;
   bucket.addToResourcePolicy(
     new PolicyStatement({
       sid: 'FirstAccountDeletesNothing',
@@ -129,7 +129,7 @@ function denyDeletionByOtherAccount(bucket: Bucket, from: string, account: strin
         's3:PutBucketVersioning',
       ],
       resources: [bucket.bucketArn, bucket.arnForObjects('*')],
-      conditions: { StringEquals: { 'aws:PrincipalAccount': from } },
+      conditions: { StringEquals: { 'aws:PrincipalAccount': firstVaultAccount } },
     }),
   );
 }

@@ -57,7 +57,12 @@ export class IsolatedNetwork extends Construct {
     this.databases = { subnetGroup: group.ref, securityGroup: databases.attrGroupId };
   }
 
-  #createSecurityGroup(id: string, vpc: CfnVPC, what: string, rules: Partial<CfnSecurityGroupProps>): CfnSecurityGroup {
-    return new CfnSecurityGroup(this, id, { vpcId: vpc.ref, groupDescription: `Ledgerhold: ${what}`, ...rules });
+  #createSecurityGroup(
+    id: string,
+    vpc: CfnVPC,
+    purpose: string,
+    rules: Partial<CfnSecurityGroupProps>,
+  ): CfnSecurityGroup {
+    return new CfnSecurityGroup(this, id, { vpcId: vpc.ref, groupDescription: `Ledgerhold: ${purpose}`, ...rules });
   }
 }

@@ -133,12 +133,12 @@ export class LedgerBackup extends Construct {
     new CfnOutput(this, 'BackupArn', { value: stateMachine.stateMachineArn });
   }
 
-  #createDashboard(nodes: readonly WatchedNode[], members: boolean): void {
+  #createDashboard(nodes: readonly WatchedNode[], hasMembers: boolean): void {
     new LedgerDashboard(this, 'Dashboard', {
       network: this.storage.network,
       namedRegion: this.storage.namedRegion,
       nodes,
-      members,
+      members: hasMembers,
       alarms: this.alarms.all,
       workflows: [this.workflow.stateMachine],
       logGroups: [...this.steps.all, this.watch.watchdog].map(({ lambda }) => lambda.logGroup),

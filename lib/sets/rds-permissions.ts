@@ -15,17 +15,22 @@ export interface RdsResources {
 }
 
 export function buildRdsArns(scope: Construct, network: string, captures: CaptureSources): RdsResources {
-  const buildArn = (resource: string, resourceName: string) =>
-    Stack.of(scope).formatArn({ service: 'rds', resource, resourceName, arnFormat: ArnFormat.COLON_RESOURCE_NAME });
+  const buildArn = (resourceType: string, resourceName: string) =>
+    Stack.of(scope).formatArn({
+      service: 'rds',
+      resource: resourceType,
+      resourceName,
+      arnFormat: ArnFormat.COLON_RESOURCE_NAME,
+    });
   const sources = Object.entries(captures).flatMap(([node, components]) =>
     listRdsSources(components).map((rds) => ({ node, ...rds })),
   );
   const listSourcesByKind = (kind: 'instance' | 'cluster') =>
     sources.flatMap((source) => (kind in source ? [{ node: source.node, id: String(Object.values(source)[1]) }] : []));
   const prefixByKind = { instance: getSnapshotPrefix, cluster: getClusterSnapshotPrefix };
-  const buildSnapshotArns = (kind: 'instance' | 'cluster', resource: string) =>
+  const buildSnapshotArns = (kind: 'instance' | 'cluster', resourceType: string) =>
     [...new Set(listSourcesByKind(kind).map(({ node }) => `${prefixByKind[kind](network, node)}*`))].map((name) =>
-      buildArn(resource, name),
+      buildArn(resourceType, name),
     );
   return {
     instances: listSourcesByKind('instance').map(({ id }) => buildArn('db', id)),

@@ -41,16 +41,17 @@ export class RetainNode extends StepLambda<typeof retainNode> {
 
 function allowDeletingSnapshots(role: Role, network: string): void {
   const { partition, region, account } = Stack.of(role);
-  const buildArn = (kind: string, id: string) => `arn:${partition}:rds:${region}:${account}:${kind}:${id}`;
+  const buildRdsArn = (resourceType: string, resourceName: string) =>
+    `arn:${partition}:rds:${region}:${account}:${resourceType}:${resourceName}`;
   addRolePermission(role, {
     because: 'It finds the network’s snapshots among all manual ones, because RDS cannot filter by tag or prefix.',
     actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
-    resources: ['db', 'snapshot', 'cluster', 'cluster-snapshot'].map((kind) => buildArn(kind, '*')),
+    resources: ['db', 'snapshot', 'cluster', 'cluster-snapshot'].map((kind) => buildRdsArn(kind, '*')),
   });
   addRolePermission(role, {
     because: 'It deletes snapshots of expired sets, only those with our name and this network’s tag.',
     actions: ['rds:DeleteDBSnapshot', 'rds:DeleteDBClusterSnapshot'],
-    resources: ['snapshot', 'cluster-snapshot'].map((kind) => buildArn(kind, `${getSnapshotPrefix(network)}*`)),
+    resources: ['snapshot', 'cluster-snapshot'].map((kind) => buildRdsArn(kind, `${getSnapshotPrefix(network)}*`)),
     conditions: { StringEquals: { [`aws:ResourceTag/${TAG.network}`]: network } },
   });
 }

@@ -50,8 +50,8 @@ export function createResourceExistenceChecks(
     },
     hasBackupMachine: (network: string) => hasBackupStateMachine(new SFNClient(options), network),
     secret: async (SecretId: string) => {
-      const call = () => secrets.send(new DescribeSecretCommand({ SecretId }));
-      const found = await callSecretsManager(SecretId, call, 'ResourceNotFoundException');
+      const describeSecret = () => secrets.send(new DescribeSecretCommand({ SecretId }));
+      const found = await callSecretsManager(SecretId, describeSecret, 'ResourceNotFoundException');
       if (found === undefined) return 'none';
       return found.DeletedDate === undefined ? 'exists' : 'being deleted';
     },

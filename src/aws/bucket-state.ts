@@ -34,9 +34,9 @@ async function isObjectLockEnabled(bucket: S3Bucket): Promise<boolean> {
 async function isOwnedByAnotherAccount(bucket: S3Bucket): Promise<boolean> {
   const { client, at } = bucket;
   if (at.ExpectedBucketOwner === undefined) return false;
-  const canHeadBucket = async (expected: typeof at): Promise<boolean> => {
+  const canHeadBucket = async (bucketParams: typeof at): Promise<boolean> => {
     try {
-      await client.send(new HeadBucketCommand(expected));
+      await client.send(new HeadBucketCommand(bucketParams));
       return true;
     } catch (error) {
       if (getHttpStatus(error) === 403) return false;

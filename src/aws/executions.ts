@@ -37,7 +37,7 @@ const HISTORY_PAGE_SIZE = 100;
 
 export const createDeploymentExecutionsClient = (
   deployment: Deployment,
-  machine: string,
+  stateMachineName: string,
   settings: SFNClientConfig = {},
 ): Executions =>
   createExecutionsClient(
@@ -47,33 +47,35 @@ export const createDeploymentExecutionsClient = (
       region: deployment.region,
       ...settings,
     }),
-    buildStateMachineArn(deployment, machine),
+    buildStateMachineArn(deployment, stateMachineName),
   );
 
 /** Opens a state machine's executions from a Lambda step, with the Lambda's Region and short timeouts. */
-export const createLambdaExecutionsClient = (machine: string, settings: SFNClientConfig = {}): Executions =>
-  createExecutionsClient(new SFNClient({ ...STEP_LIMITS, ...settings }), machine);
+export const createLambdaExecutionsClient = (stateMachineArn: string, settings: SFNClientConfig = {}): Executions =>
+  createExecutionsClient(new SFNClient({ ...STEP_LIMITS, ...settings }), stateMachineArn);
 
 function createExecutionsClient(client: SFNClient, machine: string): Executions {
-  const call = <Output>(send: () => Promise<Output>) => callStepFunctions(machine, send);
+  const callAndTranslateErrors = <Output>(send: () => Promise<Output>) => callStepFunctions(machine, send);
   return {
     start: async (name, input) => {
       const command = new StartExecutionCommand({ stateMachineArn: machine, name, input: JSON.stringify(input) });
-      const { executionArn } = await call(() => client.send(command));
+      const { executionArn } = await callAndTranslateErrors(() => client.send(command));
       return String(executionArn);
     },
     describe: async (executionArn) => {
       const command = new DescribeExecutionCommand({ executionArn });
-      return toExecution(await call(() => ignoreMissingExecution(() => client.send(command))));
+      return toExecution(await callAndTranslateErrors(() => ignoreMissingExecution(() => client.send(command))));
     },
-    listRunning: () => call(() => listRunningExecutions(client, machine)),
+    listRunning: () => callAndTranslateErrors(() => listRunningExecutions(client, machine)),
     redrive: async (executionArn) => {
-      await call(() => client.send(new RedriveExecutionCommand({ executionArn })));
+      await callAndTranslateErrors(() => client.send(new RedriveExecutionCommand({ executionArn })));
     },
     // A just-started execution may be missing: "This operation is eventually consistent" (DescribeExecution, API
     // reference).
-    listEnteredStates: async (executionArn, after, limit) =>
-      (await call(() => ignoreMissingExecution(() => listEnteredStates(client, executionArn, after, limit)))) ?? [],
+    listEnteredStates: async (executionArn, afterEventId, limit) =>
+      (await callAndTranslateErrors(() =>
+        ignoreMissingExecution(() => listEnteredStates(client, executionArn, afterEventId, limit)),
+      )) ?? [],
   };
 }
 
@@ -93,7 +95,7 @@ async function listRunningExecutions(client: SFNClient, stateMachine: string): P
 async function listEnteredStates(
   client: SFNClient,
   executionArn: string,
-  after: number,
+  afterEventId: number,
   limit: number,
 ): Promise<EnteredState[]> {
   const states: EnteredState[] = [];
@@ -102,7 +104,7 @@ async function listEnteredStates(
     const input = { executionArn, reverseOrder: true, maxResults: HISTORY_PAGE_SIZE, nextToken };
     const page = await client.send(new GetExecutionHistoryCommand(input));
     const events = page.events ?? [];
-    const newer = events.filter(({ id = 0 }) => id > after);
+    const newer = events.filter(({ id = 0 }) => id > afterEventId);
     states.push(...newer.flatMap(toEnteredStates));
     // "The actual number of results returned per call might be fewer than the specified maximum" (API reference).
     nextToken = newer.length < events.length ? undefined : page.nextToken;

@@ -28,10 +28,13 @@ const ARN = /^arn:[^:]+:kms:([^:]+):\d+:/;
  * Inspects a key that a node or an earlier config uses. The key may be in another Region, account or cloud.
  * `getClient` returns a client for the given Region, or for the default Region.
  */
-export async function inspectKmsKey(getClient: (region?: string) => KMSClient, key: string): Promise<KmsKeyStatus> {
-  if (!AWS_KEY_PATTERN.test(key)) return { unseen: 'it is not in AWS KMS' };
-  const region = ARN.exec(key)?.[1];
-  const fault = await findKeyUnusableReason(getClient(region), key).catch((error: unknown) => {
+export async function inspectKmsKey(
+  getClient: (region?: string) => KMSClient,
+  keyIdOrArn: string,
+): Promise<KmsKeyStatus> {
+  if (!AWS_KEY_PATTERN.test(keyIdOrArn)) return { unseen: 'it is not in AWS KMS' };
+  const region = ARN.exec(keyIdOrArn)?.[1];
+  const fault = await findKeyUnusableReason(getClient(region), keyIdOrArn).catch((error: unknown) => {
     if (error instanceof KmsUnavailable) return error;
     throw error;
   });

@@ -35,8 +35,8 @@ export type UnwrapKey = (header: {
 /** Encrypts each file with its own data key. Rejects with `KmsKeyUnusable` or `KmsUnavailable`. */
 export function createKmsEncryption(client: KMSClient, keyArn: string): Encryption {
   let used = keyArn;
-  const onKey = (key: string) => {
-    used = key;
+  const onKey = (resolvedKeyArn: string) => {
+    used = resolvedKeyArn;
   };
   return {
     encoding: 'kms-envelope-v1',
@@ -49,8 +49,8 @@ export function createKmsEncryption(client: KMSClient, keyArn: string): Encrypti
  * Decrypts a file, and yields only authenticated bytes. `expected`: values that its context must have, such as the
  * node. Rejects with `EnvelopeDamaged`, or like `unwrap`.
  */
-export function createEnvelopeDecryption(unwrap: UnwrapKey, expected: KmsEncryptionContext = {}): ByteFilter {
-  return (source) => decryptEnvelope(source, unwrap, expected);
+export function createEnvelopeDecryption(unwrap: UnwrapKey, expectedContext: KmsEncryptionContext = {}): ByteFilter {
+  return (source) => decryptEnvelope(source, unwrap, expectedContext);
 }
 
 export function createKmsUnwrapper(client: KMSClient): UnwrapKey {
@@ -105,14 +105,14 @@ async function* encryptEnvelope(
 async function* decryptEnvelope(
   source: AsyncIterable<Uint8Array>,
   unwrap: UnwrapKey,
-  expected: KmsEncryptionContext,
+  expectedContext: KmsEncryptionContext,
 ): AsyncIterable<Uint8Array> {
   const { head, rest } = await splitStreamIntoHeadAndRest(source, findHeaderLength, MAX_HEADER_BYTES);
   let dataKey: Uint8Array | undefined;
   try {
     if (head === undefined) throw new EnvelopeDamaged('its header is incomplete');
     const { key, context, dataKey: wrapped } = parseHeader(head);
-    const other = Object.keys(expected).find((name) => context[name] !== expected[name]);
+    const other = Object.keys(expectedContext).find((name) => context[name] !== expectedContext[name]);
     if (other !== undefined) throw new EnvelopeDamaged(`it was made for ${other} '${context[other]}'`);
     dataKey = await unwrap({ key, context, dataKey: Buffer.from(wrapped, 'base64') });
     yield* decryptStream(rest, buildStreamKey(dataKey, head), (why) => new EnvelopeDamaged(why));
@@ -123,21 +123,21 @@ async function* decryptEnvelope(
 }
 
 /** The header's hash is the associated data of every chunk, so any change to the header is detected. */
-function buildStreamKey(key: Uint8Array, head: Uint8Array): StreamKey {
-  return { cipher: 'aes-256-gcm', key, aad: createHash('sha256').update(head).digest() };
+function buildStreamKey(dataKey: Uint8Array, headerBytes: Uint8Array): StreamKey {
+  return { cipher: 'aes-256-gcm', key: dataKey, aad: createHash('sha256').update(headerBytes).digest() };
 }
 
 const encodeHeader = (header: Header): Buffer =>
   Buffer.concat([Buffer.from(MAGIC), toCanonicalBytes(header), Buffer.from('\n')]);
 
 /** The header is two lines: the magic string, then JSON. Returns undefined until the second line is complete. */
-function findHeaderLength(seen: Buffer): number | undefined {
-  const end = seen.indexOf('\n', MAGIC.length);
+function findHeaderLength(bufferedBytes: Buffer): number | undefined {
+  const end = bufferedBytes.indexOf('\n', MAGIC.length);
   return end === -1 ? undefined : end + 1;
 }
 
-function parseHeader(head: Uint8Array): Header {
-  const text = Buffer.from(head).toString();
+function parseHeader(headerBytes: Uint8Array): Header {
+  const text = Buffer.from(headerBytes).toString();
   if (!text.startsWith(MAGIC)) throw new EnvelopeDamaged('it does not begin like a KMS envelope, version 1');
   let json: unknown;
   try {

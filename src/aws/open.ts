@@ -37,11 +37,11 @@ export const openS3Janitor = (address: BucketAddress): VaultJanitor =>
   createS3Janitor(createS3ClientAndVaultOptions(address));
 
 /** Creates a signer for the KMS key with this ARN or alias. Makes no request until something is signed. */
-export const openKmsSigner = (key: string): Signer =>
-  createKmsSigner(new KMSClient({ requestHandler: createProxyAwareRequestHandler({}) }), key);
+export const openKmsSigner = (keyArnOrAlias: string): Signer =>
+  createKmsSigner(new KMSClient({ requestHandler: createProxyAwareRequestHandler({}) }), keyArnOrAlias);
 
-export const openKmsEncryption = (key: string): Encryption =>
-  createKmsEncryption(new KMSClient({ requestHandler: createProxyAwareRequestHandler({}) }), key);
+export const openKmsEncryption = (keyArnOrAlias: string): Encryption =>
+  createKmsEncryption(new KMSClient({ requestHandler: createProxyAwareRequestHandler({}) }), keyArnOrAlias);
 
 /** Inspects KMS keys in any Region. Requests have timeouts, in milliseconds, because `serve` waits for them. */
 export const openKeyInspector = (): ((key: string) => Promise<KmsKeyStatus>) =>
@@ -82,14 +82,14 @@ export function openS3Destination(
   const roleArn = endpoint === undefined ? options.roleArn : undefined;
   const prefix = getMemberPrefix(network, member);
   const location = { bucket, region, account, prefix, ...(kmsKey === undefined ? {} : { kmsKey }) };
-  const createClient = (purpose: DeliverySession['purpose'], of = region): S3Client => {
+  const createClient = (purpose: DeliverySession['purpose'], clientRegion = region): S3Client => {
     if (roleArn === undefined)
-      return createMemberS3Client({ region: of, ...(endpoint === undefined ? {} : { endpoint }) });
+      return createMemberS3Client({ region: clientRegion, ...(endpoint === undefined ? {} : { endpoint }) });
     const copied = purpose === 'read' ? undefined : source;
     return createDeliveryClient(
       createStsClient(options.source?.region),
       { ...location, roleArn, purpose, ...(copied && { source: toSessionPolicySourceBucket(copied) }) },
-      of,
+      clientRegion,
     );
   };
   const from = source && { ...createS3ClientAndVaultOptions(source), client: createClient('deliver', source.region) };

@@ -11,8 +11,8 @@ export interface SecretState {
 
 /** Rejects with `SecretUnusable` if we may not describe the secret, or with `SecretsUnavailable`. */
 export async function fetchSecretVersionOrFault(client: SecretsManagerClient, id: string): Promise<SecretState> {
-  const call = () => client.send(new DescribeSecretCommand({ SecretId: id }));
-  const found = await callSecretsManager(id, call, 'ResourceNotFoundException');
+  const describeSecret = () => client.send(new DescribeSecretCommand({ SecretId: id }));
+  const found = await callSecretsManager(id, describeSecret, 'ResourceNotFoundException');
   if (found === undefined) return { fault: 'it does not exist' };
   if (found.DeletedDate !== undefined) return { fault: `it is being deleted since ${found.DeletedDate.toISOString()}` };
   const versions = Object.entries(found.VersionIdsToStages ?? {});

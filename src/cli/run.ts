@@ -20,7 +20,7 @@ export interface CliDeps extends Streams {
 }
 
 /** How long after SIGINT or SIGTERM a message explains that the process is still waiting for running work. */
-const SILENT_MS = 2_000;
+const SHUTDOWN_NOTICE_DELAY_MS = 2_000;
 const STILL_ENDING =
   'Ending: waiting for running work, a few minutes at most. Send the same signal again to end at once.';
 
@@ -30,7 +30,10 @@ export async function runCommandLine(args: readonly string[], deps: CliDeps): Pr
   let reported: NodeJS.Timeout | undefined;
   const stopListening = deps.onSignal((signal) => {
     abort.abort(new Interrupted(signal));
-    reported ??= setTimeout(() => createScreen(deps, peekGlobalFlags(args)).note(STILL_ENDING), SILENT_MS);
+    reported ??= setTimeout(
+      () => createScreen(deps, peekGlobalFlags(args)).note(STILL_ENDING),
+      SHUTDOWN_NOTICE_DELAY_MS,
+    );
   });
   try {
     return await runCommandAndPrintResult(args, deps, abort.signal);

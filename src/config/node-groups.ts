@@ -67,8 +67,8 @@ function fitsInStack(network: string, group: NodeGroup): boolean {
  * A second, coarser estimate of the Lambda environment's size. Removing this limit would make some groups larger, and
  * move already deployed nodes to another stack.
  */
-const estimateEnvironmentBytes = (captures: CaptureSources, vpcs: number): number =>
-  new TextEncoder().encode(JSON.stringify(captures)).length + vpcs * 500;
+const estimateEnvironmentBytes = (captures: CaptureSources, fargateNodeCount: number): number =>
+  new TextEncoder().encode(JSON.stringify(captures)).length + fargateNodeCount * 500;
 const ROUGH_LIMIT = 3_500;
 
 const isSameVpc = (one: SetNode['vpc'], other: SetNode['vpc']): boolean =>

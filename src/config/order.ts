@@ -26,25 +26,25 @@ export const toRunComponent = ({ component, role, reads }: ConfiguredComponent):
 /** Lists a node's components. The optional callback returns the database that a component's address leads to. */
 export function getComponents(
   node: SetNode,
-  path: Path,
-  resolved?: (component: string) => SourceIdentity | undefined,
+  nodeConfigPath: Path,
+  resolveDatabaseIdentity?: (component: string) => SourceIdentity | undefined,
 ): ConfiguredComponent[] {
   const databases = Object.entries(node.components).map(([component, { role = component, reads, ...source }]) => ({
     component,
     role,
     ...(reads !== undefined && { reads }),
-    path: [...path, 'components', component],
+    path: [...nodeConfigPath, 'components', component],
     source:
       source.postgres === undefined
         ? toRdsSourceIdentity(source)
-        : (resolved?.(component) ?? toIdentityFromAddressText(source.postgres)),
+        : (resolveDatabaseIdentity?.(component) ?? toIdentityFromAddressText(source.postgres)),
   }));
   const fetched = listNonDatabaseComponents(node);
   return [
     ...fetched.map(({ component, source: { at } }) => ({
       component,
       role: component,
-      path: [...path, component],
+      path: [...nodeConfigPath, component],
       source: { kind: 'other', at } as const,
     })),
     ...databases,
@@ -124,11 +124,11 @@ function findComponentProblems(node: SetNode, path: Path, sourceMap: SourceMap):
 export function findFirstCaptureOrderConflict(
   components: readonly ConfiguredComponent[],
   protocol: Protocol,
-  oneMoment: OneMoment,
+  quiesceStatus: OneMoment,
 ): { readonly path: Path; readonly error: LedgerholdError } | undefined {
   for (const [index, { path }] of components.entries()) {
     try {
-      sortIntoWaves(components.slice(0, index + 1), protocol, oneMoment);
+      sortIntoWaves(components.slice(0, index + 1), protocol, quiesceStatus);
     } catch (error) {
       if (error instanceof LedgerholdError) return { path, error };
       throw error;

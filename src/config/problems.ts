@@ -53,8 +53,8 @@ function toProblemWithPosition({ path, message, candidates, word, atKey }: Findi
 const formatValidValuesHint = (candidates: readonly string[]): string =>
   candidates.length > 12 ? `there are ${candidates.length} valid ones` : `use ${candidates.join(', ')}`;
 
-function toFindings(issue: Issue, base: Path, sourceMap: SourceMap): Finding[] {
-  const path = [...base, ...(issue.path as Path)];
+function toFindings(issue: Issue, parentPath: Path, sourceMap: SourceMap): Finding[] {
+  const path = [...parentPath, ...(issue.path as Path)];
   const word = String(sourceMap.getValue(path));
   switch (issue.code) {
     case 'unrecognized_keys': {

@@ -107,10 +107,10 @@ const KeyArn = z.string().regex(KEY_ARN, { error: 'write the full ARN of a KMS k
 const isDefined = (value: unknown): boolean => value !== undefined;
 
 /** A retained vault's location fields must be all set or all absent, and so must its keys. Keys need a location. */
-const areRetainedVaultFieldsConsistent = (location: readonly unknown[], keys: readonly unknown[]): boolean =>
-  new Set(location.map(isDefined)).size === 1 &&
-  new Set(keys.map(isDefined)).size === 1 &&
-  (isDefined(location[0]) || !isDefined(keys[0]));
+const areRetainedVaultFieldsConsistent = (locationFields: readonly unknown[], keyFields: readonly unknown[]): boolean =>
+  new Set(locationFields.map(isDefined)).size === 1 &&
+  new Set(keyFields.map(isDefined)).size === 1 &&
+  (isDefined(locationFields[0]) || !isDefined(keyFields[0]));
 
 const Retained = z
   .strictObject({

@@ -21,8 +21,8 @@ export function omitSecretVariables(env: Environment, config: object): Environme
 }
 
 /** All names in `{ env: NAME }` of a config. */
-function* findEnvNames(part: object): Generator<string> {
-  for (const [key, value] of Object.entries(part)) {
+function* findEnvNames(configSection: object): Generator<string> {
+  for (const [key, value] of Object.entries(configSection)) {
     if (key === 'env' && typeof value === 'string') yield value;
     if (typeof value === 'object' && value !== null) yield* findEnvNames(value);
   }
@@ -34,17 +34,17 @@ interface SecretReference {
   readonly secret: Secret;
 }
 
-export function* findSecretReferences(part: object, path = ''): Generator<SecretReference> {
-  const [[key, value] = [], ...others] = Object.entries(part);
+export function* findSecretReferences(configSection: object, path = ''): Generator<SecretReference> {
+  const [[key, value] = [], ...others] = Object.entries(configSection);
   if (others.length === 0 && typeof value === 'string' && SECRET_KEYS.includes(key)) {
-    yield { path, secret: part as Secret };
+    yield { path, secret: configSection as Secret };
     return;
   }
-  for (const [name, inner] of Object.entries(part)) {
+  for (const [name, inner] of Object.entries(configSection)) {
     if (typeof inner !== 'object' || inner === null) continue;
     yield* findSecretReferences(
       inner,
-      Array.isArray(part) ? `${path}[${name}]` : path === '' ? name : `${path}.${name}`,
+      Array.isArray(configSection) ? `${path}[${name}]` : path === '' ? name : `${path}.${name}`,
     );
   }
 }

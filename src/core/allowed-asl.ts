@@ -21,13 +21,13 @@ const TASK_CONTEXT = ['$$.Execution.Id'];
 const ITEM_CONTEXT = ['$$.Map.Item.Value', '$$.Map.Item.Index'];
 
 /** Scalars, objects of scalars, and paths under keys that end in `.$`. No arrays and no intrinsic functions. */
-function createPayloadTemplateSchema(context: readonly string[]) {
-  const Reference = Path.or(z.literal('$')).or(z.literal(context));
+function createPayloadTemplateSchema(allowedContextPaths: readonly string[]) {
+  const Reference = Path.or(z.literal('$')).or(z.literal(allowedContextPaths));
   const Fields: z.ZodType<Readonly<Record<string, unknown>>> = z.lazy(() =>
     z
       .record(z.string(), z.union([z.string(), z.number(), z.boolean(), z.null(), Fields]))
       .refine((fields) => Object.entries(fields).every(([key, value]) => !key.endsWith('.$') || isReference(value)), {
-        error: `may refer to paths of the state${context.map((path) => `, ${path}`).join('')} and nothing else`,
+        error: `may refer to paths of the state${allowedContextPaths.map((path) => `, ${path}`).join('')} and nothing else`,
       }),
   );
   const isReference = (value: unknown) => Reference.safeParse(value).success;

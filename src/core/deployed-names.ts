@@ -21,8 +21,13 @@ type StackKind =
   | { readonly chain: string };
 
 /** Builds a stack name of at most 82 characters. CloudFormation allows 128, is case-sensitive and forbids `_`. */
-export function getStackName(network: string, of: StackKind): string {
-  const parts = typeof of === 'string' ? [of] : 'chain' in of ? ['Chain', of.chain] : getGroupNamePart(of.group);
+export function getStackName(network: string, stackKind: StackKind): string {
+  const parts =
+    typeof stackKind === 'string'
+      ? [stackKind]
+      : 'chain' in stackKind
+        ? ['Chain', stackKind.chain]
+        : getGroupNamePart(stackKind.group);
   return ['Ledgerhold', network, ...parts].join('-');
 }
 
@@ -31,7 +36,8 @@ export const getSecondVaultStackName = (network: string, region?: string): strin
   region === undefined ? getStackName(network, 'Second') : ['Ledgerhold', network, 'Of', region, 'Second'].join('-');
 
 /** The part of a name for a group of nodes. The first group has none, because most networks have only one. */
-export const getGroupNamePart = (group: number): readonly string[] => (group === 1 ? [] : [`Group${group}`]);
+export const getGroupNamePart = (groupNumber: number): readonly string[] =>
+  groupNumber === 1 ? [] : [`Group${groupNumber}`];
 
 const buildResourceName = (network: string, ...parts: readonly string[]): string =>
   [`ledgerhold-${network}`, ...parts].join('_');
@@ -44,8 +50,8 @@ const buildRegionalName = (network: string, region: string | undefined, ...parts
   buildResourceName(network, ...(region === undefined ? [] : [region]), ...parts);
 
 /** The state machine that backs up a group of a network's nodes. At most 80 characters, as Step Functions allows. */
-export const getBackupMachineName = (network: string, group = 1): string =>
-  buildResourceName(network, ...getGroupNamePart(group), 'Backup');
+export const getBackupMachineName = (network: string, groupNumber = 1): string =>
+  buildResourceName(network, ...getGroupNamePart(groupNumber), 'Backup');
 
 /** The state machine that exports one chain of a network. At most 76 characters. */
 export const getChainMachineName = (network: string, node: string): string => buildResourceName(network, node);
@@ -64,8 +70,8 @@ export const getDrillMachineName = (network: string): string => buildResourceNam
  * A number above 1 gives another name in that minute: after an execution has ended, or for a newer member version.
  * At most 63 characters.
  */
-export const buildMemberExecutionName = (member: string, now: Date, nth = 1): string =>
-  `${member}_${now.toISOString().slice(0, 16).replaceAll(/\W/g, '')}${nth === 1 ? '' : `_${nth}`}`;
+export const buildMemberExecutionName = (member: string, now: Date, numberWithinMinute = 1): string =>
+  `${member}_${now.toISOString().slice(0, 16).replaceAll(/\W/g, '')}${numberWithinMinute === 1 ? '' : `_${numberWithinMinute}`}`;
 
 export const parseMemberIdFromExecutionArn = (executionArn: string): string =>
   executionArn.replace(/^.*:/, '').replace(/_\w*$/, '');

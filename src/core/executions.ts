@@ -53,7 +53,8 @@ export const buildExecutionArn = (deployment: Deployment, machine: string, name:
   `${buildStateMachineArn(deployment, machine).replace(':stateMachine:', ':execution:')}:${name}`;
 
 /** Whether a lease is held by an execution on AWS, and not by a process. */
-export const isExecutionArn = (holder: string): boolean => /^arn:[\w-]+:states:[\w-]+:\d{12}:execution:/.test(holder);
+export const isExecutionArn = (leaseHolder: string): boolean =>
+  /^arn:[\w-]+:states:[\w-]+:\d{12}:execution:/.test(leaseHolder);
 
 /**
  * At most 80 characters, without a colon. A name cannot be used again for 90 days, but a slot may run again after a

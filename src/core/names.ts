@@ -49,7 +49,8 @@ export type Instant = z.infer<typeof Instant>;
 
 export const toInstant = (date: Date): Instant => Instant.parse(date.toISOString());
 
-export const formatIsoSeconds = (time: number): string => new Date(time).toISOString().replace(/\.\d+Z$/, 'Z');
+export const formatIsoSeconds = (epochMilliseconds: number): string =>
+  new Date(epochMilliseconds).toISOString().replace(/\.\d+Z$/, 'Z');
 
 /** The name of a set on the command line: `<node>/<seq>`. */
 export const formatSetId = (node: string, seq: number): string => `${node}/${seq}`;

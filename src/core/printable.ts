@@ -16,7 +16,7 @@ export const escapeInvisible = (line: string): string =>
     (character) => SHORT_ESCAPES[character] ?? character.split('').map(toUnicodeEscape).join(''),
   );
 
-const toUnicodeEscape = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+const toUnicodeEscape = (codeUnit: string): string => `\\u${codeUnit.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
 /** Like `escapeInvisible`, but also truncates a long line for display. */
 export function escapeAndTruncateLine(line: string): string {

@@ -31,10 +31,10 @@ interface RunIdentity {
   readonly fence: number;
 }
 
-export const createViolation = (code: string, about: string, text: string): Finding => ({
+export const createViolation = (code: string, subject: string, text: string): Finding => ({
   level: 'violation',
   code,
-  about,
+  about: subject,
   text,
 });
 
@@ -92,14 +92,14 @@ function verifyPredecessorReference(
   component: string,
   start: HashedReceipt<StartReceipt> | undefined,
   predecessor: string,
-  before: ReceiptPair | undefined,
+  predecessorReceipts: ReceiptPair | undefined,
 ): Finding[] {
   const cited = start?.value.predecessors.find((entry) => entry.component === predecessor);
   if (cited === undefined) {
     const text = `${component} started without proof that ${predecessor} had ended`;
     return [createViolation('ORDER_VIOLATED', component, text)];
   }
-  if (before?.end === undefined || cited.end === before.end.sha256) return [];
+  if (predecessorReceipts?.end === undefined || cited.end === predecessorReceipts.end.sha256) return [];
   const text = `${component} cites another receipt of ${predecessor} than the one in this set`;
   return [createViolation('ORDER_VIOLATED', component, text)];
 }

@@ -20,18 +20,28 @@ export const DAY_SECONDS = 86_400;
  * loses a run, and two runs are at most 1.25 times `everySeconds` apart.
  */
 export function createSchedule(everySeconds: number, timeZone: string): Schedule {
-  const days = createCalendar(timeZone);
-  const span = Math.ceil(everySeconds / DAY_SECONDS);
-  const getSpanStartDay = (now: Date) => Math.floor(days.getDayNumber(now) / span) * span;
+  const calendar = createCalendar(timeZone);
+  const dayCount = Math.ceil(everySeconds / DAY_SECONDS);
+  const getSchedulePeriodStartDay = (now: Date) => Math.floor(calendar.getDayNumber(now) / dayCount) * dayCount;
   return {
     everySeconds,
     last: (now) => {
-      const { start, step, count } = computeSpanSlots(getSpanStartDay(now), span, everySeconds, days);
+      const { start, step, count } = computeDueTimeGridForPeriod(
+        getSchedulePeriodStartDay(now),
+        dayCount,
+        everySeconds,
+        calendar,
+      );
       const passed = Math.floor((now.getTime() - start) / step);
       return new Date(start + Math.min(passed, count - 1) * step);
     },
     next: (now) => {
-      const { start, step, count, end } = computeSpanSlots(getSpanStartDay(now), span, everySeconds, days);
+      const { start, step, count, end } = computeDueTimeGridForPeriod(
+        getSchedulePeriodStartDay(now),
+        dayCount,
+        everySeconds,
+        calendar,
+      );
       const following = Math.floor((now.getTime() - start) / step) + 1;
       return new Date(following < count ? start + following * step : end);
     },
@@ -39,15 +49,16 @@ export function createSchedule(everySeconds: number, timeZone: string): Schedule
 }
 
 /** Computes a period's due times: `count` of them, `step` ms apart from `start`. The next period begins at `end`. */
-function computeSpanSlots(day: number, span: number, everySeconds: number, days: Calendar) {
-  const start = days.getDayStart(day).getTime();
-  const end = days.getDayStart(day + span).getTime();
+function computeDueTimeGridForPeriod(startDay: number, dayCount: number, everySeconds: number, calendar: Calendar) {
+  const start = calendar.getDayStart(startDay).getTime();
+  const end = calendar.getDayStart(startDay + dayCount).getTime();
   const step = everySeconds * 1000;
   return { start, end, step, count: countSlots(end - start, step) };
 }
 
 /** Counts the runs in a period, at least 1. A run less than a quarter interval before the period's end is dropped. */
-const countSlots = (length: number, step: number): number => Math.max(1, Math.ceil((length - step / 4) / step));
+const countSlots = (periodMs: number, intervalMs: number): number =>
+  Math.max(1, Math.ceil((periodMs - intervalMs / 4) / intervalMs));
 
 /** Due times in seconds after midnight, for a day without a clock change. `everySeconds` is at most a day. */
 export const listDailyDueTimes = (everySeconds: number): readonly number[] =>

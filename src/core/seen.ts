@@ -43,11 +43,11 @@ export type Seen = z.infer<typeof Seen>;
 const getLatestManifestRef = ({ seals }: Pick<ManifestLog, 'seals'>): Seal | undefined => seals.at(-1);
 const findMatchingLog = <T extends Pick<ManifestLog, 'kind' | 'node'>>(
   logs: readonly T[],
-  one: Pick<ManifestLog, 'kind' | 'node'>,
-) => logs.find((each) => getLogName(each) === getLogName(one));
+  wantedLog: Pick<ManifestLog, 'kind' | 'node'>,
+) => logs.find((each) => getLogName(each) === getLogName(wantedLog));
 
 /** Converts the vault's manifest logs into the record that the next verification compares with. */
-export const buildSeenRecord = (network: NetworkName, localLogs: readonly ManifestLog[], at: Instant): Seen =>
+export const buildSeenRecord = (network: NetworkName, localLogs: readonly ManifestLog[], verifiedAt: Instant): Seen =>
   Seen.parse({
     format: 'ledgerhold/seen/1',
     network,
@@ -55,20 +55,20 @@ export const buildSeenRecord = (network: NetworkName, localLogs: readonly Manife
       kind,
       node,
       seals: seals.slice(-SEALS_REMEMBERED),
-      seenAt: at,
+      seenAt: verifiedAt,
     })),
   });
 
 /** Merges two records, keeping the newer manifests of each log, so that a lagging copy cannot set it back. */
-export function mergeSeenRecords(seen: Seen | undefined, now: Seen): Seen {
-  const merged = new Map((seen?.chains ?? []).map((chain) => [getLogName(chain), chain]));
-  for (const chain of now.chains) {
+export function mergeSeenRecords(previousRecord: Seen | undefined, currentRecord: Seen): Seen {
+  const merged = new Map((previousRecord?.chains ?? []).map((chain) => [getLogName(chain), chain]));
+  for (const chain of currentRecord.chains) {
     const before = merged.get(getLogName(chain));
     if (before === undefined || (getLatestManifestRef(before)?.seq ?? 0) <= (getLatestManifestRef(chain)?.seq ?? 0))
       merged.set(getLogName(chain), chain);
   }
   const chains = [...merged].sort(([one], [other]) => (one < other ? -1 : 1)).map(([, chain]) => chain);
-  return { ...now, chains };
+  return { ...currentRecord, chains };
 }
 
 /** Verifies that the vault still has, unchanged, every manifest that the previous verification saw. */
@@ -93,13 +93,13 @@ export function verifyNoFork(seen: Seen, network: string | undefined, localLogs:
   );
 }
 
-function findRollback(before: Seen['chains'][number], local: ManifestLog | undefined): Finding[] {
-  const last = getLatestManifestRef(before);
+function findRollback(previouslySeenLog: Seen['chains'][number], local: ManifestLog | undefined): Finding[] {
+  const last = getLatestManifestRef(previouslySeenLog);
   const now = local && getLatestManifestRef(local);
   if (last === undefined || (now?.seq ?? 0) >= last.seq) return [];
   const ends = now === undefined ? 'it has none' : `it ends with ${now.seq}`;
-  const text = `${before.node} ended with manifest ${last.seq} (${last.sha256}) at ${before.seenAt}, but now ${ends}`;
-  return [createViolation('HISTORY_ROLLED_BACK', `${getLogName(before)}/manifests/`, text)];
+  const text = `${previouslySeenLog.node} ended with manifest ${last.seq} (${last.sha256}) at ${previouslySeenLog.seenAt}, but now ${ends}`;
+  return [createViolation('HISTORY_ROLLED_BACK', `${getLogName(previouslySeenLog)}/manifests/`, text)];
 }
 
 /**
@@ -107,7 +107,7 @@ function findRollback(before: Seen['chains'][number], local: ManifestLog | undef
  * one copy is only behind, that is a note. Sets are not compared, because members do not have them.
  */
 export function compareManifestLogs(
-  where: string,
+  remoteLocation: string,
   remoteLogs: readonly ManifestLog[],
   localLogs: readonly ManifestLog[],
 ): Finding[] {
@@ -116,33 +116,36 @@ export function compareManifestLogs(
   return [
     ...remoteLogs
       .filter(isChainLog)
-      .flatMap((remoteLog) => compareManifestLog(where, remoteLog, findMatchingLog(localLogs, remoteLog))),
-    ...missing.flatMap((local) => createLagNoteIfBehind(local.node, getLatestManifestRef(local)?.seq ?? 0, where, 0)),
+      .flatMap((remoteLog) => compareManifestLog(remoteLocation, remoteLog, findMatchingLog(localLogs, remoteLog))),
+    ...missing.flatMap((local) =>
+      createLagNoteIfBehind(local.node, getLatestManifestRef(local)?.seq ?? 0, remoteLocation, 0),
+    ),
   ];
 }
 
-function compareManifestLog(where: string, remoteLog: ManifestLog, local: ManifestLog | undefined): Finding[] {
-  const fork = findFork(remoteLog, local, `at ${where}`);
-  const here = (local && getLatestManifestRef(local)?.seq) ?? 0;
-  const there = getLatestManifestRef(remoteLog)?.seq;
+function compareManifestLog(remoteLocation: string, remoteLog: ManifestLog, local: ManifestLog | undefined): Finding[] {
+  const fork = findFork(remoteLog, local, `at ${remoteLocation}`);
+  const localSeq = (local && getLatestManifestRef(local)?.seq) ?? 0;
+  const remoteSeq = getLatestManifestRef(remoteLog)?.seq;
   const first = remoteLog.seals[0]?.seq;
-  if (fork.length > 0 || first === undefined || there === undefined) return fork;
-  if (local === undefined || here >= first) return createLagNoteIfBehind(remoteLog.node, here, where, there);
-  const text = `${where} knows manifests ${first} to ${there} of ${remoteLog.node}, but this vault ends with ${here}: compare again when it has caught up`;
+  if (fork.length > 0 || first === undefined || remoteSeq === undefined) return fork;
+  if (local === undefined || localSeq >= first)
+    return createLagNoteIfBehind(remoteLog.node, localSeq, remoteLocation, remoteSeq);
+  const text = `${remoteLocation} knows manifests ${first} to ${remoteSeq} of ${remoteLog.node}, but this vault ends with ${localSeq}: compare again when it has caught up`;
   return [{ level: 'unknown', code: 'COMPARISON_OUT_OF_REACH', about: `${getLogName(remoteLog)}/manifests/`, text }];
 }
 
-function findFork(remoteLog: ManifestLog, local: ManifestLog | undefined, where: string): Finding[] {
+function findFork(remoteLog: ManifestLog, local: ManifestLog | undefined, remoteDescription: string): Finding[] {
   const known = new Map(local?.seals.map(({ seq, sha256 }) => [seq, sha256]));
   const differs = remoteLog.seals.find(({ seq, sha256 }) => known.has(seq) && known.get(seq) !== sha256);
   if (differs === undefined) return [];
   const { seq, sha256 } = differs;
-  const text = `manifest ${seq} of ${remoteLog.node} is ${known.get(seq)} here, but ${sha256} ${where}`;
+  const text = `manifest ${seq} of ${remoteLog.node} is ${known.get(seq)} here, but ${sha256} ${remoteDescription}`;
   return [createViolation('HISTORY_FORKED', `${getLogName(remoteLog)}/manifests/`, text)];
 }
 
-function createLagNoteIfBehind(node: string, here: number, where: string, there: number): Finding[] {
-  if (here === there) return [];
-  const text = `${node} ends with manifest ${here} here, but with ${there} at ${where}: ${here < there ? 'this vault' : 'that one'} is behind`;
+function createLagNoteIfBehind(node: string, localSeq: number, remoteLocation: string, remoteSeq: number): Finding[] {
+  if (localSeq === remoteSeq) return [];
+  const text = `${node} ends with manifest ${localSeq} here, but with ${remoteSeq} at ${remoteLocation}: ${localSeq < remoteSeq ? 'this vault' : 'that one'} is behind`;
   return [{ level: 'note', code: 'HISTORY_LAGS', about: `chain/${node}/manifests/`, text }];
 }

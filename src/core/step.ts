@@ -61,10 +61,10 @@ export function parseStepOutput<S extends AnyStep>(step: S, value: unknown): Out
   return parseContractValue(step.output, value, `the output of step ${step.name} is not valid`, remedy) as OutputOf<S>;
 }
 
-function parseContractValue(schema: z.ZodType, value: unknown, what: string, remedy: string): unknown {
+function parseContractValue(schema: z.ZodType, value: unknown, errorPrefix: string, remedy: string): unknown {
   const result = schema.safeParse(value);
   if (result.success) return result.data;
-  throw new ContractBroken(`${what}: ${z.prettifyError(result.error)}`, remedy);
+  throw new ContractBroken(`${errorPrefix}: ${z.prettifyError(result.error)}`, remedy);
 }
 
 /**

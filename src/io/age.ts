@@ -73,9 +73,9 @@ async function* decrypt(source: AsyncIterable<Uint8Array>, identities: readonly 
 }
 
 /** Length of header and nonce. The line that starts with `---` ends the header. */
-function findHeaderAndNonceLength(seen: Buffer): number | undefined {
-  const mac = seen.indexOf('\n--- ');
-  const end = mac === -1 ? -1 : seen.indexOf('\n', mac + 1);
+function findHeaderAndNonceLength(bytesSoFar: Buffer): number | undefined {
+  const mac = bytesSoFar.indexOf('\n--- ');
+  const end = mac === -1 ? -1 : bytesSoFar.indexOf('\n', mac + 1);
   return end === -1 ? undefined : end + 1 + NONCE_BYTES;
 }
 

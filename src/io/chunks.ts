@@ -27,15 +27,18 @@ interface Chunk {
 }
 
 /** Splits a stream into chunks of `size` bytes. The last one has 1 to `size` bytes, or 0 if the stream is empty. */
-export async function* splitIntoFixedChunks(source: AsyncIterable<Uint8Array>, size: number): AsyncIterable<Chunk> {
-  const gathered = Buffer.alloc(size);
+export async function* splitIntoFixedChunks(
+  source: AsyncIterable<Uint8Array>,
+  chunkBytes: number,
+): AsyncIterable<Chunk> {
+  const gathered = Buffer.alloc(chunkBytes);
   let held = 0;
   try {
     for await (const bytes of source) {
       let from = 0;
       // Strictly more than `size`: a full chunk is held back until another byte shows that it is not the last one.
-      while (held + bytes.length - from > size) {
-        const until = from + size - held;
+      while (held + bytes.length - from > chunkBytes) {
+        const until = from + chunkBytes - held;
         // Pass most bytes on without copying. Only the ends of chunks are copied together.
         if (held > 0) gathered.set(bytes.subarray(from, until), held);
         yield { bytes: held > 0 ? gathered : bytes.subarray(from, until), last: false };
@@ -62,19 +65,19 @@ interface RemainingBytes extends AsyncIterable<Uint8Array>, AsyncIterator<Uint8A
  */
 export async function splitStreamIntoHeadAndRest(
   source: AsyncIterable<Uint8Array>,
-  findHeadLength: (seen: Buffer) => number | undefined,
-  limit: number,
+  findHeadLength: (bytesSoFar: Buffer) => number | undefined,
+  maxHeadBytes: number,
 ): Promise<{ readonly head: Uint8Array | undefined; readonly rest: RemainingBytes }> {
   const iterator = source[Symbol.asyncIterator]();
-  let seen: Buffer = Buffer.alloc(0);
+  let bytesSoFar: Buffer = Buffer.alloc(0);
   for (;;) {
-    const length = findHeadLength(seen);
-    if (length !== undefined && seen.length >= length) {
-      return { head: seen.subarray(0, length), rest: prependChunk(seen.subarray(length), iterator) };
+    const length = findHeadLength(bytesSoFar);
+    if (length !== undefined && bytesSoFar.length >= length) {
+      return { head: bytesSoFar.subarray(0, length), rest: prependChunk(bytesSoFar.subarray(length), iterator) };
     }
-    const next = seen.length > limit ? undefined : await iterator.next();
-    if (next === undefined || next.done === true) return { head: undefined, rest: prependChunk(seen, iterator) };
-    seen = Buffer.concat([seen, next.value]);
+    const next = bytesSoFar.length > maxHeadBytes ? undefined : await iterator.next();
+    if (next === undefined || next.done === true) return { head: undefined, rest: prependChunk(bytesSoFar, iterator) };
+    bytesSoFar = Buffer.concat([bytesSoFar, next.value]);
   }
 }
 

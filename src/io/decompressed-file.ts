@@ -27,11 +27,11 @@ export async function openDecompressed(file: string): Promise<DecompressedFile> 
     const head = Buffer.alloc(MAGIC_BYTES);
     const { bytesRead } = await handle.read(head, 0, MAGIC_BYTES, 0);
     const compression = detectCompression(head.subarray(0, bytesRead));
-    const bytes = (onRead: OnRead) =>
+    const streamDecompressedBytes = (onRead: OnRead) =>
       compression === 'none'
         ? streamFileWithReusedBuffer(file, onRead)
         : decompressStream(streamRawFileBytes(file, onRead), compression);
-    return { compression, size, bytes };
+    return { compression, size, bytes: streamDecompressedBytes };
   } catch (error) {
     throw new FileUnreadable(file, { cause: error });
   } finally {

@@ -29,8 +29,8 @@ export function createOriginAllowlist(urls: readonly string[]): OutboundAllowlis
  * Returns the URL if it may be called. Parsers read `0x7f.1`, `2130706433` or `[::ffff:127.0.0.1]` as 127.0.0.1, and
  * drop tabs and backslashes. So the text must have host and port exactly as the parser prints them, and nothing else.
  */
-export function parseAllowedUrl(text: string, outbound: OutboundAllowlist): URL {
-  const url = parseCanonicalUrl(text);
+export function parseAllowedUrl(urlText: string, outbound: OutboundAllowlist): URL {
+  const url = parseCanonicalUrl(urlText);
   const literal = isIP(stripBrackets(url.hostname)) !== 0;
   const named = outbound.origins.includes(url.origin);
   const listed = url.protocol === 'https:' && !literal && outbound.hosts?.includes(url.hostname) === true;
@@ -39,13 +39,13 @@ export function parseAllowedUrl(text: string, outbound: OutboundAllowlist): URL 
   return url;
 }
 
-function parseCanonicalUrl(text: string): URL {
-  const [, authority] = /^https?:\/\/([^/?#]*)/.exec(text) ?? [];
+function parseCanonicalUrl(urlText: string): URL {
+  const [, authority] = /^https?:\/\/([^/?#]*)/.exec(urlText) ?? [];
   if (authority === undefined) throw new OriginNotAllowed('the URL does not start with https:// or http://');
-  if (/[\\\p{White_Space}\p{Cc}]/u.test(text))
+  if (/[\\\p{White_Space}\p{Cc}]/u.test(urlText))
     throw new OriginNotAllowed('the URL has a backslash, a space or a control character');
   if (authority.includes('@')) throw new OriginNotAllowed('the URL has a user name or a password');
-  const url = URL.parse(text);
+  const url = URL.parse(urlText);
   if (url === null) throw new OriginNotAllowed('the URL cannot be read');
   const spellings = [url.host, `${url.hostname}:${url.protocol === 'https:' ? 443 : 80}`];
   if (!spellings.includes(authority.toLowerCase())) {
@@ -117,7 +117,8 @@ function classifyIpv6Address(address: string): Scope {
   return GLOBAL6.check(plain, 'ipv6') ? 'public' : 'forbidden';
 }
 
-const formatIpv4 = (high: number, low: number): string => [high >> 8, high & 255, low >> 8, low & 255].join('.');
+const formatIpv4 = (high16Bits: number, low16Bits: number): string =>
+  [high16Bits >> 8, high16Bits & 255, low16Bits >> 8, low16Bits & 255].join('.');
 
 const stripBrackets = (hostname: string): string => hostname.replace(/^\[(.*)\]$/, '$1');
 

@@ -74,9 +74,13 @@ export function createGuardedHttp(outbound: OutboundAllowlist, settings: HttpSet
   const agents = new Map<string, Agent>();
   return async (text, { method = 'GET', headers = {}, body, signal, name, consumeBody } = {}) => {
     const url = parseAllowedUrl(text, outbound);
-    const where = name ?? `${url.origin}${url.pathname}`;
+    const endpointLabel = name ?? `${url.origin}${url.pathname}`;
     const lookup = createGuardedLookup(outbound.origins.includes(url.origin), resolve);
-    const deadline = createTimeoutAbortSignal(() => new RequestTimedOut(where, 'answer', totalMs), totalMs, signal);
+    const deadline = createTimeoutAbortSignal(
+      () => new RequestTimedOut(endpointLabel, 'answer', totalMs),
+      totalMs,
+      signal,
+    );
     const options = {
       method,
       lookup,
@@ -96,12 +100,14 @@ export function createGuardedHttp(outbound: OutboundAllowlist, settings: HttpSet
         url,
         options,
         body,
-        () => new RequestTimedOut(where, 'connect', connectMs),
+        () => new RequestTimedOut(endpointLabel, 'connect', connectMs),
         connectMs,
       );
-      return await readResponse(response, url, where, { maxBytes, ...(consumeBody && { consumeBody }) });
+      return await readResponse(response, url, endpointLabel, { maxBytes, ...(consumeBody && { consumeBody }) });
     } catch (error) {
-      throw deadline.signal.aborted ? deadline.signal.reason : toHttpError(error, where, proxy?.describeRoute(url));
+      throw deadline.signal.aborted
+        ? deadline.signal.reason
+        : toHttpError(error, endpointLabel, proxy?.describeRoute(url));
     } finally {
       deadline.clear();
       response?.destroy();
@@ -151,13 +157,13 @@ async function sendRequest(
   options: RequestOptions,
   body: string | undefined,
   createTimeoutError: ErrorFactory,
-  connectMs: number,
+  connectTimeoutMs: number,
 ): Promise<IncomingMessage> {
   const secure = url.protocol === 'https:';
   const { request } = await loadHttpModule(url.protocol);
   const responded = Promise.withResolvers<IncomingMessage>();
   const call = request(url, options);
-  const timer = setTimeout(() => call.destroy(createTimeoutError()), connectMs);
+  const timer = setTimeout(() => call.destroy(createTimeoutError()), connectTimeoutMs);
   const clearConnectTimer = () => clearTimeout(timer);
   call.once('socket', (socket) => {
     // A reused socket is connected already. It would collect one listener for each call.
@@ -174,21 +180,25 @@ async function sendRequest(
 async function readResponse(
   response: IncomingMessage,
   url: URL,
-  where: string,
+  endpointLabel: string,
   { maxBytes, consumeBody }: Pick<HttpCall, 'consumeBody'> & { readonly maxBytes: number },
 ): Promise<HttpResponse> {
   const headers = new Map(Object.entries(response.headers).map(([name, value]) => [name, String(value)]));
   const { statusCode: status = 0 } = response;
   if (status >= 300 && status < 400) {
     const target = URL.parse(headers.get('location') ?? '', url.href)?.origin ?? 'nowhere';
-    throw new RedirectRefused(where, status, target);
+    throw new RedirectRefused(endpointLabel, status, target);
   }
-  if ((headers.get('content-encoding') ?? 'identity') !== 'identity') throw new EncodedBody(where);
+  if ((headers.get('content-encoding') ?? 'identity') !== 'identity') throw new EncodedBody(endpointLabel);
   if (consumeBody !== undefined && status === 200) {
     await consumeBody(zeroChunksAfterUse(response));
     return { status, headers, body: Buffer.alloc(0) };
   }
-  return { status, headers, body: await readBoundedBody(response, maxBytes, () => new BodyTooLarge(where, maxBytes)) };
+  return {
+    status,
+    headers,
+    body: await readBoundedBody(response, maxBytes, () => new BodyTooLarge(endpointLabel, maxBytes)),
+  };
 }
 
 /** Zeroes each chunk once the reader has consumed it, because the body may be a secret. */
@@ -202,7 +212,7 @@ async function* zeroChunksAfterUse(source: AsyncIterable<Buffer>): AsyncGenerato
 /** Counts the received bytes, whatever `content-length` says. */
 async function readBoundedBody(
   response: IncomingMessage,
-  limit: number,
+  maxBodyBytes: number,
   createSizeError: ErrorFactory,
 ): Promise<Buffer> {
   const chunks: Buffer[] = [];
@@ -212,7 +222,7 @@ async function readBoundedBody(
   response.on('data', (chunk: Buffer) => {
     chunks.push(chunk);
     size += chunk.length;
-    if (size > limit) ended.reject(createSizeError());
+    if (size > maxBodyBytes) ended.reject(createSizeError());
   });
   response.once('end', ended.resolve);
   response.once('error', ended.reject);
@@ -229,32 +239,38 @@ async function readBoundedBody(
 }
 
 /** Avoids `AbortSignal.any` with a timeout signal, because a garbage-collected timeout signal never fires. */
-function createTimeoutAbortSignal(reason: ErrorFactory, milliseconds: number, signal: AbortSignal | undefined) {
+function createTimeoutAbortSignal(
+  createTimeoutError: ErrorFactory,
+  milliseconds: number,
+  signal: AbortSignal | undefined,
+) {
   const controller = new AbortController();
-  const timer = setTimeout(() => controller.abort(reason()), milliseconds);
+  const timer = setTimeout(() => controller.abort(createTimeoutError()), milliseconds);
   const forwardAbort = () => controller.abort(signal?.reason);
   if (signal?.aborted === true) forwardAbort();
   signal?.addEventListener('abort', forwardAbort, { once: true });
-  const clear = () => {
+  const clearTimerAndAbortListener = () => {
     clearTimeout(timer);
     signal?.removeEventListener('abort', forwardAbort);
   };
-  return { signal: controller.signal, clear };
+  return { signal: controller.signal, clear: clearTimerAndAbortListener };
 }
 
 const TLS_CODES = /^(?:ERR_TLS|ERR_SSL|EPROTO|CERT_|DEPTH_ZERO|SELF_SIGNED|UNABLE_TO_|INVALID_CA)/;
 
-function toHttpError(error: unknown, where: string, viaProxy = ''): unknown {
+function toHttpError(error: unknown, endpointLabel: string, proxyMessageSuffix = ''): unknown {
   if (error instanceof LedgerholdError || !isNativeError(error)) return error;
   // Omit the cause, because a parser error contains bytes of the response.
-  if (error.name === 'HTTPParserError') return new HostUnreachable(where, 'its answer is not HTTP');
+  if (error.name === 'HTTPParserError') return new HostUnreachable(endpointLabel, 'its answer is not HTTP');
   const code = findFirstErrorCode(error);
   if (code === undefined) return error;
   // Without the cause, because its message has the proxy's password.
   if (code === 'ERR_PROXY_TUNNEL')
-    return new ProxyRefused(where, viaProxy, /\d{3}(?= [^:]*$)/.exec(error.message)?.[0] ?? code);
-  if (TLS_CODES.test(code)) return new TlsFailed(where, code, { cause: error });
-  return new HostUnreachable(where, `${code}${viaProxy === '' ? '' : `,${viaProxy}`}`, { cause: error });
+    return new ProxyRefused(endpointLabel, proxyMessageSuffix, /\d{3}(?= [^:]*$)/.exec(error.message)?.[0] ?? code);
+  if (TLS_CODES.test(code)) return new TlsFailed(endpointLabel, code, { cause: error });
+  return new HostUnreachable(endpointLabel, `${code}${proxyMessageSuffix === '' ? '' : `,${proxyMessageSuffix}`}`, {
+    cause: error,
+  });
 }
 
 /** If several addresses failed, returns the code of the first. */

@@ -94,23 +94,23 @@ function extractHeaderSecrets(authorization: string): string[] {
 function parseBatchResponse(
   source: ResponseSource,
   { status, body }: HttpResponse,
-  first: number,
-  count: number,
+  firstCallId: number,
+  callCount: number,
 ): RpcBatch {
   const { name } = source;
   // An endpoint without batch support may answer with any 4xx status. Retrying with one call shows the real reason.
-  if (count > 1 && status >= 400 && status < 500 && !SIZE_INDEPENDENT_STATUSES.has(status))
+  if (callCount > 1 && status >= 400 && status < 500 && !SIZE_INDEPENDENT_STATUSES.has(status))
     return { kind: 'too much', why: `${name} answers ${status}` };
   if (status !== 501 && (status === 408 || status === 429 || status >= 500)) {
     throw new RpcUnavailable(name, `it answers ${status}`);
   }
   if (status !== 200) throw new RpcRefused(name, status);
   const answers = parseResponses(source, body);
-  const outcomes = Array.from<RpcOutcome | undefined>({ length: count });
+  const outcomes = Array.from<RpcOutcome | undefined>({ length: callCount });
   let matched = 0;
   for (const answer of answers) {
-    const at = answer.id === undefined ? -1 : answer.id - first;
-    if (at < 0 || at >= count) continue;
+    const at = answer.id === undefined ? -1 : answer.id - firstCallId;
+    if (at < 0 || at >= callCount) continue;
     if (outcomes[at] !== undefined) throw new NotJsonRpc(name, 'it answers one call twice');
     outcomes[at] = answer.outcome;
     matched += 1;
@@ -118,9 +118,9 @@ function parseBatchResponse(
   const [only, another] = answers;
   // A single error in reply to a batch applies to the whole batch, even if it has the first call's id, as from geth.
   const isBatchError =
-    only !== undefined && 'error' in only.outcome && (matched === 0 || (count > 1 && another === undefined));
+    only !== undefined && 'error' in only.outcome && (matched === 0 || (callCount > 1 && another === undefined));
   if (!isBatchError) return { kind: 'answers', outcomes, bytes: body.length };
-  if (count === 1) return { kind: 'answers', outcomes: [only.outcome], bytes: body.length };
+  if (callCount === 1) return { kind: 'answers', outcomes: [only.outcome], bytes: body.length };
   return { kind: 'too much', why: `${name} answers ${only.outcome.error.code} ${only.outcome.error.message}` };
 }
 
@@ -137,9 +137,9 @@ function parseResponses(source: ResponseSource, body: Buffer): readonly RpcRespo
   return (Array.isArray(value) ? value : [value]).map((one) => parseRpcResponse(source, one));
 }
 
-function parseJsonBody(name: string, body: Buffer): unknown {
+function parseJsonBody(endpointName: string, body: Buffer): unknown {
   const json = tryParseJson(body.toString());
-  if (json === undefined) throw new NotJsonRpc(name, 'it answers 200, but not with JSON');
+  if (json === undefined) throw new NotJsonRpc(endpointName, 'it answers 200, but not with JSON');
   return json;
 }
 

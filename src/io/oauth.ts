@@ -45,7 +45,7 @@ export function createTokenProvider(auth: Auth, url: string, http: Http, now: ()
   if ('unsafe' in auth) {
     const called = URL.parse(url);
     if (called === null || !isLoopbackHost(called.hostname)) throw new UnsafeAuthRefused(called?.origin ?? 'this URL');
-    return async () => signUnsafeToken(auth.unsafe.user, auth.unsafe.audience, now());
+    return async () => signJwtWithWellKnownSecret(auth.unsafe.user, auth.unsafe.audience, now());
   }
   let cached = { token: '', until: 0 };
   return async (signal) => {
@@ -163,11 +163,11 @@ const KnownError = z.enum([
 ]);
 const ErrorResponse = z.object({ error: KnownError });
 
-function toTokenError(where: string, clientId: string, status: number, body: unknown): LedgerholdError {
-  if (status === 200) return new NotAToken(where);
-  if (status === 429 || status >= 500) return new TokenServerFailed(where, status);
+function toTokenError(tokenEndpointLabel: string, clientId: string, status: number, body: unknown): LedgerholdError {
+  if (status === 200) return new NotAToken(tokenEndpointLabel);
+  if (status === 429 || status >= 500) return new TokenServerFailed(tokenEndpointLabel, status);
   const reason = ErrorResponse.safeParse(body).data?.error ?? 'unknown reason';
-  return new CredentialsRefused(`${where} refused client '${clientId}' (HTTP ${status}, ${reason})`);
+  return new CredentialsRefused(`${tokenEndpointLabel} refused client '${clientId}' (HTTP ${status}, ${reason})`);
 }
 
 /** Whether a host name means this machine. Forgeable test tokens are accepted only for such hosts. */
@@ -178,9 +178,9 @@ function isLoopbackHost(hostname: string): boolean {
 /**
  * Signs a token as `get-token.py` in Splice's compose deployment does: HS256 with the claims `iat`, `aud` and `sub`.
  */
-function signUnsafeToken(sub: string, aud: string, at: Date): string {
+function signJwtWithWellKnownSecret(sub: string, aud: string, issuedAt: Date): string {
   const encodeJsonAsBase64url = (part: unknown) => Buffer.from(JSON.stringify(part)).toString('base64url');
-  const signed = `${encodeJsonAsBase64url({ alg: 'HS256', typ: 'JWT' })}.${encodeJsonAsBase64url({ iat: Math.floor(at.getTime() / 1000), aud, sub })}`;
+  const signed = `${encodeJsonAsBase64url({ alg: 'HS256', typ: 'JWT' })}.${encodeJsonAsBase64url({ iat: Math.floor(issuedAt.getTime() / 1000), aud, sub })}`;
   return `${signed}.${createHmac('sha256', 'unsafe').update(signed).digest('base64url')}`;
 }
 

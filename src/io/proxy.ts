@@ -56,9 +56,9 @@ function toNodeNoProxyEntries(entry: string): string[] {
   return [name, `*.${name}`];
 }
 
-function cidrToRange(net: string, bits: number): string {
-  const size = 2 ** (32 - bits);
-  const first = Math.floor(parseIpv4(net) / size) * size;
+function cidrToRange(networkAddress: string, prefixLength: number): string {
+  const size = 2 ** (32 - prefixLength);
+  const first = Math.floor(parseIpv4(networkAddress) / size) * size;
   return `${formatIpv4(first)}-${formatIpv4(first + size - 1)}`;
 }
 

@@ -22,19 +22,22 @@ export interface StreamKey {
 }
 
 /** Yielded buffers are never reused, so the reader may retain or free them. */
-export async function* encryptStream(source: AsyncIterable<Uint8Array>, stream: StreamKey): AsyncIterable<Uint8Array> {
+export async function* encryptStream(
+  source: AsyncIterable<Uint8Array>,
+  streamKey: StreamKey,
+): AsyncIterable<Uint8Array> {
   const nonces = createNonceCounter();
-  const allocateBatch = () => Buffer.allocUnsafeSlow(CHUNKS_PER_BATCH * (CHUNK_BYTES + TAG_BYTES));
-  let batch = allocateBatch();
+  const allocateCiphertextBatchBuffer = () => Buffer.allocUnsafeSlow(CHUNKS_PER_BATCH * (CHUNK_BYTES + TAG_BYTES));
+  let batch = allocateCiphertextBatchBuffer();
   let used = 0;
   for await (const { bytes, last } of splitIntoFixedChunks(source, CHUNK_BYTES)) {
-    const cipher = createChunkCipher(stream, nonces(last));
-    used += copyAndFree(batch, used, cipher.update(bytes));
+    const cipher = createChunkCipher(streamKey, nonces(last));
+    used += copyIntoBatchAndFreeSource(batch, used, cipher.update(bytes));
     cipher.final();
     used += cipher.getAuthTag().copy(batch, used);
     if (last || used === batch.length) {
       yield batch.subarray(0, used);
-      if (!last) batch = allocateBatch();
+      if (!last) batch = allocateCiphertextBatchBuffer();
       used = 0;
     }
   }
@@ -46,7 +49,7 @@ export async function* encryptStream(source: AsyncIterable<Uint8Array>, stream: 
  */
 export async function* decryptStream(
   source: AsyncIterable<Uint8Array>,
-  stream: StreamKey,
+  streamKey: StreamKey,
   createDamageError: (why: string) => Error,
 ): AsyncIterable<Uint8Array> {
   const nonces = createNonceCounter();
@@ -55,7 +58,7 @@ export async function* decryptStream(
     const size = bytes.length - TAG_BYTES;
     if (size < 0) throw createDamageError(`it ends in the middle of chunk ${number}`);
     if (size === 0 && number > 0) throw createDamageError(`chunk ${number} is empty`);
-    const plain = decryptChunk(stream, nonces(last), bytes);
+    const plain = decryptChunk(streamKey, nonces(last), bytes);
     if (plain === undefined) {
       throw createDamageError(`chunk ${number} has changed${last ? ', or the chunks after it are missing' : ''}`);
     }
@@ -65,8 +68,8 @@ export async function* decryptStream(
   }
 }
 
-function decryptChunk(stream: StreamKey, nonce: Uint8Array, sealed: Uint8Array): Uint8Array | undefined {
-  const decipher = createChunkDecipher(stream, nonce);
+function decryptChunk(streamKey: StreamKey, nonce: Uint8Array, sealed: Uint8Array): Uint8Array | undefined {
+  const decipher = createChunkDecipher(streamKey, nonce);
   decipher.setAuthTag(sealed.subarray(sealed.length - TAG_BYTES));
   const plain = decipher.update(sealed.subarray(0, sealed.length - TAG_BYTES));
   try {
@@ -90,8 +93,8 @@ function createNonceCounter(): (last: boolean) => Uint8Array {
   };
 }
 
-function copyAndFree(batch: Buffer, at: number, bytes: Buffer): number {
-  const length = bytes.copy(batch, at);
+function copyIntoBatchAndFreeSource(batch: Buffer, batchOffset: number, bytes: Buffer): number {
+  const length = bytes.copy(batch, batchOffset);
   detachChunkBuffer(bytes);
   return length;
 }

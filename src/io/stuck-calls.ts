@@ -1,16 +1,16 @@
 /** By folder path: file system calls that timed out and have still not returned. Each blocks a thread. */
-const stuck = new Map<string, Set<Promise<unknown>>>();
+const stuckCallsByFolder = new Map<string, Set<Promise<unknown>>>();
 
 /** Returns the timed-out file system calls that still hang on a folder. Check it before making new calls there. */
-export function getOrCreateStuckCallSet(location: string): Set<Promise<unknown>> {
-  const calls = stuck.get(location) ?? new Set();
-  stuck.set(location, calls);
+export function getOrCreateStuckCallSet(folderPath: string): Set<Promise<unknown>> {
+  const calls = stuckCallsByFolder.get(folderPath) ?? new Set();
+  stuckCallsByFolder.set(folderPath, calls);
   return calls;
 }
 
 /** Exits the process, without waiting for threads that are blocked in stuck calls. */
 export function exitDespiteStuckCalls(code: number): never {
-  if ([...stuck.values()].some(({ size }) => size > 0)) exitWithoutWaitingForThreads(code);
+  if ([...stuckCallsByFolder.values()].some(({ size }) => size > 0)) exitWithoutWaitingForThreads(code);
   process.exit(code);
 }
 

@@ -34,21 +34,21 @@ export async function translateDiskErrors<T>(path: string, operation: Promise<T>
 /** Like `translateDiskErrors`, but resolves to undefined if the error has one of the given codes. */
 export async function ignoreOrTranslateDiskErrors<T>(
   path: string,
-  codes: readonly string[],
+  ignoredErrorCodes: readonly string[],
   operation: Promise<T>,
 ): Promise<T | undefined> {
   try {
     return await operation;
   } catch (error) {
-    if (codes.includes(getErrorCode(error) ?? '')) return undefined;
+    if (ignoredErrorCodes.includes(getErrorCode(error) ?? '')) return undefined;
     throw await toVaultError(path, error);
   }
 }
 
 /** The error for something in a vault that is neither a file nor a folder. */
-export function createUnexpectedFileError(path: string, what: string): VaultUnavailable {
+export function createUnexpectedFileError(path: string, fileTypeDescription: string): VaultUnavailable {
   return new VaultUnavailable(
-    `${path} is ${what}; a vault holds files and folders only`,
+    `${path} is ${fileTypeDescription}; a vault holds files and folders only`,
     'Find out who put it there. Move it out of the vault, or replace it with the file that it stands for.',
   );
 }

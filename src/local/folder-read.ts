@@ -46,9 +46,14 @@ export async function openObject(tree: FolderTree, key: string): Promise<{ file:
   }
 }
 
-async function* readRange(tree: FolderTree, file: FileHandle, from: number, to: number): AsyncGenerator<Uint8Array> {
-  for (let at = from; at < to; ) {
-    const buffer = Buffer.allocUnsafeSlow(Math.min(BLOCK_BYTES, to - at));
+async function* readRange(
+  tree: FolderTree,
+  file: FileHandle,
+  startOffset: number,
+  endOffsetExclusive: number,
+): AsyncGenerator<Uint8Array> {
+  for (let at = startOffset; at < endOffsetExclusive; ) {
+    const buffer = Buffer.allocUnsafeSlow(Math.min(BLOCK_BYTES, endOffsetExclusive - at));
     const { bytesRead } = await translateDiskErrors(tree.root, file.read(buffer, 0, buffer.length, at));
     if (bytesRead === 0) return;
     at += bytesRead;

@@ -24,12 +24,12 @@ export interface FolderTree {
   readonly guard: () => Promise<void>;
 }
 
-export const createFolderTree = (path: string, guard: FolderTree['guard'] = async () => {}): FolderTree => ({
+export const createFolderTree = (path: string, assertRootUsable: FolderTree['guard'] = async () => {}): FolderTree => ({
   root: resolve(path),
   settled: new Set(),
   syncs: new Map(),
   real: undefined,
-  guard,
+  guard: assertRootUsable,
 });
 
 /** The path of `key`; undefined if its folder does not exist. */

@@ -66,7 +66,7 @@ async function removeObject(tree: FolderTree, key: string): Promise<boolean> {
   return true;
 }
 
-async function removeAbandonedTempFiles(tree: FolderTree, before: Date): Promise<number> {
+async function removeAbandonedTempFiles(tree: FolderTree, modifiedBefore: Date): Promise<number> {
   const folder = join(tree.root, UNFINISHED);
   let swept = 0;
   for (const name of (await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, readdir(folder))) ?? []) {
@@ -74,7 +74,7 @@ async function removeAbandonedTempFiles(tree: FolderTree, before: Date): Promise
     const path = join(folder, name);
     // An active writer updates its file with every block, so an old file is abandoned.
     const stats = await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, lstat(path));
-    if (stats === undefined || stats.mtime >= before) continue;
+    if (stats === undefined || stats.mtime >= modifiedBefore) continue;
     await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, unlink(path));
     swept += 1;
   }

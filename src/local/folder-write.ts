@@ -68,14 +68,14 @@ async function isKeyTaken(tree: FolderTree, key: string): Promise<boolean> {
 async function hardLinkToKeyIfAbsent(
   tree: FolderTree,
   file: FileHandle,
-  temporary: string,
+  temporaryPath: string,
   key: string,
 ): Promise<boolean> {
   const path = await ensureKeyFolder(tree, key);
   const linked = await ignoreOrTranslateDiskErrors(
     tree.root,
     ['EEXIST'],
-    link(temporary, path).then(() => true),
+    link(temporaryPath, path).then(() => true),
   );
   // NFS retries a call whose response was lost, and then reports EEXIST for our own link. A link count of 2 shows that.
   const isOurLink = linked ?? (await translateDiskErrors(tree.root, file.stat())).nlink === 2;

@@ -59,9 +59,9 @@ async function readPrivateKeyFile(path: string): Promise<string> {
  */
 export function isAccessibleToOthers(
   { mode, uid, gid }: Pick<Stats, 'mode' | 'uid' | 'gid'>,
-  user: number | undefined,
+  processUid: number | undefined,
 ): boolean {
-  const isForGroup = uid === 0 && (user !== 0 || gid !== 0);
+  const isForGroup = uid === 0 && (processUid !== 0 || gid !== 0);
   return (mode & (isForGroup ? 0o037 : 0o077)) !== 0;
 }
 

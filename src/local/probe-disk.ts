@@ -64,17 +64,18 @@ const canCreateFile = (path: string): Promise<boolean> =>
     );
 
 /** Checks that hard links work and never replace an existing file, which a vault relies on to write each file once. */
-async function assertHardLinksWork(folder: string, one: string, other: string): Promise<void> {
-  const tryLink = () =>
-    link(one, other).then(
+async function assertHardLinksWork(folder: string, probeFilePath: string, probeLinkPath: string): Promise<void> {
+  const tryCreateHardLink = () =>
+    link(probeFilePath, probeLinkPath).then(
       () => true,
       () => false,
     );
-  await translateDiskErrors(folder, createEmptyFile(one));
+  await translateDiskErrors(folder, createEmptyFile(probeFilePath));
   try {
-    if (!(await tryLink()) || (await tryLink())) throw createNoHardLinksError(folder);
+    if (!(await tryCreateHardLink()) || (await tryCreateHardLink())) throw createNoHardLinksError(folder);
   } finally {
-    for (const path of [other, one]) await ignoreOrTranslateDiskErrors(folder, ['ENOENT'], unlink(path));
+    for (const path of [probeLinkPath, probeFilePath])
+      await ignoreOrTranslateDiskErrors(folder, ['ENOENT'], unlink(path));
   }
 }
 

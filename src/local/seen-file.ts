@@ -85,15 +85,15 @@ async function resolveSymlinkIfExists(path: string): Promise<string> {
 }
 
 /** Creates the lock file, which also receives the new content. Only its creator may write. */
-async function acquireLock(path: string, lock: string, timeoutMs: number): Promise<FileHandle> {
+async function acquireLock(path: string, lockPath: string, timeoutMs: number): Promise<FileHandle> {
   for (let waited = 0; ; waited += POLL_MS) {
     try {
-      return await open(lock, 'wx');
+      return await open(lockPath, 'wx');
     } catch (error) {
       if (getErrorCode(error) !== 'EEXIST') throw error;
       if (waited >= timeoutMs) {
-        const remedy = `Run it again. If no other ledgerhold is running, one was killed: remove ${lock}.`;
-        throw new SeenNotKept(`another process is writing ${path}: ${lock} exists`, remedy, { cause: error });
+        const remedy = `Run it again. If no other ledgerhold is running, one was killed: remove ${lockPath}.`;
+        throw new SeenNotKept(`another process is writing ${path}: ${lockPath} exists`, remedy, { cause: error });
       }
       await setTimeout(POLL_MS);
     }

@@ -9,13 +9,13 @@ export function startAbortTimer(seconds: number, reason: Error): { readonly sign
 export async function pause(seconds: number, signal: AbortSignal): Promise<void> {
   signal.throwIfAborted();
   const elapsed = Promise.withResolvers<void>();
-  const wake = () => elapsed.reject(signal.reason);
+  const endPause = () => elapsed.reject(signal.reason);
   const handle = setTimeout(elapsed.resolve, seconds * 1000);
-  signal.addEventListener('abort', wake, { once: true });
+  signal.addEventListener('abort', endPause, { once: true });
   try {
     await elapsed.promise;
   } finally {
     clearTimeout(handle);
-    signal.removeEventListener('abort', wake);
+    signal.removeEventListener('abort', endPause);
   }
 }

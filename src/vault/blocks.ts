@@ -29,14 +29,14 @@ export async function* splitIntoBlocks(
 export async function* withAbortSignal<T>(source: AsyncIterable<T>, signal: AbortSignal): AsyncGenerator<T> {
   const iterator = source[Symbol.asyncIterator]();
   // Each read gets its own promise to reject on abort. Racing one long-lived promise would keep every chunk in memory.
-  let interrupt: (reason: unknown) => void = () => {};
-  const onAbort = () => interrupt(signal.reason);
+  let rejectPendingRead: (reason: unknown) => void = () => {};
+  const onAbort = () => rejectPendingRead(signal.reason);
   signal.addEventListener('abort', onAbort);
   try {
     for (;;) {
       signal.throwIfAborted();
       const step = await new Promise<IteratorResult<T>>((resolve, reject) => {
-        interrupt = reject;
+        rejectPendingRead = reject;
         iterator.next().then(resolve, reject);
       });
       if (step.done === true) return;

@@ -52,9 +52,9 @@ export const createDecompressor = (format: 'zstd' | 'gzip', wrapError: (cause: u
     wrapError,
   );
 
-function createTransformFilter(make: () => Transform, wrapError = (cause: unknown) => cause): ByteFilter {
+function createTransformFilter(createTransform: () => Transform, wrapError = (cause: unknown) => cause): ByteFilter {
   return async function* (source) {
-    const transform = make();
+    const transform = createTransform();
     let failure: { readonly cause: unknown } | undefined;
     const fed = writeSourceToTransformInBlocks(transform, source).catch((cause: unknown) => {
       failure = { cause };
@@ -79,27 +79,27 @@ function createTransformFilter(make: () => Transform, wrapError = (cause: unknow
 async function writeSourceToTransformInBlocks(transform: Transform, source: AsyncIterable<Uint8Array>): Promise<void> {
   const buffers: Buffer[] = [];
   const getBuffer = (index: number) => (buffers[index % 3] ??= Buffer.allocUnsafeSlow(BLOCK_BYTES));
-  const waiting = new Set<() => void>();
+  const pendingWriteResolvers = new Set<() => void>();
   // A destroyed transform does not call its write callbacks, so resolve all pending writes.
-  transform.once('close', () => waiting.forEach((resolve) => resolve()));
+  transform.once('close', () => pendingWriteResolvers.forEach((resolve) => resolve()));
   // Free the buffers only on success: after an error, the thread may still be reading one.
   transform.once('finish', () => buffers.forEach(detachChunkBuffer));
   let before = Promise.resolve();
   for await (const block of splitIntoBlocks(source, getBuffer, AbortSignal.any([]))) {
     if (transform.readableEnded) continue;
     if (transform.destroyed) return;
-    const written = writeBlock(transform, block, waiting);
+    const written = writeBlock(transform, block, pendingWriteResolvers);
     await before;
     before = written;
   }
   transform.end();
 }
 
-const writeBlock = (transform: Transform, block: Buffer, waiting: Set<() => void>): Promise<void> =>
+const writeBlock = (transform: Transform, block: Buffer, pendingWriteResolvers: Set<() => void>): Promise<void> =>
   new Promise((resolve) => {
-    waiting.add(resolve);
+    pendingWriteResolvers.add(resolve);
     transform.write(block, () => {
-      waiting.delete(resolve);
+      pendingWriteResolvers.delete(resolve);
       resolve();
     });
   });

@@ -33,4 +33,4 @@ export async function* mapLazilyInGrowingBatches<T, R>(
   }
 }
 
-export const createSeqRange = (last: number): number[] => Array.from({ length: last }, (_, n) => n + 1);
+export const createSeqRange = (lastSeq: number): number[] => Array.from({ length: lastSeq }, (_, n) => n + 1);

@@ -4,14 +4,14 @@ import { NoSuchKey, ObjectTooLarge, type Vault } from '../core/vault.ts';
 export async function readSmallObject(
   read: Vault['read'],
   key: string,
-  limit: number = 4 * 1024 * 1024,
+  maxBytes: number = 4 * 1024 * 1024,
 ): Promise<Uint8Array | undefined> {
   const chunks: Uint8Array[] = [];
   let size = 0;
   try {
     for await (const chunk of read(key)) {
       size += chunk.length;
-      if (size > limit) throw new ObjectTooLarge(key, limit);
+      if (size > maxBytes) throw new ObjectTooLarge(key, maxBytes);
       chunks.push(chunk);
     }
   } catch (error) {
@@ -23,13 +23,13 @@ export async function readSmallObject(
 
 /** Limits a range to an object of `size` bytes. `from` is included, `to` is not. They are equal if nothing is left. */
 export function clampToHalfOpenRange(
-  size: number,
-  range: { readonly start: number; readonly end: number } | undefined,
+  objectSize: number,
+  inclusiveRange: { readonly start: number; readonly end: number } | undefined,
 ) {
-  if (range === undefined) return { from: 0, to: size };
-  assertValidByteRange(range);
-  const to = Math.min(range.end + 1, size);
-  return { from: Math.min(range.start, to), to };
+  if (inclusiveRange === undefined) return { from: 0, to: objectSize };
+  assertValidByteRange(inclusiveRange);
+  const to = Math.min(inclusiveRange.end + 1, objectSize);
+  return { from: Math.min(inclusiveRange.start, to), to };
 }
 
 /** Throws `RangeError` unless `start` and `end` are integers, not negative, and in order. */

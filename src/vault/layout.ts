@@ -4,7 +4,7 @@ const padToEightDigits = (n: number): string => String(n).padStart(8, '0');
 
 export const FORMAT_KEY = 'format.json';
 
-export const getPublicKeyKey = (fingerprint: string): string => `keys/${fingerprint}.pem`;
+export const getPublicKeyObjectKey = (fingerprint: string): string => `keys/${fingerprint}.pem`;
 /** `endorser`'s signature over the bytes of `keys/<fingerprint>.pem`. */
 export const getEndorsementKey = (fingerprint: string, endorser: string): string =>
   `keys/${fingerprint}.endorsed-by-${endorser}.sig`;
@@ -30,8 +30,8 @@ export const getTaskPrefix = (run: { node: string; slot: string; fence: number }
 export const getHeartbeatKey = (
   run: { node: string; slot: string; fence: number },
   component: string,
-  n: number,
-): string => `${getTaskPrefix(run, component)}${padToEightDigits(n)}.json`;
+  heartbeatNumber: number,
+): string => `${getTaskPrefix(run, component)}${padToEightDigits(heartbeatNumber)}.json`;
 export const getTaskResultKey = (run: { node: string; slot: string; fence: number }, component: string): string =>
   `${getTaskPrefix(run, component)}result.json`;
 
@@ -59,8 +59,10 @@ export const getTombstonesPrefix = (node: string): string => `sets/${node}/tombs
 export const getChainPrefix = (node: string): string => `chain/${node}/`;
 export const getChainFileKey = (node: string, name: string): string => `${getChainPrefix(node)}${name}`;
 /** `name` is the name of the record's chain file. A shorter name is a prefix for listings. */
-export const getRecordsPrefix = (node: string, name = ''): string => `${getChainPrefix(node)}records/${name}`;
-export const getRecordKey = (node: string, name: string): string => `${getRecordsPrefix(node, name)}.json`;
+export const getRecordsPrefix = (node: string, fileNamePrefix = ''): string =>
+  `${getChainPrefix(node)}records/${fileNamePrefix}`;
+export const getRecordKey = (node: string, chainFileName: string): string =>
+  `${getRecordsPrefix(node, chainFileName)}.json`;
 export const getChainManifestsPrefix = (node: string): string => `${getChainPrefix(node)}manifests/`;
 export const getChainManifestKey = (node: string, seq: number): string =>
   `${getChainManifestsPrefix(node)}${padToEightDigits(seq)}.json`;
@@ -75,27 +77,29 @@ export const getLeaseKey = (node: string, slot: string, version: number): string
   `${getLeasesPrefix(node, slot)}${padToEightDigits(version)}.json`;
 
 export const getDrillsPrefix = (node: string): string => `drills/${node}/`;
-export const getDrillKey = (node: string, n: number): string => `${getDrillsPrefix(node)}${padToEightDigits(n)}.json`;
+export const getDrillKey = (node: string, drillNumber: number): string =>
+  `${getDrillsPrefix(node)}${padToEightDigits(drillNumber)}.json`;
 
 export const getHoldsPrefix = (node: string): string => `holds/${node}/`;
-export const getHoldKey = (node: string, n: number): string => `${getHoldsPrefix(node)}${padToEightDigits(n)}.json`;
+export const getHoldKey = (node: string, holdNumber: number): string =>
+  `${getHoldsPrefix(node)}${padToEightDigits(holdNumber)}.json`;
 
 export const getTakeoversPrefix = (node: string): string => `takeovers/${node}/`;
-export const getTakeoverKey = (node: string, n: number): string =>
-  `${getTakeoversPrefix(node)}${padToEightDigits(n)}.json`;
+export const getTakeoverKey = (node: string, takeoverNumber: number): string =>
+  `${getTakeoversPrefix(node)}${padToEightDigits(takeoverNumber)}.json`;
 
 export const getRestoresPrefix = (node: string): string => `restores/${node}/`;
-export const getRestoreKey = (node: string, n: number): string =>
-  `${getRestoresPrefix(node)}${padToEightDigits(n)}.json`;
+export const getRestoreKey = (node: string, entryNumber: number): string =>
+  `${getRestoresPrefix(node)}${padToEightDigits(entryNumber)}.json`;
 
 export const getSettingsPrefix = (node: string): string => `settings/${node}/`;
 /** Version `n` of a chain's settings. */
-export const getSettingsKey = (node: string, n: number): string =>
-  `${getSettingsPrefix(node)}${padToEightDigits(n)}.json`;
+export const getSettingsKey = (node: string, settingsVersion: number): string =>
+  `${getSettingsPrefix(node)}${padToEightDigits(settingsVersion)}.json`;
 
 export const getMembersPrefix = (member?: string): string => (member === undefined ? 'members/' : `members/${member}/`);
-export const getMemberKey = (member: string, n: number): string =>
-  `${getMembersPrefix(member)}${padToEightDigits(n)}.json`;
+export const getMemberKey = (member: string, memberVersion: number): string =>
+  `${getMembersPrefix(member)}${padToEightDigits(memberVersion)}.json`;
 export const getDeliveriesPrefix = (member: string): string => `deliveries/${member}/`;
 export const getDeliveryReceiptKey = (member: string, seq: number): string =>
   `${getDeliveriesPrefix(member)}${padToEightDigits(seq)}.json`;
@@ -105,8 +109,8 @@ export const getDeliveryReceiptKey = (member: string, seq: number): string =>
  */
 export type DestinationMarker = 'begun' | 'again' | 'other';
 /** `destinationId` is the first 16 hex digits of the SHA-256 of the destination's URL. */
-export const getDestinationMarkerKey = (member: string, destinationId: string, what: DestinationMarker): string =>
-  `begun/${member}_${destinationId}_${what}.json`;
+export const getDestinationMarkerKey = (member: string, destinationId: string, marker: DestinationMarker): string =>
+  `begun/${member}_${destinationId}_${marker}.json`;
 export const getReadBacksPrefix = (member: string): string => `proofs/${member}/`;
 /** The result of reading back a member's files once. */
 export const getReadBackKey = (member: string, seq: number): string =>

@@ -97,9 +97,9 @@ export async function findSlotManifest<M extends ManifestFields>(
   vault: Vault,
   log: ManifestLog<M>,
   { node, slot }: { readonly node: string; readonly slot: string },
-  head: number,
+  afterSeq: number,
 ): Promise<Document<M> | undefined> {
-  for (let seq = head + 1; ; seq++) {
+  for (let seq = afterSeq + 1; ; seq++) {
     const manifest = await readSealedManifest(vault, log, node, seq);
     if (manifest === undefined || manifest.value.slot === slot) return manifest;
   }

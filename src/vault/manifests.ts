@@ -36,20 +36,20 @@ export const NoSuchSet = defineError(
 /** The names in a top folder of the vault, sorted: nodes under `sets` and `chain`, members under the others. */
 export async function listVaultSubfolderNames(
   vault: Vault,
-  kind: 'sets' | 'chain' | 'deliveries' | 'proofs' | 'members' = 'sets',
+  topFolder: 'sets' | 'chain' | 'deliveries' | 'proofs' | 'members' = 'sets',
 ): Promise<string[]> {
   const nodes: string[] = [];
-  let after = `${kind}/`;
+  let after = `${topFolder}/`;
   for (;;) {
     let next: string | undefined;
-    for await (const { key } of vault.list(`${kind}/`, after)) {
+    for await (const { key } of vault.list(`${topFolder}/`, after)) {
       next = key.split('/')[1];
       break;
     }
     if (next === undefined) return nodes;
     nodes.push(next);
     // '0' is the byte after '/', so this skips all other keys of this node.
-    after = `${kind}/${next}0`;
+    after = `${topFolder}/${next}0`;
   }
 }
 

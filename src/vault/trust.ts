@@ -3,7 +3,7 @@ import type { Signer } from '../core/ports.ts';
 import type { Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
 import { computeKeyFingerprint, matchesKeyFingerprint, toCanonicalPem, verifySignature } from '../io/signatures.ts';
-import { getEndorsementKey, getPublicKeyKey, parseEndorsementKey } from './layout.ts';
+import { getEndorsementKey, getPublicKeyObjectKey, parseEndorsementKey } from './layout.ts';
 
 /** Trusted public keys (PEM) by fingerprint. */
 export type Trust = ReadonlyMap<string, string>;
@@ -17,7 +17,8 @@ export const UNKNOWN_SIGNER_REMEDY =
 export const isFingerprint = (text: string): boolean => /^[0-9a-f]{64}$/.test(text);
 
 /** The fingerprint of a key that is given as PEM or as a fingerprint. */
-export const toFingerprint = (key: string): string => (isFingerprint(key) ? key : computeKeyFingerprint(key));
+export const toFingerprint = (pemOrFingerprint: string): string =>
+  isFingerprint(pemOrFingerprint) ? pemOrFingerprint : computeKeyFingerprint(pemOrFingerprint);
 
 /**
  * The given keys, and the keys in the vault that a trusted key endorses, directly or through others. A key can be given
@@ -39,7 +40,7 @@ export async function loadPinnedAndEndorsedKeys(vault: Vault, pemsOrFingerprints
     for (const { key, fingerprint, by } of endorsements) {
       const endorser = trust.get(by);
       if (endorser === undefined || trust.has(fingerprint)) continue;
-      const pem = await vault.get(getPublicKeyKey(fingerprint));
+      const pem = await vault.get(getPublicKeyObjectKey(fingerprint));
       const signature = await vault.get(key);
       if (pem === undefined || signature === undefined || !verifySignature(endorser, pem, signature)) continue;
       const text = Buffer.from(pem).toString();
@@ -51,14 +52,14 @@ export async function loadPinnedAndEndorsedKeys(vault: Vault, pemsOrFingerprints
 
 /** The vault's copy of a public key. Undefined if it is missing or has changed. */
 async function readStoredPublicKey(vault: Vault, fingerprint: string): Promise<string | undefined> {
-  const bytes = await vault.get(getPublicKeyKey(fingerprint));
+  const bytes = await vault.get(getPublicKeyObjectKey(fingerprint));
   return bytes !== undefined && matchesKeyFingerprint(fingerprint, bytes) ? Buffer.from(bytes).toString() : undefined;
 }
 
 /** Stores a signer's public key. */
 export async function storeSignerPublicKey(vault: Vault, signer: Signer): Promise<Sha256> {
   const fingerprint = await signer.fingerprint();
-  await vault.putOnce(getPublicKeyKey(fingerprint), Buffer.from(await signer.publicKeyPem()));
+  await vault.putOnce(getPublicKeyObjectKey(fingerprint), Buffer.from(await signer.publicKeyPem()));
   return fingerprint;
 }
 
@@ -68,7 +69,7 @@ export async function endorseKey(vault: Vault, endorser: Signer, publicKeyPem: s
   const key = getEndorsementKey(fingerprint, await endorser.fingerprint());
   if ((await vault.stat(key)) !== undefined) return;
   const pem = Buffer.from(toCanonicalPem(publicKeyPem));
-  await vault.putOnce(getPublicKeyKey(fingerprint), pem);
+  await vault.putOnce(getPublicKeyObjectKey(fingerprint), pem);
   await vault.putOnce(key, await endorser.sign(pem));
 }
 
@@ -86,13 +87,13 @@ export async function listKeyFingerprints(vault: Vault): Promise<string[]> {
 export async function checkTrustedSignature(
   vault: Vault,
   trust: Trust,
-  signer: string,
+  signerFingerprint: string,
   bytes: Uint8Array,
   getSignatureKey: (digest: string) => string,
 ): Promise<'good' | 'wrong' | 'missing' | 'untrusted'> {
   const signature = await vault.get(getSignatureKey(sha256(bytes)));
   if (signature === undefined) return 'missing';
-  const key = trust.get(signer);
+  const key = trust.get(signerFingerprint);
   if (key === undefined) return 'untrusted';
   return verifySignature(key, bytes, signature) ? 'good' : 'wrong';
 }

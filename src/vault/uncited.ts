@@ -121,9 +121,9 @@ export async function findNestedVaultPrefix(vault: Vault): Promise<string | unde
   return undefined;
 }
 
-function summarizeKeysInOneNote(code: string, about: string, keys: readonly string[], what: string): Finding[] {
+function summarizeKeysInOneNote(code: string, about: string, keys: readonly string[], description: string): Finding[] {
   if (keys.length === 0) return [];
   const more = keys.length > MAX_KEYS_SHOWN ? ` and ${keys.length - MAX_KEYS_SHOWN} more` : '';
-  const text = `${formatCount(keys.length, 'object')} ${what} (${keys.slice(0, MAX_KEYS_SHOWN).join(', ')}${more})`;
+  const text = `${formatCount(keys.length, 'object')} ${description} (${keys.slice(0, MAX_KEYS_SHOWN).join(', ')}${more})`;
   return [{ level: 'note', code, about, text }];
 }

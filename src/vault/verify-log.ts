@@ -116,10 +116,10 @@ async function verifyManifestAndTombstone(context: VerifyContext, seq: number): 
 
 function addLinkCheckToEntry(
   context: VerifyContext,
-  read: UnlinkedEntry,
+  unlinkedEntry: UnlinkedEntry,
   before: PreviousManifestDigest | undefined,
 ): LogEntry {
-  const { seq, manifest, tombstone, own, ofTombstone } = read;
+  const { seq, manifest, tombstone, own, ofTombstone } = unlinkedEntry;
   return {
     seq,
     manifest,
@@ -228,11 +228,11 @@ export async function verifyDocumentSignature(
   return [{ level: 'unknown', code: 'NO_PUBLIC_KEY', about: key, text }];
 }
 
-async function findOrphanedTombstones(vault: Vault, node: string, head: number): Promise<Finding[]> {
+async function findOrphanedTombstones(vault: Vault, node: string, newestManifestSeq: number): Promise<Finding[]> {
   const found: Finding[] = [];
   for await (const { key } of vault.list(getTombstonesPrefix(node))) {
     const seq = parseKeyNumber(key);
-    if (seq !== undefined && seq > head) {
+    if (seq !== undefined && seq > newestManifestSeq) {
       found.push(createViolation('MANIFEST_MISSING', key, `${key} exists, but manifest ${seq} is missing`));
     }
   }

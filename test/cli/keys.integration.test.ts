@@ -9,7 +9,7 @@ import { loadConfig } from '../../src/features/shared/config.ts';
 import { openSignerAndEndorseEarlierKeys, readConfigPublicKeys } from '../../src/features/shared/signing-keys.ts';
 import { createFolderVault } from '../../src/local/folder-vault.ts';
 import { createKeyFileSigner } from '../../src/local/key-file-signer.ts';
-import { getEndorsementKey, getPublicKeyKey } from '../../src/vault/layout.ts';
+import { getEndorsementKey, getPublicKeyObjectKey } from '../../src/vault/layout.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { generateKeys, type Keys, runToyBackup, toyProtocol } from '../support/sets/toy-sets.ts';
@@ -87,11 +87,11 @@ describe('keys rotate', () => {
       'dgst',
       '-sha256',
       '-verify',
-      at(getPublicKeyKey(from)),
+      at(getPublicKeyObjectKey(from)),
       '-signature',
       at(getEndorsementKey(to, from)),
     ];
-    const { stdout } = await promisify(execFile)('openssl', [...args, at(getPublicKeyKey(to))]);
+    const { stdout } = await promisify(execFile)('openssl', [...args, at(getPublicKeyObjectKey(to))]);
     expect(stdout).toContain('Verified OK');
   });
 

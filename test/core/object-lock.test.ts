@@ -6,7 +6,7 @@ import {
   getDrillKey,
   getLeaseKey,
   getManifestKey,
-  getPublicKeyKey,
+  getPublicKeyObjectKey,
   getReceiptKey,
   getSignatureKey,
   getTombstoneKey,
@@ -19,7 +19,7 @@ const manifest = getManifestKey('validator-1', 7);
 describe('an object is locked by its class', () => {
   test.each([
     FORMAT_KEY,
-    getPublicKeyKey(digest),
+    getPublicKeyObjectKey(digest),
     manifest,
     getSignatureKey(manifest, digest),
     getTombstoneKey('validator-1', 7),

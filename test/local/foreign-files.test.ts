@@ -32,7 +32,7 @@ describe('a vault may begin in a folder', () => {
   test('whose files are a vault’s, whatever part of it has been copied there', async () => {
     await put(
       layout.FORMAT_KEY,
-      layout.getPublicKeyKey(hex),
+      layout.getPublicKeyObjectKey(hex),
       layout.getEndorsementKey(hex, hex),
       document,
       layout.getSignatureKey(document, hex),

@@ -86,8 +86,9 @@ async function fetchLoginIfReady({ snapshot: { kind }, beside }: RdsTarget, { rd
 /** A restored database is usable in status `available`, and also in `storage-optimization`, which can last hours. */
 const isAvailableWithPasswordApplied = (
   status = '',
-  pending: { readonly MasterUserPassword?: string | undefined } = {},
-): boolean => ['available', 'storage-optimization'].includes(status) && pending.MasterUserPassword === undefined;
+  pendingModifications: { readonly MasterUserPassword?: string | undefined } = {},
+): boolean =>
+  ['available', 'storage-optimization'].includes(status) && pendingModifications.MasterUserPassword === undefined;
 
 async function fetchInstanceLogin(rds: RDSClient, id: string) {
   const { DBInstances } = await rds.send(new DescribeDBInstancesCommand({ DBInstanceIdentifier: id }));

@@ -19,9 +19,13 @@ const PART_CONCURRENCY = 8;
  * first, with the same permissions as the copy. That way a problem on our side rejects with `HistoryDamaged` or
  * `VaultUnavailable` and is not blamed on the member.
  */
-export async function copySealedObject(target: MemberBucket, from: S3Bucket, request: PutRequest): Promise<Stored> {
+export async function copySealedObject(
+  target: MemberBucket,
+  vaultBucket: S3Bucket,
+  request: PutRequest,
+): Promise<Stored> {
   const { item } = request;
-  const source = await statAndVerifySealedObject(target, from, item);
+  const source = await statAndVerifySealedObject(target, vaultBucket, item);
   try {
     return await copyViaMultipartUpload(target, source, request);
   } catch (error) {
@@ -38,11 +42,11 @@ export async function copySealedObject(target: MemberBucket, from: S3Bucket, req
  */
 export async function copyVaultObjectIfPresent(
   target: MemberBucket,
-  from: S3Bucket,
+  vaultBucket: S3Bucket,
   key: string,
   { item, signal }: PutRequest,
 ): Promise<boolean> {
-  const source = await statVaultObject(target, from, key);
+  const source = await statVaultObject(target, vaultBucket, key);
   if (source !== undefined) await copyViaMultipartUpload(target, source, { item, signal });
   return source !== undefined;
 }

@@ -40,9 +40,11 @@ export function buildSessionPolicy({
   source,
   purpose,
 }: DeliverySession) {
-  const buildS3Arn = (of: string, key?: string) =>
-    `arn:${parseArnPartition(roleArn)}:s3:::${of}${key === undefined ? '' : `/${key}`}`;
-  const buildViaS3Condition = (at: string) => ({ StringLike: { 'kms:ViaService': buildViaServicePattern('s3', at) } });
+  const buildS3Arn = (bucketName: string, key?: string) =>
+    `arn:${parseArnPartition(roleArn)}:s3:::${bucketName}${key === undefined ? '' : `/${key}`}`;
+  const buildViaS3Condition = (s3Region: string) => ({
+    StringLike: { 'kms:ViaService': buildViaServicePattern('s3', s3Region) },
+  });
   const owned = { StringEquals: { 's3:ResourceAccount': account } };
   const buildAllowStatement = (Action: readonly string[], Resource: readonly string[], Condition?: object) => ({
     Effect: 'Allow',
@@ -117,8 +119,8 @@ export const createDeliveryClient = (sts: STSClient, session: DeliverySession, r
   createMemberS3Client({ region, credentials: createSessionCredentials(sts, session) });
 
 /** Shown in CloudTrail on both sides. At most 64 characters; the member's name is the last part of the prefix. */
-const buildSessionName = (prefix: string): string =>
-  `ledgerhold-${prefix.split('/').at(-2) ?? 'delivery'}`.slice(0, 64);
+const buildSessionName = (memberPrefix: string): string =>
+  `ledgerhold-${memberPrefix.split('/').at(-2) ?? 'delivery'}`.slice(0, 64);
 
 const createRoleUnusableError = (roleArn: string, why: string, cause?: unknown): DeliveryRoleUnusable =>
   new DeliveryRoleUnusable(

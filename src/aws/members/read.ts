@@ -16,8 +16,9 @@ export async function streamMemberObjectIfReadable(
   signal: AbortSignal,
 ): Promise<AsyncIterable<Uint8Array> | undefined> {
   try {
-    const get = () => target.client.send(new GetObjectCommand(getObjectParams(target, key)), { abortSignal: signal });
-    const { Body } = await withS3Retry(target, signal, get);
+    const sendGetObject = () =>
+      target.client.send(new GetObjectCommand(getObjectParams(target, key)), { abortSignal: signal });
+    const { Body } = await withS3Retry(target, signal, sendGetObject);
     // In Node the SDK's body is a stream of buffers; its type also covers browsers.
     return translateStreamErrors(target, Body as unknown as AsyncIterable<Uint8Array>, signal);
   } catch (error) {

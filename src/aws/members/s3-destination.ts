@@ -47,7 +47,7 @@ interface PutWithBody {
 
 async function uploadOrCopyToMember(
   target: MemberBucket,
-  from: S3Bucket | undefined,
+  vaultBucket: S3Bucket | undefined,
   request: PutWithBody,
 ): Promise<Stored> {
   const { item, body, signal } = request;
@@ -56,9 +56,9 @@ async function uploadOrCopyToMember(
   try {
     // In-memory bytes are uploaded with their digest, which a server-side copy would not check. An empty object has no
     // parts to copy.
-    if (from === undefined || item.bytes !== undefined || item.size === 0)
+    if (vaultBucket === undefined || item.bytes !== undefined || item.size === 0)
       return await uploadIfAbsent(target, request, wrapBodyErrors(item, body));
-    return await copySealedObject(target, from, request);
+    return await copySealedObject(target, vaultBucket, request);
   } catch (error) {
     if (error instanceof BodyStreamError) throw error.cause;
     throw error === signal.reason ? error : translateMemberS3Error(target, error);

@@ -48,19 +48,19 @@ async function uploadInOneRequest(
   body: Body,
   attempt: number,
 ): Promise<Stored> {
-  const broken = new AbortController();
+  const uploadAbortController = new AbortController();
   let bodySent = false;
   async function* streamVerifiedBody(): AsyncGenerator<Uint8Array> {
     try {
       yield* verifyBodyStream(item, body(), attempt > 1 || target.otherServer === true);
       bodySent = true;
     } catch (error) {
-      broken.abort(error);
+      uploadAbortController.abort(error);
       throw error;
     }
   }
   // Once the last byte is sent, an abort is ignored: only S3's response shows whether the object was written.
-  const abortUnlessBodySent = () => bodySent || broken.abort(signal.reason);
+  const abortUnlessBodySent = () => bodySent || uploadAbortController.abort(signal.reason);
   signal.addEventListener('abort', abortUnlessBodySent, { once: true });
   const stream = Readable.from(streamVerifiedBody());
   // Only prevents an unhandled `error` event: body errors reach the caller by aborting the upload request.
@@ -73,11 +73,11 @@ async function uploadInOneRequest(
     );
     return verifyResponseAndBuildWriteResult(
       target,
-      await target.client.send(command, { abortSignal: broken.signal }),
+      await target.client.send(command, { abortSignal: uploadAbortController.signal }),
       item,
     );
   } catch (error) {
-    throw broken.signal.aborted ? broken.signal.reason : error;
+    throw uploadAbortController.signal.aborted ? uploadAbortController.signal.reason : error;
   } finally {
     signal.removeEventListener('abort', abortUnlessBodySent);
     stream.destroy();

@@ -21,11 +21,16 @@ export interface Upload {
 /** Starts an upload, runs `work`, and aborts the upload if `work` fails. Starts over after a 409 write conflict. */
 export const withMultipartUpload = (
   target: MemberBucket,
-  begin: CreateMultipartUploadCommand,
+  createUploadCommand: CreateMultipartUploadCommand,
   signal: AbortSignal,
   work: (upload: Upload) => Promise<Stored>,
 ): Promise<Stored> =>
-  withS3Retry(target, signal, () => runMultipartUploadOnce(target, begin, signal, work), isConditionalConflict);
+  withS3Retry(
+    target,
+    signal,
+    () => runMultipartUploadOnce(target, createUploadCommand, signal, work),
+    isConditionalConflict,
+  );
 
 /**
  * "On a 409 failure you should re-initiate the multipart upload with CreateMultipartUpload and re-upload each part"
@@ -35,12 +40,14 @@ const isConditionalConflict = (error: unknown): boolean => hasErrorName(error, '
 
 async function runMultipartUploadOnce(
   target: MemberBucket,
-  begin: CreateMultipartUploadCommand,
+  createUploadCommand: CreateMultipartUploadCommand,
   signal: AbortSignal,
   work: (upload: Upload) => Promise<Stored>,
 ): Promise<Stored> {
-  const { Bucket = '', Key = '' } = begin.input;
-  const response = await withS3Retry(target, signal, () => target.client.send(begin, { abortSignal: signal }));
+  const { Bucket = '', Key = '' } = createUploadCommand.input;
+  const response = await withS3Retry(target, signal, () =>
+    target.client.send(createUploadCommand, { abortSignal: signal }),
+  );
   const upload = { Bucket, Key, ExpectedBucketOwner: target.account, UploadId: response.UploadId };
   try {
     return await work({ at: upload, encryption: requireRegisteredEncryption(target, response) });

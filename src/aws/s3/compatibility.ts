@@ -14,14 +14,15 @@ import { listObjects, statObject } from './read.ts';
 import { putObjectOnce } from './write.ts';
 
 /** Folder of the test objects. It differs from that of delivery checks, because a member's copy may become a vault. */
-const FOLDER = 'canary/vault/';
+const CANARY_FOLDER = 'canary/vault/';
 /** The test keys contain the same special characters as the keys of backup runs. */
-const FIRST_TEST_KEY = `${FOLDER}2026-11-21T08:00:00Z+1.txt`;
-const SECOND_TEST_KEY = `${FOLDER}2026-11-21T08:00:00Z+2.txt`;
+const FIRST_TEST_KEY = `${CANARY_FOLDER}2026-11-21T08:00:00Z+1.txt`;
+const SECOND_TEST_KEY = `${CANARY_FOLDER}2026-11-21T08:00:00Z+2.txt`;
 /** Written after all tests have passed, so that later runs need only one listing to skip them. */
-const PASSED_KEY = `${FOLDER}fit.txt`;
+const PASSED_KEY = `${CANARY_FOLDER}fit.txt`;
 
-const buildCanaryBody = (text: string): Uint8Array => Buffer.from(`Written by Ledgerhold to see ${text}.\n`);
+const buildCanaryBody = (testPurpose: string): Uint8Array =>
+  Buffer.from(`Written by Ledgerhold to see ${testPurpose}.\n`);
 
 /**
  * Tests that a non-AWS bucket supports what a vault needs: write-once objects and complete listings. Writes three small
@@ -92,12 +93,12 @@ async function assertMultipartIsWriteOnce(bucket: S3Bucket): Promise<void> {
 /** Checks that listings return all new objects in order, honor a start key, and paginate correctly. */
 async function assertListingsComplete(bucket: S3Bucket): Promise<void> {
   const expected = [FIRST_TEST_KEY, SECOND_TEST_KEY].join();
-  const joinKeysExceptPassedMarker = async (found: AsyncIterable<{ readonly key: string }>): Promise<string> =>
-    (await Array.fromAsync(found, ({ key }) => key)).filter((key) => key !== PASSED_KEY).join();
-  const listed = await joinKeysExceptPassedMarker(listObjects(bucket, FOLDER));
+  const joinKeysExceptPassedMarker = async (listedObjects: AsyncIterable<{ readonly key: string }>): Promise<string> =>
+    (await Array.fromAsync(listedObjects, ({ key }) => key)).filter((key) => key !== PASSED_KEY).join();
+  const listed = await joinKeysExceptPassedMarker(listObjects(bucket, CANARY_FOLDER));
   if (listed !== expected)
     throw createVaultUnfitError(bucket, 'lists fewer objects than there are, or in the wrong order');
-  if ((await joinKeysExceptPassedMarker(listObjects(bucket, FOLDER, FIRST_TEST_KEY))) !== SECOND_TEST_KEY)
+  if ((await joinKeysExceptPassedMarker(listObjects(bucket, CANARY_FOLDER, FIRST_TEST_KEY))) !== SECOND_TEST_KEY)
     throw createVaultUnfitError(bucket, 'cannot begin a listing after a key');
   if ((await joinKeysExceptPassedMarker(listOneKeyPerPage(bucket))) !== expected)
     throw createVaultUnfitError(bucket, 'repeats or skips objects on the next page of a listing');
@@ -112,7 +113,7 @@ async function* listOneKeyPerPage(bucket: S3Bucket): AsyncGenerator<{ readonly k
     const next = token === undefined ? {} : { ContinuationToken: token };
     const command = new ListObjectsV2Command({
       ...bucket.at,
-      Prefix: getListPrefix(bucket, FOLDER),
+      Prefix: getListPrefix(bucket, CANARY_FOLDER),
       MaxKeys: 1,
       ...next,
     });
@@ -128,9 +129,9 @@ async function* listOneKeyPerPage(bucket: S3Bucket): AsyncGenerator<{ readonly k
 
 const OVERWRITES = 'overwrites objects although it is asked not to (If-None-Match)';
 
-const createVaultUnfitError = (bucket: S3Bucket, what: string, cause?: unknown) =>
+const createVaultUnfitError = (bucket: S3Bucket, serverDefect: string, cause?: unknown) =>
   new VaultUnfit(
-    `the server of ${bucket.url} ${what}: sets could be lost there`,
+    `the server of ${bucket.url} ${serverDefect}: sets could be lost there`,
     "Use a server, or a version of it, that has S3's conditional writes and consistent listings, or a vault in a folder.",
     cause === undefined ? {} : { cause },
   );

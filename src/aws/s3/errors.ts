@@ -76,13 +76,13 @@ export async function awaitS3AndTranslateErrors<T>(
 /** Like `awaitS3AndTranslateErrors`, but resolves to undefined if the error has the given `name`. */
 export async function callS3IgnoringError<T>(
   bucket: S3Bucket,
-  name: string,
+  ignoredErrorName: string,
   request: Promise<T>,
 ): Promise<T | undefined> {
   try {
     return await request;
   } catch (error) {
-    if (hasErrorName(error, name)) return undefined;
+    if (hasErrorName(error, ignoredErrorName)) return undefined;
     throw translateS3Error(bucket, error);
   }
 }

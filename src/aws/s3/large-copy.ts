@@ -39,9 +39,13 @@ interface Digests {
  * copies neither tags nor metadata. We read the object once to hash it, and S3 compares the copy with our CRC-32 before
  * completing the upload. The target's client must be in its bucket's Region and be allowed to read the source.
  */
-export function createS3MultipartCopier(from: S3VaultOptions, to: S3VaultOptions, partBytes?: number): LargeCopy {
-  const bucket = createS3BucketContext(from);
-  const target = createS3BucketContext(to);
+export function createS3MultipartCopier(
+  sourceOptions: S3VaultOptions,
+  targetOptions: S3VaultOptions,
+  partBytes?: number,
+): LargeCopy {
+  const bucket = createS3BucketContext(sourceOptions);
+  const target = createS3BucketContext(targetOptions);
   return {
     atLeast: target.partSize(0),
     copy: async (key, sha256, signal) => {

@@ -33,15 +33,15 @@ export async function splitAndUploadParts(
   body: AsyncIterable<Uint8Array>,
   partSize: (index: number) => number,
   aborted: AbortSignal,
-  send: (part: Part, signal: AbortSignal) => Promise<{ readonly ETag?: string | undefined }>,
+  uploadPart: (part: Part, signal: AbortSignal) => Promise<{ readonly ETag?: string | undefined }>,
 ): Promise<SentParts> {
   const failed = new AbortController();
   const signal = AbortSignal.any([aborted, failed.signal]);
   const sending = new Set<Promise<void>>();
   const free: Buffer[] = [];
-  const acquireBuffer = (index: number): Buffer => {
+  const acquireBuffer = (partIndex: number): Buffer => {
     const buffer = free.pop();
-    return buffer?.length === partSize(index) ? buffer : Buffer.allocUnsafeSlow(partSize(index));
+    return buffer?.length === partSize(partIndex) ? buffer : Buffer.allocUnsafeSlow(partSize(partIndex));
   };
   const Parts: CompletedPart[] = [];
   let size = 0;
@@ -55,7 +55,7 @@ export async function splitAndUploadParts(
       Parts.push(completed);
       size += Body.length;
       crc = crc32(Body, crc);
-      const task: Promise<void> = send({ ...part, Body }, signal)
+      const task: Promise<void> = uploadPart({ ...part, Body }, signal)
         .then(({ ETag }) => {
           completed.ETag = ETag;
           free.push(Body);

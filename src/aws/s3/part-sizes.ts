@@ -4,8 +4,8 @@ const MEBIBYTE = 1024 * 1024;
 export const MAX_PART_BYTES = 5 * 1024 * MEBIBYTE;
 
 /** 16 MiB, doubled after every 1,000 parts. So 10,000 parts hold 12 TiB, and the first 64 GiB need parts of at most 64 MiB. */
-export const getUploadPartSize = (index: number): number =>
-  Math.min(MAX_PART_BYTES, 16 * MEBIBYTE * 2 ** Math.floor(index / 1000));
+export const getUploadPartSize = (partIndex: number): number =>
+  Math.min(MAX_PART_BYTES, 16 * MEBIBYTE * 2 ** Math.floor(partIndex / 1000));
 
 /** Copying 512 MiB between Regions takes seconds. */
 const COPY_PART_BYTES = 512 * MEBIBYTE;

@@ -46,14 +46,14 @@ const isConnectionError = (error: unknown): boolean =>
 async function openObjectRange(
   bucket: S3Bucket,
   key: string,
-  from: number,
-  to: number | undefined,
+  firstByte: number,
+  lastByte: number | undefined,
   etag: string | undefined,
 ) {
-  const isFullObject = from === 0 && to === undefined;
+  const isFullObject = firstByte === 0 && lastByte === undefined;
   const request = {
     ...getObjectParams(bucket, key),
-    ...(isFullObject ? {} : { Range: `bytes=${from}-${to ?? ''}` }),
+    ...(isFullObject ? {} : { Range: `bytes=${firstByte}-${lastByte ?? ''}` }),
     ...(etag === undefined ? {} : { IfMatch: etag }),
   };
   try {

@@ -51,10 +51,10 @@ async function hasObject(bucket: S3Bucket, key: string): Promise<boolean> {
   return false;
 }
 
-async function abortStaleUploads(bucket: S3Bucket, before: Date): Promise<number> {
+async function abortStaleUploads(bucket: S3Bucket, startedBefore: Date): Promise<number> {
   let swept = 0;
   for await (const { Key, UploadId, Initiated } of listUploads(bucket)) {
-    if (Initiated === undefined || Initiated >= before) continue;
+    if (Initiated === undefined || Initiated >= startedBefore) continue;
     const abort = bucket.client.send(new AbortMultipartUploadCommand({ ...bucket.at, Key, UploadId }));
     await callS3IgnoringError(bucket, 'NoSuchUpload', abort);
     swept += 1;

@@ -69,8 +69,12 @@ export function combineCaptureTrackers(trackersByKind: CaptureTrackers): Capture
   };
 }
 
-const createSourceUnsupportedInLambdaError = ({ component, node }: CaptureOrder, kind: string, at: string) =>
+const createSourceUnsupportedInLambdaError = (
+  { component, node }: CaptureOrder,
+  sourceKind: string,
+  sourceLocation: string,
+) =>
   new NotInLambda(
-    `${component} of ${node} is a ${kind} source (${at}), and no Lambda can dump it`,
+    `${component} of ${node} is a ${sourceKind} source (${sourceLocation}), and no Lambda can dump it`,
     'Back it up with `ledgerhold backup` on a machine that reaches it; its vault may be this bucket.',
   );

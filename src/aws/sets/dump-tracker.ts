@@ -95,8 +95,8 @@ async function pollDumpProgress({ of, task, cluster, startedAt }: Handle, ports:
   return { ended: false, progress: { bytes: heartbeat?.bytes ?? 0 }, lookAgainSeconds: getPollIntervalSeconds(age) };
 }
 
-function toFinalProgressOrThrow(of: DumpRef, result: DumpResult['outcome']) {
-  const bytes = requireSuccessfulCapture(of, result).artifacts.reduce((sum, { plain }) => sum + plain.size, 0);
+function toFinalProgressOrThrow(dumpRef: DumpRef, result: DumpResult['outcome']) {
+  const bytes = requireSuccessfulCapture(dumpRef, result).artifacts.reduce((sum, { plain }) => sum + plain.size, 0);
   return { ended: true, progress: { bytes } };
 }
 
@@ -115,21 +115,23 @@ async function fetchEcsTask(
   ecs: DumpTrackerPorts['ecs'],
   cluster: string,
   task: string,
-  of: DumpRef,
+  dumpRef: DumpRef,
 ): Promise<Task | undefined> {
   const command = new DescribeTasksCommand({ cluster, tasks: [task] });
-  const { tasks = [] } = await callEcs(`about the dump of ${of.component} of ${of.node}`, () => ecs.send(command));
+  const { tasks = [] } = await callEcs(`about the dump of ${dumpRef.component} of ${dumpRef.node}`, () =>
+    ecs.send(command),
+  );
   return tasks.find(({ taskArn }) => taskArn === task);
 }
 
 /** Uses a listing, because this role has no permission to read the file. */
-async function assertArtifactStored(vault: Vault, of: DumpRef, { key, size }: Artifact): Promise<void> {
-  if (!key.startsWith(`${getAttemptPrefix(of.node, of.slot, of.fence)}${of.component}.dump`))
-    throw createForeignArtifactError(of, key);
+async function assertArtifactStored(vault: Vault, dumpRef: DumpRef, { key, size }: Artifact): Promise<void> {
+  if (!key.startsWith(`${getAttemptPrefix(dumpRef.node, dumpRef.slot, dumpRef.fence)}${dumpRef.component}.dump`))
+    throw createForeignArtifactError(dumpRef, key);
   for await (const found of vault.list(key)) if (found.key === key && found.size === size) return;
   const remedy = 'Run the whole backup again, and find out who removes objects from the vault.';
   throw new CaptureFailed(
-    `the dump of ${of.component} ended, but ${key} is not in the vault with ${size} bytes`,
+    `the dump of ${dumpRef.component} ended, but ${key} is not in the vault with ${size} bytes`,
     remedy,
   );
 }
@@ -140,8 +142,8 @@ function requireSuccessfulCapture({ component, node }: DumpRef, result: DumpResu
   throw new DumpFailed(`the dump of ${component} of ${node} failed in its task: ${name}: ${message}`, remedy);
 }
 
-function parseDumpHandle(text: string): Handle {
-  const handle = DumpHandle.safeParse(JSON.parse(text));
+function parseDumpHandle(handleJson: string): Handle {
+  const handle = DumpHandle.safeParse(JSON.parse(handleJson));
   if (handle.success) return handle.data;
   const remedy = 'Run the whole backup again; states that you run by hand need the handle that the start returned.';
   throw new CaptureFailed('this is not the handle of a dump', remedy, { cause: handle.error });

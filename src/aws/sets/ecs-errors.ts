@@ -15,17 +15,17 @@ const PERMANENT_ERRORS: readonly string[] = [
 ];
 
 /** Calls ECS and translates its errors. Matches by name, because Lambda bundles omit the SDK's error classes. */
-export async function callEcs<Output>(about: string, call: () => Promise<Output>): Promise<Output> {
+export async function callEcs<Output>(errorContext: string, call: () => Promise<Output>): Promise<Output> {
   try {
     return await call();
   } catch (cause) {
     if (!(cause instanceof Error)) throw cause;
     const { name, message } = cause;
-    if (isQuotaMessage(message)) throw createQuotaError(about, message);
+    if (isQuotaMessage(message)) throw createQuotaError(errorContext, message);
     if (!PERMANENT_ERRORS.includes(name))
-      throw new EcsUnavailable(`ECS gave no answer ${about}: ${name}`, 'Run the backup again.');
+      throw new EcsUnavailable(`ECS gave no answer ${errorContext}: ${name}`, 'Run the backup again.');
     throw new DumpTaskRefused(
-      `ECS refused the call ${about}: ${name}`,
+      `ECS refused the call ${errorContext}: ${name}`,
       'Deploy the stack again; see that its subnets, security groups and roles are still there.',
       { cause },
     );
@@ -35,9 +35,9 @@ export async function callEcs<Output>(about: string, call: () => Promise<Output>
 /** "You’ve reached the limit on the number of vCPUs you can run concurrently": deploying again does not help. */
 const isQuotaMessage = (message: string): boolean => /limit on the number of (vCPUs|tasks)/i.test(message);
 
-const createQuotaError = (about: string, message: string) =>
+const createQuotaError = (errorContext: string, message: string) =>
   new NoTaskCapacity(
-    `ECS starts no task ${about}: ${message}`,
+    `ECS starts no task ${errorContext}: ${message}`,
     'Run the backup again when other tasks have ended, or ask Service Quotas for more vCPUs of Fargate.',
   );
 

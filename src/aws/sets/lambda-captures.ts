@@ -50,14 +50,14 @@ async function storeUnderNextFreeKey(
   { vault, encryption }: LambdaStorage,
   { network, node, slot, component, prefix }: CaptureOrder,
   bytes: Uint8Array,
-  content: string,
+  contentType: string,
 ): Promise<Artifact> {
-  const context = { network, node, slot, component, content };
+  const context = { network, node, slot, component, content: contentType };
   for (let n = 1; ; n++) {
     const key = `${prefix}${component}${n === 1 ? '' : `.${n}`}.gz.sealed`;
     try {
       return await storeArtifact(vault, key, toSingleChunkStream(bytes), {
-        content,
+        content: contentType,
         compress: 'gzip',
         encryption,
         context,

@@ -81,14 +81,14 @@ export async function promoteSecretVersion(
 async function tryMoveCurrentLabel(
   client: SecretsManagerClient,
   secretId: string,
-  from: string,
-  to: string,
+  fromVersionId: string,
+  toVersionId: string,
 ): Promise<boolean> {
   const command = new UpdateSecretVersionStageCommand({
     SecretId: secretId,
     VersionStage: 'AWSCURRENT',
-    MoveToVersionId: to,
-    RemoveFromVersionId: from,
+    MoveToVersionId: toVersionId,
+    RemoveFromVersionId: fromVersionId,
   });
   const moveLabel = async () => {
     await client.send(command);

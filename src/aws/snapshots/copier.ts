@@ -42,21 +42,23 @@ export function createRdsCopier(deps: CopierDeps): SnapshotCopier {
 type SharingChange = { readonly ValuesToAdd: string[] } | { readonly ValuesToRemove: string[] };
 
 async function updateSnapshotSharingUnlessBusy(
-  here: RDSClient,
+  sourceRds: RDSClient,
   { kind, source }: CopyOrder,
   change: SharingChange,
 ): Promise<boolean> {
   const AttributeName = 'restore';
   const outcome = await callRdsAndClassifyOutcome(source.id, () =>
     kind === 'cluster'
-      ? here.send(
+      ? sourceRds.send(
           new ModifyDBClusterSnapshotAttributeCommand({
             DBClusterSnapshotIdentifier: source.id,
             AttributeName,
             ...change,
           }),
         )
-      : here.send(new ModifyDBSnapshotAttributeCommand({ DBSnapshotIdentifier: source.id, AttributeName, ...change })),
+      : sourceRds.send(
+          new ModifyDBSnapshotAttributeCommand({ DBSnapshotIdentifier: source.id, AttributeName, ...change }),
+        ),
   );
   if (outcome === 'gone' && 'ValuesToAdd' in change) throw createSnapshotGoneError(source.id);
   return outcome !== 'busy';

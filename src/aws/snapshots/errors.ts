@@ -17,37 +17,37 @@ const TRANSIENT_CODES = [
 export const getRdsErrorCode = (error: Error): string => error.name.replace(/Fault$/, '');
 
 /** Calls RDS, and throws `RdsUnavailable` or `RdsRefused` on failure, with the resource's name in the message. */
-export async function callRds<Output>(what: string, call: () => Promise<Output>): Promise<Output> {
+export async function callRds<Output>(resourceName: string, call: () => Promise<Output>): Promise<Output> {
   try {
     return await call();
   } catch (error) {
-    throw translateRdsError(what, error);
+    throw translateRdsError(resourceName, error);
   }
 }
 
 /** Like `callRds`, but resolves to undefined if RDS fails with the given error code. */
 export async function callRdsIgnoringError<Output>(
-  what: string,
-  code: string,
+  resourceName: string,
+  ignoredErrorCode: string,
   call: () => Promise<Output>,
 ): Promise<Output | undefined> {
   try {
     return await call();
   } catch (error) {
-    if (error instanceof Error && getRdsErrorCode(error) === code.replace(/Fault$/, '')) return undefined;
-    throw translateRdsError(what, error);
+    if (error instanceof Error && getRdsErrorCode(error) === ignoredErrorCode.replace(/Fault$/, '')) return undefined;
+    throw translateRdsError(resourceName, error);
   }
 }
 
-function translateRdsError(what: string, error: unknown): unknown {
+function translateRdsError(resourceName: string, error: unknown): unknown {
   // Our own errors, such as a credentials failure, already explain the cause.
   if (!(error instanceof Error) || error instanceof LedgerholdError) return error;
   const status = '$metadata' in error ? (error.$metadata as { httpStatusCode?: number }).httpStatusCode : undefined;
   const code = getRdsErrorCode(error);
   const why = status === undefined ? code : `${error.message} (${code}, HTTP ${status})`;
   if (status === undefined || status >= 500 || TRANSIENT_CODES.includes(code))
-    return new RdsUnavailable(what, why, { cause: error });
-  return new RdsRefused(what, code, why, { cause: error });
+    return new RdsUnavailable(resourceName, why, { cause: error });
+  return new RdsRefused(resourceName, code, why, { cause: error });
 }
 
 /** RDS refused the call, and a retry cannot help. */

@@ -119,10 +119,10 @@ async function deleteSnapshot(client: RDSClient, network: string, snapshot: Mana
 const getErrorNameWithoutFaultSuffix = (error: unknown): string =>
   error instanceof Error ? error.name.replace(/Fault$/, '') : '';
 
-function createUnavailableError(what: string, cause: unknown) {
+function createUnavailableError(failureDescription: string, cause: unknown) {
   const why = getErrorNameWithoutFaultSuffix(cause) || 'no answer';
   const remedy = /^(AccessDenied|Unauthorized)/.test(why)
     ? 'On AWS, deploy the stack again: only its retention role may do this. On your own machine, grant its user this permission.'
     : 'Wait for the next hour: retention resumes where it stopped.';
-  return new SnapshotsUnavailable(`RDS did not ${what}: ${why}`, remedy, { cause });
+  return new SnapshotsUnavailable(`RDS did not ${failureDescription}: ${why}`, remedy, { cause });
 }

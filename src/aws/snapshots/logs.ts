@@ -89,13 +89,18 @@ function requireNewestRestoreWindow(kind: string, id: string, retained: readonly
 }
 
 /** Reads the earliest restore time from the automated backups. Without any, estimates it from the retention period. */
-async function fetchEarliestRestoreTime(client: RDSClient, id: string, found: DBInstance, to: Date): Promise<number> {
+async function fetchEarliestRestoreTime(
+  client: RDSClient,
+  id: string,
+  instance: DBInstance,
+  latestRestoreTime: Date,
+): Promise<number> {
   const command = new DescribeDBInstanceAutomatedBackupsCommand({ DBInstanceIdentifier: id });
   const response = await callRdsIgnoringError(id, 'DBInstanceAutomatedBackupNotFound', () => client.send(command));
   const backup = response?.DBInstanceAutomatedBackups?.find(({ DbiResourceId: resource }) => {
-    return resource === undefined || resource === found.DbiResourceId;
+    return resource === undefined || resource === instance.DbiResourceId;
   });
   const reported = backup?.RestoreWindow?.EarliestTime?.getTime();
-  const retentionStart = to.getTime() - (found.BackupRetentionPeriod ?? 1) * DAY_MS;
-  return reported ?? Math.max(retentionStart, found.InstanceCreateTime?.getTime() ?? 0);
+  const retentionStart = latestRestoreTime.getTime() - (instance.BackupRetentionPeriod ?? 1) * DAY_MS;
+  return reported ?? Math.max(retentionStart, instance.InstanceCreateTime?.getTime() ?? 0);
 }

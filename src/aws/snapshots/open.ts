@@ -23,14 +23,15 @@ export const fetchRdsRestoreWindow: ReadLogWindow = (source) =>
 /** Runs the same source checks as starting a snapshot, but takes none. Rejects like `requireUsableSource`. */
 export function createRdsSourceValidator(
   region?: string,
-): (source: RdsSource, copied: boolean) => Promise<RdsSourceFacts> {
+): (source: RdsSource, isCopiedToOtherAccount: boolean) => Promise<RdsSourceFacts> {
   const rds = createRdsClient(region);
   const kms = new KMSClient({
     requestHandler: createProxyAwareRequestHandler({}),
     ...(region !== undefined && { region }),
   });
   const isDefaultKey = createAwsManagedKeyCheck(kms);
-  return ({ kind, id }, copied) => requireUsableSource(kind, id, { rds, ...(copied && { isDefaultKey }) });
+  return ({ kind, id }, isCopiedToOtherAccount) =>
+    requireUsableSource(kind, id, { rds, ...(isCopiedToOtherAccount && { isDefaultKey }) });
 }
 
 /** Takes RDS snapshots that this process itself waits for. The SDK's default chain supplies credentials and Region. */

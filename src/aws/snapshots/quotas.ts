@@ -30,9 +30,9 @@ function requireQuota(quotas: readonly AccountQuota[], name: string): SnapshotQu
   return { used, max };
 }
 
-const createQuotaUnknownError = (what: string, options?: ErrorOptions) =>
+const createQuotaUnknownError = (message: string, options?: ErrorOptions) =>
   new SnapshotsUnavailable(
-    what,
+    message,
     'Run again later. If it fails again, deploy again: that restores this step’s permissions.',
     options,
   );

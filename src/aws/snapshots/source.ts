@@ -57,20 +57,20 @@ const createMissingSourceError = (kind: SnapshotKind, id: string) =>
   );
 
 /** Translates a refused snapshot request into an error with a specific remedy. */
-export function translateSnapshotRefusal(source: string, error: RdsRefused): Error {
+export function translateSnapshotRefusal(sourceId: string, error: RdsRefused): Error {
   const { code } = error;
   if (/^InvalidDB(Instance|Cluster|ClusterSnapshot)State$/.test(code)) {
-    return new DatabaseBusy(source, 'in a state in which RDS takes no snapshot', { cause: error });
+    return new DatabaseBusy(sourceId, 'in a state in which RDS takes no snapshot', { cause: error });
   }
   if (code === 'SnapshotQuotaExceeded') {
     return new SourceUnusable(
-      `the account may hold no more snapshots, so none of ${source} can be taken`,
+      `the account may hold no more snapshots, so none of ${sourceId} can be taken`,
       'Have the quota raised, keep fewer sets, or delete manual snapshots that nobody needs.',
     );
   }
   if (code === 'KMSKeyNotAccessible') {
     return new SourceUnusable(
-      `RDS cannot use the KMS key that ${source} is encrypted with`,
+      `RDS cannot use the KMS key that ${sourceId} is encrypted with`,
       'Enable the key, or cancel its deletion, and see that its policy lets RDS use it.',
     );
   }

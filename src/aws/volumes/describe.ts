@@ -5,11 +5,13 @@ import { callEc2, VolumeDetached } from './errors.ts';
 
 /** Returns volumes by id. Rejects with `Ec2Refused` if one does not exist, or `VolumeDetached` if one is detached. */
 export async function fetchAttachedVolumes(
-  ids: readonly string[],
+  volumeIds: readonly string[],
   { ec2, region }: Pick<Ec2Deps, 'ec2' | 'region'>,
 ): Promise<ReadonlyMap<string, EbsVolume>> {
-  const what = `to describe ${ids.join(', ')} in ${region}`;
-  const { Volumes = [] } = await callEc2(what, () => ec2.send(new DescribeVolumesCommand({ VolumeIds: [...ids] })));
+  const what = `to describe ${volumeIds.join(', ')} in ${region}`;
+  const { Volumes = [] } = await callEc2(what, () =>
+    ec2.send(new DescribeVolumesCommand({ VolumeIds: [...volumeIds] })),
+  );
   return new Map(Volumes.map((volume) => [volume.VolumeId ?? '', toEbsVolumeOrThrowIfDetached(volume, region)]));
 }
 
@@ -35,11 +37,11 @@ function toEbsVolumeOrThrowIfDetached({ Attachments = [], ...volume }: Volume, r
 
 /** The volumes of an instance, and which one it boots from. */
 export async function listInstanceVolumes(
-  instance: string,
+  instanceId: string,
   { ec2 }: Pick<Ec2Deps, 'ec2'>,
 ): Promise<{ readonly boot: string | undefined; readonly data: readonly string[] }> {
-  const command = new DescribeInstancesCommand({ InstanceIds: [instance] });
-  const { Reservations = [] } = await callEc2(`to describe ${instance}`, () => ec2.send(command));
+  const command = new DescribeInstancesCommand({ InstanceIds: [instanceId] });
+  const { Reservations = [] } = await callEc2(`to describe ${instanceId}`, () => ec2.send(command));
   const { RootDeviceName, BlockDeviceMappings = [] } = Reservations[0]?.Instances?.[0] ?? {};
   const boot = BlockDeviceMappings.find(({ DeviceName }) => DeviceName === RootDeviceName)?.Ebs?.VolumeId;
   const all = BlockDeviceMappings.flatMap(({ Ebs }) => Ebs?.VolumeId ?? []);

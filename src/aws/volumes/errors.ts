@@ -73,29 +73,31 @@ export const isSnapshotNotFound = (error: unknown): boolean => getErrorName(erro
 export const isSnapshotInUse = (error: unknown): boolean => getErrorName(error) === 'InvalidSnapshot.InUse';
 
 /** Calls EC2, and converts SDK errors to Ledgerhold errors whose message quotes the description of the action. */
-export async function callEc2<Output>(what: string, call: () => Promise<Output>): Promise<Output> {
+export async function callEc2<Output>(actionDescription: string, call: () => Promise<Output>): Promise<Output> {
   try {
     return await call();
   } catch (error) {
-    throw translateEc2Error(error, what);
+    throw translateEc2Error(error, actionDescription);
   }
 }
 
 /** Converts an EC2 error to a Ledgerhold error. Pass the volume and its Region if the call requested a snapshot. */
 export function translateEc2Error(
   error: unknown,
-  what: string,
-  about?: { readonly volume: string; readonly region: string },
+  actionDescription: string,
+  snapshotSource?: { readonly volume: string; readonly region: string },
 ): unknown {
   // Our own errors, such as a credentials failure, already explain the cause.
   if (!(error instanceof Error) || error instanceof LedgerholdError) return error;
   const code = getErrorName(error);
-  if (about !== undefined && code === 'ConcurrentSnapshotLimitExceeded') return new VolumeBusy(about.volume);
-  if (about !== undefined && QUOTA_CODES.includes(code)) return new EbsSnapshotsFull(about.volume, about.region);
+  if (snapshotSource !== undefined && code === 'ConcurrentSnapshotLimitExceeded')
+    return new VolumeBusy(snapshotSource.volume);
+  if (snapshotSource !== undefined && QUOTA_CODES.includes(code))
+    return new EbsSnapshotsFull(snapshotSource.volume, snapshotSource.region);
   const status = '$metadata' in error ? (error.$metadata as { httpStatusCode?: number }).httpStatusCode : undefined;
   // An authorization failure may end with a long encoded message that only AWS can decode. Drop it.
   const [message = ''] = error.message.split(/\.? ?Encoded authorization failure message/);
   const why = escapeAndTruncateLine(message === '' ? code : `${message} (${code})`);
   const isTransient = status === undefined || status >= 500 || isRateLimited(error);
-  return new (isTransient ? Ec2Unavailable : Ec2Refused)(what, why);
+  return new (isTransient ? Ec2Unavailable : Ec2Refused)(actionDescription, why);
 }

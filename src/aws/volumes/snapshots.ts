@@ -47,11 +47,11 @@ const MAX_EXCLUDED_VOLUMES = 40;
  * point in time. Resolves once the volumes may be written to again. Rejects like `callEc2`.
  */
 export async function startEbsSnapshots(
-  wanted: readonly ConfiguredVolume[],
+  configuredVolumes: readonly ConfiguredVolume[],
   deps: Ec2Deps,
   { attempt, signal, onBegun }: Pick<VolumeSnapshotContext, 'attempt' | 'signal' | 'onBegun'>,
 ): Promise<ReadonlyMap<string, PendingSnapshot>> {
-  const readyWithin = new Map(wanted.map((each) => [each.ebs, each.readyWithin]));
+  const readyWithin = new Map(configuredVolumes.map((each) => [each.ebs, each.readyWithin]));
   const volumes = await fetchAttachedVolumes([...readyWithin.keys()], deps);
   const begun = new Map<string, PendingSnapshot>();
   for (const [instance, group] of Map.groupBy(volumes.values(), (volume) => volume.instance)) {
@@ -124,12 +124,12 @@ const buildSnapshotDescriptionAndTags = ({ network, node, slot, fence }: VolumeA
 
 /** Retries a snapshot request only after a rate-limit error, where AWS is known to have created nothing. */
 async function withRateLimitRetry<Output>(
-  ids: readonly string[],
+  volumeIds: readonly string[],
   { region, pause }: Ec2Deps,
   signal: AbortSignal,
   request: () => Promise<Output>,
 ): Promise<Output> {
-  const volume = ids.length === 1 ? ids.join() : `one of ${ids.join(', ')}`;
+  const volume = volumeIds.length === 1 ? volumeIds.join() : `one of ${volumeIds.join(', ')}`;
   for (let tries = 1; ; tries += 1) {
     signal.throwIfAborted();
     try {
@@ -143,19 +143,24 @@ async function withRateLimitRetry<Output>(
 }
 
 function createPendingSnapshot(
-  snapshot: string,
+  snapshotId: string,
   volume: EbsVolume,
-  readyWithin: number,
+  readyTimeoutSeconds: number,
   deps: Ec2Deps,
   signal: AbortSignal,
 ): PendingSnapshot {
-  const id = `${volume.region}/${snapshot}`;
+  const id = `${volume.region}/${snapshotId}`;
   return {
     id,
     content: EBS_VOLUME,
     waitUntilReady: async (reading, report) => {
-      await waitForSnapshot(snapshot, volume, readyWithin, deps, signal, report);
-      const file: EbsFile = { format: 'ledgerhold/ebs-volume/1', snapshot, volume, ...(reading && { reading }) };
+      await waitForSnapshot(snapshotId, volume, readyTimeoutSeconds, deps, signal, report);
+      const file: EbsFile = {
+        format: 'ledgerhold/ebs-volume/1',
+        snapshot: snapshotId,
+        volume,
+        ...(reading && { reading }),
+      };
       return {
         bytes: Buffer.from(`${JSON.stringify(file, undefined, 2)}\n`),
         notes: {
@@ -165,35 +170,35 @@ function createPendingSnapshot(
         },
       };
     },
-    remove: () => removeSnapshot(snapshot, deps),
+    remove: () => removeSnapshot(snapshotId, deps),
   };
 }
 
 async function waitForSnapshot(
-  snapshot: string,
+  snapshotId: string,
   { id }: EbsVolume,
-  seconds: number,
+  timeoutSeconds: number,
   { ec2, pause }: Ec2Deps,
   signal: AbortSignal,
-  report: (line: string) => void = () => {},
+  reportProgress: (line: string) => void = () => {},
 ): Promise<void> {
   // Use a filter: a lookup by id fails for the few seconds in which EC2 does not know a new snapshot yet.
-  const buildCommand = () => new DescribeSnapshotsCommand({ Filters: [{ Name: 'snapshot-id', Values: [snapshot] }] });
+  const buildCommand = () => new DescribeSnapshotsCommand({ Filters: [{ Name: 'snapshot-id', Values: [snapshotId] }] });
   let state = 'EC2 has not shown it yet';
   for (let waited = 0; ; waited += POLL_INTERVAL_SECONDS) {
     signal.throwIfAborted();
-    const found = await callEc2(`to describe ${snapshot}`, () => ec2.send(buildCommand())).catch((error: unknown) => {
+    const found = await callEc2(`to describe ${snapshotId}`, () => ec2.send(buildCommand())).catch((error: unknown) => {
       if (error instanceof Ec2Unavailable) return undefined;
       throw error;
     });
     const [{ State, StateMessage = '', Progress = '' } = {}] = found?.Snapshots ?? [];
     if (State === 'completed') return;
-    if (State === 'error') throw new EbsSnapshotFailed(snapshot, id, StateMessage || 'AWS does not say why');
+    if (State === 'error') throw new EbsSnapshotFailed(snapshotId, id, StateMessage || 'AWS does not say why');
     if (State !== undefined) {
       state = [State, Progress].filter((part) => part !== '').join(', ');
-      report(`snapshot of ${id}: ${state}`);
+      reportProgress(`snapshot of ${id}: ${state}`);
     }
-    if (waited >= seconds) throw new EbsSnapshotLate(snapshot, id, seconds, state);
+    if (waited >= timeoutSeconds) throw new EbsSnapshotLate(snapshotId, id, timeoutSeconds, state);
     await pause(POLL_INTERVAL_SECONDS, signal);
   }
 }

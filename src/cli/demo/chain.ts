@@ -30,19 +30,21 @@ export async function runChainBackupDemo(
     for (const line of formatChainSkipped()) cli.note(line);
     return undefined;
   }
-  const run = (slot: string) => runBackupCommand(cli, { node: CHAIN_NODE, slot, reason: 'manual' });
+  const runChainBackupForSlot = (slot: string) => runBackupCommand(cli, { node: CHAIN_NODE, slot, reason: 'manual' });
   await chain.grow(HEIGHTS.first);
-  const first = await runStep('chain: agree on a block, export, seal', 0, () => run('demo-1'));
+  const first = await runStep('chain: agree on a block, export, seal', 0, () => runChainBackupForSlot('demo-1'));
   await registerFirstMembersAndDeliver(cli, runStep);
   const [, last] = chain.validators;
   if (last === undefined) throw new TypeError('the demo’s chain has two validators');
   await chain.stopNode(last.name);
   await chain.grow(HEIGHTS.second);
   const stalled = await runStep(`chain: the same with ${last.name} stopped`, 4, () =>
-    captureStallErrorAsResult(() => run('demo-2')),
+    captureStallErrorAsResult(() => runChainBackupForSlot('demo-2')),
   );
   await chain.startNode(last.name);
-  const second = await runStep(`chain: the same slot again, ${last.name} is back`, 0, () => run('demo-2'));
+  const second = await runStep(`chain: the same slot again, ${last.name} is back`, 0, () =>
+    runChainBackupForSlot('demo-2'),
+  );
   const members = await runMemberOutageAndLateJoinDemo(cli, runStep);
   const verifyFlags = { vault: DEMO_FILES.vault, publicKey: [DEMO_FILES.publicKey], identity: DEMO_FILES.identity };
   const verify = await runStep('verify --deep: every position, every block', 0, () =>
@@ -52,9 +54,11 @@ export async function runChainBackupDemo(
 }
 
 /** Runs a backup that is expected to stall, and returns `ConsensusStalled` as a result. Rethrows other errors. */
-async function captureStallErrorAsResult(run: () => Promise<CommandResult>): Promise<CommandResult> {
+async function captureStallErrorAsResult(
+  runBackupExpectedToStall: () => Promise<CommandResult>,
+): Promise<CommandResult> {
   try {
-    return await run();
+    return await runBackupExpectedToStall();
   } catch (error) {
     if (!(error instanceof ConsensusStalled)) throw error;
     const exit = getExitCode(error);
@@ -92,8 +96,8 @@ async function findCancunCapableGeth({ env }: Pick<CliContext, 'env'>): Promise<
 }
 
 /** Whether the binary is geth 1.14 or newer. GoQuorum's binary is also called geth, but reports an older version. */
-async function supportsCancun(geth: string, environment: NodeJS.ProcessEnv): Promise<boolean> {
-  const program = startProgram({ argv: [geth, '--version'], environment });
+async function supportsCancun(gethPath: string, environment: NodeJS.ProcessEnv): Promise<boolean> {
+  const program = startProgram({ argv: [gethPath, '--version'], environment });
   const output = await text(program.stdout);
   await program.ended;
   const [, major = '0', minor = '0'] = / version (\d+)\.(\d+)/.exec(output) ?? [];

@@ -91,10 +91,10 @@ async function runDamageStepExpectingFailure(
   return damage;
 }
 
-function assertExitCode(title: string, exit: number, result: CommandResult): CommandResult {
-  if (result.exit === exit) return result;
+function assertExitCode(title: string, expectedExitCode: number, result: CommandResult): CommandResult {
+  if (result.exit === expectedExitCode) return result;
   throw new DemoFailed(
-    `"${title}" exited with ${result.exit} (${result.code}), not with ${exit}: ${result.text.join(' ')}`,
+    `"${title}" exited with ${result.exit} (${result.code}), not with ${expectedExitCode}: ${result.text.join(' ')}`,
     'Run it again. If it fails again, please report it with its output.',
   );
 }

@@ -51,10 +51,10 @@ export const formatRestoreSkipped = (): string[] => [
   '  PostgreSQL, `npx ledgerhold demo` shows the restore too.',
 ];
 
-export const formatDroppedTablesNotice = (damage: string): string[] => [
+export const formatDroppedTablesNotice = (queryErrorMessage: string): string[] => [
   '',
   '— damage: the node is stopped, and its participant’s tables are dropped',
-  `  a query of the node now fails with: ${damage}`,
+  `  a query of the node now fails with: ${queryErrorMessage}`,
   '  The restore prints steps for a person and commands to paste. Here the demo runs them itself.',
 ];
 

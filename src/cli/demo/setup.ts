@@ -104,9 +104,9 @@ const withDemoConfig = (cli: CliContext, network: DemoNetwork): CliContext => ({
   env: { ...cli.env, ...buildSecretVariables(network) },
 });
 
-async function startChainIfAnvilInstalled({ signal }: CliContext, genesis: string): Promise<DemoChain | undefined> {
+async function startChainIfAnvilInstalled({ signal }: CliContext, genesisPath: string): Promise<DemoChain | undefined> {
   const binary = findAnvilBinary(import.meta.url);
-  return binary === undefined ? undefined : startDemoChain({ binary, genesis, signal });
+  return binary === undefined ? undefined : startDemoChain({ binary, genesis: genesisPath, signal });
 }
 
 async function startPostgresOrFallBackToPglite({ signal }: CliContext): Promise<Engine> {

@@ -20,8 +20,8 @@ interface ProgressLine {
 }
 
 /** Progress bars for a terminal, one line for each name. */
-export function createBarProgress(stderr: Sink, names: readonly string[]): ProgressView {
-  const lines = new Map(names.map((name) => [name, createProgressLine(name)]));
+export function createBarProgress(stderr: Sink, taskNames: readonly string[]): ProgressView {
+  const lines = new Map(taskNames.map((name) => [name, createProgressLine(name)]));
   const stream = stderr as unknown as WriteStream;
   const logger = new ListrLogger({ processOutput: new ProcessOutput(stream, stream) });
   const list = new Listr(

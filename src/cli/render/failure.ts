@@ -2,13 +2,13 @@ import { describeError } from '../../features/shared/describe-error.ts';
 import { toErrorCode } from '../../features/shared/error-code.ts';
 
 /** An error for a person: its message, causes and remedy. */
-export function formatFailure(error: unknown, exit: number): string[] {
+export function formatFailure(error: unknown, exitCode: number): string[] {
   const { name, message, remedy, because = [] } = describeError(error);
   const [first, ...others] = error instanceof Error && 'lines' in error ? (error.lines as string[]) : [message];
   return [
     `${name}: ${first}`,
     ...others,
-    ...(exit === 70 ? getStackLines(error) : []),
+    ...(exitCode === 70 ? getStackLines(error) : []),
     ...because.flatMap((cause) => (message.includes(cause) ? [] : [`  because: ${cause}`])),
     `  ${remedy}`,
   ];

@@ -18,10 +18,10 @@ const LINE_EVERY_MS = 10_000;
 /** Progress as lines, if there is no terminal. */
 export function createLineBasedProgressView(
   writeLine: (line: string) => void,
-  names: readonly string[],
+  taskNames: readonly string[],
   now: () => number = performance.now.bind(performance),
 ): ProgressView {
-  const width = Math.max(0, ...names.map((name) => name.length));
+  const width = Math.max(0, ...taskNames.map((name) => name.length));
   const writeTaskLine = (name: string, text: string) => writeLine(`${name.padEnd(width)}  ${text}`);
   const last = new Map<string, number>();
   return {
@@ -41,14 +41,17 @@ export function createLineBasedProgressView(
 }
 
 /** `1.2 GB of 3.4 GB, 35 %, 120 MB/s, 18 s left`, without unknown parts. */
-export function formatProgress({ bytes, of, message }: Progress, rate?: number): string {
+export function formatProgress({ bytes, of, message }: Progress, bytesPerSecond?: number): string {
   const known = of !== undefined && of > 0;
-  const left = known && rate !== undefined && rate > 0 && of > bytes ? (of - bytes) / rate : undefined;
+  const left =
+    known && bytesPerSecond !== undefined && bytesPerSecond > 0 && of > bytes
+      ? (of - bytes) / bytesPerSecond
+      : undefined;
   if (bytes === 0 && message !== undefined) return message;
   return [
     // The total is an estimate: the size of the database, not of its dump.
     known ? `${formatBytes(bytes)} of about ${formatBytes(of)}` : formatBytes(bytes),
-    ...(rate === undefined ? [] : [`${formatBytes(rate)}/s`]),
+    ...(bytesPerSecond === undefined ? [] : [`${formatBytes(bytesPerSecond)}/s`]),
     ...(left === undefined ? [] : [`about ${formatSeconds(left)} left`]),
     ...(message === undefined ? [] : [message]),
   ].join(', ');

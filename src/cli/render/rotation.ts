@@ -8,16 +8,16 @@ export const formatNoRotationBackupWarning = (node: string): string[] => [
 ];
 
 /** Formats the steps to revoke the old key, or what still blocks that. Names the new key if it is given. */
-export const formatRotationCheck = (check: RotationCheck, key?: string): string[] =>
-  check.blockers.length === 0 ? formatSafeToRevokeSteps(check, key) : formatRevocationBlockers(check);
+export const formatRotationCheck = (check: RotationCheck, newKeyFingerprint?: string): string[] =>
+  check.blockers.length === 0 ? formatSafeToRevokeSteps(check, newKeyFingerprint) : formatRevocationBlockers(check);
 
 function formatSafeToRevokeSteps(
   { set: { value, sha256 }, verifiedIn }: RotationCheck,
-  key: string | undefined,
+  newKeyFingerprint: string | undefined,
 ): string[] {
   const set = formatSetId(value.node, value.seq);
   return [
-    `SAFE_TO_REVOKE: ${set} has ${key === undefined ? `every key of ${value.node}` : `the new key ${key}`}`,
+    `SAFE_TO_REVOKE: ${set} has ${newKeyFingerprint === undefined ? `every key of ${value.node}` : `the new key ${newKeyFingerprint}`}`,
     ...formatTable([
       ['  sealed', value.sealedAt],
       ['  manifest', sha256],

@@ -156,8 +156,9 @@ export const buildChainFileName = (
   slot: string,
   { start, end }: BlockRange,
   compression: FileCompression,
-  nth = 1,
-): string => `${slot}-block-${start}-${end}${nth === 1 ? '' : `-${nth}`}.rlp${FILE_EXTENSIONS[compression]}`;
+  duplicateNumber = 1,
+): string =>
+  `${slot}-block-${start}-${end}${duplicateNumber === 1 ? '' : `-${duplicateNumber}`}.rlp${FILE_EXTENSIONS[compression]}`;
 
 /** The monitor node has fewer blocks than the backed-up history, so its data is stale. */
 export const NodeBehind = defineError('NodeBehind', 'external');

@@ -51,8 +51,8 @@ export const describeReplacedFinalBlocks = ({ first, last, set }: Omit<Replaceme
   `final blocks were replaced: the network has committed other blocks than the backed-up ${first} to ${last}, so confirmed ` +
   `transactions may be gone. The earlier branch is kept: \`ledgerhold restore plan --set ${set}\``;
 
-export const describeBacklog = ({ newest, causes }: Backlog, end: number): string =>
-  [`blocks ${end + 1} to ${newest} are not backed up`, ...causes].join('; ');
+export const describeBacklog = ({ newest, causes }: Backlog, lastBackedUpBlock: number): string =>
+  [`blocks ${lastBackedUpBlock + 1} to ${newest} are not backed up`, ...causes].join('; ');
 
 /** The time up to which the history has every block. A chain's RPO counts from it. */
 export const getRecoveryPointTime = (sealedAt: string, backlog: Backlog | undefined): string =>

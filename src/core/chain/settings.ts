@@ -48,9 +48,13 @@ export function findLatestDueSlot(settings: CurrentSettings, timeZone: string, n
 }
 
 /** Returns the slot that the hourly tick should run, or undefined if none became due since the previous tick. */
-export function findSlotDueSinceLastTick(settings: CurrentSettings, timeZone: string, at: Date): Date | undefined {
-  const due = findLatestDueSlot(settings, timeZone, at);
-  return due === undefined || at.getTime() - due.getTime() >= TICK_SECONDS * 1000 ? undefined : due;
+export function findSlotDueSinceLastTick(
+  settings: CurrentSettings,
+  timeZone: string,
+  tickTime: Date,
+): Date | undefined {
+  const due = findLatestDueSlot(settings, timeZone, tickTime);
+  return due === undefined || tickTime.getTime() - due.getTime() >= TICK_SECONDS * 1000 ? undefined : due;
 }
 
 /**

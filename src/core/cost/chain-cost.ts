@@ -33,8 +33,8 @@ const EXPORT_GIBIBYTES = 1769 / 1024;
 const GIGABYTE = 1e9;
 
 /** Lists the states that one execution enters. Most executions find that no slot is due, and end immediately. */
-export const listChainRunStates = (definition: AllowedMachine, isDue: boolean, files: number) => [
-  ...simulateEnteredStates(definition, { countItems: () => files, matchesRule: () => isDue }),
+export const listChainRunStates = (definition: AllowedMachine, isSlotDue: boolean, fileCount: number) => [
+  ...simulateEnteredStates(definition, { countItems: () => fileCount, matchesRule: () => isSlotDue }),
 ];
 
 /** Estimates the cost of all chains for a 30-day month. `definition` is the chain workflow. */
@@ -81,15 +81,15 @@ function estimateMonthlyWorkflowCost(
 }
 
 /** Chain files never expire, so the estimate uses the size at the end of the month. */
-function estimateStorageCost(chains: readonly ChainLoad[], secondRegion: boolean, prices: Prices): CostLine {
+function estimateStorageCost(chains: readonly ChainLoad[], hasSecondRegion: boolean, prices: Prices): CostLine {
   const added = sum(chains, (chain) => countMonthlyRuns(chain) * chain.run.bytes) / GIGABYTE;
   const stored = sum(chains, ({ storedBytes }) => storedBytes) / GIGABYTE + added;
-  const again = secondRegion ? ', and again in the second vault' : '';
+  const again = hasSecondRegion ? ', and again in the second vault' : '';
   return {
     what: 'Chains in S3',
     how: `${stored.toFixed(1)} GB after a month that adds ${added.toFixed(1)}${again}`,
     dollars:
-      stored * prices.s3PerGigabyteMonth * (secondRegion ? 2 : 1) +
-      (secondRegion ? added * prices.transferPerGigabyteToAnotherRegion : 0),
+      stored * prices.s3PerGigabyteMonth * (hasSecondRegion ? 2 : 1) +
+      (hasSecondRegion ? added * prices.transferPerGigabyteToAnotherRegion : 0),
   };
 }

@@ -102,8 +102,8 @@ function estimateOperatingCosts(
   { alarms, composites, metrics, keys, secrets }: Deployed,
   prices: Prices,
 ): CostLine[] {
-  const sumOverMonthlyRuns = (of: (node: NodeLoad) => number) =>
-    sum(nodes, (node) => countMonthlyRuns(node) * of(node));
+  const sumOverMonthlyRuns = (getAmountPerRun: (node: NodeLoad) => number) =>
+    sum(nodes, (node) => countMonthlyRuns(node) * getAmountPerRun(node));
   const listEnteredStates = (node: NodeLoad) => listStatesEnteredByBackup(definition, estimateWavesAndPolls(node));
   const transitions = sumOverMonthlyRuns((node) => listEnteredStates(node).length);
   const calls = sumOverMonthlyRuns((node) => listEnteredStates(node).filter(({ Type }) => Type === 'Task').length);
@@ -217,10 +217,14 @@ function estimateWavesAndPolls({ waves, snapshotGibibytes: databases }: NodeLoad
 }
 
 /** Counts how often a run polls a capture that takes `seconds`. */
-export function countPolls(seconds: number): number {
+export function countPolls(captureSeconds: number): number {
   let pollCount = 1;
-  for (let elapsed = 0; elapsed < seconds; pollCount++) elapsed += getPollIntervalSeconds(elapsed);
+  for (let elapsed = 0; elapsed < captureSeconds; pollCount++) elapsed += getPollIntervalSeconds(elapsed);
   return pollCount;
 }
 
-const createCostLine = (what: string, how: string, dollars: number): CostLine => ({ what, how, dollars });
+const createCostLine = (label: string, calculation: string, dollars: number): CostLine => ({
+  what: label,
+  how: calculation,
+  dollars,
+});

@@ -76,10 +76,10 @@ export function estimateMemberCost(load: MemberLoad, vaultPrices: Prices, member
 /** Evaluates a metric for the backfill of the history, and for all runs of a month. */
 const computeBackfillAndMonthlyTotals = (
   { history, run, runsAMonth }: MemberLoad,
-  of: (shipment: DeliveryVolume) => number,
+  measureDelivery: (shipment: DeliveryVolume) => number,
 ): Dollars => ({
-  backfill: of(history),
-  month: runsAMonth * of(run),
+  backfill: measureDelivery(history),
+  month: runsAMonth * measureDelivery(run),
 });
 
 /** Counts the monthly turns that only read delivered files back for verification: one per day. */
@@ -125,9 +125,9 @@ function estimateCostsPaidByNetwork(load: MemberLoad, prices: Prices): MemberCos
 function estimateOrchestrationCosts(load: MemberLoad, prices: Prices): MemberCostLine[] {
   const readings = countMonthlyReadBacks(load);
   const reading = { manifests: 0, records: 0, files: 0, objects: 0, bytes: 0 };
-  const computeTotalsIncludingReadBacks = (of: (shipment: DeliveryVolume) => number): Dollars => {
-    const { backfill, month } = computeBackfillAndMonthlyTotals(load, of);
-    return { backfill, month: month + readings * of(reading) };
+  const computeTotalsIncludingReadBacks = (measureDelivery: (shipment: DeliveryVolume) => number): Dollars => {
+    const { backfill, month } = computeBackfillAndMonthlyTotals(load, measureDelivery);
+    return { backfill, month: month + readings * measureDelivery(reading) };
   };
   const [transitions, turns, seconds] = [
     countDeliveryTransitions,
@@ -158,12 +158,17 @@ function estimateCostsPaidByMember(load: MemberLoad, prices: Prices): MemberCost
   const { history, run, runsAMonth, ownKey, reads, elsewhere } = load;
   const put = computeBackfillAndMonthlyTotals(load, ({ objects }) => objects);
   const held = (history.bytes + run.bytes * runsAMonth) / GIGABYTE;
-  const createMemberCostLine = (what: string, how: string, backfill: number, month: number): MemberCostLine => ({
+  const createMemberCostLine = (
+    label: string,
+    calculation: string,
+    backfillDollars: number,
+    monthlyDollars: number,
+  ): MemberCostLine => ({
     payer: 'member',
-    what,
-    how,
-    backfill,
-    month,
+    what: label,
+    how: calculation,
+    backfill: backfillDollars,
+    month: monthlyDollars,
   });
   // S3 copies a file in three requests: it begins an upload, copies, and ends the upload.
   const requests = computeBackfillAndMonthlyTotals(load, ({ objects, files }) => objects + 2 * files);
@@ -191,13 +196,13 @@ function estimateCostsPaidByMember(load: MemberLoad, prices: Prices): MemberCost
   ];
 }
 
-const createNetworkCostLine = (what: string, how: string, { backfill, month }: Dollars): MemberCostLine => ({
+const createNetworkCostLine = (label: string, calculation: string, { backfill, month }: Dollars): MemberCostLine => ({
   payer: 'network',
-  what,
-  how,
+  what: label,
+  how: calculation,
   backfill,
   month,
 });
 
-const computeS3RequestCost = (of: Requests, prices: Prices): number =>
-  (of.reads / 1000) * prices.s3Per1000Reads + (of.writes / 1000) * prices.s3Per1000Writes;
+const computeS3RequestCost = (requestCounts: Requests, prices: Prices): number =>
+  (requestCounts.reads / 1000) * prices.s3Per1000Reads + (requestCounts.writes / 1000) * prices.s3Per1000Writes;

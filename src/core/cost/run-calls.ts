@@ -50,9 +50,12 @@ export const listStatesEnteredByBackup = (definition: AllowedMachine, { waves, p
 ];
 
 /** Counts the vault requests of one run, from a node's third run on. A test compares this with a real run. */
-export function countVaultRequests({ waves, polls }: BackupShape, edges: number): { reads: number; writes: number } {
+export function countVaultRequests(
+  { waves, polls }: BackupShape,
+  captureDependencyCount: number,
+): { reads: number; writes: number } {
   const components = waves.reduce((sum, count) => sum + count, 0);
   const totalPolls = components * polls;
   // PUT and LIST have one price. Renewals of a lease, one in five minutes at most, are left out.
-  return { reads: 12 + 6 * components + totalPolls + edges, writes: 13 + 7 * components + totalPolls };
+  return { reads: 12 + 6 * components + totalPolls + captureDependencyCount, writes: 13 + 7 * components + totalPolls };
 }

@@ -5,8 +5,8 @@ import type { DrillRecord } from '../sets/drill.ts';
 const EARLY_DAYS = 0.5;
 
 /** Whether a node needs a drill. A drill that did not pass is repeated the next day. */
-export function isDrillDue(last: DrillRecord | undefined, everyDays: number, now: Date): boolean {
-  if (last?.outcome !== 'passed') return true;
-  const days = (now.getTime() - Date.parse(last.endedAt)) / 1000 / DAY_SECONDS;
+export function isDrillDue(lastDrill: DrillRecord | undefined, everyDays: number, now: Date): boolean {
+  if (lastDrill?.outcome !== 'passed') return true;
+  const days = (now.getTime() - Date.parse(lastDrill.endedAt)) / 1000 / DAY_SECONDS;
   return days >= everyDays - EARLY_DAYS;
 }

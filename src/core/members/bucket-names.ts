@@ -67,8 +67,8 @@ function validateKeyAccountAndRegion({ kmsKey, account, region }: SubmittedBucke
     : createForeignKmsKeyFault(kmsKey, account, region);
 }
 
-const createForeignKmsKeyFault = (key: string, account: string, region: string): MemberFault => ({
+const createForeignKmsKeyFault = (kmsKeyArn: string, account: string, region: string): MemberFault => ({
   name: 'ANOTHER_KEY',
-  message: `${key} is not the ARN of a key of account ${account} in ${region}`,
+  message: `${kmsKeyArn} is not the ARN of a key of account ${account} in ${region}`,
   remedy: 'Register the full ARN (`…:key/…`) of a key of your own account and Region, or none for SSE-S3.',
 });

@@ -20,12 +20,12 @@ export interface PolicyDocument {
  * header, but they create no object; completing the upload is checked instead. The S3 User Guide has this form
  * ("Enforce conditional writes on Amazon S3 buckets").
  */
-export const buildWriteOnceStatement = (objects: string): Statement => ({
+export const buildWriteOnceStatement = (objectArnPattern: string): Statement => ({
   Sid: 'OnlyWriteOnce',
   Effect: 'Deny',
   Principal: '*',
   Action: 's3:PutObject',
-  Resource: objects,
+  Resource: objectArnPattern,
   Condition: { Null: { 's3:if-none-match': 'true' }, Bool: { 's3:ObjectCreationOperation': 'true' } },
 });
 

@@ -6,9 +6,9 @@ export const EMPTIED = 'EMPTIED';
  * file. Only a new registration ends this fault.
  */
 export function preserveEmptiedFault<Report extends { readonly faults: readonly { readonly name: string }[] }>(
-  before: Report | null,
+  previousReport: Report | null,
   report: Report,
 ): Report {
-  const faults = [...(before?.faults ?? []), ...report.faults].filter(({ name }) => name === EMPTIED).slice(-1);
+  const faults = [...(previousReport?.faults ?? []), ...report.faults].filter(({ name }) => name === EMPTIED).slice(-1);
   return { ...report, faults: [...faults, ...report.faults.filter(({ name }) => name !== EMPTIED)] };
 }

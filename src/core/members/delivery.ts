@@ -189,34 +189,34 @@ export const DeliveryRoleUnusable = defineError('DeliveryRoleUnusable', 'externa
 export type DeliveryRoleUnusable = InstanceType<typeof DeliveryRoleUnusable>;
 
 /** Creates the fault for a delivered file whose bytes have changed. Deliveries never overwrite files. */
-export const createTamperedFault = (url: string, key: string): MemberFault => ({
+export const createTamperedFault = (url: string, objectKey: string): MemberFault => ({
   name: 'TAMPERED',
-  message: `${key} in ${url} has changed since it was delivered`,
+  message: `${objectKey} in ${url} has changed since it was delivered`,
   remedy: 'Find out who changed it. Move the object away or restore its first version, then run the check again.',
 });
 
 /** Creates the fault for a delivered file that someone removed. The file is not delivered again automatically. */
-export const createMissingAtMemberFault = (url: string, key: string): MemberFault => ({
+export const createMissingAtMemberFault = (url: string, objectKey: string): MemberFault => ({
   name: 'MISSING_AT_MEMBER',
-  message: `${key} was delivered to ${url}, but is missing now`,
+  message: `${objectKey} was delivered to ${url}, but is missing now`,
   remedy:
     'Find out who removed it. Restore it, for example from an older version, and run the check again. Or register the ' +
     'destination again: then everything that is missing is delivered.',
 });
 
 /** Fault: the destination holds another vault's files, as after a redeployment. Nothing is added to them. */
-export const createForeignHistoryFault = (url: string, key: string): MemberFault => ({
+export const createForeignHistoryFault = (url: string, objectKey: string): MemberFault => ({
   name: 'OTHER_HISTORY',
-  message: `${url} has the history of another vault: its ${key} is not ours`,
+  message: `${url} has the history of another vault: its ${objectKey} is not ours`,
   remedy:
     'Go on with that vault: docs/deploy.md, "Deploy again". Or start anew: the member registers an empty place, and keeps ' +
     'the old files.',
 });
 
 /** Fault: the destination has a manifest that we signed but this vault is missing, so the vault was rolled back. */
-export const createMemberAheadOfVaultFault = (url: string, key: string): MemberFault => ({
+export const createMemberAheadOfVaultFault = (url: string, objectKey: string): MemberFault => ({
   name: 'NEWER_COPY',
-  message: `${url} has runs that this vault lacks: its ${key} is signed with the operator’s key`,
+  message: `${url} has runs that this vault lacks: its ${objectKey} is signed with the operator’s key`,
   remedy:
     'Keep every file there: it may be the only copy of some blocks. The operator makes the vault again from that copy: ' +
     'docs/restore-chain.md, "The vault is lost, and a member has a copy". If this vault is to stay, the member registers an ' +

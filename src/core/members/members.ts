@@ -138,20 +138,20 @@ const deriveHealthyState = ({ destination, check, environmentBackupTarget }: Mem
  * disk: a passed check ends that suspension, because the test file shows that it is the same disk.
  */
 export function applyMemberAction(
-  before: Member | undefined,
+  previousVersion: Member | undefined,
   action: MemberAction,
-  n: number,
+  newVersionNumber: number,
   now: Date,
 ): MemberFields {
   const current: MemberFields =
-    before === undefined ? INITIAL_FIELDS : { ...INITIAL_FIELDS, ...pickMemberFields(before) };
+    previousVersion === undefined ? INITIAL_FIELDS : { ...INITIAL_FIELDS, ...pickMemberFields(previousVersion) };
   if (current.state === 'left' && !['invite', 'register', 'leave'].includes(action.what))
-    throw createActionRefusedError(before, action);
+    throw createActionRefusedError(previousVersion, action);
   if ('since' in action && action.since !== undefined && action.since !== current.since) {
-    throw createActionRefusedError(before, action, 'another destination was registered meanwhile');
+    throw createActionRefusedError(previousVersion, action, 'another destination was registered meanwhile');
   }
   if ((action.what === 'ask' || action.what === 'check') && current.destination === null)
-    throw createActionRefusedError(before, action);
+    throw createActionRefusedError(previousVersion, action);
   const at = toInstant(now);
   switch (action.what) {
     case 'invite':
@@ -162,7 +162,7 @@ export function applyMemberAction(
         chains: current.chains,
         chainFiles: current.chainFiles,
         destination: action.destination,
-        since: n,
+        since: newVersionNumber,
       };
     case 'ask':
       return {
@@ -178,7 +178,8 @@ export function applyMemberAction(
       // Nothing is delivered to an invited or checked member yet, so only record why its check could not run.
       if ((current.state === 'invited' || current.state === 'checked') && isDestinationCheckPending(current))
         return { ...current, fault: action.fault };
-      if (current.state !== 'active' && current.state !== 'degraded') throw createActionRefusedError(before, action);
+      if (current.state !== 'active' && current.state !== 'degraded')
+        throw createActionRefusedError(previousVersion, action);
       return { ...current, state: 'degraded', fault: action.fault, retry: scheduleNextRetry(current.retry, now) };
     case 'recover':
       return current.state === 'degraded' ? clearFaultAndDeriveState(current) : current;
@@ -187,7 +188,11 @@ export function applyMemberAction(
     case 'resume':
       if (current.state !== 'suspended' && current.state !== 'degraded') return current;
       if (current.destination !== null && (current.check?.faults.length !== 0 || current.checkAsked !== undefined)) {
-        throw createActionRefusedError(before, action, 'no check has found its destination without faults since then');
+        throw createActionRefusedError(
+          previousVersion,
+          action,
+          'no check has found its destination without faults since then',
+        );
       }
       return clearFaultAndDeriveState(current);
     case 'leave':
@@ -200,9 +205,9 @@ const withDerivedState = (fields: MemberFields): MemberFields => ({ ...fields, s
 const clearFaultAndDeriveState = (current: MemberFields): MemberFields =>
   withDerivedState({ ...current, fault: null, retry: null });
 
-function applyCheckReport(current: MemberFields, found: CheckReport): MemberFields {
+function applyCheckReport(current: MemberFields, newReport: CheckReport): MemberFields {
   const { checkAsked: _, ...rest } = current;
-  const report = preserveEmptiedFault(current.check, found);
+  const report = preserveEmptiedFault(current.check, newReport);
   const wasSound = current.wasSound === true || report.faults.length === 0;
   const checked = { ...rest, check: report, ...(wasSound && { wasSound }) };
   const [fault] = report.faults;
@@ -213,7 +218,7 @@ function applyCheckReport(current: MemberFields, found: CheckReport): MemberFiel
   return { ...checked, state: 'suspended', fault, retry: null };
 }
 
-function applyMemberOptions(current: MemberFields, options: Partial<MemberOptions>, at: Instant): MemberFields {
+function applyMemberOptions(current: MemberFields, options: Partial<MemberOptions>, changedAt: Instant): MemberFields {
   const { environmentBackupTarget = current.environmentBackupTarget, chains = current.chains } = options;
   const chainFiles: false | undefined = (options.chainFiles ?? current.chainFiles) === false ? false : undefined;
   const wantsMore =
@@ -221,26 +226,26 @@ function applyMemberOptions(current: MemberFields, options: Partial<MemberOption
   // A member that now subscribes to more counts as a new target, because the backfill may take long.
   const keepsTargetSince =
     current.environmentBackupTarget && !wantsMore && (current.chainFiles !== false || chainFiles === false);
-  const targetSince = environmentBackupTarget ? (keepsTargetSince ? current.targetSince : at) : null;
+  const targetSince = environmentBackupTarget ? (keepsTargetSince ? current.targetSince : changedAt) : null;
   const set = { ...current, environmentBackupTarget, targetSince, chains, chainFiles };
   return current.state === 'suspended' || current.state === 'degraded' ? set : withDerivedState(set);
 }
 
-function applySuspension(current: MemberFields, fault: MemberFault, at: Instant): MemberFields {
+function applySuspension(current: MemberFields, fault: MemberFault, suspendedAt: Instant): MemberFields {
   // A later fault does not replace a suspension by an operator.
   if (current.state === 'suspended' && isManualSuspension(current.fault) && !isManualSuspension(fault)) return current;
   const suspended: MemberFields = { ...current, state: 'suspended', fault, retry: null };
   // After the store denied access, the last check is out of date, so request a new one.
   if (isManualSuspension(fault) || current.destination === null) return suspended;
-  return { ...suspended, checkAsked: current.checkAsked ?? at };
+  return { ...suspended, checkAsked: current.checkAsked ?? suspendedAt };
 }
 
-function applyDeparture(current: MemberFields, byItself: boolean): MemberFields {
+function applyDeparture(current: MemberFields, isRequestedByMember: boolean): MemberFields {
   const { mayReturn: before, ...rest } = current;
   // A member cannot undo an operator's decision by leaving.
   const isRemoved = current.state === 'left' ? before === undefined : isManualSuspension(current.fault);
   const left = { ...rest, state: 'left', environmentBackupTarget: false, targetSince: null } as const;
-  return { ...left, fault: null, retry: null, ...(byItself && !isRemoved && { mayReturn: true }) };
+  return { ...left, fault: null, retry: null, ...(isRequestedByMember && !isRemoved && { mayReturn: true }) };
 }
 
 /** Faults of a folder whose disk is not mounted or not writable. */

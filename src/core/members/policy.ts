@@ -53,11 +53,15 @@ export function buildMemberBucketPolicy(access: MemberAccess): PolicyDocument {
   const readActions = access.reads === true ? ['s3:GetObject'] : [];
   const allowedActions = [...writeActions, ...readActions];
   const role = buildDeliveryRolePrincipal(access);
-  const buildRoleStatement = (Sid: string, Effect: Statement['Effect'], what: Partial<Statement>): Statement => ({
+  const buildRoleStatement = (
+    Sid: string,
+    Effect: Statement['Effect'],
+    actionAndResourceFields: Partial<Statement>,
+  ): Statement => ({
     Sid,
     Effect,
     Principal: role.Principal,
-    ...what,
+    ...actionAndResourceFields,
     Condition: role.Condition,
   });
   return buildPolicyDocument([
@@ -102,7 +106,7 @@ const SSE_CUSTOMER_HEADER = 's3:x-amz-server-side-encryption-customer-algorithm'
  * Refuses other encryption. `aws:kms` without a key's ARN uses a key of the *writer's* account, so the member could
  * lose access to its files. `StringNotEquals` also matches a missing header, so `Null` excludes such writes.
  */
-function buildDenyOtherEncryptionStatements(objects: string, keyArn: string | undefined): Statement[] {
+function buildDenyOtherEncryptionStatements(objectArnPattern: string, keyArn: string | undefined): Statement[] {
   const buildHeaderPresentCondition = (header: string) => ({ Null: { [header]: 'false' } });
   const expectedEncryption = keyArn === undefined ? { [SSE_HEADER]: 'AES256' } : { [SSE_KMS_KEY_HEADER]: keyArn };
   const buildDenyPutStatement = (Sid: string, Condition: NonNullable<Statement['Condition']>): Statement => ({
@@ -110,7 +114,7 @@ function buildDenyOtherEncryptionStatements(objects: string, keyArn: string | un
     Effect: 'Deny',
     Principal: '*',
     Action: 's3:PutObject',
-    Resource: objects,
+    Resource: objectArnPattern,
     Condition,
   });
   return [

@@ -43,7 +43,8 @@ export const allowsReadBack = ({ check }: Member): boolean => check?.reads === t
 const DAY_MS = 86_400_000;
 export const toEpochDay = (now: Date): number => Math.floor(now.getTime() / DAY_MS);
 /** The day of the weekly cycle, 0 to 6, on which an object is read back, derived from the SHA-256 of its key. */
-export const getReadBackDayIndex = (digest: Sha256): number => Number.parseInt(digest.slice(0, 8), 16) % READ_BACK_DAYS;
+export const getReadBackDayIndex = (objectKeyDigest: Sha256): number =>
+  Number.parseInt(objectKeyDigest.slice(0, 8), 16) % READ_BACK_DAYS;
 
 /** Where the next read-back begins. If `receipts` is undefined, it covers all receipts up to the newest. */
 export interface ReadBackPosition {
@@ -56,17 +57,21 @@ export interface ReadBackPosition {
  * Where reading continues after the newest proof of this destination. Undefined if nothing is due before tomorrow. Days
  * that are more than a week late are skipped, because their objects are due again anyway.
  */
-export function findNextReadBackPosition(newest: ReadBack | undefined, now: Date): ReadBackPosition | undefined {
+export function findNextReadBackPosition(
+  newestReadBack: ReadBack | undefined,
+  now: Date,
+): ReadBackPosition | undefined {
   const today = toEpochDay(now);
-  if (newest === undefined) return { day: today, after: '', receipts: undefined };
-  if (!newest.whole) return { day: newest.day, after: newest.after, receipts: newest.receipts };
-  const day = Math.max(newest.day + 1, today - READ_BACK_DAYS + 1);
+  if (newestReadBack === undefined) return { day: today, after: '', receipts: undefined };
+  if (!newestReadBack.whole)
+    return { day: newestReadBack.day, after: newestReadBack.after, receipts: newestReadBack.receipts };
+  const day = Math.max(newestReadBack.day + 1, today - READ_BACK_DAYS + 1);
   return day > today ? undefined : { day, after: '', receipts: undefined };
 }
 
 /** Minimum pause between read-backs, so that they run hourly like deliveries, even after a limit or a fault. */
 const PAUSE_MS = 50 * 60_000;
 
-export const isReadBackDue = (newest: ReadBack | undefined, now: Date): boolean =>
-  findNextReadBackPosition(newest, now) !== undefined &&
-  (newest === undefined || now.getTime() - Date.parse(newest.at) >= PAUSE_MS);
+export const isReadBackDue = (newestReadBack: ReadBack | undefined, now: Date): boolean =>
+  findNextReadBackPosition(newestReadBack, now) !== undefined &&
+  (newestReadBack === undefined || now.getTime() - Date.parse(newestReadBack.at) >= PAUSE_MS);

@@ -12,8 +12,8 @@ export interface Retry {
  */
 const computeBackoffSeconds = (failures: number): number => Math.min(60 * 2 ** (failures - 1), 50 * 60);
 
-export function scheduleNextRetry(before: Retry | null, now: Date): Retry {
-  const failures = (before?.failures ?? 0) + 1;
+export function scheduleNextRetry(previousRetry: Retry | null, now: Date): Retry {
+  const failures = (previousRetry?.failures ?? 0) + 1;
   return {
     failures,
     at: toInstant(new Date(now.getTime() + computeBackoffSeconds(failures) * 1000)),

@@ -83,13 +83,17 @@ export const getMemberBucketName = (spec: MemberBucketSpec, { account, region }:
   spec.bucket ?? `${getAccountRegionalPrefix(spec)}-${account}-${region}-an`;
 
 /** Converts a bucket spec to the input of its policies. The placeholder stands for a key that the template creates. */
-export const toMemberAccess = (spec: MemberBucketSpec, location: TemplateLocation, newKey: string): MemberAccess => ({
+export const toMemberAccess = (
+  spec: MemberBucketSpec,
+  location: TemplateLocation,
+  newKeyArnPlaceholder: string,
+): MemberAccess => ({
   network: spec.network,
   member: spec.member,
   operatorAccount: spec.operatorAccount,
   operatorRegion: spec.operatorRegion,
   bucket: getMemberBucketName(spec, location),
-  keyArn: spec.key === 'new' ? newKey : spec.key,
+  keyArn: spec.key === 'new' ? newKeyArnPlaceholder : spec.key,
   reads: spec.reads,
   partition: location.partition,
 });

@@ -65,22 +65,22 @@ export function buildContextAfterReceipt(
 
 /** Compares a receipt with the vault's history and with the receipts before it. */
 export function verifyDeliveryReceipt(
-  key: string,
-  value: DeliveryReceipt,
+  receiptKey: string,
+  receipt: DeliveryReceipt,
   context: ReceiptContext,
   deliverables: DeliverableIndex,
 ): Finding[] {
   return [
-    ...verifyDeliveredObjects(key, value, context.deliveredObjects, deliverables),
-    ...verifyCursors(key, value, context, deliverables),
+    ...verifyDeliveredObjects(receiptKey, receipt, context.deliveredObjects, deliverables),
+    ...verifyCursors(receiptKey, receipt, context, deliverables),
     ...(context.known
-      ? [...verifyTotals(key, value, context.before), ...verifyTrustList(key, value, context.before)]
+      ? [...verifyTotals(receiptKey, receipt, context.before), ...verifyTrustList(receiptKey, receipt, context.before)]
       : []),
   ];
 }
 
 function verifyDeliveredObjects(
-  about: string,
+  receiptKey: string,
   { delivered }: DeliveryReceipt,
   deliveredObjects: Set<DeliverableObject>,
   deliverables: DeliverableIndex,
@@ -98,22 +98,28 @@ function verifyDeliveredObjects(
         wrong.push(key);
     }
   }
-  const createViolationIfAnyKeys = (code: string, keys: readonly string[], what: string): Finding[] =>
+  const createViolationIfAnyKeys = (code: string, keys: readonly string[], problemDescription: string): Finding[] =>
     keys.length === 0
       ? []
-      : [createViolation(code, about, `${about} lists ${what}: ${formatFirstKeyAndRestCount(keys)}`)];
+      : [
+          createViolation(
+            code,
+            receiptKey,
+            `${receiptKey} lists ${problemDescription}: ${formatFirstKeyAndRestCount(keys)}`,
+          ),
+        ];
   return [
     ...createViolationIfAnyKeys('DELIVERED_WRONG', wrong, 'objects with other bytes than in this vault’s history'),
     ...createViolationIfAnyKeys('DELIVERED_TWICE', twice, 'objects that were listed before, and counts them again'),
-    ...createUnlistedObjectsFindings(about, unknown),
+    ...createUnlistedObjectsFindings(receiptKey, unknown),
   ];
 }
 
 /** Reports `unknown`, not a violation: the newest manifests may have been removed, or not copied here yet. */
-const createUnlistedObjectsFindings = (about: string, keys: readonly string[]): Finding[] => {
+const createUnlistedObjectsFindings = (receiptKey: string, keys: readonly string[]): Finding[] => {
   if (keys.length === 0) return [];
-  const text = `${about} lists objects that no manifest here has: removed, or not copied yet (${formatFirstKeyAndRestCount(keys)})`;
-  return [{ level: 'unknown', code: 'DELIVERED_UNKNOWN', about, text }];
+  const text = `${receiptKey} lists objects that no manifest here has: removed, or not copied yet (${formatFirstKeyAndRestCount(keys)})`;
+  return [{ level: 'unknown', code: 'DELIVERED_UNKNOWN', about: receiptKey, text }];
 };
 
 const formatFirstKeyAndRestCount = ([first = '', ...more]: readonly string[]): string =>
@@ -131,16 +137,16 @@ const isSamePosition = (a: DeliveryPosition, b: DeliveryPosition | null | undefi
 
 /** A cursor must not go back, must be a manifest of the history, and every object before it must be in a receipt. */
 function verifyCursors(
-  about: string,
-  value: DeliveryReceipt,
+  receiptKey: string,
+  receipt: DeliveryReceipt,
   { before, deliveredObjects, isComplete }: ReceiptContext,
   deliverables: DeliverableIndex,
 ) {
   const found: Finding[] = [];
   const addWrongCursorViolation = (text: string) =>
-    void found.push(createViolation('CURSOR_WRONG', about, `${about} ${text}`));
+    void found.push(createViolation('CURSOR_WRONG', receiptKey, `${receiptKey} ${text}`));
   for (const [node, old] of Object.entries(before?.cursors ?? {})) {
-    const now = value.cursors[node];
+    const now = receipt.cursors[node];
     const regressed =
       now === undefined ||
       now.seq < old.seq ||
@@ -148,7 +154,7 @@ function verifyCursors(
       (getDeliveredFilesPosition(now)?.seq ?? 0) < (getDeliveredFilesPosition(old)?.seq ?? 0);
     if (regressed) addWrongCursorViolation(`moves ${node} back before manifest ${old.seq}`);
   }
-  for (const [node, cursor] of Object.entries(value.cursors)) {
+  for (const [node, cursor] of Object.entries(receipt.cursors)) {
     const old = before?.cursors[node];
     // A position that has not moved was already verified with the previous receipt.
     const positions = [cursor, ...(cursor.files ? [cursor.files] : [])].filter(
@@ -156,7 +162,7 @@ function verifyCursors(
     );
     const unknown = positions.filter(({ seq }) => deliverables.findUnit(node, seq) === undefined);
     if (unknown.length > 0) {
-      found.push(...createUnlistedObjectsFindings(about, [`manifest ${unknown[0]?.seq} of ${node}`]));
+      found.push(...createUnlistedObjectsFindings(receiptKey, [`manifest ${unknown[0]?.seq} of ${node}`]));
       continue;
     }
     for (const { seq, sha256, sealedAt, block } of positions) {
@@ -181,39 +187,57 @@ function verifyCursors(
   return found;
 }
 
-function verifyTotals(about: string, { totals, delivered }: DeliveryReceipt, before: DeliveryReceipt | undefined) {
-  const sums = addDeliveryTotals(before?.totals ?? NOTHING_DELIVERED, delivered);
+function verifyTotals(
+  receiptKey: string,
+  { totals, delivered }: DeliveryReceipt,
+  previousReceipt: DeliveryReceipt | undefined,
+) {
+  const sums = addDeliveryTotals(previousReceipt?.totals ?? NOTHING_DELIVERED, delivered);
   const names = (Object.keys(sums) as (keyof DeliveryTotals)[]).filter((name) => totals[name] !== sums[name]);
   if (names.length === 0) return [];
   const mismatches = names.map((name) => `${totals[name]} ${name}, not ${sums[name]}`).join('; ');
-  return [createViolation('TOTALS_WRONG', about, `${about} does not add up: it says ${mismatches}`)];
+  return [createViolation('TOTALS_WRONG', receiptKey, `${receiptKey} does not add up: it says ${mismatches}`)];
 }
 
 /** Verifies that the `trust` list (public keys and format file) only grows, and only by delivered objects. */
-function verifyTrustList(about: string, { trust, delivered }: DeliveryReceipt, before: DeliveryReceipt | undefined) {
-  const known = new Set([...(before?.trust ?? []), ...delivered.map(({ key }) => key)]);
+function verifyTrustList(
+  receiptKey: string,
+  { trust, delivered }: DeliveryReceipt,
+  previousReceipt: DeliveryReceipt | undefined,
+) {
+  const known = new Set([...(previousReceipt?.trust ?? []), ...delivered.map(({ key }) => key)]);
   const wrong = [
     ...trust.filter((key) => !known.has(key)),
-    ...(before?.trust.filter((key) => !trust.includes(key)) ?? []),
+    ...(previousReceipt?.trust.filter((key) => !trust.includes(key)) ?? []),
   ];
   if (wrong.length === 0) return [];
   return [
     createViolation(
       'TRUST_WRONG',
-      about,
-      `${about} and the receipts before it disagree whether the member has ${formatFirstKeyAndRestCount(wrong)}`,
+      receiptKey,
+      `${receiptKey} and the receipts before it disagree whether the member has ${formatFirstKeyAndRestCount(wrong)}`,
     ),
   ];
 }
 
 /** Verifies a read-back result against the previous one of the same registration (undefined for the first). */
-export function verifyReadBackFollowsPrevious(about: string, value: ReadBack, before: ReadBack | undefined): Finding[] {
-  const upTo = [...(before?.upTo ?? Array.from({ length: READ_BACK_DAYS }, () => 0))];
-  if (value.whole) upTo[value.day % READ_BACK_DAYS] = value.receipts;
-  const regressed = (['day', 'receipts', 'proven'] as const).filter((name) => value[name] < (before?.[name] ?? 0));
-  const names = [...regressed, ...(upTo.every((n, day) => n === value.upTo[day]) ? [] : ['upTo'])];
+export function verifyReadBackFollowsPrevious(
+  readBackKey: string,
+  readBack: ReadBack,
+  previousReadBack: ReadBack | undefined,
+): Finding[] {
+  const upTo = [...(previousReadBack?.upTo ?? Array.from({ length: READ_BACK_DAYS }, () => 0))];
+  if (readBack.whole) upTo[readBack.day % READ_BACK_DAYS] = readBack.receipts;
+  const regressed = (['day', 'receipts', 'proven'] as const).filter(
+    (name) => readBack[name] < (previousReadBack?.[name] ?? 0),
+  );
+  const names = [...regressed, ...(upTo.every((n, day) => n === readBack.upTo[day]) ? [] : ['upTo'])];
   if (names.length === 0) return [];
   return [
-    createViolation('READ_BACK_WRONG', about, `${about} does not follow from the proof before it: ${names.join(', ')}`),
+    createViolation(
+      'READ_BACK_WRONG',
+      readBackKey,
+      `${readBackKey} does not follow from the proof before it: ${names.join(', ')}`,
+    ),
   ];
 }

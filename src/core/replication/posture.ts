@@ -100,8 +100,8 @@ function buildSynchronousRemedy({ behind = [], toSynchronous }: DetectedReplicat
 }
 
 /** Lists the problems with one component's replication, given all components of its node. */
-export function listReplicationConcerns(part: Replicated, all: readonly Replicated[]): Concern[] {
-  const { id, declared, found } = part;
+export function listReplicationConcerns(component: Replicated, nodeComponents: readonly Replicated[]): Concern[] {
+  const { id, declared, found } = component;
   const { mode, why, commit } = found;
   const createConcern = (level: Concern['level'], text: string, remedy: string): Concern[] => [
     { level, text: `${id}: ${text}`, remedy },
@@ -110,7 +110,7 @@ export function listReplicationConcerns(part: Replicated, all: readonly Replicat
     const remedy = 'Start the standby, or take it out of synchronous_standby_names and reload the settings.';
     return createConcern('fail', `every commit waits, because ${why}`, remedy);
   }
-  const isSource = part.laws.some(({ upper, withinNode }) => upper.role === part.role && withinNode !== true);
+  const isSource = component.laws.some(({ upper, withinNode }) => upper.role === component.role && withinNode !== true);
   const isSafeLocalCommit = mode !== 'asynchronous' && commit === LOCAL_COMMIT;
   if (isSource && commit !== undefined && !SEQUENCER_COMMITS.includes(commit) && !isSafeLocalCommit) {
     const danger = commit === 'off' ? ', and after a crash its members can be ahead of it' : '';
@@ -121,7 +121,8 @@ export function listReplicationConcerns(part: Replicated, all: readonly Replicat
     const danger = 'If its standby takes over, members can be ahead of it, and the network forks';
     return createConcern('fail', `it replicates asynchronously (${why}). ${danger}`, buildSynchronousRemedy(found));
   }
-  const readers = mode === 'asynchronous' || mode === 'unknown' ? listReadersOnOtherServers(part, all) : [];
+  const readers =
+    mode === 'asynchronous' || mode === 'unknown' ? listReadersOnOtherServers(component, nodeComponents) : [];
   if (mode === 'unknown') {
     if (!isSource && declared === undefined && readers.length === 0) return [];
     return createConcern(
@@ -155,8 +156,11 @@ const MODE_LABELS: Readonly<Record<Mode, string>> = {
 };
 
 /** Lists the components on other servers that read from the given component. */
-const listReadersOnOtherServers = ({ role, server, laws }: Replicated, all: readonly Replicated[]): string[] =>
-  all
+const listReadersOnOtherServers = (
+  { role, server, laws }: Replicated,
+  nodeComponents: readonly Replicated[],
+): string[] =>
+  nodeComponents
     .filter((other) => server === undefined || other.server !== server)
     .filter((other) => laws.some(({ lower, upper }) => upper.role === role && lower.role === other.role))
     .map(({ id }) => id);

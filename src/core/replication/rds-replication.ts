@@ -22,7 +22,7 @@ export interface RdsReplicationInfo {
 export function detectRdsReplication(
   { kind, id }: RdsDatabaseRef,
   info: RdsReplicationInfo,
-  declared: Mode | undefined,
+  configuredMode: Mode | undefined,
 ): DetectedReplication | undefined {
   const { engine, multiAz, replicas } = info;
   if (!engine.includes('postgres')) return undefined;
@@ -30,7 +30,7 @@ export function detectRdsReplication(
     return { mode: 'synchronous', why: `the storage of Aurora cluster ${id} has every commit` };
   if (multiAz) return { mode: 'synchronous', why: `${id} is a Multi-AZ ${kind}` };
   const toSynchronous = `Make ${id} a Multi-AZ ${kind}.`;
-  if (declared === 'asynchronous' && replicas.length > 0) {
+  if (configuredMode === 'asynchronous' && replicas.length > 0) {
     return { mode: 'asynchronous', why: `its read replica is ${replicas.join(', ')}`, toSynchronous };
   }
   return { mode: 'none', why: `${id} is in a single availability zone`, toSynchronous };

@@ -90,7 +90,8 @@ export function findMoveReplacingAddress(
   component: string,
   address: string,
 ): BackupGuard['moves'][number] | undefined {
-  const isSameAddress = (other: string) => normalizePostgresAddress(other) === normalizePostgresAddress(address);
+  const isSameAddress = (otherAddress: string) =>
+    normalizePostgresAddress(otherAddress) === normalizePostgresAddress(address);
   const own = moves.filter((move) => move.component === component);
   const last = own.findLast(({ at, replaces }) => isSameAddress(at) || replaces.some(isSameAddress));
   return last === undefined || isSameAddress(last.at) ? undefined : own.at(-1);

@@ -112,35 +112,35 @@ function chooseNewestSetWithoutObjections<C extends Candidate>(
 }
 
 /** Returns what the user must accept to restore the set, or undefined if one of its hazards cannot be accepted. */
-function findHazardsUserMustAccept(id: string, against: readonly Objection[]): Acceptance | undefined {
-  const accept = ACCEPTABLE_HAZARDS.filter((each) => against.some(({ hazard }) => hazard === each));
-  return accept.length > 0 && accept.length === against.length ? { id, accept } : undefined;
+function findHazardsUserMustAccept(setId: string, objections: readonly Objection[]): Acceptance | undefined {
+  const accept = ACCEPTABLE_HAZARDS.filter((each) => objections.some(({ hazard }) => hazard === each));
+  return accept.length > 0 && accept.length === objections.length ? { id: setId, accept } : undefined;
 }
 
 function chooseNamedSet<C extends Candidate>(
   newestFirst: readonly C[],
-  named: string,
+  requestedSetId: string,
   options: ChooseSetOptions,
 ): Choice<C> {
-  const chosen = newestFirst.find(({ id }) => id === named);
+  const chosen = newestFirst.find(({ id }) => id === requestedSetId);
   if (chosen === undefined) {
-    return { ok: false, hazards: [{ hazard: 'absent', why: `there is no set ${named}` }], passedOver: [] };
+    return { ok: false, hazards: [{ hazard: 'absent', why: `there is no set ${requestedSetId}` }], passedOver: [] };
   }
   const passedOver = newestFirst
     .filter(({ seq }) => seq > chosen.seq)
-    .map((newer) => ({ id: newer.id, why: explainSkippedSet(newer, named, options) }));
+    .map((newer) => ({ id: newer.id, why: explainSkippedSet(newer, requestedSetId, options) }));
   const against = listObjections(chosen, options);
   const accept: readonly Hazard[] = options.accept ?? [];
   const hazards = against.filter(({ hazard }) => !accept.includes(hazard));
   if (hazards.length === 0)
     return { ok: true, chosen, accepted: [...against, ...listWaivedAgeHazards(chosen, options)], passedOver };
-  const nearest = findHazardsUserMustAccept(named, against);
+  const nearest = findHazardsUserMustAccept(requestedSetId, against);
   return { ok: false, hazards, passedOver, ...(nearest && { nearest }) };
 }
 
-function explainSkippedSet(newer: Candidate, named: string, options: ChooseSetOptions): readonly string[] {
-  const against = [...listObjections(newer, options).map(({ why }) => why), ...(newer.conflicts ?? [])];
-  return against.length === 0 ? [`it has no problem, but ${named} was named`] : against;
+function explainSkippedSet(newerSet: Candidate, requestedSetId: string, options: ChooseSetOptions): readonly string[] {
+  const against = [...listObjections(newerSet, options).map(({ why }) => why), ...(newerSet.conflicts ?? [])];
+  return against.length === 0 ? [`it has no problem, but ${requestedSetId} was named`] : against;
 }
 
 const HOUR_MS = 3_600_000;

@@ -36,20 +36,20 @@ export function chooseConsistentRestoreStates(
   repairedFirst: readonly string[] = [],
 ): Decided {
   const links = buildReaderSourceLinks(parts, invariants);
-  const order = orderSourcesFirst(parts, links);
-  const all = listCandidateStates(parts, links, order);
-  const solution = findConsistentStates(all, links, order);
+  const sourcesFirstPartIndexes = orderSourcesFirst(parts, links);
+  const all = listCandidateStates(parts, links, sourcesFirstPartIndexes);
+  const solution = findConsistentStates(all, links, sourcesFirstPartIndexes);
   if (solution !== undefined) return { fits: true, decisions: buildDecisions(parts, links, solution) };
-  const getRepairRank = (index: number): number => {
-    const at = repairedFirst.indexOf(parts[index]?.role ?? '');
+  const getRepairRank = (partIndex: number): number => {
+    const at = repairedFirst.indexOf(parts[partIndex]?.role ?? '');
     return at === -1 ? repairedFirst.length : at;
   };
   // Add the components back one by one, costliest repair first, and skip each one that does not fit.
   let open: CandidateStates = parts.map(() => undefined);
   let found: CandidateStates = open;
-  for (const index of order.toSorted((a, b) => getRepairRank(b) - getRepairRank(a))) {
+  for (const index of sourcesFirstPartIndexes.toSorted((a, b) => getRepairRank(b) - getRepairRank(a))) {
     const more = open.with(index, all[index]);
-    const solved = findConsistentStates(more, links, order);
+    const solved = findConsistentStates(more, links, sourcesFirstPartIndexes);
     if (solved !== undefined) [open, found] = [more, solved];
   }
   return { fits: false, decisions: buildDecisions(parts, links, found) };
@@ -79,12 +79,12 @@ type CandidateStates = readonly (readonly number[] | undefined)[];
 /** Returns the indexes of the components, sorted so that each source comes before the components that read it. */
 function orderSourcesFirst(parts: readonly Part[], links: readonly Link[]): readonly number[] {
   const depths = new Map<number, number>();
-  const getSourceChainDepth = (index: number): number => {
-    const known = depths.get(index);
+  const getSourceChainDepth = (partIndex: number): number => {
+    const known = depths.get(partIndex);
     if (known !== undefined) return known;
-    const sources = links.filter(({ lower }) => lower === index).map(({ upper }) => getSourceChainDepth(upper) + 1);
-    depths.set(index, Math.max(0, ...sources));
-    return depths.get(index) ?? 0;
+    const sources = links.filter(({ lower }) => lower === partIndex).map(({ upper }) => getSourceChainDepth(upper) + 1);
+    depths.set(partIndex, Math.max(0, ...sources));
+    return depths.get(partIndex) ?? 0;
   };
   return [...parts.keys()].toSorted((a, b) => getSourceChainDepth(a) - getSourceChainDepth(b));
 }
@@ -93,11 +93,11 @@ function orderSourcesFirst(parts: readonly Part[], links: readonly Link[]): read
 function listCandidateStates(
   parts: readonly Part[],
   links: readonly Link[],
-  order: readonly number[],
+  sourcesFirstPartIndexes: readonly number[],
 ): CandidateStates {
   const affectedByLoss = new Set<number>();
   const open: number[][] = parts.map(() => []);
-  for (const index of order) {
+  for (const index of sourcesFirstPartIndexes) {
     const states = parts[index]?.states ?? [];
     const survives = states[0]?.choice.kind === 'stay' && states[0].against === undefined;
     const followsLost = links.some(({ lower, upper }) => lower === index && affectedByLoss.has(upper));
@@ -111,15 +111,15 @@ function listCandidateStates(
 function findConsistentStates(
   candidates: CandidateStates,
   links: readonly Link[],
-  order: readonly number[],
-  changed?: number,
+  sourcesFirstPartIndexes: readonly number[],
+  changedPartIndex?: number,
 ): CandidateStates | undefined {
-  const open = propagateConstraints(candidates, links, changed);
+  const open = propagateConstraints(candidates, links, changedPartIndex);
   if (open === undefined) return undefined;
-  const next = order.find((index) => (open[index]?.length ?? 0) > 1);
+  const next = sourcesFirstPartIndexes.find((index) => (open[index]?.length ?? 0) > 1);
   if (next === undefined) return open;
   for (const state of open[next] ?? []) {
-    const solved = findConsistentStates(open.with(next, [state]), links, order, next);
+    const solved = findConsistentStates(open.with(next, [state]), links, sourcesFirstPartIndexes, next);
     if (solved !== undefined) return solved;
   }
   return undefined;
@@ -132,11 +132,11 @@ function findConsistentStates(
 function propagateConstraints(
   candidates: CandidateStates,
   links: readonly Link[],
-  changed?: number,
+  changedPartIndex?: number,
 ): CandidateStates | undefined {
   if (candidates.some((states) => states?.length === 0)) return undefined;
   const open = [...candidates];
-  const waiting = new Set(changed === undefined ? open.keys() : [changed]);
+  const waiting = new Set(changedPartIndex === undefined ? open.keys() : [changedPartIndex]);
   for (const source of waiting) {
     waiting.delete(source);
     for (const { lower, upper, findConflict } of links) {
@@ -159,16 +159,16 @@ function propagateConstraints(
 
 /** Keeps the states of one component that are compatible with at least one state of the other component. */
 function filterCompatibleStates(
-  states: readonly number[],
-  others: readonly number[],
-  fits: (state: number, other: number) => boolean,
+  stateIndexes: readonly number[],
+  otherPartStateIndexes: readonly number[],
+  areCompatible: (state: number, other: number) => boolean,
 ): number[] {
   // Adjacent states are usually compatible with the same other state, so each search starts at the last match.
   let last = 0;
-  return states.filter((state) => {
-    for (let tried = 0; tried < others.length; tried += 1) {
-      const at = (last + tried) % others.length;
-      if (!fits(state, others[at] ?? 0)) continue;
+  return stateIndexes.filter((state) => {
+    for (let tried = 0; tried < otherPartStateIndexes.length; tried += 1) {
+      const at = (last + tried) % otherPartStateIndexes.length;
+      if (!areCompatible(state, otherPartStateIndexes[at] ?? 0)) continue;
       last = at;
       return true;
     }
@@ -196,13 +196,13 @@ interface Chosen {
 }
 
 /** Why a state does not fit with what was chosen for the others. */
-function explainRejectedState(index: number, state: number, { parts, links, chosen }: Chosen): string {
+function explainRejectedState(partIndex: number, stateIndex: number, { parts, links, chosen }: Chosen): string {
   for (const { lower, upper, findConflict } of links) {
-    if (lower !== index && upper !== index) continue;
-    const [side, other] = lower === index ? (['lower', upper] as const) : (['upper', lower] as const);
+    if (lower !== partIndex && upper !== partIndex) continue;
+    const [side, other] = lower === partIndex ? (['lower', upper] as const) : (['upper', lower] as const);
     const at = chosen[other];
     if (at === undefined) continue;
-    const found = side === 'lower' ? findConflict(state, at) : findConflict(at, state);
+    const found = side === 'lower' ? findConflict(stateIndex, at) : findConflict(at, stateIndex);
     const choice = parts[other]?.states[at]?.choice;
     if (found === undefined || choice === undefined) continue;
     return describeStateConflict(found, side, `${parts[other]?.id} ${describeChoice(choice)}`);

@@ -92,9 +92,9 @@ function buildComposeStopAndStartSteps(
   environment: Readonly<Record<string, string>>,
 ): DeploymentSteps {
   const service = quoteShellArg(node.postgresService);
-  const buildCommandInNodeDir = (run: string, why: string): Command => ({
-    run: `(cd ${quoteShellPath(node.dir)} && ${run})`,
-    why,
+  const buildCommandInNodeDir = (shellCommand: string, purpose: string): Command => ({
+    run: `(cd ${quoteShellPath(node.dir)} && ${shellCommand})`,
+    why: purpose,
   });
   const set = Object.entries(environment).map(([name, value]) => `${name}=${quoteShellArg(value)} `);
   const compose = `${set.join('')}docker compose`;

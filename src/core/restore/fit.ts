@@ -128,11 +128,18 @@ interface Upgrades {
 }
 
 /** Creates the conflict check for a pair. Undefined if they share no scope, as with different synchronizers. */
-function createConflictFinder(one: Side, other: Side, upgrades: Upgrades): Link['findConflict'] | undefined {
-  const lower = one.part;
-  const upper = other.part;
+function createConflictFinder(
+  readerSide: Side,
+  sourceSide: Side,
+  upgrades: Upgrades,
+): Link['findConflict'] | undefined {
+  const lower = readerSide.part;
+  const upper = sourceSide.part;
   const timeline = buildPartTimeline(upper);
-  const scopes = [...buildSharedScopePositions(one, other), ...buildUpgradeScopePositions(one, other, upgrades)];
+  const scopes = [
+    ...buildSharedScopePositions(readerSide, sourceSide),
+    ...buildUpgradeScopePositions(readerSide, sourceSide, upgrades),
+  ];
   const hasKnownReading = ({ reading }: State) => reading?.status === 'known';
   const areRead = lower.states.every(hasKnownReading) && upper.states.every(hasKnownReading);
   if (areRead && scopes.length === 0) return undefined;
@@ -145,26 +152,26 @@ function createConflictFinder(one: Side, other: Side, upgrades: Upgrades): Link[
     if (readsAnotherSource(readerState.reading, sourceState.reading))
       return findForeignSourceConflict(lower, readerState, upgrades.others);
     if (!areRead && !(hasKnownReading(readerState) && hasKnownReading(sourceState))) {
-      const reader = { ...one, timeline: lowerTimeline };
+      const reader = { ...readerSide, timeline: lowerTimeline };
       return (
         findConflictByCaptureTime(readerState, sourceState, timeline) ??
         findPruningConflictByTime(readerState, sourceState) ??
         findConflictFromEarlierSourceRestore(reader, readerState, sourceState, timeline)
       );
     }
-    for (const scoped of scopes) {
+    for (const scopePositions of scopes) {
       if (
-        hasSourceLeftScope(scoped, upper, sourceIndex) &&
-        upgrades.others.some((each) => isSurvivorWithScope(each, scoped.scope))
+        hasSourceUpgradedOutOfScope(scopePositions, upper, sourceIndex) &&
+        upgrades.others.some((each) => isSurvivingSourceWithPositionInScope(each, scopePositions.scope))
       )
         continue;
-      const history = { states: upper.states, timeline, counter: other.counter };
+      const history = { states: upper.states, timeline, counter: sourceSide.counter };
       const found =
-        findPositionConflict(scoped, [readerIndex, readerState], [sourceIndex, sourceState], history) ??
+        findPositionConflict(scopePositions, [readerIndex, readerState], [sourceIndex, sourceState], history) ??
         findPruningConflict(
-          scoped,
+          scopePositions,
           readerIndex,
-          findLowestUnprunedPosition(sourceState.reading, other.counter, scoped.scope),
+          findLowestUnprunedPosition(sourceState.reading, sourceSide.counter, scopePositions.scope),
           upgrades.others,
         );
       if (found !== undefined) return found;
@@ -183,25 +190,26 @@ interface SourceHistory {
 }
 
 function findPositionConflict(
-  scoped: ScopePositions,
+  scopePositions: ScopePositions,
   [readerIndex, readerState]: Indexed,
   [sourceIndex, sourceState]: Indexed,
   history: SourceHistory,
 ): StateConflict | undefined {
-  const value = scoped.lower[readerIndex];
-  const limit = scoped.upper[sourceIndex];
+  const value = scopePositions.lower[readerIndex];
+  const limit = scopePositions.upper[sourceIndex];
   if (value === undefined) return undefined;
-  if (limit === undefined) return { kind: 'absent', scope: scoped.scope };
-  if (value > limit) return { kind: 'ahead', by: value - limit, unit: scoped.unit };
-  if (hasReaderEventUndoneAtSource(scoped, value, [readerState, sourceState], history)) return { kind: 'undone' };
+  if (limit === undefined) return { kind: 'absent', scope: scopePositions.scope };
+  if (value > limit) return { kind: 'ahead', by: value - limit, unit: scopePositions.unit };
+  if (hasReaderEventUndoneAtSource(scopePositions, value, [readerState, sourceState], history))
+    return { kind: 'undone' };
   const divergence = history.timeline.findDivergence(readerState.at, sourceState.at);
   if (divergence !== undefined) {
-    const common = findSourcePositionAtBranch(divergence, scoped, history);
+    const common = findSourcePositionAtBranch(divergence, scopePositions, history);
     return common === undefined || common < value ? { kind: 'undone' } : undefined;
   }
   const from = Math.min(readerState.at, sourceState.at);
   const to = Math.max(readerState.at, sourceState.at);
-  const isUndone = scoped.drops.some((drop) => {
+  const isUndone = scopePositions.drops.some((drop) => {
     const isBetween = from < drop.at && drop.at < to;
     return isBetween && drop.value < value && history.timeline.findDivergence(drop.at, to) === undefined;
   });
@@ -215,35 +223,42 @@ function findPositionConflict(
 function findForeignSourceConflict(
   reader: Part,
   { reading }: State,
-  others: readonly Side[],
+  otherSources: readonly Side[],
 ): StateConflict | undefined {
   const sources = getReadingIfKnown(reading)?.readsFrom ?? [];
-  const isNamedAsSource = (state: State) => sources.includes(getReadingIfKnown(state.reading)?.identity ?? '');
-  const hasSource = others.some(({ part }) => part.node === reader.node && part.states.some(isNamedAsSource));
+  const isIdentityAmongReaderSources = (state: State) =>
+    sources.includes(getReadingIfKnown(state.reading)?.identity ?? '');
+  const hasSource = otherSources.some(
+    ({ part }) => part.node === reader.node && part.states.some(isIdentityAmongReaderSources),
+  );
   return reader.reads === undefined && hasSource ? undefined : { kind: 'foreign', sources };
 }
 
 /** Reports a reader whose next events were pruned by its source, unless another surviving source still has them. */
 function findPruningConflict(
-  scoped: ScopePositions,
-  readerIndex: number,
-  bound: bigint | undefined,
-  others: readonly Side[],
+  scopePositions: ScopePositions,
+  readerStateIndex: number,
+  lowestUnprunedPosition: bigint | undefined,
+  otherSources: readonly Side[],
 ): StateConflict | undefined {
-  const value = scoped.lower[readerIndex];
-  if (value === undefined || bound === undefined || value >= bound) return undefined;
-  const isServed = others.some((other) => {
-    const otherBound = findLowestUnprunedPosition(other.part.states[0]?.reading, other.counter, scoped.scope);
-    return scoped.scope !== '' && isSurvivorWithScope(other, scoped.scope) && value >= (otherBound ?? value);
+  const value = scopePositions.lower[readerStateIndex];
+  if (value === undefined || lowestUnprunedPosition === undefined || value >= lowestUnprunedPosition) return undefined;
+  const isServed = otherSources.some((other) => {
+    const otherBound = findLowestUnprunedPosition(other.part.states[0]?.reading, other.counter, scopePositions.scope);
+    return (
+      scopePositions.scope !== '' &&
+      isSurvivingSourceWithPositionInScope(other, scopePositions.scope) &&
+      value >= (otherBound ?? value)
+    );
   });
-  return isServed ? undefined : { kind: 'pruned', by: bound - value, unit: scoped.unit };
+  return isServed ? undefined : { kind: 'pruned', by: lowestUnprunedPosition - value, unit: scopePositions.unit };
 }
 
 /** Checks pruning for a state without a position, whose capture time is an upper bound for its newest event. */
-function findPruningConflictByTime(lower: State, upper: State): StateConflict | undefined {
-  const bound = getReadingIfKnown(upper.reading)?.servesFrom?.find(({ unit }) => unit === 'microseconds');
+function findPruningConflictByTime(readerState: State, sourceState: State): StateConflict | undefined {
+  const bound = getReadingIfKnown(sourceState.reading)?.servesFrom?.find(({ unit }) => unit === 'microseconds');
   if (bound === undefined) return undefined;
-  const by = BigInt(bound.value) - BigInt(Math.ceil(lower.until ?? lower.at)) * 1000n;
+  const by = BigInt(bound.value) - BigInt(Math.ceil(readerState.until ?? readerState.at)) * 1000n;
   return by > 0n ? { kind: 'pruned', by, unit: bound.unit } : undefined;
 }
 
@@ -271,12 +286,15 @@ function findConflictFromEarlierSourceRestore(
     const rollsBackWithSourceRestore = (readerRestore: BranchStart) =>
       readerRestore.at > sourceRestore.from.at && readerRestore.from.at <= sourceRestore.from.at;
     const followed = timeline.listRestores(readerState.at).filter(rollsBackWithSourceRestore);
-    const isCheckValidForRestore = (at: number) =>
-      sourceTimeline.listRestores(at).includes(sourceRestore) &&
-      timeline.findDivergence(readerState.at, at) === undefined;
-    if (followed.some(({ at }) => at >= sourceRestore.at) || part.fitted?.some(isCheckValidForRestore) === true)
+    const isConsistencyCheckAfterSourceRestore = (checkedAtMs: number) =>
+      sourceTimeline.listRestores(checkedAtMs).includes(sourceRestore) &&
+      timeline.findDivergence(readerState.at, checkedAtMs) === undefined;
+    if (
+      followed.some(({ at }) => at >= sourceRestore.at) ||
+      part.fitted?.some(isConsistencyCheckAfterSourceRestore) === true
+    )
       continue;
-    if (isOutsideUndoneRange(reader, readerState, sourceRestore)) continue;
+    if (isReaderPositionOutsideUndoneTimeRange(reader, readerState, sourceRestore)) continue;
     if (laterRestores.some(rollsBackWithSourceRestore)) return { kind: 'undone' };
     // A reader that was rolled back before its source counts too: one plan's restores can run in any order.
     if (followed.length === 0) isUnconfirmed = true;
@@ -285,7 +303,11 @@ function findConflictFromEarlierSourceRestore(
 }
 
 /** Whether the reader's newest events are from before what a restore has undone, or from after that restore. */
-function isOutsideUndoneRange({ counter }: Side, { reading }: State, { at, from }: BranchStart): boolean {
+function isReaderPositionOutsideUndoneTimeRange(
+  { counter }: Side,
+  { reading }: State,
+  { at, from }: BranchStart,
+): boolean {
   const times = (getReadingIfKnown(reading)?.counters ?? [])
     .filter(({ name, unit }) => name === counter && unit === 'microseconds')
     .map(({ value }) => Number(value) / 1000);
@@ -300,20 +322,20 @@ const EVENT_EARLY_MS = 60_000;
  * is restored itself. Only timestamp positions reveal this, because they show when the source created the event.
  */
 function hasReaderEventUndoneAtSource(
-  scoped: ScopePositions,
-  value: bigint,
+  scopePositions: ScopePositions,
+  readerPosition: bigint,
   [readerState, sourceState]: readonly [State, State],
   history: SourceHistory,
 ): boolean {
-  if (scoped.unit !== 'microseconds') return false;
-  const eventTime = Math.min(Number(value) / 1000, readerState.at);
+  if (scopePositions.unit !== 'microseconds') return false;
+  const eventTime = Math.min(Number(readerPosition) / 1000, readerState.at);
   const branchExit = history.timeline.findBranchExit(eventTime, sourceState.at);
   if (branchExit === undefined) return false;
-  const common = findSourcePositionAtBranch(branchExit, scoped, history);
+  const common = findSourcePositionAtBranch(branchExit, scopePositions, history);
   // A timestamp long before the branch point cannot come from our clocks, so it does not show an undone event.
   return common === undefined
     ? eventTime > branchExit.at
-    : value > common && eventTime > branchExit.at - EVENT_EARLY_MS;
+    : readerPosition > common && eventTime > branchExit.at - EVENT_EARLY_MS;
 }
 
 /** Returns the source's position at the point that a restore rolled it back to, or undefined if it is unknown. */
@@ -333,60 +355,70 @@ const findStateIndexOfSet = (states: readonly State[], set: string): number =>
 const buildPartTimeline = ({ states, restored = [] }: Part): Timeline =>
   buildTimeline(restored, (set) => states[findStateIndexOfSet(states, set)]?.at);
 
-function findConflictByCaptureTime(lower: State, upper: State, timeline: Timeline): StateConflict | undefined {
-  if (lower.snapshot !== undefined && lower.snapshot === upper.snapshot) return undefined;
+function findConflictByCaptureTime(
+  readerState: State,
+  sourceState: State,
+  timeline: Timeline,
+): StateConflict | undefined {
+  if (readerState.snapshot !== undefined && readerState.snapshot === sourceState.snapshot) return undefined;
   // If neither component is restored, the restore cannot make them inconsistent.
-  if (lower.choice.kind === 'stay' && upper.choice.kind === 'stay') return undefined;
-  if ([lower, upper].some(({ reading }) => reading?.status === 'unknown')) return { kind: 'unread' };
-  const at = lower.until ?? lower.at;
-  if (at > upper.at) return { kind: 'later' };
-  return timeline.findDivergence(at, upper.at) === undefined ? undefined : { kind: 'undone' };
+  if (readerState.choice.kind === 'stay' && sourceState.choice.kind === 'stay') return undefined;
+  if ([readerState, sourceState].some(({ reading }) => reading?.status === 'unknown')) return { kind: 'unread' };
+  const at = readerState.until ?? readerState.at;
+  if (at > sourceState.at) return { kind: 'later' };
+  return timeline.findDivergence(at, sourceState.at) === undefined ? undefined : { kind: 'undone' };
 }
 
-const buildSharedScopePositions = (lower: Side, upper: Side): ScopePositions[] =>
-  [...lower.positions].flatMap(([scope, { unit, values }]) => {
-    const other = upper.positions.get(scope);
+const buildSharedScopePositions = (readerSide: Side, sourceSide: Side): ScopePositions[] =>
+  [...readerSide.positions].flatMap(([scope, { unit, values }]) => {
+    const other = sourceSide.positions.get(scope);
     if (other === undefined || other.unit !== unit) return [];
-    return [{ scope, unit, lower: values, upper: other.values, drops: findPositionDrops(upper.part, other.values) }];
+    return [
+      { scope, unit, lower: values, upper: other.values, drops: findPositionDrops(sourceSide.part, other.values) },
+    ];
   });
 
 /**
  * Builds positions for the scopes (such as synchronizers) that an upgrade created after a lost source's last capture.
  * The source has no position in them, so a reader with events from after the upgrade conflicts with all its states.
  */
-function buildUpgradeScopePositions(lower: Side, upper: Side, { others, lineage }: Upgrades): ScopePositions[] {
-  if (lineage === undefined || upper.part.states[0]?.choice.kind === 'stay') return [];
-  const known = new Set([...upper.positions.keys()].map(lineage));
-  return [...lower.positions].flatMap(([scope, { unit, values }]) => {
-    const isElsewhere = [upper, ...others].some(({ positions }) => positions.has(scope));
+function buildUpgradeScopePositions(
+  readerSide: Side,
+  sourceSide: Side,
+  { others, lineage }: Upgrades,
+): ScopePositions[] {
+  if (lineage === undefined || sourceSide.part.states[0]?.choice.kind === 'stay') return [];
+  const known = new Set([...sourceSide.positions.keys()].map(lineage));
+  return [...readerSide.positions].flatMap(([scope, { unit, values }]) => {
+    const isElsewhere = [sourceSide, ...others].some(({ positions }) => positions.has(scope));
     if (isElsewhere || !known.has(lineage(scope))) return [];
-    return [{ scope, unit, lower: values, upper: upper.part.states.map(() => undefined), drops: [] }];
+    return [{ scope, unit, lower: values, upper: sourceSide.part.states.map(() => undefined), drops: [] }];
   });
 }
 
 /** Whether the source had this scope earlier but not in the given state, which means that it was upgraded. */
-function hasSourceLeftScope({ upper }: ScopePositions, { states }: Part, sourceIndex: number): boolean {
-  const at = states[sourceIndex]?.at ?? 0;
+function hasSourceUpgradedOutOfScope({ upper }: ScopePositions, { states }: Part, sourceStateIndex: number): boolean {
+  const at = states[sourceStateIndex]?.at ?? 0;
   return (
-    upper[sourceIndex] === undefined &&
+    upper[sourceStateIndex] === undefined &&
     upper.some((value, index) => value !== undefined && (states[index]?.at ?? at) < at)
   );
 }
 
 /** Whether a source was not lost and has a position in this scope now. It gets its own comparison with the reader. */
-const isSurvivorWithScope = ({ part, positions }: Side, scope: string): boolean =>
+const isSurvivingSourceWithPositionInScope = ({ part, positions }: Side, scope: string): boolean =>
   part.states[0]?.choice.kind === 'stay' && positions.get(scope)?.values[0] !== undefined;
 
 /** Groups the values of one counter by scope, such as a synchronizer, with one entry for each state of the part. */
 function groupPositionsByScope(
   { states }: Part,
-  counter: string,
+  counterName: string,
 ): Map<string, { unit: Counter['unit']; values: Positions }> {
   const found = new Map<string, { unit: Counter['unit']; values: (bigint | undefined)[] }>();
   for (const [index, { reading }] of states.entries()) {
     if (reading?.status !== 'known') continue;
     for (const { name, scope = '', unit, value } of reading.counters) {
-      if (name !== counter) continue;
+      if (name !== counterName) continue;
       const { values } = found.get(scope) ?? { values: Array.from(states, () => undefined) };
       values[index] = BigInt(value);
       found.set(scope, { unit, values });
@@ -396,11 +428,11 @@ function groupPositionsByScope(
 }
 
 /** Finds positions that decreased within one branch of the timeline, where they should only grow. */
-function findPositionDrops(part: Part, values: Positions): ScopePositions['drops'] {
+function findPositionDrops(part: Part, positionsByState: Positions): ScopePositions['drops'] {
   const timeline = buildPartTimeline(part);
   const seen = part.states
     .flatMap(({ at }, index) => {
-      const value = values[index];
+      const value = positionsByState[index];
       return value === undefined ? [] : [{ at, value }];
     })
     .toSorted((a, b) => a.at - b.at);
@@ -419,34 +451,38 @@ const UNCONFIRMED =
   'no later restore or `restore check` of the reader is recorded (if it has run well since, add --accept unproven)';
 
 /** Explains a conflict as seen by the reader (`lower`) or the source (`upper`), naming the other one's state. */
-export function describeStateConflict(conflict: StateConflict, side: 'lower' | 'upper', other: string): string {
+export function describeStateConflict(
+  conflict: StateConflict,
+  side: 'lower' | 'upper',
+  otherStateDescription: string,
+): string {
   const isLower = side === 'lower';
   switch (conflict.kind) {
     case 'ahead':
-      return `it is ${formatPositionDifference(conflict)} ${isLower ? 'ahead of' : 'behind'} ${other}`;
+      return `it is ${formatPositionDifference(conflict)} ${isLower ? 'ahead of' : 'behind'} ${otherStateDescription}`;
     case 'pruned':
       return isLower
-        ? `it cannot catch up: it is ${formatPositionDifference(conflict)} before the end of what was pruned in ${other}`
-        : `it has pruned ${formatPositionDifference(conflict)} past ${other}, which cannot catch up`;
+        ? `it cannot catch up: it is ${formatPositionDifference(conflict)} before the end of what was pruned in ${otherStateDescription}`
+        : `it has pruned ${formatPositionDifference(conflict)} past ${otherStateDescription}, which cannot catch up`;
     case 'foreign':
       return isLower
-        ? `it belongs to ${conflict.sources.join(' or ')}, not to ${other}`
-        : `${other} belongs to ${conflict.sources.join(' or ')}, not to it`;
+        ? `it belongs to ${conflict.sources.join(' or ')}, not to ${otherStateDescription}`
+        : `${otherStateDescription} belongs to ${conflict.sources.join(' or ')}, not to it`;
     case 'unconfirmed':
       return isLower
-        ? `it may have events that an earlier restore has undone in ${other}: ${UNCONFIRMED}`
-        : `an earlier restore may have undone events in it that ${other} has: ${UNCONFIRMED}`;
+        ? `it may have events that an earlier restore has undone in ${otherStateDescription}: ${UNCONFIRMED}`
+        : `an earlier restore may have undone events in it that ${otherStateDescription} has: ${UNCONFIRMED}`;
     case 'undone':
       return isLower
-        ? `it has events that an earlier restore has undone in ${other}`
-        : `an earlier restore has undone events in it that ${other} has`;
+        ? `it has events that an earlier restore has undone in ${otherStateDescription}`
+        : `an earlier restore has undone events in it that ${otherStateDescription} has`;
     case 'absent':
       return isLower
-        ? `it has events of ${conflict.scope}, which ${other} does not know yet`
-        : `it does not know ${conflict.scope} yet, from which ${other} has events`;
+        ? `it has events of ${conflict.scope}, which ${otherStateDescription} does not know yet`
+        : `it does not know ${conflict.scope} yet, from which ${otherStateDescription} has events`;
     case 'later':
-      return `it is ${isLower ? 'later' : 'earlier'} than ${other}, and no positions can be compared`;
+      return `it is ${isLower ? 'later' : 'earlier'} than ${otherStateDescription}, and no positions can be compared`;
     case 'unread':
-      return `its position cannot be compared with that of ${other}`;
+      return `its position cannot be compared with that of ${otherStateDescription}`;
   }
 }

@@ -24,8 +24,8 @@ export function prependPlannedPointInTimeState(part: Part, planned: PlannedChoic
 }
 
 /** The set or the time that is planned for a part. */
-export function findPlannedSetOrTime(id: string, planned: PlannedChoices): string | undefined {
-  const choice = planned.get(id);
+export function findPlannedSetOrTime(componentId: string, planned: PlannedChoices): string | undefined {
+  const choice = planned.get(componentId);
   return choice?.kind === 'time' ? choice.at : choice?.set;
 }
 
@@ -36,9 +36,9 @@ export interface SetComparison {
   /** Lists a node's sets that have no objections, newest first. */
   listUsable(node: string): readonly string[];
   /** Describes each conflict between `set` and `others`, which are sets of other nodes. */
-  findConflicts(set: string, others: readonly string[]): string[];
+  findConflicts(setId: string, otherSetIds: readonly string[]): string[];
   /** Picks each node's newest set that is consistent with the sets in `fixed` and earlier picks, else its newest. */
-  choose(nodes: readonly string[], fixed?: readonly string[]): string[];
+  choose(nodes: readonly string[], fixedSetIds?: readonly string[]): string[];
 }
 
 /** Creates a `SetComparison`. States must be newest first. `isUsed`: whether a component is restored from a set. */
@@ -58,33 +58,43 @@ export function createSetComparison(
         ),
       ),
   );
-  const describeLinkConflict = ({ lower, upper, findConflict }: Link, set: string, other: string): string[] => {
-    const side = indexes[lower]?.has(set) === true ? 'lower' : 'upper';
-    const below = indexes[lower]?.get(side === 'lower' ? set : other);
-    const above = indexes[upper]?.get(side === 'lower' ? other : set);
+  const describeLinkConflict = ({ lower, upper, findConflict }: Link, setId: string, otherSetId: string): string[] => {
+    const side = indexes[lower]?.has(setId) === true ? 'lower' : 'upper';
+    const below = indexes[lower]?.get(side === 'lower' ? setId : otherSetId);
+    const above = indexes[upper]?.get(side === 'lower' ? otherSetId : setId);
     const found = below === undefined || above === undefined ? undefined : findConflict(below, above);
     if (found === undefined) return [];
     const mine = parts[side === 'lower' ? lower : upper];
     const theirs = parts[side === 'lower' ? upper : lower];
-    return [`${mine?.id}: ${describeStateConflict(found, side, `${theirs?.id} of ${other}`)}`];
+    return [`${mine?.id}: ${describeStateConflict(found, side, `${theirs?.id} of ${otherSetId}`)}`];
   };
-  const findConflicts = (set: string, others: readonly string[]): string[] =>
-    others.flatMap((other) => links.flatMap((link) => describeLinkConflict(link, set, other)));
-  const listUsable = (node: string): string[] => {
+  const describeConflictsWithOtherSets = (setId: string, otherSetIds: readonly string[]): string[] =>
+    otherSetIds.flatMap((other) => links.flatMap((link) => describeLinkConflict(link, setId, other)));
+  const listUsableSetIds = (node: string): string[] => {
     const states = parts.filter((part) => part.node === node).flatMap((part) => part.states);
     const bySet = Map.groupBy(states, ({ choice }) => (choice.kind === 'set' ? choice.set : undefined));
     return [...bySet].flatMap(([set, all]) => (all.every(({ against }) => against === undefined) ? (set ?? []) : []));
   };
-  const choose = (nodes: readonly string[], fixed: readonly string[] = []): string[] => {
+  const chooseNewestConsistentSetPerNode = (
+    nodes: readonly string[],
+    fixedSetIds: readonly string[] = [],
+  ): string[] => {
     const chosen: string[] = [];
     for (const node of nodes) {
-      const usable = listUsable(node);
-      const set = usable.find((each) => findConflicts(each, [...fixed, ...chosen]).length === 0) ?? usable[0];
+      const usable = listUsableSetIds(node);
+      const set =
+        usable.find((each) => describeConflictsWithOtherSets(each, [...fixedSetIds, ...chosen]).length === 0) ??
+        usable[0];
       if (set !== undefined) chosen.push(set);
     }
     return chosen;
   };
-  return { nodes: listNodesSourcesFirst(parts, invariants), listUsable, findConflicts, choose };
+  return {
+    nodes: listNodesSourcesFirst(parts, invariants),
+    listUsable: listUsableSetIds,
+    findConflicts: describeConflictsWithOtherSets,
+    choose: chooseNewestConsistentSetPerNode,
+  };
 }
 
 /** Lists the nodes of these components, with sources before their readers. */

@@ -13,26 +13,28 @@ export const ServersCrossed = defineError('ServersCrossed', 'usage', (server: st
  * read, so every prefix of the log is consistent. Throws `ServersCrossed` if two servers read from each other.
  */
 export function computeRestorePointOffsetsByServer(
-  serverOf: ReadonlyMap<string, string>,
-  pairs: readonly (readonly [string, string])[],
+  serverByComponent: ReadonlyMap<string, string>,
+  readerSourcePairs: readonly (readonly [string, string])[],
   apartSeconds: number,
 ): ReadonlyMap<string, number> {
-  const links = pairs.flatMap(([reader, source]) => {
-    const from = serverOf.get(reader);
-    const to = serverOf.get(source);
+  const links = readerSourcePairs.flatMap(([reader, source]) => {
+    const from = serverByComponent.get(reader);
+    const to = serverByComponent.get(source);
     return from === undefined || to === undefined || from === to ? [] : [{ reader, from, to }];
   });
-  const getSourceDepth = (server: string, above: readonly string[] = []): number =>
+  const getUpstreamServerChainLength = (server: string, visitedServers: readonly string[] = []): number =>
     Math.max(
       0,
       ...links
         .filter(({ from }) => from === server)
         .map(({ reader, to }) => {
-          if (to === server || above.includes(to)) throw new ServersCrossed(reader);
-          return getSourceDepth(to, [...above, server]) + 1;
+          if (to === server || visitedServers.includes(to)) throw new ServersCrossed(reader);
+          return getUpstreamServerChainLength(to, [...visitedServers, server]) + 1;
         }),
     );
-  const depths = new Map([...new Set(serverOf.values())].map((server) => [server, getSourceDepth(server)]));
+  const depths = new Map(
+    [...new Set(serverByComponent.values())].map((server) => [server, getUpstreamServerChainLength(server)]),
+  );
   const maxDepth = Math.max(0, ...depths.values());
   return new Map([...depths].map(([server, depth]) => [server, (maxDepth - depth) * apartSeconds * 1000]));
 }
@@ -40,12 +42,12 @@ export function computeRestorePointOffsetsByServer(
 /** Expands the lost components to all that must be restored too: their readers, and all on the same servers. */
 export function expandToReadersAndSharedServers(
   lost: ReadonlySet<string>,
-  serverOf: ReadonlyMap<string, string>,
+  serverByComponent: ReadonlyMap<string, string>,
   expandToReaders: (lost: ReadonlySet<string>) => ReadonlySet<string>,
 ): ReadonlySet<string> {
-  const servers = new Set([...lost].map((id) => serverOf.get(id)));
+  const servers = new Set([...lost].map((id) => serverByComponent.get(id)));
   const more = expandToReaders(
-    new Set([...lost, ...[...serverOf].flatMap(([id, at]) => (servers.has(at) ? [id] : []))]),
+    new Set([...lost, ...[...serverByComponent].flatMap(([id, at]) => (servers.has(at) ? [id] : []))]),
   );
-  return more.size === lost.size ? lost : expandToReadersAndSharedServers(more, serverOf, expandToReaders);
+  return more.size === lost.size ? lost : expandToReadersAndSharedServers(more, serverByComponent, expandToReaders);
 }

@@ -121,7 +121,12 @@ export function listAffectedPartsReadersFirst(
   const rolledBack = addTransitiveReaders(parts, invariants, lost);
   const affected = new Set(rolledBack);
   for (const [reader, source] of pairs) if (rolledBack.has(reader)) affected.add(source);
-  const getReaderDepth = (id: string): number =>
-    Math.max(0, ...pairs.filter(([, source]) => source === id).map(([reader]) => getReaderDepth(reader) + 1));
-  return [...affected].toSorted((a, b) => getReaderDepth(a) - getReaderDepth(b));
+  const getDownstreamReaderChainLength = (componentId: string): number =>
+    Math.max(
+      0,
+      ...pairs
+        .filter(([, source]) => source === componentId)
+        .map(([reader]) => getDownstreamReaderChainLength(reader) + 1),
+    );
+  return [...affected].toSorted((a, b) => getDownstreamReaderChainLength(a) - getDownstreamReaderChainLength(b));
 }

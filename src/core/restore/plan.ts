@@ -257,23 +257,23 @@ type Part = Manifest['components'][number];
 /** Throws `PartialRestore` if a source would be rolled back without a component that reads it: that would fork. */
 function assertNoSourceRestoredWithoutReader(
   manifest: Manifest,
-  wanted: readonly Part[],
+  componentsToRestore: readonly Part[],
   invariants: readonly Invariant[],
 ): void {
   for (const { upper, lower } of invariants) {
-    const staying = manifest.components.find((part) => part.role === lower.role && !wanted.includes(part));
-    const restored = wanted.find(({ role }) => role === upper.role);
+    const staying = manifest.components.find((part) => part.role === lower.role && !componentsToRestore.includes(part));
+    const restored = componentsToRestore.find(({ role }) => role === upper.role);
     if (staying !== undefined && restored !== undefined)
       throw new PartialRestore(restored.component, staying.component);
   }
 }
 
 /** Throws `VolumeShared` unless all components on a volume are restored: a volume can only be restored entirely. */
-function assertNoPartialVolume(manifest: Manifest, wanted: readonly Part[]): void {
-  for (const { component } of wanted) {
+function assertNoPartialVolume(manifest: Manifest, componentsToRestore: readonly Part[]): void {
+  for (const { component } of componentsToRestore) {
     const volume = getVolumeSnapshotId(manifest, component);
     const other = manifest.components.find(
-      (part) => getVolumeSnapshotId(manifest, part.component) === volume && !wanted.includes(part),
+      (part) => getVolumeSnapshotId(manifest, part.component) === volume && !componentsToRestore.includes(part),
     );
     if (volume !== undefined && other !== undefined) throw new VolumeShared(component, other.component);
   }
@@ -324,9 +324,13 @@ type RdsSource = Pick<Extract<Target, { kind: 'rds' }>['snapshot'], 'source' | '
  * Name for a restored instance or cluster: `<source>-<label>`, such as `db-bank-12`. If it would be too long, the
  * source's part is cut and followed by 8 digits of its SHA-256. Leaves room for the `-1` of a cluster's first instance.
  */
-export function buildRestoredInstanceName({ source, kind, engine }: RdsSource, state: string, digest: Digest): string {
+export function buildRestoredInstanceName(
+  { source, kind, engine }: RdsSource,
+  restoreLabel: string,
+  digest: Digest,
+): string {
   const isMultiAz = kind === 'cluster' && !engine.startsWith('aurora');
-  const suffix = `-${state}`;
+  const suffix = `-${restoreLabel}`;
   const room = (isMultiAz ? MULTI_AZ_CLUSTER_LENGTH : IDENTIFIER_LENGTH - '-1'.length) - suffix.length;
   const cut = `${source.slice(0, room - 9)}-${digest(new TextEncoder().encode(source)).slice(0, 8)}`;
   return `${source.length <= room ? source : cut}${suffix}`.replaceAll(/-{2,}/g, '-');

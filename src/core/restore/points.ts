@@ -62,12 +62,12 @@ export const ClockOff = defineError('ClockOff', 'refused', (by: string) => [
 const MAX_CLOCK_SKEW_MS = 30_000;
 
 /** Throws `ClockOff` if the times of this machine and of RDS cannot be compared. */
-export function assertClockMatchesRds(now: number, { now: rdsNow }: LogWindow): void {
-  const skewMs = Math.abs(now - rdsNow);
+export function assertClockMatchesRds(localNowMs: number, { now: rdsNow }: LogWindow): void {
+  const skewMs = Math.abs(localNowMs - rdsNow);
   if (skewMs <= MAX_CLOCK_SKEW_MS) return;
   const by =
     skewMs < 120_000 ? `${formatCount(Math.round(skewMs / 1000), 'second')}` : `${Math.round(skewMs / 60_000)} minutes`;
-  throw new ClockOff(`${by} ${now < rdsNow ? 'behind' : 'ahead of'}`);
+  throw new ClockOff(`${by} ${localNowMs < rdsNow ? 'behind' : 'ahead of'}`);
 }
 
 /** Bounds for how many milliseconds another clock is ahead of ours. Latency prevents an exact value. */
@@ -84,12 +84,12 @@ export const ClocksApart = defineError('ClocksApart', 'refused', (source: string
 /** Throws `ClocksApart` if clock skew would restore a source to an older state than its reader. */
 export function assertClockSkewWithinMargin(
   clocks: ReadonlyMap<string, ClockRange>,
-  pairs: readonly (readonly [string, string])[],
-  apartSeconds: number,
+  readerSourcePairs: readonly (readonly [string, string])[],
+  marginSeconds: number,
 ): void {
-  for (const [reader, source] of pairs) {
+  for (const [reader, source] of readerSourcePairs) {
     const ahead = (clocks.get(source)?.least ?? Number.NaN) - (clocks.get(reader)?.most ?? Number.NaN);
-    if (ahead > apartSeconds * 1000) throw new ClocksApart(source, reader, Math.ceil(ahead / 1000));
+    if (ahead > marginSeconds * 1000) throw new ClocksApart(source, reader, Math.ceil(ahead / 1000));
   }
 }
 
@@ -100,11 +100,11 @@ export function createRestorePointOffsetLookup(
 ): (role: string) => number {
   const listSourceRoles = (role: string) =>
     invariants.filter(({ lower }) => lower.role === role).map(({ upper }) => upper.role);
-  const getSourceDepth = (role: string): number =>
-    Math.max(0, ...listSourceRoles(role).map((source) => getSourceDepth(source) + 1));
+  const getUpstreamRoleChainLength = (role: string): number =>
+    Math.max(0, ...listSourceRoles(role).map((source) => getUpstreamRoleChainLength(source) + 1));
   const roles = new Set(invariants.flatMap(({ lower, upper }) => [lower.role, upper.role]));
-  const maxDepth = Math.max(0, ...[...roles].map(getSourceDepth));
-  return (role) => (roles.has(role) ? (maxDepth - getSourceDepth(role)) * apartSeconds * 1000 : 0);
+  const maxDepth = Math.max(0, ...[...roles].map(getUpstreamRoleChainLength));
+  return (role) => (roles.has(role) ? (maxDepth - getUpstreamRoleChainLength(role)) * apartSeconds * 1000 : 0);
 }
 
 /** The database of a component, and the time that it is restored to. */
@@ -124,21 +124,21 @@ export interface Point {
  */
 export function chooseRestorePoints<L extends Omit<ComponentLogWindow, 'role'>>(
   at: number | 'latest',
-  logged: readonly L[],
-  getDelay: (each: L) => number,
+  componentLogs: readonly L[],
+  getRestorePointOffsetMs: (each: L) => number,
 ): ReadonlyMap<string, Point> {
-  const listRestorableRanges = (each: L): Range[] =>
-    (each.window.spans ?? [each.window]).map(({ from, to }) => ({
-      from: from - getDelay(each),
+  const listRestorableRanges = (componentLog: L): Range[] =>
+    (componentLog.window.spans ?? [componentLog.window]).map(({ from, to }) => ({
+      from: from - getRestorePointOffsetMs(componentLog),
       // RDS takes whole seconds, and only times before the end of the log.
-      to: Math.ceil((to - getDelay(each)) / 1000) * 1000 - 1000,
+      to: Math.ceil((to - getRestorePointOffsetMs(componentLog)) / 1000) * 1000 - 1000,
     }));
-  const common = logged.map(listRestorableRanges).reduce(intersectRanges, [{ from: -Infinity, to: Infinity }]);
+  const common = componentLogs.map(listRestorableRanges).reduce(intersectRanges, [{ from: -Infinity, to: Infinity }]);
   const time = at === 'latest' ? Math.max(...common.map(({ to }) => to)) : at;
   const containsChosenTime = (ranges: readonly Range[]): boolean =>
     ranges.some(({ from, to }) => from <= time && time <= to);
   if (!containsChosenTime(common)) {
-    const windows = logged
+    const windows = componentLogs
       .filter((each) => !containsChosenTime(listRestorableRanges(each)))
       .map(({ id, window }) => `${id} ${(window.spans ?? [window]).map(formatRange).join(', after a gap ')}`);
     const allowed = common.map(({ from, to }) => formatRange({ from: Math.ceil(from / 1000) * 1000, to }));
@@ -148,7 +148,10 @@ export function chooseRestorePoints<L extends Omit<ComponentLogWindow, 'role'>>(
     );
   }
   return new Map(
-    logged.map((each) => [each.id, { source: each.source, at: time + getDelay(each), deleted: each.window.deleted }]),
+    componentLogs.map((each) => [
+      each.id,
+      { source: each.source, at: time + getRestorePointOffsetMs(each), deleted: each.window.deleted },
+    ]),
   );
 }
 
@@ -182,11 +185,11 @@ export function addPointInTimeStates(
   });
 }
 
-function toPointInTimeStates(point: Point | undefined, sets: readonly State[], first: number): State[] {
+function toPointInTimeStates(point: Point | undefined, setStates: readonly State[], earliestPointMs: number): State[] {
   if (point === undefined) return [];
   const { at, server } = point;
   if (server !== undefined) return [{ choice: { kind: 'time', at: formatIsoSeconds(at) }, at }];
-  const base = sets.find((state) => state.against === undefined && (state.until ?? state.at) <= first);
+  const base = setStates.find((state) => state.against === undefined && (state.until ?? state.at) <= earliestPointMs);
   const set = base?.choice.kind === 'set' ? base.choice.set : '';
   const against = set === '' ? 'no good set is older, and the restore needs its settings' : undefined;
   return [{ choice: { kind: 'time', at: formatIsoSeconds(at), set }, at, ...(against !== undefined && { against }) }];
@@ -211,8 +214,11 @@ export function describeSetsNewerThanRestorePoint(
 }
 
 /** Groups these components by the self-hosted server that restores them. Components on RDS are skipped. */
-export function groupPointsByServer(points: ReadonlyMap<string, Point>, ids: readonly string[]): LoggedServer[] {
-  const placed = ids.flatMap((id) => {
+export function groupPointsByServer(
+  points: ReadonlyMap<string, Point>,
+  componentIds: readonly string[],
+): LoggedServer[] {
+  const placed = componentIds.flatMap((id) => {
     const { source, server, at } = points.get(id) ?? {};
     return source === undefined || server === undefined || at === undefined ? [] : [{ id, source, server, at }];
   });

@@ -63,21 +63,21 @@ export function isExemptFromAgeLimit(
     if (invariant.withinNode === true) {
       const isSameSet = ({ choice }: State) =>
         'set' in choice && 'set' in state.choice && choice.set === state.choice.set;
-      const hasExemptStateInSameSet = (source: Part) =>
+      const hasAgeExemptStateInSameSet = (source: Part) =>
         source.states.some((each) => isSameSet(each) && isExemptFromAgeLimit(source, each, network));
-      return sources.length > 0 && sources.every(hasExemptStateInSameSet);
+      return sources.length > 0 && sources.every(hasAgeExemptStateInSameSet);
     }
-    const listScopes = (from: State, counter: string) =>
-      (getReadingIfKnown(from.reading)?.counters ?? []).flatMap(({ name, scope = '' }) =>
-        name === counter ? [invariant.lineage?.(scope) ?? scope] : [],
+    const listCounterScopes = (componentState: State, counterName: string) =>
+      (getReadingIfKnown(componentState.reading)?.counters ?? []).flatMap(({ name, scope = '' }) =>
+        name === counterName ? [invariant.lineage?.(scope) ?? scope] : [],
       );
     const covered = sources.flatMap((source) => {
       const newest = source.states.find((each) => each.reading !== undefined);
       return newest !== undefined && isExemptFromAgeLimit(source, newest, network)
-        ? listScopes(newest, invariant.upper.counter)
+        ? listCounterScopes(newest, invariant.upper.counter)
         : [];
     });
-    const scopes = listScopes(state, invariant.lower.counter);
+    const scopes = listCounterScopes(state, invariant.lower.counter);
     return scopes.length > 0 && scopes.every((scope) => covered.includes(scope));
   });
 }

@@ -89,7 +89,7 @@ export function decideNextDatabaseRestoreStep(
   planned: TargetNames,
   restore: PlannedRestore,
   databases: readonly ListedDatabase[],
-  used: ReadonlySet<string> = new Set(),
+  nonEmptyUnmarkedDatabases: ReadonlySet<string> = new Set(),
 ): TargetState {
   const found = new Map(databases.map((each) => [each.name, each]));
   const findMarkOfThisPlan = (name: string) => {
@@ -98,19 +98,19 @@ export function decideNextDatabaseRestoreStep(
   };
   const stagingNames = listNumberedNames(planned.beside);
   const keptNames = listNumberedNames(planned.keptAs);
-  const isFree = (name: string) => !found.has(name);
+  const isDatabaseNameFree = (name: string) => !found.has(name);
   const live = found.get(planned.database);
   const replaced = keptNames.find((name) => live !== undefined && findMarkOfThisPlan(name)?.by === live.oid);
   const inPlace = findMarkOfThisPlan(planned.database);
   if (replaced !== undefined || inPlace?.state === 'in-place') {
     // Earlier versions marked the new database and not the old one.
     const old = replaced !== undefined || (inPlace?.plan === undefined && found.has(planned.keptAs));
-    const beside = stagingNames.find(isFree) ?? planned.beside;
+    const beside = stagingNames.find(isDatabaseNameFree) ?? planned.beside;
     const keptAs = replaced ?? planned.keptAs;
     return { next: 'nothing', old, names: { ...planned, beside, keptAs } };
   }
 
-  const keptAs = keptNames.find(isFree);
+  const keptAs = keptNames.find(isDatabaseNameFree);
   if (keptAs === undefined) return createNamesExhaustedState(planned, planned.keptAs);
   const withStagingName = (beside: string): TargetNames => ({ ...planned, beside, keptAs });
   const findStagingNameByMarkState = (state: RestoreMark['state']) =>
@@ -120,15 +120,15 @@ export function decideNextDatabaseRestoreStep(
   const part = findStagingNameByMarkState('restoring');
   if (part !== undefined) return { next: 'restore', beside: 'leftover', names: withStagingName(part) };
   for (const name of stagingNames) {
-    const beside = used.has(name) ? undefined : classifyReusableStagingDatabase(found.get(name));
+    const beside = nonEmptyUnmarkedDatabases.has(name) ? undefined : classifyReusableStagingDatabase(found.get(name));
     if (beside !== undefined) return { next: 'restore', beside, names: withStagingName(name) };
   }
   return createNamesExhaustedState(planned, planned.beside);
 }
 
-const createNamesExhaustedState = (names: TargetNames, taken: string): TargetState => ({
+const createNamesExhaustedState = (names: TargetNames, takenName: string): TargetState => ({
   next: 'stop',
-  taken,
+  taken: takenName,
   names,
   why: `so are the ${MAX_NUMBERED_NAMES - 1} names after it`,
 });
@@ -164,5 +164,5 @@ function listNumberedNames(name: string): string[] {
 export const MAX_NAME_BYTES = 63;
 
 /** Decodes a limited number of leading bytes as text, dropping an incomplete character at the end. */
-export const truncateUtf8 = (bytes: Uint8Array, count: number): string =>
-  new TextDecoder().decode(bytes.subarray(0, count), { stream: true });
+export const truncateUtf8 = (bytes: Uint8Array, maxBytes: number): string =>
+  new TextDecoder().decode(bytes.subarray(0, maxBytes), { stream: true });

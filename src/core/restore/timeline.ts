@@ -24,9 +24,9 @@ export interface Branch {
 /** A component's history. Each restore continues from an earlier state, so the history is a tree of branches. */
 export interface Timeline {
   /** Finds where the states at two times diverge. Undefined if the later one has all events of the earlier one. */
-  findDivergence(one: number, other: number): Branch | undefined;
+  findDivergence(timeMs: number, otherTimeMs: number): Branch | undefined;
   /** Finds where the history at the second time left the branch that was current at the first time, if it did. */
-  findBranchExit(one: number, other: number): Branch | undefined;
+  findBranchExit(timeMs: number, otherTimeMs: number): Branch | undefined;
   /** Returns the index of the branch that was current at a time. */
   getBranchIndex(time: number): number;
   /** The restores that the state of a time descends from, newest first. Those that were undone are not among them. */
@@ -76,27 +76,32 @@ export function buildTimeline(
     paths.set(time, path);
     return path;
   };
-  const findDivergence = (one: number, other: number): Branch | undefined => {
+  const findDivergence = (timeMs: number, otherTimeMs: number): Branch | undefined => {
     if (branchStarts.length === 0) return undefined;
-    const mine = getCachedAncestorPath(one);
-    const theirs = getCachedAncestorPath(other);
+    const mine = getCachedAncestorPath(timeMs);
+    const theirs = getCachedAncestorPath(otherTimeMs);
     for (const [branch, end] of mine) {
       const otherEnd = theirs.get(branch);
       if (otherEnd === undefined) continue;
       const first = end.at <= otherEnd.at ? end : otherEnd;
-      return first.at === one || first.at === other ? undefined : first;
+      return first.at === timeMs || first.at === otherTimeMs ? undefined : first;
     }
     return undefined;
   };
-  const findBranchExit = (one: number, other: number): Branch | undefined => {
+  const findWhereHistoryLeftBranch = (timeMs: number, otherTimeMs: number): Branch | undefined => {
     if (branchStarts.length === 0) return undefined;
-    const end = getCachedAncestorPath(other).get(getBranchIndex(one));
-    if (end === undefined) return findDivergence(one, other);
-    return end.at === other ? undefined : end;
+    const end = getCachedAncestorPath(otherTimeMs).get(getBranchIndex(timeMs));
+    if (end === undefined) return findDivergence(timeMs, otherTimeMs);
+    return end.at === otherTimeMs ? undefined : end;
   };
-  const listRestores = (time: number): BranchStart[] =>
+  const listRestoresInEffectAtTime = (time: number): BranchStart[] =>
     [...getCachedAncestorPath(time).keys()]
       .flatMap((branch) => branchStarts[branch - 1] ?? [])
       .filter(({ before }) => before !== true);
-  return { getBranchIndex, findDivergence, findBranchExit, listRestores };
+  return {
+    getBranchIndex,
+    findDivergence,
+    findBranchExit: findWhereHistoryLeftBranch,
+    listRestores: listRestoresInEffectAtTime,
+  };
 }

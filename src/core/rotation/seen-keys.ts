@@ -22,10 +22,10 @@ export type SeenKeys = z.infer<typeof SeenKeys>;
 /** Adds the key fingerprints that were recorded before a set's RDS snapshots to its facts. Existing facts win. */
 export const addSeenKeysToFacts = (
   facts: Readonly<Record<string, string>>,
-  seen: Readonly<Record<string, readonly string[]>>,
+  fingerprintsByComponent: Readonly<Record<string, readonly string[]>>,
 ): Readonly<Record<string, string>> => ({
   ...Object.fromEntries(
-    Object.entries(seen).flatMap(([component, keys]) =>
+    Object.entries(fingerprintsByComponent).flatMap(([component, keys]) =>
       Object.entries(buildKeyNotes({ keys, kmsKeys: [] })).map(([name, text]) => [`${component}.${name}`, text]),
     ),
   ),

@@ -43,15 +43,15 @@ const sumArtifactBytes = (artifacts: Sized, notedChunkBytes: string | undefined)
 /** Returns the bytes that a component occupies in the vault, or has added to it. */
 export const getComponentBytes = (
   { artifacts, notes }: { readonly artifacts: Sized; readonly notes: Captured['notes'] },
-  which: keyof ChunkSizes,
-): number => sumArtifactBytes(artifacts, notes[which]);
+  sizeField: keyof ChunkSizes,
+): number => sumArtifactBytes(artifacts, notes[sizeField]);
 
 /** Returns the bytes that a set occupies in the vault, or has added to it. */
 export const getSetBytes = (
   { components, facts }: Pick<Manifest, 'components' | 'facts'>,
-  which: keyof ChunkSizes = 'bytesStored',
+  sizeField: keyof ChunkSizes = 'bytesStored',
 ): number =>
   components.reduce(
-    (sum, { component, artifacts }) => sum + sumArtifactBytes(artifacts, facts[`${component}.${which}`]),
+    (sum, { component, artifacts }) => sum + sumArtifactBytes(artifacts, facts[`${component}.${sizeField}`]),
     0,
   );

@@ -42,7 +42,7 @@ export const findFirstWorstOrLastStep = (steps: readonly Step[]): Step | undefin
 const OPEN = 'open ';
 
 /** Name of the step that opens a component's files. */
-export const getOpenStepName = (component: string): string => `${OPEN}${component}`;
+export const getOpenFilesStepName = (component: string): string => `${OPEN}${component}`;
 
 /** The components whose files a drill has not opened. */
 export const listUnopenedComponents = ({ steps }: Pick<DrillRecord, 'steps'>): string[] =>

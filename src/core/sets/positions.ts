@@ -71,17 +71,17 @@ const serializeCanonical = (value: unknown): string => new TextDecoder().decode(
  * Whether a new reading matches the recorded one. It still matches if another version of this software reads a counter
  * from another table, or reads an optional field that the recorded reading does not have.
  */
-export function matchesRecordedReading(recorded: Reading, now: Reading): boolean {
-  if (recorded.status !== 'known' || now.status !== 'known') return isSameJson(recorded, now);
+export function matchesRecordedReading(recorded: Reading, current: Reading): boolean {
+  if (recorded.status !== 'known' || current.status !== 'known') return isSameJson(recorded, current);
   return (
-    recorded.role === now.role &&
-    recorded.identity === now.identity &&
+    recorded.role === current.role &&
+    recorded.identity === current.identity &&
     OPTIONAL_FIELDS.every(
-      (field) => recorded[field] === undefined || isSameJson(recorded[field], now[field] ?? null),
+      (field) => recorded[field] === undefined || isSameJson(recorded[field], current[field] ?? null),
     ) &&
-    recorded.counters.length === now.counters.length &&
+    recorded.counters.length === current.counters.length &&
     recorded.counters.every((one, at) => {
-      const other = now.counters[at];
+      const other = current.counters[at];
       const isReadElsewhere = one.name === other?.name && one.scope === other.scope && one.source !== other.source;
       return isReadElsewhere || isSameJson(one, other);
     })
@@ -296,8 +296,8 @@ const createCounterComparator =
 const createForkMessageFormatter =
   (invariant: Invariant) =>
   ({ lower, upper, unit, scope, difference }: Comparison): string => {
-    const formatComponentCounter = (of: typeof lower) =>
-      `${of.component} (${of.counter} ${formatCounterValue(of.value, unit)})`;
+    const formatComponentCounter = (comparedSide: typeof lower) =>
+      `${comparedSide.component} (${comparedSide.counter} ${formatCounterValue(comparedSide.value, unit)})`;
     const by = unit === 'microseconds' ? formatMicrosAsSeconds(BigInt(difference)) : difference;
     const where = scope === undefined ? '' : ` on ${scope}`;
     return `${formatComponentCounter(lower)} is ${by} ahead of ${formatComponentCounter(upper)}${where}: ${invariant.broken}`;
@@ -358,10 +358,10 @@ function describeUncomparedComponents(
   // Components without a reading are reported by `describeUnreadComponents`.
   const known = readings.filter(({ reading }) => reading?.status === 'known');
   // A component may share a scope with a snapshot instead of a dump. The capture order then guarantees the invariant.
-  const isPairedWithSnapshot = (each: ComponentReading, by: readonly Invariant[]) =>
-    by.some((invariant) =>
+  const isPairedWithSnapshot = (componentReading: ComponentReading, pairingInvariants: readonly Invariant[]) =>
+    pairingInvariants.some((invariant) =>
       listComparedPairs(invariant, readings).some(
-        (pair) => pair.includes(each) && pair.some(({ inSnapshot }) => inSnapshot === true),
+        (pair) => pair.includes(componentReading) && pair.some(({ inSnapshot }) => inSnapshot === true),
       ),
     );
   const active = invariants.filter((invariant) => listComparedPairs(invariant, known).length > 0);
@@ -394,12 +394,16 @@ function describeUncomparedComponents(
   return [`no law compares ${bound.map(({ component }) => component).join(' with ')}`];
 }
 
-function explainNoComparison(each: ComponentReading, invariant: Invariant, side: 'lower' | 'upper'): string {
+function explainNoComparison(
+  componentReading: ComponentReading,
+  invariant: Invariant,
+  side: 'lower' | 'upper',
+): string {
   const { counter } = invariant[side];
-  const scopes = getCounters(each, counter).map(({ scope, value }) => scope ?? value);
+  const scopes = getCounters(componentReading, counter).map(({ scope, value }) => scope ?? value);
   return scopes.length === 0
-    ? `${each.component} has no ${counter}, which ${invariant.id} compares`
-    : `nothing could be compared with the ${counter} of ${each.component} (${scopes.join(', ')}), which ${invariant.id} compares`;
+    ? `${componentReading.component} has no ${counter}, which ${invariant.id} compares`
+    : `nothing could be compared with the ${counter} of ${componentReading.component} (${scopes.join(', ')}), which ${invariant.id} compares`;
 }
 
 export const OrderViolated = defineError('OrderViolated', 'violation');

@@ -15,18 +15,18 @@ export type SlotDecision =
  * `isHolderGone` returns true only if the holder's process has certainly ended.
  */
 export function decideSlotClaim(
-  sealed: boolean,
-  latest: Lease | undefined,
+  hasManifest: boolean,
+  latestLease: Lease | undefined,
   now: Date,
   isHolderGone: (holder: string) => boolean,
 ): SlotDecision {
-  if (sealed || latest?.state === 'sealed') return { outcome: 'sealed' };
-  if (latest === undefined) return { outcome: 'take', fence: 1, why: 'first' };
-  const fence = latest.fence + 1;
-  if (latest.state === 'failed') return { outcome: 'take', fence, why: 'failed' };
-  if (Date.parse(latest.expiresAt) <= now.getTime()) return { outcome: 'take', fence, why: 'expired' };
-  if (isHolderGone(latest.holder)) return { outcome: 'take', fence, why: 'holder gone' };
-  return { outcome: 'running', lease: latest };
+  if (hasManifest || latestLease?.state === 'sealed') return { outcome: 'sealed' };
+  if (latestLease === undefined) return { outcome: 'take', fence: 1, why: 'first' };
+  const fence = latestLease.fence + 1;
+  if (latestLease.state === 'failed') return { outcome: 'take', fence, why: 'failed' };
+  if (Date.parse(latestLease.expiresAt) <= now.getTime()) return { outcome: 'take', fence, why: 'expired' };
+  if (isHolderGone(latestLease.holder)) return { outcome: 'take', fence, why: 'holder gone' };
+  return { outcome: 'running', lease: latestLease };
 }
 
 /** How long a lease is valid without renewal. Each poll renews it, at least every 5 minutes. */

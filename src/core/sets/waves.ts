@@ -82,14 +82,17 @@ export function findSharedSnapshot<Name extends string>(
   { waves, predecessors }: Pick<WavePlan<Name>, 'waves' | 'predecessors'>,
   instances: ReadonlyMap<Name, string>,
 ): SharedSnapshot<Name> {
-  const isShared = (other: Name) => instances.has(other) && instances.get(other) === instances.get(component);
-  const owner = waves.flat().find(isShared) ?? component;
-  const missed = predecessors[component].filter((each) => !isShared(each) && !predecessors[owner].includes(each));
+  const isOnSameRdsInstance = (otherComponent: Name) =>
+    instances.has(otherComponent) && instances.get(otherComponent) === instances.get(component);
+  const owner = waves.flat().find(isOnSameRdsInstance) ?? component;
+  const missed = predecessors[component].filter(
+    (each) => !isOnSameRdsInstance(each) && !predecessors[owner].includes(each),
+  );
   return { owner, missed };
 }
 
-const mapToRecord = <Name extends string, T, U>(map: ReadonlyMap<Name, T>, to: (value: T) => U) =>
-  Object.fromEntries([...map].map(([name, value]) => [name, to(value)])) as Record<Name, U>;
+const mapToRecord = <Name extends string, T, U>(map: ReadonlyMap<Name, T>, transformValue: (value: T) => U) =>
+  Object.fromEntries([...map].map(([name, value]) => [name, transformValue(value)])) as Record<Name, U>;
 
 /** Kahn's algorithm, layer by layer: components whose predecessors are all done come next. */
 function sortTopologicallyIntoLayers<T>(predecessors: ReadonlyMap<T, readonly T[]>): T[][] {
@@ -106,13 +109,15 @@ function sortTopologicallyIntoLayers<T>(predecessors: ReadonlyMap<T, readonly T[
 /** For each role, all roles before it, directly or indirectly. Throws `CyclicOrder` if a role comes before itself. */
 function computeRolePredecessors({ order }: Ordering): ReadonlyMap<string, ReadonlySet<string>> {
   const found = new Map<string, Set<string>>();
-  const collectEarlierRoles = (role: string, later: readonly string[]): ReadonlySet<string> => {
-    const again = later.indexOf(role);
-    if (again !== -1) throw new CyclicOrder([role, ...later.slice(again).reverse()]);
+  const collectEarlierRoles = (role: string, visitedRoles: readonly string[]): ReadonlySet<string> => {
+    const again = visitedRoles.indexOf(role);
+    if (again !== -1) throw new CyclicOrder([role, ...visitedRoles.slice(again).reverse()]);
     const known = found.get(role);
     if (known !== undefined) return known;
     const direct = order.filter(([, after]) => after === role).map(([before]) => before);
-    const all = new Set(direct.flatMap((earlier) => [earlier, ...collectEarlierRoles(earlier, [...later, role])]));
+    const all = new Set(
+      direct.flatMap((earlier) => [earlier, ...collectEarlierRoles(earlier, [...visitedRoles, role])]),
+    );
     found.set(role, all);
     return all;
   };
@@ -120,9 +125,9 @@ function computeRolePredecessors({ order }: Ordering): ReadonlyMap<string, Reado
   return found;
 }
 
-function explainWave(earlier: readonly string[], { orderReason }: Ordering): string {
-  if (earlier.length === 0) return 'nothing has to be captured before it';
-  return `after ${earlier.join(', ')}${orderReason === undefined ? '' : `: ${orderReason}`}`;
+function explainWave(predecessorNames: readonly string[], { orderReason }: Ordering): string {
+  if (predecessorNames.length === 0) return 'nothing has to be captured before it';
+  return `after ${predecessorNames.join(', ')}${orderReason === undefined ? '' : `: ${orderReason}`}`;
 }
 
 function assertKnownRoles(components: readonly CaptureComponent[], { roles, order }: Ordering): void {

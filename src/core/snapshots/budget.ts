@@ -47,8 +47,9 @@ export const listSnapshotNodes = (nodes: readonly Scheduled[], captures: Capture
     .filter(({ enabled }) => enabled)
     .map(({ run, everySeconds }) => {
       const kinds = listRdsSources(captures[run.node] ?? {}).map((rds) => toRdsRef(rds).kind);
-      const count = (of: SnapshotKind) => kinds.filter((kind) => kind === of).length;
-      return { everySeconds, instance: count('instance'), cluster: count('cluster') };
+      const countRdsSourcesOfKind = (snapshotKind: SnapshotKind) =>
+        kinds.filter((kind) => kind === snapshotKind).length;
+      return { everySeconds, instance: countRdsSourcesOfKind('instance'), cluster: countRdsSourcesOfKind('cluster') };
     })
     .filter(({ instance, cluster }) => instance + cluster > 0);
 
@@ -59,9 +60,9 @@ export const listSnapshotNodes = (nodes: readonly Scheduled[], captures: Capture
 export function chooseDefaultRetention(nodes: readonly SnapshotNode[]): RetentionCounts | undefined {
   if (nodes.length === 0) return undefined;
   const share = Number(getCloudWatchAlarmRule('SNAPSHOT_QUOTA').threshold) / 100;
-  const fits = (keep: RetentionCounts) =>
+  const staysBelowQuotaAlarm = (keep: RetentionCounts) =>
     KINDS.every((kind) => countMaxSnapshots(nodes, keep, kind) <= share * LIMITS[kind]);
-  return DEFAULTS.find(fits) ?? DEFAULTS.at(-1);
+  return DEFAULTS.find(staysBelowQuotaAlarm) ?? DEFAULTS.at(-1);
 }
 
 /**
@@ -159,11 +160,11 @@ export function describeBudgetOverrun(
   nodes: readonly SnapshotNode[],
 ) {
   const fitting = chooseDefaultRetention(nodes);
-  const fits = fitting !== undefined && countMaxSnapshots(nodes, fitting, kind) <= limit;
+  const staysBelowQuotaAlarm = fitting !== undefined && countMaxSnapshots(nodes, fitting, kind) <= limit;
   const higher = peak === null ? 'a higher quota' : `a quota of ${peak}`;
   return {
     text: `from day ${failsOnDay} on every run fails: the sets need ${peak ?? 'an unlimited number of'} manual RDS snapshots of ${kind}s, and the quota is ${limit}`,
-    remedy: fits
+    remedy: staysBelowQuotaAlarm
       ? `Write \`retention: { ${formatRetention(fitting)} }\`, or ask Service Quotas for ${higher}.`
       : `Ask Service Quotas for ${higher}, or run the nodes less often and keep fewer sets.`,
   };

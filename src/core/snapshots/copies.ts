@@ -66,15 +66,15 @@ export function getCopyRequestTime({ tags }: Pick<FoundSnapshot, 'tags'>): Date 
  */
 export function buildSnapshotCopyOrder(
   reference: SnapshotReference,
-  digest: Sha256,
-  of: { readonly set: string; readonly receipt: Sha256 },
+  referenceDigest: Sha256,
+  origin: { readonly set: string; readonly receipt: Sha256 },
 ): CopyOrder {
   const { kind, id, arn, source: takenOf, tags, network } = reference;
   return {
     kind,
-    id: buildSnapshotCopyId(network, digest),
+    id: buildSnapshotCopyId(network, referenceDigest),
     source: { id, arn, takenOf },
-    tags: { ...tags, [TAG.set]: of.set, [TAG.receipt]: of.receipt, [TAG.copyOf]: arn },
+    tags: { ...tags, [TAG.set]: origin.set, [TAG.receipt]: origin.receipt, [TAG.copyOf]: arn },
   };
 }
 
@@ -123,16 +123,16 @@ const IN_PROGRESS_STATUSES = ['pending', 'creating', 'copying'];
 const FAILED = ['failed', 'deleting', 'deleted', 'incompatible-parameters', 'inaccessible-encryption-credentials'];
 
 /** True if the snapshot is complete, false while it is being made. Throws `SnapshotNotCopied` otherwise. */
-export function isSnapshotCompleteOrThrow(what: string, status: string): boolean {
+export function isSnapshotCompleteOrThrow(snapshotLabel: string, status: string): boolean {
   if (status === 'available') return true;
   if (IN_PROGRESS_STATUSES.includes(status)) return false;
   throw FAILED.includes(status)
     ? new SnapshotNotCopied(
-        `${what} is ${status}`,
+        `${snapshotLabel} is ${status}`,
         'Check it in RDS. If you delete a failed copy, it is made again within an hour.',
       )
     : new SnapshotNotCopied(
-        `${what} has the status "${status}", which this version does not know`,
+        `${snapshotLabel} has the status "${status}", which this version does not know`,
         'Check it in RDS. If the status is a healthy one, report this.',
       );
 }
@@ -181,11 +181,11 @@ export function assertCopyWithinTimeLimit(id: string, seconds: number): void {
 }
 
 /** Throws `SnapshotNotCopied` unless the second account's quota fits the copies already started, plus one more. */
-export function assertCopyQuotaAvailable(kind: SnapshotKind, begun: number, quotas: SnapshotQuotas): void {
+export function assertCopyQuotaAvailable(kind: SnapshotKind, startedCopyCount: number, quotas: SnapshotQuotas): void {
   const { used, max } = quotas[kind];
-  if (used + begun < max) return;
+  if (used + startedCopyCount < max) return;
   throw new SnapshotNotCopied(
-    `the second account may have ${max} manual snapshots of ${kind}s in that Region, and already has ${used + begun}`,
+    `the second account may have ${max} manual snapshots of ${kind}s in that Region, and already has ${used + startedCopyCount}`,
     'Delete copies there that nobody needs, or ask for more in Service Quotas of that account.',
   );
 }
@@ -194,11 +194,11 @@ export function assertCopyQuotaAvailable(kind: SnapshotKind, begun: number, quot
 const MAX_COPY_LAG_SECONDS = 4 * MAX_SNAPSHOT_SECONDS;
 
 /** Throws `SnapshotNotCopied` if a set was sealed too long ago and still has no copy. */
-export function assertCopyLagWithinLimit(what: string, sealedAt: string, now: Date): void {
+export function assertCopyLagWithinLimit(snapshotLabel: string, sealedAt: string, now: Date): void {
   const seconds = (now.getTime() - Date.parse(sealedAt)) / 1000;
   if (seconds <= MAX_COPY_LAG_SECONDS) return;
   throw new SnapshotNotCopied(
-    `${what} was sealed ${formatCount(Math.floor(seconds / 3600), 'hour')} ago, but its copy does not exist yet`,
+    `${snapshotLabel} was sealed ${formatCount(Math.floor(seconds / 3600), 'hour')} ago, but its copy does not exist yet`,
     'Check whether copies are as fast as snapshots: RDS copies the snapshots of one database one after the other.',
   );
 }

@@ -127,4 +127,5 @@ export function assertSnapshotWithinTimeLimit(snapshot: string, seconds: number)
 }
 
 /** Returns the seconds until the next poll: a quarter of the elapsed time, from 15 s to 5 min. */
-export const getPollIntervalSeconds = (elapsed: number): number => Math.min(300, Math.max(15, Math.round(elapsed / 4)));
+export const getPollIntervalSeconds = (elapsedSeconds: number): number =>
+  Math.min(300, Math.max(15, Math.round(elapsedSeconds / 4)));

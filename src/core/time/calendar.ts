@@ -12,7 +12,7 @@ export interface Calendar {
   /** The first instant at which clocks show this second of the day. Undefined if the clocks skip it. */
   findInstant(day: DayNumber, seconds: number): Date | undefined;
   /** All instants at which clocks show this second of the day: two in the hour that repeats when DST ends. */
-  findInstants(day: DayNumber, seconds: number): Date[];
+  findInstants(day: DayNumber, secondOfDay: number): Date[];
   /** Formats the instant's local date, such as `2026-11-21`. */
   formatDay(instant: string): string;
   /** Formats the instant's ISO 8601 week, such as `2026-W47`. The year is that of the week's Thursday. */
@@ -39,9 +39,9 @@ export function createCalendar(timeZone: string): Calendar {
   // Created lazily, because constructing an `Intl.DateTimeFormat` is slow.
   let getUtcOffset: ReturnType<typeof createUtcOffsetLookup> | undefined;
   const parseDayNumber = (instant: string) => getDayNumber(new Date(instant));
-  const findInstants = (day: DayNumber, seconds: number) => {
+  const findInstants = (day: DayNumber, secondOfDay: number) => {
     getUtcOffset ??= createUtcOffsetLookup(timeZone);
-    return listInstantsAtWallClockTime(MONDAY + day * DAY_MS + seconds * 1000, getUtcOffset);
+    return listInstantsAtWallClockTime(MONDAY + day * DAY_MS + secondOfDay * 1000, getUtcOffset);
   };
   return {
     getDayNumber,

@@ -53,7 +53,7 @@ export interface RestartReport {
 export async function restartNodesAndReopenGates(
   ctx: LoadedConfig,
   clock: Clock,
-  note: (line: string) => void = () => {},
+  reportProgress: (line: string) => void = () => {},
 ): Promise<RestartReport[]> {
   const nodes = ctx.config.nodes.filter(isSetNode);
   const results = await restartAbandonedServices(
@@ -65,7 +65,7 @@ export async function restartNodesAndReopenGates(
       return found && listNonDatabaseComponents(found).find((each) => each.component === component)?.halts;
     },
     ({ node, component, at }) =>
-      note(
+      reportProgress(
         component === GATE
           ? `a restore had closed the gate of ${node} at ${at}, and had not opened it again: opening it`
           : `a backup had stopped ${node} at ${at}, and had not started it again: starting it`,

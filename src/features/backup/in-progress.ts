@@ -26,8 +26,8 @@ const MAX_EXECUTIONS = 100;
 /** The error name of an execution that was stopped from outside. */
 export const EXECUTION_GONE = 'ExecutionGone';
 
-export const listRunningExecutions = async (all: readonly Executions[]): Promise<RunningExecutions> =>
-  (await Promise.all(all.map(fetchRunningExecutionDetails))).flat();
+export const listRunningExecutions = async (clients: readonly Executions[]): Promise<RunningExecutions> =>
+  (await Promise.all(clients.map(fetchRunningExecutionDetails))).flat();
 
 async function fetchRunningExecutionDetails(executions: Executions): Promise<RunningExecutions> {
   const live: { execution: Execution; node: string; slot: string }[] = [];

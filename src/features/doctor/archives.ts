@@ -173,9 +173,9 @@ function findArchiveContinuityProblem(
     : `the server is on timeline ${serverTimeline}, but another one has archived timeline ${timeline}`;
 }
 
-function checkArchiveLag(id: string, seconds: number): Finding {
-  const text = `${id}: its archived log is ${formatSeconds(seconds)} behind`;
-  if (seconds <= MAX_LAG_SECONDS) return toOkFinding(text);
+function checkArchiveLag(componentId: string, lagSeconds: number): Finding {
+  const text = `${componentId}: its archived log is ${formatSeconds(lagSeconds)} behind`;
+  if (lagSeconds <= MAX_LAG_SECONDS) return toOkFinding(text);
   const remedy = 'Set archive_timeout, such as 60 s: PostgreSQL then archives a log before it is full.';
   return toWarnFinding(`${text}, and a restore loses that much`, remedy);
 }

@@ -7,14 +7,14 @@ export type BucketInspector = (
 ) => Promise<{ readonly ownedAsExpected: boolean; readonly versions: boolean; readonly locks: boolean }>;
 
 /** Checks that the vault's bucket belongs to the account, is versioned, and has Object Lock if a deployment needs it. */
-export const createBucketCheck = (open: () => Promise<BucketInspector>): Check => ({
+export const createBucketCheck = (loadInspector: () => Promise<BucketInspector>): Check => ({
   id: 'bucket',
   title: 'vault’s bucket',
   run: async ({ config }) => {
     const { s3 } = config.vault;
     if (s3 === undefined) return [];
     const account = s3.account ?? config.aws?.account;
-    const inspect = await open();
+    const inspect = await loadInspector();
     const found = await inspect(account === undefined ? s3 : { ...s3, account });
     if (!found.ownedAsExpected) return [toWrongOwnerFinding(s3.bucket, String(account))];
     return [
@@ -37,16 +37,16 @@ const toWrongOwnerFinding = (bucket: string, account: string): Finding =>
   );
 
 /** Checks that the bucket is versioned. If not, it fails for a deployment on AWS, which needs it, and else warns. */
-function checkVersioning(bucket: string, isVersioned: boolean, deployed: boolean): Finding {
+function checkVersioning(bucket: string, isVersioned: boolean, isDeployedOnAws: boolean): Finding {
   if (isVersioned) return toOkFinding(`${bucket} keeps versions of removed objects`);
   const text = `${bucket} keeps no versions: removed objects are lost`;
   const remedy = `Run \`aws s3api put-bucket-versioning --bucket ${bucket} --versioning-configuration Status=Enabled\`.`;
-  return deployed ? toFailFinding(text, remedy) : toWarnFinding(text, remedy);
+  return isDeployedOnAws ? toFailFinding(text, remedy) : toWarnFinding(text, remedy);
 }
 
-function checkObjectLock(bucket: string, locked: boolean, deployed: boolean): Finding[] {
-  if (locked) return [toOkFinding(`${bucket} has Object Lock`)];
-  if (!deployed) return [];
+function checkObjectLock(bucket: string, hasObjectLock: boolean, isDeployedOnAws: boolean): Finding[] {
+  if (hasObjectLock) return [toOkFinding(`${bucket} has Object Lock`)];
+  if (!isDeployedOnAws) return [];
   return [
     toFailFinding(
       `${bucket} has no Object Lock, but \`aws\` in the config needs it: no deployed step can write`,

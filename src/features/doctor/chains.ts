@@ -122,7 +122,7 @@ async function checkMonitorHasNeededBlocks(
   head: number,
   signal: AbortSignal,
 ): Promise<Finding> {
-  const hasBlock = (number: number) => hasCompleteBlock(monitor, number, signal);
+  const hasBlock = (blockNumber: number) => hasCompleteBlock(monitor, blockNumber, signal);
   const prefix = `${name}: ${monitor.name} has complete blocks`;
   // Pruning never removes block 0.
   if (head === 0 ? await hasBlock(0) : (await hasBlock(0)) && (await hasBlock(1)))

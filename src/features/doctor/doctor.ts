@@ -85,18 +85,19 @@ async function runChecks<T extends Pick<Check, 'id' | 'title'>>(
 }
 
 /** Picks the worst status. As with exit codes, "unknown" outranks a failed external service, but no other error. */
-function toHealthStatus(kinds: readonly ErrorKind[]): DoctorReport['status'] {
-  if (kinds.length === 0) return 'HEALTHY';
-  const isUnknown = kinds.includes('unknown') && kinds.every((kind) => kind === 'unknown' || kind === 'external');
+function toHealthStatus(errorKinds: readonly ErrorKind[]): DoctorReport['status'] {
+  if (errorKinds.length === 0) return 'HEALTHY';
+  const isUnknown =
+    errorKinds.includes('unknown') && errorKinds.every((kind) => kind === 'unknown' || kind === 'external');
   return isUnknown ? 'UNKNOWN' : 'UNHEALTHY';
 }
 
 /** Resolves the addresses and the capture order of the selected nodes. A node that fails is left out, with a finding. */
 async function prepareNodes(
   ctx: Context,
-  name: string | undefined,
+  onlyNodeName: string | undefined,
 ): Promise<{ nodes: PreparedNode[]; findings: Finding[] }> {
-  const disabled = name === undefined ? ctx.config.nodes.filter(({ enabled }) => !enabled) : [];
+  const disabled = onlyNodeName === undefined ? ctx.config.nodes.filter(({ enabled }) => !enabled) : [];
   const findings = disabled.map((node) =>
     toWarnFinding(
       `${node.name} is not enabled, and was not checked`,
@@ -104,7 +105,7 @@ async function prepareNodes(
     ),
   );
   const nodes: PreparedNode[] = [];
-  for (const node of selectNamedOrEnabledNodes(ctx.config, name).filter((each) => !isChainNode(each))) {
+  for (const node of selectNamedOrEnabledNodes(ctx.config, onlyNodeName).filter((each) => !isChainNode(each))) {
     const nodeFindings = await catchErrorAsFinding(async () => {
       const prepared = await prepareNodeDatabasesAndOrder(ctx, node);
       nodes.push(prepared);

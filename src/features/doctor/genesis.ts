@@ -36,8 +36,8 @@ export async function checkGenesis(
   const file = restore?.genesis;
   if (file === undefined)
     return [toWarnFinding(`${name}: a restore needs the genesis file, and the config names none`, KEEP_GENESIS_REMEDY)];
-  const toGenesisFileFailure = (what: string): Finding => ({
-    ...toFailFinding(`${name}: the genesis ${file} ${what}`, KEEP_GENESIS_REMEDY),
+  const toGenesisFileFailure = (problemText: string): Finding => ({
+    ...toFailFinding(`${name}: the genesis ${file} ${problemText}`, KEEP_GENESIS_REMEDY),
     kind: 'usage',
   });
   const text = await readTextFile(ctx.path(file)).catch((error: NodeJS.ErrnoException) => error);

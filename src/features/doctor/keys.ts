@@ -53,17 +53,17 @@ async function checkKeyFileIsGitIgnored(file: string): Promise<readonly Finding[
 }
 
 /** Checks the user's copy of the public key. If this machine is lost, no set can be verified without such a copy. */
-function checkPublicKeyCopy(fingerprint: string, copies: readonly string[] | undefined): Finding {
-  if (copies === undefined) {
+function checkPublicKeyCopy(signingKeyFingerprint: string, publicKeyPems: readonly string[] | undefined): Finding {
+  if (publicKeyPems === undefined) {
     const remedy = 'Copy it to another place. `ledgerhold doctor --public-key COPY` compares the copy.';
     return toWarnFinding('it is not checked that the public key is also kept elsewhere', remedy);
   }
-  if (copies.some((copy) => toFingerprint(copy) === fingerprint)) {
+  if (publicKeyPems.some((copy) => toFingerprint(copy) === signingKeyFingerprint)) {
     return toOkFinding('the public key that you keep belongs to the signing key');
   }
   return toFailFinding(
     'the public key that you keep is the wrong one',
-    `Keep the one with the fingerprint ${fingerprint}.`,
+    `Keep the one with the fingerprint ${signingKeyFingerprint}.`,
   );
 }
 

@@ -14,14 +14,16 @@ export interface RdsSourceInfo {
 export type SourceInspector = (source: Omit<SnapshotSource, 'component'>, copied: boolean) => Promise<RdsSourceInfo>;
 
 /** Checks that every RDS database exists, is of the configured kind, is no replica, is ready, and has a usable key. */
-export const createRdsCheck = (open: (region?: string) => Promise<SourceInspector>): DeployCheck => ({
+export const createRdsSnapshotReadinessCheck = (
+  loadSourceInspector: (region?: string) => Promise<SourceInspector>,
+): DeployCheck => ({
   id: 'rds',
   title: 'databases in RDS',
   run: async ({ config, nodes }) => {
     const sources = nodes.flatMap(({ node }) => listRdsSources(node));
     if (sources.length === 0) return [];
     const copied = config.secondVault !== undefined;
-    const inspect = await open(config.aws?.region);
+    const inspect = await loadSourceInspector(config.aws?.region);
     const findings: Finding[] = [];
     // Queries the databases one at a time, because RDS rate-limits API calls per account.
     for (const source of sources) {
@@ -36,7 +38,7 @@ export const createRdsCheck = (open: (region?: string) => Promise<SourceInspecto
 });
 
 /** The check of the RDS databases. It imports the AWS SDK only if the config has such a database. */
-export const rdsCheck = createRdsCheck(async (region) =>
+export const rdsCheck = createRdsSnapshotReadinessCheck(async (region) =>
   (await import('../../aws/snapshots/open.ts')).createRdsSourceValidator(region),
 );
 

@@ -32,17 +32,17 @@ export interface NodeReplication {
 type RdsTopologyReader = (source: Omit<SnapshotSource, 'component'>) => Promise<RdsReplicationInfo>;
 
 /** Checks for replication settings with which a database failover could lose commits and so fork the ledger. */
-export const createReplicationCheck = (open: (region?: string) => Promise<RdsTopologyReader>): Check => ({
+export const createReplicationCheck = (loadTopologyReader: (region?: string) => Promise<RdsTopologyReader>): Check => ({
   id: 'replication',
   title: 'replication',
   run: async ({ childEnv, config, nodes }) => {
     const findings: Finding[] = [];
     for (const prepared of nodes.filter(needsReplicationCheck)) {
       const inPostgres = await queryPostgresReplication(childEnv, prepared, true);
-      const inRds = await queryRdsReplication(prepared, () => open(config.aws?.region));
+      const inRds = await queryRdsReplication(prepared, () => loadTopologyReader(config.aws?.region));
       const parts = [...inPostgres.parts, ...inRds.parts];
       findings.push(
-        ...parts.flatMap((part) => evaluateReplication(part, parts)),
+        ...parts.flatMap((part) => listComponentReplicationFindings(part, parts)),
         ...inPostgres.findings,
         ...inRds.findings,
       );
@@ -68,12 +68,12 @@ export async function queryNodeReplicationProblems(
   return { node: prepared.node.name, problems };
 }
 
-function evaluateReplication(part: Replicated, all: readonly Replicated[]): Finding[] {
-  const concerns = listReplicationConcerns(part, all);
-  const { mode, why } = part.found;
-  const isSilent = mode === 'unknown' || (mode === 'none' && part.declared === undefined);
+function listComponentReplicationFindings(component: Replicated, allComponents: readonly Replicated[]): Finding[] {
+  const concerns = listReplicationConcerns(component, allComponents);
+  const { mode, why } = component.found;
+  const isSilent = mode === 'unknown' || (mode === 'none' && component.declared === undefined);
   if (concerns.length > 0 || isSilent) return concerns;
-  return [toOkFinding(`${part.id}: ${mode === 'none' ? why : `${mode}, ${why}`}`)];
+  return [toOkFinding(`${component.id}: ${mode === 'none' ? why : `${mode}, ${why}`}`)];
 }
 
 /** The replication of a node's components, and findings that came up while reading it. */
@@ -107,12 +107,12 @@ async function queryPostgresReplication(
 
 async function queryRdsReplication(
   prepared: PreparedNode,
-  open: () => Promise<RdsTopologyReader>,
+  loadTopologyReader: () => Promise<RdsTopologyReader>,
 ): Promise<ReplicationSurvey> {
   const sources = listRdsSources(prepared.node);
   const parts: Replicated[] = [];
   const findings: Finding[] = [];
-  const readTopology = sources.length === 0 ? undefined : await open();
+  const readTopology = sources.length === 0 ? undefined : await loadTopologyReader();
   for (const source of sources) {
     const topology = await readTopology?.(source).catch((error: unknown) => {
       // Skips a database that cannot be queried: `rdsCheck` already reports that error.
@@ -121,7 +121,8 @@ async function queryRdsReplication(
     });
     if (topology === undefined) continue;
     const found = detectRdsReplication(source, topology, getDeclaredReplicationMode(prepared, source.component));
-    if (found === undefined) findings.push(toNotCheckedFinding(`${prepared.node.name}/${source.component}`, topology));
+    if (found === undefined)
+      findings.push(toReplicationNotCheckedFinding(`${prepared.node.name}/${source.component}`, topology));
     else parts.push(buildComponentReplication(prepared, source.component, found));
   }
   return { parts, findings };
@@ -130,12 +131,12 @@ async function queryRdsReplication(
 function buildComponentReplication(
   prepared: PreparedNode,
   component: string,
-  found: DetectedReplication,
+  detected: DetectedReplication,
   server?: string,
 ): Replicated {
   const { node, protocol } = prepared;
   const { role = component } = getComponentConfig(prepared, component);
-  const known = { id: `${node.name}/${component}`, role, laws: protocol.laws, found, server };
+  const known = { id: `${node.name}/${component}`, role, laws: protocol.laws, found: detected, server };
   return { ...known, declared: getDeclaredReplicationMode(prepared, component) };
 }
 
@@ -180,13 +181,13 @@ const tryMeasureCommitLatency = (session: Session): Promise<CommitCost | undefin
     throw error;
   });
 
-const toCommitLatencyFinding = (id: string, { local, synchronous }: CommitCost): Finding =>
+const toCommitLatencyFinding = (componentId: string, { local, synchronous }: CommitCost): Finding =>
   toOkFinding(
-    `${id}: a commit takes ${synchronous.toFixed(1)} ms, and ${local.toFixed(1)} ms if it does not wait for the standby`,
+    `${componentId}: a commit takes ${synchronous.toFixed(1)} ms, and ${local.toFixed(1)} ms if it does not wait for the standby`,
   );
 
-const toNotCheckedFinding = (id: string, { engine }: RdsReplicationInfo): Finding =>
+const toReplicationNotCheckedFinding = (componentId: string, { engine }: RdsReplicationInfo): Finding =>
   toWarnFinding(
-    `${id}: the replication of ${engine} is not checked`,
+    `${componentId}: the replication of ${engine} is not checked`,
     'Check yourself that a sequencer’s standby has every commit before it is acknowledged.',
   );

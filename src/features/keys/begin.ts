@@ -79,8 +79,13 @@ async function recordRdsKeysOrWarn(ctx: Context, node: SetNode, slot: Slot, { ke
 }
 
 /** Warns if the key may predate this rotation: the user may have named the key to revoke instead of its successor. */
-async function warnIfKeyMayNotBeNew(ctx: Context, vault: Vault, set: StoredManifest, key: string): Promise<void> {
-  const why = await findReasonKeyMayNotBeNew(ctx, vault, set, key);
+async function warnIfKeyMayNotBeNew(
+  ctx: Context,
+  vault: Vault,
+  set: StoredManifest,
+  fingerprint: string,
+): Promise<void> {
+  const why = await findReasonKeyMayNotBeNew(ctx, vault, set, fingerprint);
   if (why === undefined) return;
   ctx.report({
     type: 'warning',
@@ -92,23 +97,23 @@ async function warnIfKeyMayNotBeNew(ctx: Context, vault: Vault, set: StoredManif
  * Says why a key may not be new. Undefined if the previous set lists its keys, and `key` is not among them. Sets of
  * snapshots list no keys, so the record of the previous rotation is used for them.
  */
-async function findReasonKeyMayNotBeNew(ctx: Context, vault: Vault, { value }: StoredManifest, key: string) {
+async function findReasonKeyMayNotBeNew(ctx: Context, vault: Vault, { value }: StoredManifest, fingerprint: string) {
   const { node, seq } = value;
   const before = seq === 1 ? undefined : await readManifest(vault, node, seq - 1);
   const held =
     before?.value.components.flatMap(({ component }) => getSetKeyFingerprints(before.value.facts, component) ?? []) ??
     [];
-  if (before !== undefined && held.includes(key))
-    return `${key} is not new: ${formatSetId(node, seq - 1)} of ${before.value.sealedAt} has it too`;
+  if (before !== undefined && held.includes(fingerprint))
+    return `${fingerprint} is not new: ${formatSetId(node, seq - 1)} of ${before.value.sealedAt} has it too`;
   if (held.length > 0) return undefined;
   const seen = await findPreviousSeenKeys(
     vault,
     await loadPinnedAndEndorsedKeys(vault, await ctx.readTrustedKeys()),
     value,
   );
-  if (seen !== undefined && Object.values(seen.keys).flat().includes(key))
-    return `${key} is not new: ${node} had it at ${seen.at}, when an earlier rotation began`;
-  return `it is not known whether ${key} is new: no set ${seen === undefined ? 'before this one' : `since ${seen.at}`} says which keys ${node} had`;
+  if (seen !== undefined && Object.values(seen.keys).flat().includes(fingerprint))
+    return `${fingerprint} is not new: ${node} had it at ${seen.at}, when an earlier rotation began`;
+  return `it is not known whether ${fingerprint} is new: no set ${seen === undefined ? 'before this one' : `since ${seen.at}`} says which keys ${node} had`;
 }
 
 /** Also accepts a fingerprint as Canton’s console shortens it: `1220bd75452d...`. Throws `UsageError`. */

@@ -17,7 +17,7 @@ import type { Blocker } from './blocker.ts';
 import {
   checkRdsSnapshots,
   checkVolumeSnapshotsExist,
-  listKeyVolumeBlockers,
+  listBlockersForKeysOnlyInVolumes,
   listUncopiedSnapshotBlockers,
 } from './check-snapshots.ts';
 import type { CurrentKeys } from './current-keys.ts';
@@ -65,7 +65,10 @@ async function verifySetInSecondVault(
 ): Promise<Blocker[]> {
   const problem = await verifySetBytes(ctx, vault, set);
   if (problem !== undefined) return [{ ...problem, ...failure }];
-  return [...(await listUncopiedSnapshotBlockers(vault, set, ctx.config)), ...listKeyVolumeBlockers(vault, set)];
+  return [
+    ...(await listUncopiedSnapshotBlockers(vault, set, ctx.config)),
+    ...listBlockersForKeysOnlyInVolumes(vault, set),
+  ];
 }
 
 /** Reads the set's facts, and adds the keys that were recorded for its components in RDS. */
@@ -85,7 +88,8 @@ function listMissingKeyBlockers(
 ): Blocker[] {
   const { node, seq, slot } = value;
   const set = formatSetId(node, seq);
-  const formatRotationBeginCommand = (key: string) => `\`ledgerhold rotation begin --node ${node} --key ${key}\``;
+  const formatRotationBeginCommand = (fingerprint: string) =>
+    `\`ledgerhold rotation begin --node ${node} --key ${fingerprint}\``;
   if (current.keys.size + current.unread.length === 0) {
     return [
       {

@@ -64,24 +64,24 @@ async function findSnapshotProblem(target: RdsTarget): Promise<string | undefine
 
 /** Finds snapshots without a complete copy for the second vault. */
 export async function listUncopiedSnapshotBlockers(
-  second: Vault,
+  secondVault: Vault,
   set: StoredManifest,
   config: Config,
 ): Promise<Blocker[]> {
   const blockers: Blocker[] = [];
   for (const { component } of listSnapshotArtifacts(set)) {
-    if ((await readSnapshotCopyRecord(second, set, component)) !== undefined) continue;
+    if ((await readSnapshotCopyRecord(secondVault, set, component)) !== undefined) continue;
     const about = `the snapshot of ${component}`;
     blockers.push(
       isSecondVaultCopiedOnAws(config)
         ? {
             kind: 'external',
-            what: `${about} is not copied yet to the account of ${second.url}`,
+            what: `${about} is not copied yet to the account of ${secondVault.url}`,
             remedy: 'Copies of large databases take hours. Then run `ledgerhold rotation status`.',
           }
         : {
             kind: 'external',
-            what: `${about} has no copy for ${second.url}, and nothing makes one`,
+            what: `${about} has no copy for ${secondVault.url}, and nothing makes one`,
             remedy:
               'Only a `secondVault` that is deployed on AWS gets snapshots. If the one in RDS is enough for you, remove `secondVault` from the config, and run `ledgerhold rotation status`.',
           },
@@ -100,7 +100,7 @@ export async function checkVolumeSnapshotsExist(ctx: Context, { value }: StoredM
 }
 
 /** Finds keys that are only in a volume snapshot, which is never copied for the second vault. */
-export const listKeyVolumeBlockers = (second: Vault, { value }: StoredManifest): Blocker[] =>
+export const listBlockersForKeysOnlyInVolumes = (secondVault: Vault, { value }: StoredManifest): Blocker[] =>
   value.components
     .filter(
       ({ component }) =>
@@ -109,7 +109,7 @@ export const listKeyVolumeBlockers = (second: Vault, { value }: StoredManifest):
     )
     .map(({ component }) => ({
       kind: 'external',
-      what: `the volume snapshot with the keys of ${component} has no copy for ${second.url}, and nothing makes one`,
+      what: `the volume snapshot with the keys of ${component} has no copy for ${secondVault.url}, and nothing makes one`,
       remedy:
         'Only dumps are copied. If the snapshot is enough for you, remove `secondVault` from the config, and run `ledgerhold rotation status`.',
     }));

@@ -20,9 +20,9 @@ export interface FoundKey {
 export async function findNodeHoldingKey(
   ctx: Context,
   fingerprintPrefix: string,
-  name: string | undefined,
+  onlyNodeName: string | undefined,
 ): Promise<FoundKey> {
-  const named = name === undefined ? undefined : requireNamedOrOnlyNode(ctx.config, name);
+  const named = onlyNodeName === undefined ? undefined : requireNamedOrOnlyNode(ctx.config, onlyNodeName);
   const nodes = (named === undefined ? ctx.config.nodes : [named]).filter(isSetNode);
   const read = new Map<string, CurrentKeys>();
   const unread: string[] = [];
@@ -44,7 +44,7 @@ export async function findNodeHoldingKey(
     // The key may be in a database in RDS that cannot be read from here.
     if (only !== undefined && current !== undefined && nodes.length === 1 && unread.length === 1)
       return { node: only, key: fingerprintPrefix, current };
-    throw createNotFoundError(fingerprintPrefix, known, unread);
+    throw createKeyNotFoundError(fingerprintPrefix, known, unread);
   }
   if (others.some(({ node, key }) => node !== first.node || key !== first.key))
     throw createAmbiguousKeyError(fingerprintPrefix, holders);
@@ -54,14 +54,19 @@ export async function findNodeHoldingKey(
   return { node, key: first.key, current };
 }
 
-function createNotFoundError(
+function createKeyNotFoundError(
   fingerprintPrefix: string,
-  read: ReadonlyMap<string, KeysByComponent>,
-  unread: readonly string[],
+  keysByNode: ReadonlyMap<string, KeysByComponent>,
+  unreadableNodeNames: readonly string[],
 ) {
-  const places = [...read].flatMap(([node, components]) => [...components.keys()].map((each) => `${node}/${each}`));
+  const places = [...keysByNode].flatMap(([node, components]) =>
+    [...components.keys()].map((each) => `${node}/${each}`),
+  );
   const where = places.length === 0 ? 'no database of the config has keys of Canton' : `not in ${places.join(', ')}`;
-  const others = unread.length === 0 ? '' : `; ${unread.join(', ')} could not be asked: name it with --node`;
+  const others =
+    unreadableNodeNames.length === 0
+      ? ''
+      : `; ${unreadableNodeNames.join(', ')} could not be asked: name it with --node`;
   return new KeyNotFound(
     `no node has the private key ${fingerprintPrefix}: ${where}${others}`,
     'Nothing was changed. Generate the new key first, and do not revoke the old one. Then run this again.',

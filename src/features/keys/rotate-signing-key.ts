@@ -80,8 +80,9 @@ async function openOrCreateNextKey(
 }
 
 /** Increments the number in a file name: `key.pem` becomes `key-2.pem`, then `key-3.pem`. */
-export function getNextKeyFileName(name: string): string {
-  const [, stem = name, number = '1', extension = ''] = /^(.*?)(?:-(\d{1,6}))?(\.[^./]*)?$/.exec(name) ?? [];
+export function getNextKeyFileName(currentFileName: string): string {
+  const [, stem = currentFileName, number = '1', extension = ''] =
+    /^(.*?)(?:-(\d{1,6}))?(\.[^./]*)?$/.exec(currentFileName) ?? [];
   return `${stem}-${Number(number) + 1}${extension}`;
 }
 

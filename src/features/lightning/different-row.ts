@@ -6,11 +6,11 @@ import { findDifferentTable, iterateRows, type Row } from './log/compare.ts';
  * Describes the first table and row that differ between two databases, such as `channels, where id = 7`. Only primary
  * key values are shown. Returns undefined if all rows are equal.
  */
-export function describeFirstDifferingRow(file: string, other: string): string | undefined {
-  const table = findDifferentTable(file, other);
+export function describeFirstDifferingRow(databaseFile: string, otherDatabaseFile: string): string | undefined {
+  const table = findDifferentTable(databaseFile, otherDatabaseFile);
   if (table === undefined) return undefined;
-  using one = new DatabaseSync(file, { readOnly: true });
-  using two = new DatabaseSync(other, { readOnly: true });
+  using one = new DatabaseSync(databaseFile, { readOnly: true });
+  using two = new DatabaseSync(otherDatabaseFile, { readOnly: true });
   if (!hasTable(one, table) || !hasTable(two, table)) return `${table}, which only one of them has`;
   const rows = iterateRows(one, table);
   const others = iterateRows(two, table);

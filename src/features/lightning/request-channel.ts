@@ -43,10 +43,10 @@ export class RequestChannel {
   }
 
   /** Sends a request and resolves to the body of the response, which must be of the given `kind`. */
-  request(request: Buffer, kind: number): Promise<Buffer> {
+  request(request: Buffer, expectedResponseKind: number): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       if (this.#closeError !== undefined) return reject(this.#closeError);
-      this.#pending.push({ kind, resolve, reject });
+      this.#pending.push({ kind: expectedResponseKind, resolve, reject });
       this.#socket.write(request);
     });
   }

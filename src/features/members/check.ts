@@ -46,8 +46,8 @@ export async function testMemberDestinations(ctx: Context, { member: id }: Check
   return { status: getOverallCheckStatus(result), ...result };
 }
 
-async function readNamedOrCurrentMembers(registry: OpenRegistry, id: string | undefined) {
-  if (id !== undefined) return { members: [await requireMember(registry, id)], unreadable: [] };
+async function readNamedOrCurrentMembers(registry: OpenRegistry, memberId: string | undefined) {
+  if (memberId !== undefined) return { members: [await requireMember(registry, memberId)], unreadable: [] };
   const { members, unreadable } = await readMembers(registry.vault);
   return { members: members.map(({ value }) => value).filter(({ state }) => state !== 'left'), unreadable };
 }

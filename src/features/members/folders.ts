@@ -7,7 +7,7 @@ import type { OpenRegistry } from './registry.ts';
 /** Rejects with `UsageError` if a member's folder contains, or is inside, a vault or another member's folder. */
 export async function assertNoVaultOrMemberFolderOverlap(
   { vault, ctx }: OpenRegistry,
-  id: string,
+  memberId: string,
   folder: string,
 ): Promise<void> {
   const realFolder = await resolveRealPath(folder);
@@ -21,7 +21,7 @@ export async function assertNoVaultOrMemberFolderOverlap(
   }
   for (const { value } of (await readMembers(vault)).members) {
     const { member, state, destination } = value;
-    if (member === id || state === 'left' || destination?.kind !== 'folder') continue;
+    if (member === memberId || state === 'left' || destination?.kind !== 'folder') continue;
     const otherFolder = await resolveRealPath(destination.path);
     if (!isSameOrSubpath(realFolder, otherFolder) && !isSameOrSubpath(otherFolder, realFolder)) continue;
     const relation = otherFolder === realFolder ? 'is the folder of' : 'is inside the folder of, or contains that of,';

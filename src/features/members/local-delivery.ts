@@ -49,10 +49,10 @@ export async function deliverLocally(
 /** Resumes members whose missing disk is back. A failed check changes nothing, and does not stop the others. */
 export async function resumeMembersWhoseDiskReturned(
   registry: OpenRegistry,
-  takes: (member: Member) => boolean,
+  isSelected: (member: Member) => boolean,
 ): Promise<void> {
   const members = await listMembersServedByThisMachine(registry, (await readMembers(registry.vault)).members);
-  await Promise.allSettled(members.filter(takes).map((member) => recheckMemberIfDiskReturned(registry, member)));
+  await Promise.allSettled(members.filter(isSelected).map((member) => recheckMemberIfDiskReturned(registry, member)));
 }
 
 /** The members that this machine delivers to: those that are enabled and that the deployed workflow does not serve. */

@@ -18,11 +18,15 @@ export interface DestinationOptions {
 }
 
 /** Builds and validates a member's destination from the options and the config. Throws `UsageError`. */
-export function resolveDestination(ctx: LoadedConfig, id: string, options: DestinationOptions): MemberDestination {
+export function resolveDestination(
+  ctx: LoadedConfig,
+  memberId: string,
+  options: DestinationOptions,
+): MemberDestination {
   const { config, path } = ctx;
-  if (!MemberId.safeParse(id).success) {
+  if (!MemberId.safeParse(memberId).success) {
     throw new UsageError(
-      `"${id}" is not a valid name for a member`,
+      `"${memberId}" is not a valid name for a member`,
       'Use at most 40 lower-case letters, digits and hyphens.',
     );
   }
@@ -35,19 +39,19 @@ export function resolveDestination(ctx: LoadedConfig, id: string, options: Desti
   }
   if (options.folder === '') throw new UsageError('--folder is empty', 'Name the folder for the files.');
   if (options.endpoint !== undefined) assertEndpointIsBareOrigin(options.endpoint);
-  const listed = config.members?.find((each) => each.id === id);
+  const listed = config.members?.find((each) => each.id === memberId);
   const { folder, bucket, region, account, kmsKey, endpoint } = { ...listed, ...options };
   const folderPath = options.bucket === undefined ? (options.folder ?? folder) : undefined;
   if (folderPath !== undefined) return { kind: 'folder', path: path(folderPath) };
   if (bucket === undefined || region === undefined || account === undefined) {
     throw new UsageError(
-      `${id} has no destination`,
+      `${memberId} has no destination`,
       'Give --folder, or --bucket with --region and --account, or list the member in the configuration.',
     );
   }
   if (listed !== undefined && 'account' in listed && listed.account !== account) {
     throw new UsageError(
-      `${id} has account ${listed.account} in the configuration, not ${account}`,
+      `${memberId} has account ${listed.account} in the configuration, not ${account}`,
       'Correct one of them: files go only to the account in the configuration.',
     );
   }
@@ -63,7 +67,7 @@ export function resolveDestination(ctx: LoadedConfig, id: string, options: Desti
   if (data?.kind === 'bucket') assertNotVaultBucketOrOtherPartition(ctx, data);
   if (data !== undefined) return data;
   const issues = error?.issues.map(({ path: at, message }) => `--${at.join('.')}: ${message}`).join('; ');
-  throw new UsageError(`${id} cannot have this bucket: ${issues}`, 'Correct it.');
+  throw new UsageError(`${memberId} cannot have this bucket: ${issues}`, 'Correct it.');
 }
 
 /** Throws `UsageError` for a vault's own bucket, and for one in another AWS partition. The API refuses both, too. */

@@ -52,10 +52,10 @@ const REPORT_INTERVAL_MS = 60_000;
 export async function waitUntilDeduplicationWorks(ctx: Context, request: DeduplicationRequest): Promise<Deduplication> {
   const node = requireCantonUsersNode(ctx.config, request.node);
   const { ledgerApi } = node;
-  const now = () => ctx.clock.now();
-  const stoppedBy = parseStopTime(request.stopped, ctx.config.timeZone, now());
+  const getCurrentTime = () => ctx.clock.now();
+  const stoppedBy = parseStopTime(request.stopped, ctx.config.timeZone, getCurrentTime());
   const tolerance = request.toleranceSeconds;
-  const api = createLedgerApi(node, createNodePorts(ctx, now, ctx.signal));
+  const api = createLedgerApi(node, createNodePorts(ctx, getCurrentTime, ctx.signal));
   let reported = { state: '', at: Number.NEGATIVE_INFINITY };
   for (;;) {
     const times = await fetchSynchronizerTimesIfReachable(api);
@@ -73,8 +73,8 @@ export async function waitUntilDeduplicationWorks(ctx: Context, request: Dedupli
       return { ledgerApi, stoppedBy: stoppedBy.toISOString(), notConnected, waits };
     }
     const state = [times === 'unreachable', ...pending.map(({ id }) => id)].join(' ');
-    if (state !== reported.state || now().getTime() - reported.at >= REPORT_INTERVAL_MS) {
-      reported = { state, at: now().getTime() };
+    if (state !== reported.state || getCurrentTime().getTime() - reported.at >= REPORT_INTERVAL_MS) {
+      reported = { state, at: getCurrentTime().getTime() };
       if (times === 'unreachable') ctx.report({ type: 'progress', message: `${ledgerApi} does not answer yet` });
       else request.onPending?.(pending);
     }
@@ -111,12 +111,12 @@ function listLaggingDisconnectedSynchronizers(
     .map(({ source }) => source);
 }
 
-function parseStopTime(text: string | undefined, timeZone: string, now: Date): Date {
-  if (text === undefined) return now;
-  const time = parseUserTime(text, timeZone);
+function parseStopTime(stoppedOptionValue: string | undefined, timeZone: string, now: Date): Date {
+  if (stoppedOptionValue === undefined) return now;
+  const time = parseUserTime(stoppedOptionValue, timeZone);
   const remedy = `Write it as 2026-11-21T08:00 (${timeZone}) or 2026-11-21T08:00:00Z.`;
   if ('wrong' in time) throw new UsageError(time.wrong, time.write ?? remedy);
-  if (time.instant > now) throw new UsageError(`--stopped ${text} is later than now`, remedy);
+  if (time.instant > now) throw new UsageError(`--stopped ${stoppedOptionValue} is later than now`, remedy);
   return time.instant;
 }
 

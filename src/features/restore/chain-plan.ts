@@ -92,7 +92,7 @@ export async function planChainRestore(
     paths,
     networkGenesis,
     work: `${datadir}-work`,
-    getObjectLocation: createKeyToLocationMapper(vault.url),
+    getObjectLocation: createVaultKeyToPathOrUrlMapper(vault.url),
   };
   const gethHazard = client === 'geth' ? await describeGethHazard(binary, genesis, ctx.childEnv) : undefined;
   const plan: ChainRestorePlan = {
@@ -141,10 +141,13 @@ async function readGenesisIfUsable({ client, genesis }: ClientSettings): Promise
 }
 
 /** If the import needs a modified genesis, writes it to `outputPath` and resolves to that path. */
-async function writeImportGenesisIfNeeded(method: ImportMethod | undefined, file: string): Promise<string | undefined> {
+async function writeImportGenesisIfNeeded(
+  method: ImportMethod | undefined,
+  outputPath: string,
+): Promise<string | undefined> {
   if (method?.kind !== 'offline' || method.genesis === undefined) return undefined;
-  await writeNewFile(file, `${JSON.stringify(method.genesis, undefined, 2)}\n`);
-  return file;
+  await writeNewFile(outputPath, `${JSON.stringify(method.genesis, undefined, 2)}\n`);
+  return outputPath;
 }
 
 /** GoQuorum's hazards that depend on the genesis. */
@@ -207,8 +210,8 @@ function buildPlanFieldsFromHistory({ head, records, doubts }: ValidHistory, vau
 const EARLIER_BRANCH =
   'The chain has left this branch. Keep the restored node without peers, unless the members have agreed to go back to it: docs/runbooks/blocks-replaced.md.';
 
-const describeRestorePayloadsFirstHazard = (name: string): string =>
-  `The private payloads are in the sets of ${name}: restore them first (\`ledgerhold restore plan --node ${name}\`). Then put Tessera’s keys in place, start it, and set PRIVATE_CONFIG to its socket before the import.`;
+const describeRestorePayloadsFirstHazard = (payloadNodeName: string): string =>
+  `The private payloads are in the sets of ${payloadNodeName}: restore them first (\`ledgerhold restore plan --node ${payloadNodeName}\`). Then put Tessera’s keys in place, start it, and set PRIVATE_CONFIG to its socket before the import.`;
 
 const toPlannedFile = ({ node, file, start, end }: ChainRecord): PlannedChainFile => ({
   key: getChainFileKey(node, file.name),
@@ -217,5 +220,7 @@ const toPlannedFile = ({ node, file, start, end }: ChainRecord): PlannedChainFil
   end: end.number,
 });
 
-const createKeyToLocationMapper = (url: string) => (key: string) =>
-  url.startsWith('file:') ? join(fileURLToPath(url), key) : `${url.replace(/\?.*$/, '').replace(/\/$/, '')}/${key}`;
+const createVaultKeyToPathOrUrlMapper = (vaultUrl: string) => (key: string) =>
+  vaultUrl.startsWith('file:')
+    ? join(fileURLToPath(vaultUrl), key)
+    : `${vaultUrl.replace(/\?.*$/, '').replace(/\/$/, '')}/${key}`;

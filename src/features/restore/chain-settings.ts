@@ -29,9 +29,12 @@ export interface ClientSettings {
  * The chain to use: the named node if it is a chain, or the only chain of a vault without sets of other nodes. Undefined:
  * use sets. Rejects with `UsageError` if there are several chains.
  */
-export async function findNamedOrOnlyChain(vault: Vault, named: string | undefined): Promise<string | undefined> {
+export async function findNamedOrOnlyChain(
+  vault: Vault,
+  requestedNodeName: string | undefined,
+): Promise<string | undefined> {
   const chains = await listVaultSubfolderNames(vault, 'chain');
-  if (named !== undefined) return chains.includes(named) ? named : undefined;
+  if (requestedNodeName !== undefined) return chains.includes(requestedNodeName) ? requestedNodeName : undefined;
   const [only, another] = chains;
   if (only === undefined) return undefined;
   // A chain's private Tessera payloads are stored under a node name of their own. Do not count that as another node.
@@ -48,32 +51,34 @@ export async function findNamedOrOnlyChain(vault: Vault, named: string | undefin
 export async function resolveClientSettings(
   ctx: VaultContext,
   overrides: ClientOverrides,
-  name: string,
+  chainName: string,
   readNewestRecord: () => Promise<Pick<ChainRecord, 'client'> | undefined>,
 ): Promise<ClientSettings> {
   const configured = ctx.findConfig();
-  const node = configured?.config.nodes.filter(isChainNode).find((each) => each.name === name);
-  const client = overrides.client ?? node?.client ?? parseClient((await readNewestRecord())?.client);
+  const node = configured?.config.nodes.filter(isChainNode).find((each) => each.name === chainName);
+  const client = overrides.client ?? node?.client ?? findSupportedClientByName((await readNewestRecord())?.client);
   if (client === undefined) {
-    throw new UsageError(`the client for ${name} is unknown`, `Name it with --client: ${CLIENTS.join(', ')}.`);
+    throw new UsageError(`the client for ${chainName} is unknown`, `Name it with --client: ${CLIENTS.join(', ')}.`);
   }
   const { genesis, binary, args = [] } = node?.restore ?? {};
   const defaultGenesis = genesis === undefined ? undefined : configured?.path(genesis);
   return {
     client,
     binary:
-      resolveProgram(overrides.binary, ctx.resolvePath) ??
-      resolveProgram(binary, (file) => configured?.path(file) ?? file) ??
+      resolveOptionalProgramPath(overrides.binary, ctx.resolvePath) ??
+      resolveOptionalProgramPath(binary, (file) => configured?.path(file) ?? file) ??
       CLIENT_COMMANDS[client].program,
     genesis: overrides.genesis === undefined ? defaultGenesis : ctx.resolvePath(overrides.genesis),
     args,
   };
 }
 
-const parseClient = (name: string | undefined) => CLIENTS.find((each) => each === name);
+const findSupportedClientByName = (name: string | undefined) => CLIENTS.find((each) => each === name);
 
-const resolveProgram = (program: string | undefined, path: (file: string) => string): string | undefined =>
-  program === undefined ? undefined : resolveProgramPath(program, path);
+const resolveOptionalProgramPath = (
+  program: string | undefined,
+  toAbsolutePath: (file: string) => string,
+): string | undefined => (program === undefined ? undefined : resolveProgramPath(program, toAbsolutePath));
 
 /** Returns the path of the genesis file. Throws `UsageError` if there is none. */
 export function requireGenesis({ genesis }: Pick<ClientSettings, 'genesis'>): string {

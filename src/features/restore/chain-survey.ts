@@ -70,10 +70,10 @@ export async function compareLiveNodesWithBackup(
   configured: LoadedConfig | undefined,
   chain: SurveyedChain,
   genesis: unknown,
-  urls: readonly string[] = [],
+  extraNodeUrls: readonly string[] = [],
 ): Promise<Survey> {
   const config = findChainConfig(configured, chain);
-  const userNamed = urls.map((url): NamedNode => {
+  const userNamed = extraNodeUrls.map((url): NamedNode => {
     // Name the node by its host only, because the URL's path and credentials may be secret.
     const name = new URL(toRpcEndpoint({ name: '--survivor', url }).url).host;
     return { name, open: async () => openLiveNode({ name, url }, signal) };
@@ -87,7 +87,7 @@ export async function compareLiveNodesWithBackup(
     compareSurvivorWithBackup({ name, kind: 'node' }, open, restored),
   );
   const survivors = await markSurvivorsOffHighestBranch(compared, (index) => nodes[index]?.open());
-  assertNoUnknownSurvivor(survivors.slice(0, userNamed.length), '--survivor');
+  assertAllSurvivorsCompared(survivors.slice(0, userNamed.length), '--survivor');
   const ours = nodes.filter((_, n) => !['unknown', 'other-chain'].includes(survivors[n]?.state ?? 'unknown'));
   const rules = genesis === undefined ? undefined : await compareGenesisWithNodeRules(ours, genesis);
   const conflicts = survivors.flatMap(listSurvivorConflicts);
@@ -133,24 +133,24 @@ export async function compareGenesisWithNodeRules(
 export async function compareVaultCopiesWithBackup(
   { resolvePath, signal, findConfig }: VaultContext,
   chain: SurveyedChain,
-  locations: readonly string[] = [],
+  extraVaultLocations: readonly string[] = [],
 ): Promise<Survey> {
   const userNamed = await Promise.all(
-    locations.map((location) => openVault(parseVaultLocation(location, resolvePath('.')), (path) => path)),
+    extraVaultLocations.map((location) => openVault(parseVaultLocation(location, resolvePath('.')), (path) => path)),
   );
   const known = (await openSecondVaultAndMemberFolders(findConfig(), chain)).filter(
     ({ url }) => ![chain.vault, ...userNamed].some((each) => each.url === url),
   );
   const restored = openHistoryBranch(chain.vault, chain.records);
   const survivors = await mapConcurrent([...userNamed, ...known], (vault) => {
-    const open = async () => {
+    const readAndVerifyCopyHistory = async () => {
       const history = await readValidHistory(chain.node, { vault, publicKeys: chain.publicKeys, signal });
       if (chain.publicKeys.length > 0) assertHistoryVerified(history);
       return openHistoryBranch(vault, history.records);
     };
-    return compareSurvivorWithBackup({ name: vault.url, kind: 'copy' }, open, restored);
+    return compareSurvivorWithBackup({ name: vault.url, kind: 'copy' }, readAndVerifyCopyHistory, restored);
   });
-  assertNoUnknownSurvivor(survivors.slice(0, userNamed.length), '--compare');
+  assertAllSurvivorsCompared(survivors.slice(0, userNamed.length), '--compare');
   return { survivors, conflicts: survivors.flatMap(listSurvivorConflicts) };
 }
 
@@ -172,9 +172,9 @@ async function openSecondVaultAndMemberFolders(
 }
 
 /** Throws `UsageError`, so that a survivor that the operator has named is not skipped because of a typo. */
-function assertNoUnknownSurvivor(survivors: readonly Survivor[], option: string): void {
+function assertAllSurvivorsCompared(survivors: readonly Survivor[], cliOptionName: string): void {
   const failed = survivors.find(({ state }) => state === 'unknown');
-  if (failed !== undefined) throw new UsageError(failed.text, `Correct ${option}, or leave it out.`);
+  if (failed !== undefined) throw new UsageError(failed.text, `Correct ${cliOptionName}, or leave it out.`);
 }
 
 /**

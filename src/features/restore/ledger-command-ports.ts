@@ -99,15 +99,15 @@ async function readFileWithSizeLimit(
   path: string,
   maxBytes: number,
 ): Promise<{ readonly path: string; readonly bytes: Buffer }> {
-  const createError = (why: string, options?: ErrorOptions) =>
-    new UsageError(`${path} ${why}`, 'Name another file.', options);
+  const createUnusableFileError = (problem: string, options?: ErrorOptions) =>
+    new UsageError(`${path} ${problem}`, 'Name another file.', options);
   try {
     const found = await stat(path);
-    if (!found.isFile()) throw createError('is not a file');
-    if (found.size > maxBytes) throw createError(`has more than ${maxBytes} bytes`);
+    if (!found.isFile()) throw createUnusableFileError('is not a file');
+    if (found.size > maxBytes) throw createUnusableFileError(`has more than ${maxBytes} bytes`);
     return { path, bytes: await readFile(path) };
   } catch (cause) {
-    throw cause instanceof UsageError ? cause : createError('cannot be read', { cause });
+    throw cause instanceof UsageError ? cause : createUnusableFileError('cannot be read', { cause });
   }
 }
 

@@ -34,7 +34,9 @@ export async function runLedgerCommand(
 }
 
 /** Makes the node's Compose folder absolute, because printed commands may be pasted in any directory. */
-function withAbsoluteComposeFolder(node: SetNode, path: (relative: string) => string): SetNode {
+function withAbsoluteComposeFolder(node: SetNode, toAbsolutePath: (relative: string) => string): SetNode {
   const compose = node.deployment?.compose;
-  return compose === undefined ? node : { ...node, deployment: { compose: { ...compose, dir: path(compose.dir) } } };
+  return compose === undefined
+    ? node
+    : { ...node, deployment: { compose: { ...compose, dir: toAbsolutePath(compose.dir) } } };
 }

@@ -17,8 +17,8 @@ export type RestorePlanResult = NodePlanResult | ChainPlanResult | NetworkPlanRe
  * Plans a restore, and writes the plan to a new file or folder. Reads the vault and the config, and queries the
  * deployment and the database servers if they are reachable. Changes no database, and nothing in the vault.
  */
-export async function planRestore(ctx: VaultContext, original: RestorePlanRequest): Promise<RestorePlanResult> {
-  const request = await convertSingleLostChainToNode(ctx, original);
+export async function planRestore(ctx: VaultContext, originalRequest: RestorePlanRequest): Promise<RestorePlanResult> {
+  const request = await convertSingleLostChainToNode(ctx, originalRequest);
   assertSetBelongsToNode(request.node, request.set);
   const configured = findConfiguredContext(ctx);
   const servers =

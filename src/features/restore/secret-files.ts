@@ -71,7 +71,7 @@ async function removeStaleTemporaryFiles(path: string): Promise<void> {
 
 /** Rejects with `FileExists` unless the path is free or an empty folder. */
 export async function assertFolderAbsentOrEmpty(path: string): Promise<void> {
-  if ((await exists(path)) && !(await isEmptyFolder(path))) throw createFileExistsError(path);
+  if ((await doesPathExist(path)) && !(await isEmptyFolder(path))) throw createFileExistsError(path);
 }
 
 const isEmptyFolder = (path: string): Promise<boolean> =>
@@ -82,11 +82,11 @@ const isEmptyFolder = (path: string): Promise<boolean> =>
 
 /** Rejects with `FileExists` if anything exists at `path`. */
 export async function assertPathFree(path: string): Promise<void> {
-  if (await exists(path)) throw createFileExistsError(path);
+  if (await doesPathExist(path)) throw createFileExistsError(path);
 }
 
 /** An early check that avoids needless decryption. Any error counts as absent: the later write reports it. */
-const exists = (path: string): Promise<boolean> =>
+const doesPathExist = (path: string): Promise<boolean> =>
   lstat(path).then(
     () => true,
     () => false,

@@ -43,10 +43,14 @@ export async function restoreUsers(ctx: Context, request: RestoreUsersRequest): 
       : (await requireSetBySelector(vault, request.set, node.name)).manifest.value;
   const set = await verifySetStructureAndLoad(capture.node, capture.seq, options);
   const users = await readVerifiedUsers(ctx, set, vault, request.identity);
-  const now = () => ctx.clock.now();
-  const api = createLedgerApi(node, createNodePorts(ctx, now, ctx.signal));
+  const getCurrentTime = () => ctx.clock.now();
+  const api = createLedgerApi(node, createNodePorts(ctx, getCurrentTime, ctx.signal));
   const dryRun = request.dryRun === true;
-  const result = await restoreMissingUsersAndParties(api, users, { dryRun, caughtUp: request.caughtUp === true, now });
+  const result = await restoreMissingUsersAndParties(api, users, {
+    dryRun,
+    caughtUp: request.caughtUp === true,
+    now: getCurrentTime,
+  });
   const status = dryRun ? 'PREVIEWED' : result.failed.length === 0 ? 'USERS_RESTORED' : 'USERS_MISSING';
   return { status, ...result, set: set.report.set, capturedAt: users.at, ledgerApi: node.ledgerApi, dryRun };
 }

@@ -69,7 +69,8 @@ export function createAlarmBoard({ network, clock, channels, warn, known }: Boar
   const raised = new Set<string>();
   const reasons = new Map(Object.entries(known?.before ?? {}));
   const outboxes = channels.map((channel) => createNotificationRetryQueue(channel, clock, warn));
-  const flush = async (signal: AbortSignal) => void (await Promise.all(outboxes.map((box) => box.flush(signal))));
+  const flushAllChannelQueues = async (signal: AbortSignal) =>
+    void (await Promise.all(outboxes.map((box) => box.flush(signal))));
   const serially = pLimit(1);
   let hasWarned = false;
   const persistRaisedAlarms = async () => {
@@ -106,7 +107,7 @@ export function createAlarmBoard({ network, clock, channels, warn, known }: Boar
     };
     for (const box of outboxes) box.put(notification);
     await persistRaisedAlarms();
-    await flush(signal);
+    await flushAllChannelQueues(signal);
   };
   return {
     raise: async (alarm, node, reason, event, signal) => {
@@ -127,7 +128,7 @@ export function createAlarmBoard({ network, clock, channels, warn, known }: Boar
       if (!reasons.has(key)) reasons.set(key, reason);
     },
     isQuiet: () => raised.size === 0,
-    flush,
+    flush: flushAllChannelQueues,
   };
 }
 

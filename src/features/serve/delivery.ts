@@ -88,9 +88,9 @@ async function deliverToDueMembers(round: Round, isSelected: (member: string) =>
   const { registry, ctx, signal, inFlight } = round;
   const claimed = new Set<string>();
   const followUps: Promise<void>[] = [];
-  const tryClaimDueMember = (each: Member): boolean => {
-    const { member } = each;
-    if (!isSelected(member) || !isDeliveryDue(each, registry.clock.now())) return false;
+  const tryClaimDueMember = (candidateMember: Member): boolean => {
+    const { member } = candidateMember;
+    if (!isSelected(member) || !isDeliveryDue(candidateMember, registry.clock.now())) return false;
     const isFree = !inFlight.has(member);
     inFlight.set(member, !isFree);
     if (isFree) claimed.add(member);
@@ -106,11 +106,11 @@ async function deliverToDueMembers(round: Round, isSelected: (member: string) =>
     followUp.catch(() => {});
     followUps.push(followUp);
   };
-  const logDeliveryAndReleaseMember = (member: string, end: DeliveryResult | undefined): void => {
-    if (end !== undefined && end.objects > 0) {
+  const logDeliveryAndReleaseMember = (member: string, deliveryResult: DeliveryResult | undefined): void => {
+    if (deliveryResult !== undefined && deliveryResult.objects > 0) {
       logProgress(
         ctx,
-        `${member}: ${formatCount(end.objects, 'object')} delivered, ${formatBytes(end.totals.bytes)} in all`,
+        `${member}: ${formatCount(deliveryResult.objects, 'object')} delivered, ${formatBytes(deliveryResult.totals.bytes)} in all`,
       );
     }
     releaseMemberAndRedeliverIfSkipped(member);

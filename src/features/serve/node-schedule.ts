@@ -28,15 +28,15 @@ export interface ServedNode {
 /** The slot to work on: the one that is due, or a later one that continues an unfinished run. */
 export async function chooseDueOrContinuationSlot(
   { name, findContinuation }: ServedNode,
-  due: Date,
+  dueSlot: Date,
   log: (line: string) => void,
 ): Promise<Date> {
   try {
     const next = await findContinuation?.();
-    return next !== undefined && next > due ? next : due;
+    return next !== undefined && next > dueSlot ? next : dueSlot;
   } catch (error) {
     log(`${name}: its newest run cannot be read: ${getErrorMessage(error)}`);
-    return due;
+    return dueSlot;
   }
 }
 

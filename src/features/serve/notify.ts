@@ -75,8 +75,8 @@ async function runNotifyCommand(
 ): Promise<void> {
   signal.throwIfAborted();
   const child = spawn(program, args, { ...options, stdio: ['pipe', 'ignore', 'pipe'], shell: false });
-  const kill = () => child.kill('SIGKILL');
-  signal.addEventListener('abort', kill, { once: true });
+  const killNotifyProcess = () => child.kill('SIGKILL');
+  signal.addEventListener('abort', killNotifyProcess, { once: true });
   const ended = Promise.withResolvers<string>();
   let stderr = '';
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
@@ -89,7 +89,7 @@ async function runNotifyCommand(
   child.stdin.on('error', () => {});
   child.stdin.end(`${JSON.stringify(notification)}\n`);
   const failure = await ended.promise;
-  signal.removeEventListener('abort', kill);
+  signal.removeEventListener('abort', killNotifyProcess);
   child.stderr.destroy();
   signal.throwIfAborted();
   if (failure !== '') throw new NotificationFailed(`${program} failed: ${failure}`, CHECK_COMMAND);

@@ -121,15 +121,19 @@ async function warnOfMissingSecrets(ctx: Context): Promise<void> {
 }
 
 /** When the node's newest verified backup was sealed. Undefined if there is none after `ignoreSealedBefore`. */
-async function readNewestVerifiedBackupTime(ctx: ServeContext, node: string, since: Date): Promise<Date | undefined> {
+async function readNewestVerifiedBackupTime(
+  ctx: ServeContext,
+  node: string,
+  ignoreSealedBefore: Date,
+): Promise<Date | undefined> {
   const { vault } = ctx;
   const trust = await loadPinnedAndEndorsedKeys(vault, await readConfigPublicKeys(ctx));
   const configured = requireNamedOrOnlyNode(ctx.config, node);
   const payloads = getChainCompanionNode(configured);
-  const readNewestVerifiedSealTime = async (name: string) =>
-    (await findNewestTrustedSetWithProvenVerdict(vault, name, trust, since))?.value.sealedAt;
+  const readNewestVerifiedSealTime = async (nodeName: string) =>
+    (await findNewestTrustedSetWithProvenVerdict(vault, nodeName, trust, ignoreSealedBefore))?.value.sealedAt;
   const readChainRecoveryPoint = async () => {
-    const manifest = await findNewestTrustedChainManifest(vault, node, trust, since);
+    const manifest = await findNewestTrustedChainManifest(vault, node, trust, ignoreSealedBefore);
     return manifest && (await readRecoveryPoint(vault, manifest.value));
   };
   const times = [

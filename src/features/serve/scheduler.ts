@@ -56,7 +56,7 @@ export async function runSchedulerOnce(
   const limit = pLimit(RUN_CONCURRENCY);
   let isPinging = false;
   // After a failed ping of the dead man's switch, skip further pings, so that a hanging receiver delays only once.
-  const ping = async () => {
+  const pingUnlessPendingOrFailed = async () => {
     if (isPinging) return;
     isPinging = true;
     await ports.ping(signal);
@@ -65,7 +65,9 @@ export async function runSchedulerOnce(
   // Replication is checked before the runs, because a ping after a run reports that no alarm is raised.
   await updateReplicationAlarms(ports, signal);
   const results = await Promise.all(
-    nodes.map((node) => limit(() => runDueSlotAndContinuations(node, { ...ports, ping }, signal))),
+    nodes.map((node) =>
+      limit(() => runDueSlotAndContinuations(node, { ...ports, ping: pingUnlessPendingOrFailed }, signal)),
+    ),
   );
   const ends = results.flat();
   await ports.deliver?.(signal);
@@ -91,29 +93,29 @@ export async function runScheduler(
   const end = new AbortController();
   // Lift the listener limit, because every node's loop adds abort listeners to this signal.
   setMaxListeners(0, end.signal);
-  const stop = () => end.abort(signal.reason);
-  if (signal.aborted) stop();
-  signal.addEventListener('abort', stop, { once: true });
+  const abortAllLoops = () => end.abort(signal.reason);
+  if (signal.aborted) abortAllLoops();
+  signal.addEventListener('abort', abortAllLoops, { once: true });
   const limit = pLimit(RUN_CONCURRENCY);
-  const startedAt = ports.clock.now();
+  const processStartedAt = ports.clock.now();
   const sealed = createRepeatableEvent();
   const loops = [
-    ...nodes.map((node) => runNodeLoop(node, startedAt, ports, limit, end.signal, sealed.fire)),
+    ...nodes.map((node) => runNodeLoop(node, processStartedAt, ports, limit, end.signal, sealed.fire)),
     runDeliveryLoop(ports, sealed, end),
-    runPeriodicAlarmChecks(nodes, startedAt, ports, end.signal),
+    runPeriodicAlarmChecks(nodes, processStartedAt, ports, end.signal),
     ...startReplicationWatchLoops(ports, end.signal),
     runPingLoop(ports, end.signal),
   ];
   // If one loop ends, all end. Wait for all of them.
   await Promise.allSettled(loops.map((loop) => loop.catch((error: unknown) => end.abort(error))));
-  signal.removeEventListener('abort', stop);
+  signal.removeEventListener('abort', abortAllLoops);
   throw end.signal.reason;
 }
 
 /** Works on one node, slot after slot. Retries a slot until its work is done or the next slot is due. */
 async function runNodeLoop(
   node: ServedNode,
-  startedAt: Date,
+  processStartedAt: Date,
   ports: ServePorts,
   limit: LimitFunction,
   signal: AbortSignal,
@@ -122,7 +124,7 @@ async function runNodeLoop(
   let failures = 0;
   let current = '';
   for (;;) {
-    const done = await limit(() => runNewestDueSlot(node, startedAt, ports, signal));
+    const done = await limit(() => runNewestDueSlot(node, processStartedAt, ports, signal));
     const recheckAt = new Date(ports.clock.now().getTime() + RECHECK_SECONDS * 1000);
     if (done === undefined) {
       await sleepUntil(recheckAt, ports, signal);
@@ -143,11 +145,11 @@ async function runNodeLoop(
 /** Creates a repeatable event: `fire` resolves the promise that `next` returned, and starts a new one. */
 function createRepeatableEvent() {
   let event = Promise.withResolvers<void>();
-  const fire = () => {
+  const resolveAndRearmEvent = () => {
     event.resolve();
     event = Promise.withResolvers();
   };
-  return { fire, next: () => event.promise };
+  return { fire: resolveAndRearmEvent, next: () => event.promise };
 }
 
 /**
@@ -156,16 +158,16 @@ function createRepeatableEvent() {
  */
 async function runDeliveryLoop(
   { deliver, pause }: ServePorts,
-  sealed: ReturnType<typeof createRepeatableEvent>,
-  end: AbortController,
+  setSealedEvent: ReturnType<typeof createRepeatableEvent>,
+  shutdownController: AbortController,
 ) {
   if (deliver === undefined) return;
-  const { signal } = end;
+  const { signal } = shutdownController;
   const inFlight = new Set<Promise<unknown>>();
   while (!signal.aborted) {
-    const next = sealed.next();
+    const next = setSealedEvent.next();
     const delivery = deliver(signal)
-      .catch((error: unknown) => end.abort(error))
+      .catch((error: unknown) => shutdownController.abort(error))
       .finally(() => inFlight.delete(delivery));
     inFlight.add(delivery);
     const stop = new AbortController();
@@ -177,26 +179,32 @@ async function runDeliveryLoop(
 }
 
 /** The retry delay: 1, 2, 4, 8, 16, 30, 30 … minutes, at most a quarter of the period. A 4-hour slot gets 12 attempts. */
-function computeRetryDelaySeconds(end: SlotResult, failures: number, everySeconds: number): number {
+function computeRetryDelaySeconds(slotResult: SlotResult, failureCount: number, everySeconds: number): number {
   const longest = everySeconds / 4;
-  if (end.state === 'running') return Math.min(RECHECK_SECONDS, longest);
-  return Math.min(60 * 2 ** (failures - 1), 1800, longest);
+  if (slotResult.state === 'running') return Math.min(RECHECK_SECONDS, longest);
+  return Math.min(60 * 2 ** (failureCount - 1), 1800, longest);
 }
 
 /**
  * Works on the newest slot that is due. Older missed slots are skipped, because their state is gone. Undefined: no slot is
  * due.
  */
-async function runNewestDueSlot(node: ServedNode, startedAt: Date | undefined, ports: ServePorts, signal: AbortSignal) {
+async function runNewestDueSlot(
+  node: ServedNode,
+  processStartedAt: Date | undefined,
+  ports: ServePorts,
+  signal: AbortSignal,
+) {
   signal.throwIfAborted();
   const { slot: due, schedule } = await readCurrentSchedule(node, ports.clock.now(), ports.log);
-  if (due === undefined) return updateReplacedBlocksAndRpoAlarms(node, startedAt, ports, signal).then(() => undefined);
+  if (due === undefined)
+    return updateReplacedBlocksAndRpoAlarms(node, processStartedAt, ports, signal).then(() => undefined);
   const slot = toSlot(await chooseDueOrContinuationSlot(node, due, ports.log));
   const end = await runBackupRetentionAndCopy(node.name, slot, ports, signal);
   // If a chain export hit its file limit, the next run follows at once, so skip the backup-age (RPO) alarm for now.
   await (isSealedWithMoreToExport(end)
     ? updateBlocksReplacedAlarm(node, ports, signal)
-    : updateReplacedBlocksAndRpoAlarms(node, startedAt, ports, signal));
+    : updateReplacedBlocksAndRpoAlarms(node, processStartedAt, ports, signal));
   if (end.state === 'done') await pingIfNoAlarmRaised(ports, signal);
   return { node: node.name, slot, end, schedule };
 }
@@ -204,36 +212,41 @@ async function runNewestDueSlot(node: ServedNode, startedAt: Date | undefined, p
 /** Checks the age of each node's sets independently of the runs, so that a hanging run raises the alarm too. */
 async function runPeriodicAlarmChecks(
   nodes: readonly ServedNode[],
-  startedAt: Date,
+  processStartedAt: Date,
   ports: ServePorts,
   signal: AbortSignal,
 ) {
   for (;;) {
     await ports.pause(WATCH_SECONDS, signal);
-    for (const node of nodes) await updateReplacedBlocksAndRpoAlarms(node, startedAt, ports, signal);
+    for (const node of nodes) await updateReplacedBlocksAndRpoAlarms(node, processStartedAt, ports, signal);
     await ports.alarms.flush(signal);
   }
 }
 
 async function updateReplacedBlocksAndRpoAlarms(
   node: ServedNode,
-  startedAt: Date | undefined,
+  processStartedAt: Date | undefined,
   ports: ServePorts,
   signal: AbortSignal,
 ) {
   await updateBlocksReplacedAlarm(node, ports, signal);
-  await updateRpoAlarm(node, startedAt, ports, signal);
+  await updateRpoAlarm(node, processStartedAt, ports, signal);
 }
 
 /** Raises or clears RPO_EXCEEDED. `processStartedAt` is undefined with `serve --once`. */
-async function updateRpoAlarm(node: ServedNode, startedAt: Date | undefined, ports: ServePorts, signal: AbortSignal) {
+async function updateRpoAlarm(
+  node: ServedNode,
+  processStartedAt: Date | undefined,
+  ports: ServePorts,
+  signal: AbortSignal,
+) {
   const { alarms, clock, readLastVerifiedTime } = ports;
   const { name } = node;
   const { enabled, schedule, since: setAt } = await readCurrentSchedule(node, clock.now(), ports.log);
   if (!enabled) return alarms.clear('RPO_EXCEEDED', name, 'it is switched off', signal);
   const seconds = schedule.everySeconds * RPO_FACTOR;
   const since = new Date(clock.now().getTime() - seconds * 1000);
-  const once = startedAt === undefined;
+  const once = processStartedAt === undefined;
   const verifiedAt = await readOrLogAgeFailure(ports, name, () =>
     readLastVerifiedTime(name, once ? new Date(0) : since),
   );
@@ -242,7 +255,7 @@ async function updateRpoAlarm(node: ServedNode, startedAt: Date | undefined, por
   }
   // After a start or a change of settings, the first run gets the full time before the alarm. If each run has its own
   // process, only an older set shows that this run is not the first.
-  if ((once ? verifiedAt === undefined : startedAt > since) || (setAt !== undefined && setAt > since)) return;
+  if ((once ? verifiedAt === undefined : processStartedAt > since) || (setAt !== undefined && setAt > since)) return;
   const what = `no proven set is younger than ${seconds} s, one and a half times \`every\``;
   await alarms.raise('RPO_EXCEEDED', name, '', { what }, signal);
 }

@@ -46,8 +46,8 @@ export type SlotResult =
   /** `run` is present if the set was sealed, and only retention or the copy failed. */
   | { readonly state: 'failed'; readonly errors: readonly unknown[]; readonly run?: RunResult };
 
-export const isSealedWithMoreToExport = (end: SlotResult): boolean =>
-  end.state === 'done' && end.run.outcome === 'sealed' && end.run.unfinished === true;
+export const isSealedWithMoreToExport = (slotResult: SlotResult): boolean =>
+  slotResult.state === 'done' && slotResult.run.outcome === 'sealed' && slotResult.run.unfinished === true;
 
 /** Does a slot's remaining work: the run, retention, the copy to the second vault. Rejects only when `signal` aborts. */
 export async function runBackupRetentionAndCopy(
@@ -158,10 +158,10 @@ async function copyToSecondVaultAndUpdateAlarm(job: SlotJob): Promise<unknown[]>
 async function runAndRaiseAlarmOnError<T>(
   { node, slot, ports: { alarms }, signal }: SlotJob,
   getAlarm: (errorName: string) => ServeAlarm,
-  act: () => Promise<T>,
+  work: () => Promise<T>,
 ): Promise<{ readonly value: T } | { readonly error: unknown }> {
   try {
-    return { value: await act() };
+    return { value: await work() };
   } catch (error) {
     signal.throwIfAborted();
     const { name, message } = error instanceof Error ? error : new Error(String(error));

@@ -29,8 +29,8 @@ export function extractConfigValuesFromOutputs(outputs: unknown, network: string
     for (const [name, vault] of Object.entries(stack)) {
       const [, before] = /^(.*)VaultForConfig/.exec(name) ?? [];
       if (before === undefined || parseVaultPrefix(vault) !== network) continue;
-      const findConfigOutputValue = (part: string) =>
-        Object.entries(stack).find(([key]) => key.startsWith(`${before}${part}ForConfig`))?.[1];
+      const findConfigOutputValue = (outputNamePart: string) =>
+        Object.entries(stack).find(([key]) => key.startsWith(`${before}${outputNamePart}ForConfig`))?.[1];
       const signing = findConfigOutputValue('Signing');
       const encryption = findConfigOutputValue('Encryption');
       if (signing !== undefined && encryption !== undefined) return { vault, signing, encryption };
@@ -42,11 +42,12 @@ export function extractConfigValuesFromOutputs(outputs: unknown, network: string
   );
 }
 
-const parseVaultPrefix = (vault: string): string | undefined => Vault.safeParse(parse(vault)).data?.s3.prefix;
+const parseVaultPrefix = (vaultConfigYaml: string): string | undefined =>
+  Vault.safeParse(parse(vaultConfigYaml)).data?.s3.prefix;
 
 /** Reads `network` from a config that may still be incomplete. Undefined if it has none. */
-export function findNetworkName(text: string): string | undefined {
-  const name: unknown = parseDocument(text).get('network');
+export function findNetworkName(configYaml: string): string | undefined {
+  const name: unknown = parseDocument(configYaml).get('network');
   return typeof name === 'string' ? name : undefined;
 }
 
@@ -54,18 +55,26 @@ export function findNetworkName(text: string): string | undefined {
  * Writes these parts into a config, and leaves all other characters as they are. Keeps earlier signing keys, and an
  * existing `encryption`, which is for nodes that this machine backs up. Throws `NotWritable`.
  */
-export function setDeployedValuesInYaml(text: string, { vault, signing, encryption }: DeployedConfigValues): string {
-  const hasEncryption = parseDocument(text).has('encryption');
-  const earlier = parseDocument(text).getIn(['signing', 'earlier']);
+export function setDeployedValuesInYaml(
+  configYaml: string,
+  { vault, signing, encryption }: DeployedConfigValues,
+): string {
+  const hasEncryption = parseDocument(configYaml).has('encryption');
+  const earlier = parseDocument(configYaml).getIn(['signing', 'earlier']);
   const signed = earlier === undefined ? signing : signing.replace(/ }$/, `, earlier: ${JSON.stringify(earlier)} }`);
   const parts = { vault, signing: signed, ...(!hasEncryption && { encryption }) };
-  return Object.entries(parts).reduce((before, [key, value]) => setAndVerifyYamlKey(before, key, value), text);
+  return Object.entries(parts).reduce((before, [key, value]) => setAndVerifyYamlKey(before, key, value), configYaml);
 }
 
-function setAndVerifyYamlKey(text: string, key: string, value: string): string {
-  const { contents } = parseDocument(text);
+function setAndVerifyYamlKey(configYaml: string, key: string, value: string): string {
+  const { contents } = parseDocument(configYaml);
   if (!isMap(contents)) throw new NotWritable(key, value);
-  const changed = replaceOrInsertYamlValue(text, contents as YAMLMap<YamlNodeWithRange, YamlNodeWithRange>, key, value);
+  const changed = replaceOrInsertYamlValue(
+    configYaml,
+    contents as YAMLMap<YamlNodeWithRange, YamlNodeWithRange>,
+    key,
+    value,
+  );
   const after = parseDocument(changed);
   const isWritten = after.errors.length === 0 && JSON.stringify(after.toJS()[key]) === JSON.stringify(parse(value));
   if (!isWritten) throw new NotWritable(key, value);
@@ -76,19 +85,22 @@ function setAndVerifyYamlKey(text: string, key: string, value: string): string {
  * Writes `retained` as the first part of `aws`, or replaces the one that is there. All other characters stay. Throws
  * `NotWritable`.
  */
-export function setAwsRetainedInYaml(text: string, retained: object): string {
+export function setAwsRetainedInYaml(configYaml: string, retained: object): string {
   const value = stringify(retained, { collectionStyle: 'flow', lineWidth: 0 }).trim();
-  const aws = parseDocument(text).get('aws');
+  const aws = parseDocument(configYaml).get('aws');
   const [start, end] = isMap(aws)
     ? findRetainedRangeOrInsertOffset(aws as YAMLMap<YamlNodeWithRange, YamlNodeWithRange>)
     : [];
   if (!isMap(aws) || start === undefined) throw new NotWritable('aws.retained', value);
-  const column = start - (text.lastIndexOf('\n', start - 1) + 1);
+  const column = start - (configYaml.lastIndexOf('\n', start - 1) + 1);
   const added = aws.flow === true ? `{ retained: ${value},` : `retained: ${value}\n${' '.repeat(column)}`;
   const changed =
     end === undefined
-      ? text.slice(0, start) + added + text.slice(aws.flow === true ? start + 1 : start)
-      : text.slice(0, start) + value + (text.slice(start, end).endsWith('\n') ? '\n' : '') + text.slice(end);
+      ? configYaml.slice(0, start) + added + configYaml.slice(aws.flow === true ? start + 1 : start)
+      : configYaml.slice(0, start) +
+        value +
+        (configYaml.slice(start, end).endsWith('\n') ? '\n' : '') +
+        configYaml.slice(end);
   const after = parseDocument(changed);
   const isWritten = after.errors.length === 0 && JSON.stringify(after.toJS().aws.retained) === JSON.stringify(retained);
   if (!isWritten) throw new NotWritable('aws.retained', value);
@@ -112,16 +124,16 @@ interface YamlNodeWithRange {
 
 /** Replaces the value of a top-level key. A missing key is inserted before `nodes`, or else at the end. */
 function replaceOrInsertYamlValue(
-  text: string,
+  configYaml: string,
   { items }: YAMLMap<YamlNodeWithRange, YamlNodeWithRange>,
   key: string,
   value: string,
 ): string {
   const [start, end] = items.find(({ key: { value: name } }) => name === key)?.value?.range ?? [];
   if (start !== undefined && end !== undefined) {
-    const lineEnd = text.slice(start, end).endsWith('\n') ? '\n' : '';
-    return text.slice(0, start) + value + lineEnd + text.slice(end);
+    const lineEnd = configYaml.slice(start, end).endsWith('\n') ? '\n' : '';
+    return configYaml.slice(0, start) + value + lineEnd + configYaml.slice(end);
   }
-  const at = items.find(({ key: { value: name } }) => name === 'nodes')?.key.range?.[0] ?? text.length;
-  return `${text.slice(0, at)}${key}: ${value}\n${text.slice(at)}`;
+  const at = items.find(({ key: { value: name } }) => name === 'nodes')?.key.range?.[0] ?? configYaml.length;
+  return `${configYaml.slice(0, at)}${key}: ${value}\n${configYaml.slice(at)}`;
 }

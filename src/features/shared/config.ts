@@ -44,14 +44,14 @@ export async function loadConfig(
     throw new ConfigMissing(`the configuration ${file} cannot be read`, remedy, { cause });
   });
   const text = decodeText(bytes);
-  const path = (relative: string) => resolveUserPath(dirname(file), relative);
+  const resolveFromConfigFolder = (relative: string) => resolveUserPath(dirname(file), relative);
   const secrets: SecretSources = {
     env,
-    readFile: (name) => readTextFile(path(name)),
+    readFile: (name) => readTextFile(resolveFromConfigFolder(name)),
     // Loads the AWS SDK only if it is needed.
     secretsManager: async (id) => (await import('../../aws/read-secret.ts')).readSecretValue(id),
   };
-  return { configFile, configText: text, config: parse(configFile, text), path, secrets };
+  return { configFile, configText: text, config: parse(configFile, text), path: resolveFromConfigFolder, secrets };
 }
 
 /** The named node, or the only one. Throws `UnknownNode`. */

@@ -69,7 +69,7 @@ export function createVaultContext(
   findConfig: VaultContext['findConfig'],
 ): VaultContext {
   let vault: Promise<Vault> | undefined;
-  const open = async (): Promise<Vault> => {
+  const openNamedOrConfiguredVault = async (): Promise<Vault> => {
     if (access.vault !== undefined)
       return openVault(parseVaultLocation(access.vault, base.resolvePath('.')), (path) => path);
     const loaded = findConfig();
@@ -82,5 +82,5 @@ export function createVaultContext(
     const loaded = findConfig();
     return loaded === undefined ? [] : readConfigPublicKeys(loaded);
   };
-  return { ...base, access, findConfig, readTrustedKeys, openVault: () => (vault ??= open()) };
+  return { ...base, access, findConfig, readTrustedKeys, openVault: () => (vault ??= openNamedOrConfiguredVault()) };
 }

@@ -18,12 +18,17 @@ export function getMaxRestorableAgeHours(protocol: string): number | undefined {
 }
 
 /** A node's snapshots in the account and Region of the credentials; undefined if the node has no database in RDS. */
-export const listRdsSnapshots = async (config: Config, name: string): Promise<readonly ManagedSnapshot[] | undefined> =>
-  (await openRdsJanitor(config, name))?.list(name);
+export const listRdsSnapshots = async (
+  config: Config,
+  nodeName: string,
+): Promise<readonly ManagedSnapshot[] | undefined> => (await openRdsJanitor(config, nodeName))?.list(nodeName);
 
 /** Opens what lists and deletes a node's RDS snapshots. Undefined if the node has no database in RDS. */
-export async function openRdsJanitor({ network, nodes }: Config, name: string): Promise<SnapshotJanitor | undefined> {
-  const node = nodes.find((each) => each.name === name);
+export async function openRdsJanitor(
+  { network, nodes }: Config,
+  nodeName: string,
+): Promise<SnapshotJanitor | undefined> {
+  const node = nodes.find((each) => each.name === nodeName);
   const sources: object[] = node !== undefined && isSetNode(node) ? Object.values(node.components) : [];
   if (!sources.some((source) => 'rds' in source || 'rdsCluster' in source)) return undefined;
   const { openSnapshotJanitor } = await import('../../aws/snapshots/open-janitor.ts');
@@ -48,9 +53,9 @@ export const listNodeVolumes = (node: SetNode): Volume[] => [
 export async function openVolumeJanitor(
   { childEnv, signal }: Pick<BaseContext, 'childEnv' | 'signal'>,
   config: Config,
-  name: string,
+  nodeName: string,
 ): Promise<VolumeJanitor | undefined> {
-  const node = config.nodes.find((each) => each.name === name);
+  const node = config.nodes.find((each) => each.name === nodeName);
   if (node === undefined || !isSetNode(node)) return undefined;
   const volumes = listNodeVolumes(node);
   const clusters = new Map<string, Cluster>();

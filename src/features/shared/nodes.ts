@@ -85,7 +85,7 @@ async function resolveDatabases(
 export async function resolvePostgresSource(
   { config, path, secrets }: LoadedConfig,
   postgres: PostgresConfig,
-  name?: string,
+  databaseName?: string,
 ): Promise<PostgresSource> {
   const { url, database, sslRootCert, via, tools } = postgres;
   const configuredUrl = typeof url === 'string' ? url : await readSecret(url, secrets);
@@ -95,7 +95,7 @@ export async function resolvePostgresSource(
         ? configuredUrl
         : replaceDatabaseInUrl(
             configuredUrl,
-            name ?? (await queryDatabaseName(database.command, omitSecretVariables(secrets.env, config))),
+            databaseName ?? (await queryDatabaseName(database.command, omitSecretVariables(secrets.env, config))),
           ),
     ...(sslRootCert === undefined ? {} : { sslRootCert: path(sslRootCert) }),
     ...(via === undefined ? {} : { via }),
@@ -105,9 +105,9 @@ export async function resolvePostgresSource(
 
 const LOOPBACK = new Set(['localhost', '127.0.0.1', '::1']);
 
-function replaceDatabaseInUrl(url: string, name: string): string {
+function replaceDatabaseInUrl(url: string, databaseName: string): string {
   const address = new URL(encodeUrlPassword(url));
-  address.pathname = `/${encodeURIComponent(name)}`;
+  address.pathname = `/${encodeURIComponent(databaseName)}`;
   return address.href;
 }
 

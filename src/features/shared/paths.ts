@@ -7,7 +7,7 @@ import { UsageError } from './usage-error.ts';
  * Makes a path absolute. Relative paths start at `baseFolder`. Expands `~`, because no shell does that in a file or
  * after `=`. Throws `UsageError` for `~user`, and if there is no home folder.
  */
-export function resolveUserPath(folder: string, path: string): string {
+export function resolveUserPath(baseFolder: string, path: string): string {
   if (path === '~' || path.startsWith('~/')) {
     const home = findHomeFolder();
     if (home !== undefined) return join(home, path.slice(1));
@@ -16,7 +16,7 @@ export function resolveUserPath(folder: string, path: string): string {
       'Set HOME, or write the whole path.',
     );
   }
-  if (!path.startsWith('~')) return resolve(folder, path);
+  if (!path.startsWith('~')) return resolve(baseFolder, path);
   throw new UsageError(
     `"${path}" begins with another user's home folder, which is not supported`,
     `Write the whole path, or ./${path} for a file with this name.`,
@@ -24,5 +24,5 @@ export function resolveUserPath(folder: string, path: string): string {
 }
 
 /** The path of a program. A name without a folder is a program on PATH. */
-export const resolveProgramPath = (program: string, path: (file: string) => string): string =>
-  program.includes('/') ? path(program) : program;
+export const resolveProgramPath = (program: string, toAbsolutePath: (file: string) => string): string =>
+  program.includes('/') ? toAbsolutePath(program) : program;

@@ -26,13 +26,17 @@ const readEarlierPublicKeys = ({ config: { signing }, path }: LoadedConfig): Pro
   Promise.all((signing.earlier ?? []).map((key) => readPublicKey(key, path)));
 
 /** Reads a PEM file. Returns a fingerprint or PEM text unchanged. */
-export async function readPublicKey(key: string, path: (relative: string) => string): Promise<string> {
-  if (isFingerprint(key) || key.includes('-----BEGIN')) return key;
+export async function readPublicKey(
+  pemOrFingerprintOrPath: string,
+  toAbsolutePath: (relative: string) => string,
+): Promise<string> {
+  if (isFingerprint(pemOrFingerprintOrPath) || pemOrFingerprintOrPath.includes('-----BEGIN'))
+    return pemOrFingerprintOrPath;
   try {
-    return await readTextFile(path(key));
+    return await readTextFile(toAbsolutePath(pemOrFingerprintOrPath));
   } catch (cause) {
     const remedy = 'Give the path of a PEM file that you may read, or the 64 digits of the key’s fingerprint.';
-    throw new UsageError(`the public key ${key} cannot be read`, remedy, { cause });
+    throw new UsageError(`the public key ${pemOrFingerprintOrPath} cannot be read`, remedy, { cause });
   }
 }
 

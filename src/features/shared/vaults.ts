@@ -11,8 +11,8 @@ import { resolveUserPath } from './paths.ts';
 import { UsageError } from './usage-error.ts';
 
 /** Opens a vault. Makes no calls, so it does not show if the vault can be reached. */
-export async function openVault(location: VaultLocation, path: (relative: string) => string): Promise<Vault> {
-  if (location.folder !== undefined) return createFolderVault(path(location.folder));
+export async function openVault(location: VaultLocation, toAbsolutePath: (relative: string) => string): Promise<Vault> {
+  if (location.folder !== undefined) return createFolderVault(toAbsolutePath(location.folder));
   const { openS3Vault } = await import('../../aws/open.ts');
   return openS3Vault(location.s3);
 }
@@ -21,29 +21,33 @@ export async function openVault(location: VaultLocation, path: (relative: string
  * Opens a vault for writing. For a new vault, first checks that the location is suitable. Rejects with `FolderTaken`,
  * `VaultUnfit` or `VaultUnavailable`.
  */
-export async function openWritableVault(location: VaultLocation, path: (relative: string) => string): Promise<Vault> {
-  const vault = await openVault(location, path);
+export async function openWritableVault(
+  location: VaultLocation,
+  toAbsolutePath: (relative: string) => string,
+): Promise<Vault> {
+  const vault = await openVault(location, toAbsolutePath);
   if (location.folder === undefined || (await vault.stat(FORMAT_KEY)) === undefined)
-    await checkVaultLocationSuitability(location, path);
-  if (location.folder !== undefined) await recordMountPoint(path('.ledgerhold'), path(location.folder));
+    await checkVaultLocationSuitability(location, toAbsolutePath);
+  if (location.folder !== undefined)
+    await recordMountPoint(toAbsolutePath('.ledgerhold'), toAbsolutePath(location.folder));
   return vault;
 }
 
 /** Tests whether a folder or bucket can hold a vault. False if no test write was made, as on AWS. */
 export async function checkVaultLocationSuitability(
   { folder, s3 }: VaultLocation,
-  path: (relative: string) => string,
+  toAbsolutePath: (relative: string) => string,
   shouldRetest = false,
 ): Promise<boolean> {
   if (folder === undefined)
     return (await import('../../aws/open-bucket.ts')).testS3CompatibilityByAddress(s3, shouldRetest);
-  const target = path(folder);
+  const target = toAbsolutePath(folder);
   await assertFileSystemSupportsVault(target);
   if ((await createFolderVault(target).stat(FORMAT_KEY)) !== undefined) return true;
-  await assertRecordedDiskStillMounted(path('.ledgerhold'), target);
+  await assertRecordedDiskStillMounted(toAbsolutePath('.ledgerhold'), target);
   await assertOnlyVaultFiles(target);
   // Look for a vault that an earlier version, which did not expand `~`, created in a folder literally named `~`.
-  const before = path(`./${folder}`);
+  const before = toAbsolutePath(`./${folder}`);
   if (!folder.startsWith('~') || (await createFolderVault(before).stat(FORMAT_KEY)) === undefined) return true;
   throw new FolderTaken(`an earlier version created the vault in ${before}`, `Move it to ${target}.`);
 }
@@ -60,8 +64,11 @@ export async function openPlanVault(
 }
 
 /** Opens a vault for deleting. Only retention needs this. */
-export async function openJanitor(location: VaultLocation, path: (relative: string) => string): Promise<VaultJanitor> {
-  if (location.folder !== undefined) return createFolderJanitor(path(location.folder));
+export async function openJanitor(
+  location: VaultLocation,
+  toAbsolutePath: (relative: string) => string,
+): Promise<VaultJanitor> {
+  if (location.folder !== undefined) return createFolderJanitor(toAbsolutePath(location.folder));
   const { openS3Janitor } = await import('../../aws/open.ts');
   return openS3Janitor(location.s3);
 }

@@ -4,7 +4,8 @@ import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
 export type BlockTotals = Pick<ChainFileReport, 'blocks' | 'transactions' | 'bytes' | 'unchecked' | 'rules'>;
 
 export function sumBlockTotals(reports: readonly ChainFileReport[]): BlockTotals {
-  const sum = (field: Exclude<keyof BlockTotals, 'rules'>) => reports.reduce((total, each) => total + each[field], 0);
+  const sumFieldOverReports = (field: Exclude<keyof BlockTotals, 'rules'>) =>
+    reports.reduce((total, each) => total + each[field], 0);
   const rules: Partial<Record<HashRule, number>> = {};
   for (const report of reports) {
     for (const [rule, blocks] of Object.entries(report.rules) as [HashRule, number][]) {
@@ -12,10 +13,10 @@ export function sumBlockTotals(reports: readonly ChainFileReport[]): BlockTotals
     }
   }
   return {
-    blocks: sum('blocks'),
-    transactions: sum('transactions'),
-    bytes: sum('bytes'),
-    unchecked: sum('unchecked'),
+    blocks: sumFieldOverReports('blocks'),
+    transactions: sumFieldOverReports('transactions'),
+    bytes: sumFieldOverReports('bytes'),
+    unchecked: sumFieldOverReports('unchecked'),
     rules,
   };
 }

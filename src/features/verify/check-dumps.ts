@@ -66,19 +66,24 @@ export const DUMP_ORDER_REMEDY =
 const PRUNED_REMEDY =
   'Use a newer dump of the node that is behind, or a dump of its source from before the pruning. From now on, take dumps after each pruning.';
 
-const createDumpViolation = (code: string, about: string, text: string, remedy: string): DumpFinding => ({
+const createDumpViolation = (code: string, subject: string, message: string, remedy: string): DumpFinding => ({
   level: 'violation',
   code,
-  about,
-  text,
+  about: subject,
+  text: message,
   remedy,
 });
 
-export const createUnknownLevelFinding = (code: string, about: string, text: string, remedy: string): DumpFinding => ({
+export const createUnknownLevelFinding = (
+  code: string,
+  subject: string,
+  message: string,
+  remedy: string,
+): DumpFinding => ({
   level: 'unknown',
   code,
-  about,
-  text,
+  about: subject,
+  text: message,
   remedy,
 });
 

@@ -24,4 +24,5 @@ function describeCommitters({ protocol, validators, quorum, least, most, byContr
   return `committed by ${formatRange(least, most)} of ${validators.length} validators; ${quorum} must`;
 }
 
-const formatRange = (least: number, most: number): string => (least === most ? String(most) : `${least} to ${most}`);
+const formatRange = (minCount: number, maxCount: number): string =>
+  minCount === maxCount ? String(maxCount) : `${minCount} to ${maxCount}`;

@@ -17,9 +17,9 @@ export interface Genesis {
 }
 
 /** Reads the genesis file of a network. `displayName` is for messages. Rejects with `UsageError`. */
-export async function readGenesis(file: string, name: string): Promise<Genesis> {
-  const createGenesisUsageError = (what: string) =>
-    new UsageError(`the genesis ${name} ${what}`, 'Give the genesis file of the network.');
+export async function readGenesis(file: string, displayName: string): Promise<Genesis> {
+  const createGenesisUsageError = (problem: string) =>
+    new UsageError(`the genesis ${displayName} ${problem}`, 'Give the genesis file of the network.');
   const text = await readTextFile(file).catch((error: NodeJS.ErrnoException) => {
     throw createGenesisUsageError(
       error.code === 'ENOENT' ? 'is missing' : `cannot be read: ${error.code ?? error.message}`,

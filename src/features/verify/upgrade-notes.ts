@@ -9,16 +9,16 @@ import type { VaultContext } from '../shared/context.ts';
 import { describeUpgradeSinceSet } from '../shared/network-upgrade.ts';
 
 /** Lists the network upgrades since each node's newest set, as notes. They do not change the verdict. */
-export async function listUpgradesSinceNewestSets(
+export async function listNetworkUpgradesSinceNewestSets(
   ctx: VaultContext,
   vault: Vault,
-  heads: VerifyReport['heads'],
+  newestManifestPerNode: VerifyReport['heads'],
 ): Promise<Finding[]> {
   // A vault that is named by its URL may belong to another network than the config.
   const nodes = ctx.access.vault === undefined ? ctx.findConfig()?.config.nodes : undefined;
   const notes: Finding[] = [];
   for (const node of nodes ?? []) {
-    const seq = heads.find((each) => each.node === node.name)?.seq;
+    const seq = newestManifestPerNode.find((each) => each.node === node.name)?.seq;
     if (seq === undefined || isChainNode(node)) continue;
     // Findings are discarded here (`[]`): the main verification has already reported an unreadable manifest.
     const manifest = await readOrAddFinding([], node.name, () => readManifest(vault, node.name, seq));

@@ -21,7 +21,7 @@ import {
 } from './comparison.ts';
 import { readGenesisFiles } from './genesis.ts';
 import type { TrackFiles } from './threads.ts';
-import { listUpgradesSinceNewestSets } from './upgrade-notes.ts';
+import { listNetworkUpgradesSinceNewestSets } from './upgrade-notes.ts';
 import { createSnapshotExistenceVerifier } from './volume-snapshots.ts';
 
 /**
@@ -82,7 +82,7 @@ export async function verifyBackups(ctx: VaultContext, request: VerifyRequest): 
   const { findings, ...summary } = await compareWithBaselinesAndSaveState(ctx, baselines, verified);
   const report = addFindingsAndRecomputeStatus(verified, [
     ...findings,
-    ...(await listUpgradesSinceNewestSets(ctx, vault, verified.heads)),
+    ...(await listNetworkUpgradesSinceNewestSets(ctx, vault, verified.heads)),
   ]);
   return { vault: vault.url, mode, report, ...summary };
 }
@@ -113,13 +113,13 @@ function createDeepSetVerifier(
 const GIB = 2 ** 30;
 
 /** Reports a line of progress after each GiB. */
-function createPerGibProgressReporter({ report }: BaseContext): (count: number, about: string) => void {
+function createPerGibProgressReporter({ report }: BaseContext): (addedBytes: number, currentItemName: string) => void {
   let bytes = 0;
   let reported = 0;
-  return (count, about) => {
-    bytes += count;
+  return (addedBytes, currentItemName) => {
+    bytes += addedBytes;
     if (bytes - reported < GIB) return;
     reported = bytes;
-    report({ type: 'progress', message: `read ${(bytes / GIB).toFixed(0)} GiB, now ${about}` });
+    report({ type: 'progress', message: `read ${(bytes / GIB).toFixed(0)} GiB, now ${currentItemName}` });
   };
 }

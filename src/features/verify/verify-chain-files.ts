@@ -70,9 +70,11 @@ export async function verifyChainFiles(ctx: BaseContext, request: ChainFilesRequ
   const sorted = sortByFirstBlock(await verifyFilesInThreads(ctx, files, task, request.trackFiles));
   assertNoDamagedFileIsSplitPart(sorted);
   const problems = [...listChecksumProblems(lists, files, sorted), ...findHistoryProblems(sorted, expected)];
-  const isTrusted = expected.head !== undefined && problems.length === 0;
+  const leadsToExpectedHead = expected.head !== undefined && problems.length === 0;
   const { reports, ranges } =
-    genesis === undefined ? { reports: sorted } : await verifyAgainstGenesis(files, sorted, genesis, isTrusted);
+    genesis === undefined
+      ? { reports: sorted }
+      : await verifyAgainstGenesis(files, sorted, genesis, leadsToExpectedHead);
   const status = getChainStatus([...problems, ...reports.flatMap((report) => report.problems)]);
   const totals = sumBlockTotals(reports);
   const genesisBlocks = reports[0]?.first?.number === 0 ? 1 : 0;
@@ -94,27 +96,30 @@ async function verifyAgainstGenesis(
   files: readonly InputFile[],
   reports: readonly ChainFileReport[],
   { genesis, consensus }: Genesis,
-  isTrusted: boolean,
+  leadsToExpectedHead: boolean,
 ): Promise<Partial<SealVerification> & Pick<SealVerification, 'reports'>> {
   const [first, ...rest] = reports;
   if (first?.first?.number === 0) {
     const differing = await findGenesisProblems(genesis, readBlocksOfNamedFile(files, first.file));
     if (differing.length > 0) return { reports: [{ ...first, problems: [...differing, ...first.problems] }, ...rest] };
   }
-  return verifySeals(reports, consensus, isTrusted);
+  return verifySeals(reports, consensus, leadsToExpectedHead);
 }
 
 /** `expectedHash` selects among the possible hashes of the file's last block. */
 function toVerifiedFile(
   report: ChainFileReport,
   historyProblems: readonly HistoryProblem[],
-  expectedHash: string | undefined,
+  expectedLastBlockHash: string | undefined,
 ): VerifiedChainFile {
   const problems = [
     ...report.problems,
     ...historyProblems.filter(({ file }) => file === report.file).map(({ file: _, ...problem }) => problem),
   ];
-  const last = report.last && { number: report.last.number, hash: resolveLastBlockHash(report.last, expectedHash) };
+  const last = report.last && {
+    number: report.last.number,
+    hash: resolveLastBlockHash(report.last, expectedLastBlockHash),
+  };
   return { ...report, status: getChainStatus(problems), problems, last };
 }
 

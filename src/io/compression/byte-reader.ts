@@ -3,13 +3,13 @@ export interface ByteReader {
   /** Whether more bytes follow. */
   hasMore(): Promise<boolean>;
   /** The next `size` bytes, without consuming them. */
-  peek(size: number, within: string): Promise<Buffer>;
+  peek(size: number, structureName: string): Promise<Buffer>;
   /** The next bytes, at most `size`, without consuming them. Fewer only at the end. */
   peekAtMost(size: number): Promise<Buffer>;
   /** The next `size` bytes. */
-  read(size: number, within: string): Promise<Buffer>;
+  read(size: number, structureName: string): Promise<Buffer>;
   /** Streams the next `size` bytes in chunks. */
-  readChunks(size: number, within: string): AsyncGenerator<Uint8Array>;
+  readChunks(size: number, structureName: string): AsyncGenerator<Uint8Array>;
   /** Streams all remaining bytes, and closes the source when the generator ends. */
   readRest(): AsyncGenerator<Uint8Array>;
   /** Streams the rest to a consumer that may read ahead. `giveBack` unreads all after the first `getUsedBytes()`. */
@@ -27,7 +27,7 @@ export interface LentBytes {
 /** `createTruncationError` builds the error for a stream that ends in the middle of a structure being read. */
 export function createByteReader(
   source: AsyncIterable<Uint8Array>,
-  createTruncationError: (offset: number, within: string) => Error,
+  createTruncationError: (offset: number, structureName: string) => Error,
 ): ByteReader {
   const iterator = source[Symbol.asyncIterator]();
   let buffered: Buffer = Buffer.alloc(0);
@@ -45,14 +45,14 @@ export function createByteReader(
     }
     return buffered.subarray(0, size);
   }
-  async function peek(size: number, within: string): Promise<Buffer> {
+  async function peek(size: number, structureName: string): Promise<Buffer> {
     const bytes = await peekAtMost(size);
-    if (bytes.length < size) throw createTruncationError(offset + bytes.length, within);
+    if (bytes.length < size) throw createTruncationError(offset + bytes.length, structureName);
     return bytes;
   }
-  async function* readChunks(size: number, within: string): AsyncGenerator<Uint8Array> {
+  async function* readChunks(size: number, structureName: string): AsyncGenerator<Uint8Array> {
     for (let left = size; left > 0; ) {
-      await peek(1, within);
+      await peek(1, structureName);
       const part = consumeBuffered(left);
       left -= part.length;
       yield part;
@@ -69,9 +69,9 @@ export function createByteReader(
     hasMore: async () => (await peekAtMost(1)).length > 0,
     peek,
     peekAtMost,
-    async read(size, within) {
+    async read(size, structureName) {
       if (buffered.length >= size) return consumeBuffered(size);
-      const parts = await Array.fromAsync(readChunks(size, within));
+      const parts = await Array.fromAsync(readChunks(size, structureName));
       return Buffer.concat(parts);
     },
     readChunks,
@@ -86,25 +86,25 @@ export function createByteReader(
       /** Chunks that were yielded to the consumer, which may not have used them yet. */
       const lent: Buffer[] = [];
       let before = 0;
-      const dropUsedChunks = () => {
+      const dropRetainedChunksAlreadyUsed = () => {
         for (let [first] = lent; first !== undefined && before + first.length <= getUsedBytes(); [first] = lent) {
           before += first.length;
           lent.shift();
         }
       };
-      async function* lendChunks(): AsyncGenerator<Uint8Array> {
+      async function* yieldAndRetainChunks(): AsyncGenerator<Uint8Array> {
         while ((await peekAtMost(1)).length > 0) {
-          dropUsedChunks();
+          dropRetainedChunksAlreadyUsed();
           lent.push(buffered);
           buffered = Buffer.alloc(0);
           yield lent.at(-1) ?? buffered;
         }
       }
-      const bytes = lendChunks();
+      const bytes = yieldAndRetainChunks();
       const giveBack = async () => {
         // Waits for a read that is still in flight.
         await bytes.return(undefined);
-        dropUsedChunks();
+        dropRetainedChunksAlreadyUsed();
         buffered = Buffer.concat([...lent, buffered]).subarray(getUsedBytes() - before);
         offset += getUsedBytes();
       };

@@ -28,11 +28,11 @@ export async function validateAndSkipGzipHeader(input: ByteReader): Promise<void
 }
 
 /** Consumes a member's trailer, and compares its CRC and size with those of the decompressed data. */
-export async function verifyGzipTrailer(input: ByteReader, data: { crc: number; size: number }): Promise<void> {
+export async function verifyGzipTrailer(input: ByteReader, decompressed: { crc: number; size: number }): Promise<void> {
   const at = input.getOffset();
   const end = await input.peekAtMost(TRAILER_BYTES);
   if (end.length < TRAILER_BYTES) throw new CompressionDamaged(`byte ${at}: the gzip data ends before its checksum`);
-  if (end.readUInt32LE(0) !== data.crc || end.readUInt32LE(4) !== data.size % 2 ** 32) {
+  if (end.readUInt32LE(0) !== decompressed.crc || end.readUInt32LE(4) !== decompressed.size % 2 ** 32) {
     throw new CompressionDamaged(`byte ${at}: the gzip data does not match its checksum`);
   }
   await input.read(TRAILER_BYTES, 'a checksum');

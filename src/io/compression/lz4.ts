@@ -12,7 +12,8 @@ const MIN_MATCH = 4;
 export function decompressLz4(frame: Buffer): Buffer {
   if (frame.length < 7 || frame.readUInt32LE(0) !== MAGIC) throw new CompressionDamaged('lz4: no frame begins here');
   const flags = frame.readUInt8(4);
-  const getOptionalFieldSize = (flag: number, bytes: number): number => ((flags & flag) === 0 ? 0 : bytes);
+  const getOptionalFieldSize = (presenceFlagMask: number, sizeIfPresent: number): number =>
+    (flags & presenceFlagMask) === 0 ? 0 : sizeIfPresent;
   const maxBlockBytes = 4 ** (((frame.readUInt8(5) >> 4) & 7) + 4);
   let output = Buffer.alloc(0);
   let written = 0;
@@ -30,9 +31,9 @@ export function decompressLz4(frame: Buffer): Buffer {
 }
 
 /** Appends to `output` at `start`, and returns the new end. A match may reach back into earlier blocks. */
-function decompressBlock(block: Buffer, output: Buffer, start: number): number {
+function decompressBlock(block: Buffer, output: Buffer, outputOffset: number): number {
   let at = 0;
-  let end = start;
+  let end = outputOffset;
   const readExtendedLength = (nibble: number): number => {
     let length = nibble;
     for (let more = nibble === 15 ? 255 : 0; more === 255; at += 1) {

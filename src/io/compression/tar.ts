@@ -34,7 +34,7 @@ export async function* readTarFiles(input: ByteReader): AsyncGenerator<TarFile> 
   for (;;) {
     const at = input.getOffset();
     const head = await input.read(TAR_BLOCK_BYTES, 'the header of an entry');
-    if (isZero(head)) return assertArchiveEnd(input);
+    if (isAllZeroBytes(head)) return assertArchiveEnd(input);
     const { path: headerName, size: headerSize, type } = parseAndVerifyTarHeader(head, at);
     const { name = headerName, size = headerSize } = next;
     if (type === 'x' || type === 'L') {
@@ -55,11 +55,11 @@ export async function* readTarFiles(input: ByteReader): AsyncGenerator<TarFile> 
       for await (const _ of input.readChunks(end - input.getOffset(), `the file ${name}`)) continue;
     }
     const padding = await input.read(countTarPadding(size), 'an entry');
-    if (!isZero(padding)) throw new ArchiveDamaged(`byte ${at}: unexpected bytes follow the tar entry ${name}`);
+    if (!isAllZeroBytes(padding)) throw new ArchiveDamaged(`byte ${at}: unexpected bytes follow the tar entry ${name}`);
   }
 }
 
-const isZero = (bytes: Uint8Array): boolean => bytes.every((byte) => byte === 0);
+const isAllZeroBytes = (bytes: Uint8Array): boolean => bytes.every((byte) => byte === 0);
 
 /** A second empty block ends the archive. Only zeros may follow. */
 async function assertArchiveEnd(input: ByteReader): Promise<void> {
@@ -67,18 +67,18 @@ async function assertArchiveEnd(input: ByteReader): Promise<void> {
   await input.peek(TAR_BLOCK_BYTES, 'its end');
   while (await input.hasMore()) {
     const rest = await input.peekAtMost(TAR_BLOCK_BYTES);
-    if (!isZero(rest)) throw new ArchiveDamaged(`byte ${at}: other bytes follow the end of the tar archive`);
+    if (!isAllZeroBytes(rest)) throw new ArchiveDamaged(`byte ${at}: other bytes follow the end of the tar archive`);
     await input.read(rest.length, 'its end');
   }
 }
 
 /** Accepts only a well-formed header that matches its checksum. */
-function parseAndVerifyTarHeader(head: Buffer, at: number): TarHeader {
+function parseAndVerifyTarHeader(head: Buffer, archiveOffset: number): TarHeader {
   const header = parseTarHeader(head);
-  const createMalformedError = () => new ArchiveDamaged(`byte ${at}: no tar entry starts here`);
+  const createMalformedError = () => new ArchiveDamaged(`byte ${archiveOffset}: no tar entry starts here`);
   if (Number.isNaN(header.checksum)) throw createMalformedError();
   if (header.checksum !== computeTarChecksum(head))
-    throw new ArchiveDamaged(`byte ${at}: a tar entry does not match its checksum`);
+    throw new ArchiveDamaged(`byte ${archiveOffset}: a tar entry does not match its checksum`);
   if (Number.isNaN(header.size)) throw createMalformedError();
   return { ...header, type: header.type || '0' };
 }
@@ -87,18 +87,18 @@ function parseAndVerifyTarHeader(head: Buffer, at: number): TarHeader {
 const IGNORED_PAX_KEYS = new Set(['mtime', 'atime', 'ctime', 'uid', 'gid', 'uname', 'gname']);
 
 /** Reads lines of `length key=value`. The length is that of the whole line. */
-function parsePaxAttributes(bytes: Buffer, at: number): { name?: string; size?: number } {
+function parsePaxAttributes(bytes: Buffer, archiveOffset: number): { name?: string; size?: number } {
   const found: { name?: string; size?: number } = {};
   for (let from = 0; from < bytes.length; ) {
     const [start = '', length, key = ''] = /^(\d+) ([^=\n]+)=/.exec(bytes.toString('latin1', from, from + 200)) ?? [];
     const end = from + Number(length);
     if (length === undefined || bytes[end - 1] !== 10)
-      throw new ArchiveDamaged(`byte ${at}: a line of a tar entry is damaged`);
+      throw new ArchiveDamaged(`byte ${archiveOffset}: a line of a tar entry is damaged`);
     const value = bytes.toString('utf8', from + start.length, end - 1);
     if (key === 'path') found.name = value;
     else if (key === 'size') found.size = Number(value);
     else if (!IGNORED_PAX_KEYS.has(key))
-      throw new TarEntryRefused(`byte ${at}: a tar entry has the unsupported attribute "${key}"`);
+      throw new TarEntryRefused(`byte ${archiveOffset}: a tar entry has the unsupported attribute "${key}"`);
     from = end;
   }
   return found;
@@ -106,10 +106,10 @@ function parsePaxAttributes(bytes: Buffer, at: number): { name?: string; size?: 
 
 const KINDS: Readonly<Record<string, string>> = { 1: 'a link', 2: 'a link' };
 
-function assertRelativeFileOrFolder(name: string, type: string, size: number): void {
+function assertRelativeFileOrFolder(name: string, tarTypeFlag: string, size: number): void {
   if (name.startsWith('/') || name.split('/').includes('..')) {
     throw new TarEntryRefused(`the tar archive has ${name}, which points outside of it`);
   }
-  if (type === '0' || (type === '5' && size === 0)) return;
-  throw new TarEntryRefused(`${name} in the tar archive is ${KINDS[type] ?? 'neither a file nor a folder'}`);
+  if (tarTypeFlag === '0' || (tarTypeFlag === '5' && size === 0)) return;
+  throw new TarEntryRefused(`${name} in the tar archive is ${KINDS[tarTypeFlag] ?? 'neither a file nor a folder'}`);
 }

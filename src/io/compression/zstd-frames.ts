@@ -15,7 +15,7 @@ interface ZstdFrameReader {
 const MAX_WINDOW_BYTES = 16 * 1024 * 1024;
 
 const MAGIC = 0xfd2fb528;
-const isSkippable = (magic: number): boolean => magic >>> 4 === 0x184d2a5;
+const isSkippableFrameMagic = (magic: number): boolean => magic >>> 4 === 0x184d2a5;
 
 export function createZstdFrameReader(input: ByteReader): ZstdFrameReader {
   /** Offset at which the current frame must end, if it has a length prefix. */
@@ -33,10 +33,10 @@ export function createZstdFrameReader(input: ByteReader): ZstdFrameReader {
     expectedEnd = undefined;
     if (!(await input.hasMore())) return false;
     if (wasEmpty) throw new CompressionDamaged(`byte ${input.getOffset()}: the preceding zstd frame is empty`);
-    if (isSkippable((await input.peek(4, 'a frame')).readUInt32LE())) {
+    if (isSkippableFrameMagic((await input.peek(4, 'a frame')).readUInt32LE())) {
       expectedEnd = await readFrameEndFromPzstdPrefix(input);
       if (!(await input.hasMore()))
-        throw createHiddenBytesError(input, 'nothing follows a zstd frame that programs skip');
+        throw createUnexpectedZstdBytesError(input, 'nothing follows a zstd frame that programs skip');
     }
     if ((await input.peek(4, 'a frame')).readUInt32LE() === MAGIC) return true;
     throw new CompressionDamaged(`byte ${input.getOffset()}: no zstd frame starts here`);
@@ -72,15 +72,15 @@ const EMPTY_LAST = 1;
 async function readFrameEndFromPzstdPrefix(input: ByteReader): Promise<number> {
   const head = await input.peek(12, 'a frame');
   if (head.readUInt32LE(4) !== 4) {
-    throw createHiddenBytesError(input, `a zstd frame has ${head.readUInt32LE(4)} bytes that programs skip`);
+    throw createUnexpectedZstdBytesError(input, `a zstd frame has ${head.readUInt32LE(4)} bytes that programs skip`);
   }
   const length = head.readUInt32LE(8);
   for await (const _ of input.readChunks(12, 'a block')) continue;
   return input.getOffset() + length;
 }
 
-const createHiddenBytesError = (input: ByteReader, what: string): Error =>
-  new CompressionDamaged(`byte ${input.getOffset()}: ${what}; unpack the file with \`zstd -d\` and give the result`);
+const createUnexpectedZstdBytesError = (input: ByteReader, problem: string): Error =>
+  new CompressionDamaged(`byte ${input.getOffset()}: ${problem}; unpack the file with \`zstd -d\` and give the result`);
 
 /** Returns the length of a frame's header, and whether a checksum follows its blocks. */
 async function peekFrameHeader(input: ByteReader): Promise<{ length: number; checksum: boolean }> {
@@ -103,9 +103,9 @@ async function peekFrameHeader(input: ByteReader): Promise<{ length: number; che
   return { length, checksum: (descriptor & 4) !== 0 };
 }
 
-function decodeWindowSize(descriptor: number): number {
-  const base = 2 ** (10 + (descriptor >> 3));
-  return base + (base / 8) * (descriptor & 7);
+function decodeWindowSize(windowDescriptorByte: number): number {
+  const base = 2 ** (10 + (windowDescriptorByte >> 3));
+  return base + (base / 8) * (windowDescriptorByte & 7);
 }
 
 /** Decodes a zstd frame header's field for the decompressed size. A two-byte field stores the size minus 256. */

@@ -60,9 +60,9 @@ export function parseConnection(source: PostgresSource): Connection {
 /** Placeholder for a missing host, which libpq allows but URLs in general do not. */
 const NO_HOST = 'none.invalid';
 
-function parsePostgresUrl(text: string): URL {
-  if (!/^postgres(?:ql)?:\/\//.test(text)) throw createUrlError('it does not begin with postgres://');
-  const url = URL.parse(encodeUrlPassword(text).replace(/^([a-z]+:\/\/[^@/]*@)(?=\/)/, `$1${NO_HOST}`));
+function parsePostgresUrl(urlText: string): URL {
+  if (!/^postgres(?:ql)?:\/\//.test(urlText)) throw createUrlError('it does not begin with postgres://');
+  const url = URL.parse(encodeUrlPassword(urlText).replace(/^([a-z]+:\/\/[^@/]*@)(?=\/)/, `$1${NO_HOST}`));
   if (url === null)
     throw createUrlError(
       'it is not a valid address; in a password write / as %2F, ? as %3F, # as %23, @ as %40, % as %25',
@@ -82,11 +82,11 @@ const USERINFO_AND_SERVER =
 const ENCODED = /%[\da-z]{2}/i;
 
 /** Percent-encodes the password in an address. Throws `BadPostgresSource` if it may be partly encoded already. */
-export function encodeUrlPassword(text: string): string {
-  const [, scheme = '', userinfo = '', server = ''] = USERINFO_AND_SERVER.exec(text) ?? [];
+export function encodeUrlPassword(urlText: string): string {
+  const [, scheme = '', userinfo = '', server = ''] = USERINFO_AND_SERVER.exec(urlText) ?? [];
   const odd = /[/?#]|%(?![\da-f]{2})/i.exec(userinfo)?.[0];
   // If the URL has a user before the first / or ?, that character is a delimiter, not part of the password.
-  if (odd === undefined || (odd !== '%' && URL.parse(text)?.username)) return text;
+  if (odd === undefined || (odd !== '%' && URL.parse(urlText)?.username)) return urlText;
   if (ENCODED.test(userinfo)) {
     throw createUrlError(
       `its password has ${odd}, and may be partly encoded; write ${odd} as ${encodeURIComponent(odd)}`,
@@ -103,8 +103,8 @@ const SECRET_NAME = '[\\w-]*(?:pass|pwd|secret|token|credential)[\\w-]*';
 const SECRET_ARGUMENT = new RegExp(`^(?:${SECRET_NAME}=.|-{1,2}${SECRET_NAME}(?:=.|$))`, 'i');
 
 /** Every user of the machine can read command lines, and `via` is also stored in receipts. */
-function assertNoSecretArguments(via: readonly string[]): void {
-  const word = via.find((each) => SECRET_ARGUMENT.test(each));
+function assertNoSecretArguments(wrapperArgv: readonly string[]): void {
+  const word = wrapperArgv.find((each) => SECRET_ARGUMENT.test(each));
   if (word === undefined) return;
   throw new BadPostgresSource(
     `via seems to have a secret, ${word.replace(/=.*/s, '=…')}, but everybody can read command lines`,
@@ -144,8 +144,8 @@ export function formatSourceWithoutCredentials(source: PostgresSource): string {
 }
 
 /** Extracts the database name from the output of `formatSourceWithoutCredentials`; undefined for other text. */
-export function parseDatabaseNameFromAddress(text: string): string | undefined {
-  const url = /^postgres:\S+/.exec(text)?.[0];
+export function parseDatabaseNameFromAddress(sourceAddress: string): string | undefined {
+  const url = /^postgres:\S+/.exec(sourceAddress)?.[0];
   const path = url === undefined ? undefined : URL.parse(url)?.pathname.slice(1);
   return path === undefined || path === '' ? undefined : decodeUrlPart(path);
 }
@@ -167,9 +167,9 @@ export function buildPasswordlessConnectionString(connection: Connection): strin
     keepalives_interval: '15',
     keepalives_count: '4',
   };
-  const quoteValue = (value: string) => `'${value.replace(/['\\]/g, '\\$&')}'`;
+  const quoteConnectionStringValue = (value: string) => `'${value.replace(/['\\]/g, '\\$&')}'`;
   return Object.entries(parts)
-    .map(([name, value]) => `${name}=${quoteValue(value)}`)
+    .map(([name, value]) => `${name}=${quoteConnectionStringValue(value)}`)
     .join(' ');
 }
 

@@ -118,7 +118,7 @@ async function* readArchiveRows(
   { tables, options, minor = 0, from = [] }: ArchiveReadOptions,
 ): AsyncGenerator<DumpedRow, void> {
   const found = await listToolFolders(['pg_restore'], undefined, options.environment);
-  const { folder } = selectRestoreTools(found, { minor }, NO_SERVER);
+  const { folder } = selectRestoreTools(found, { minor }, ANY_SERVER_MAJOR);
   const wanted = tables.map((table) => `--table=${table}`);
   const argv = [join(folder, 'pg_restore'), '--data-only', '--file=-', ...wanted, ...from];
   const program = startProgram({ argv, environment: getEnvironmentWithoutPgVariables(options) });
@@ -142,7 +142,7 @@ async function* readArchiveRows(
 }
 
 /** Server version for selecting a `pg_restore` that only prints SQL: it connects to no server, so any will do. */
-const NO_SERVER = Number.POSITIVE_INFINITY;
+const ANY_SERVER_MAJOR = Number.POSITIVE_INFINITY;
 
 /** Always reads the dump to its end, because only then can its source detect a changed file. */
 async function pipeArchiveToStdin({ stdin }: Program, archive: AsyncIterable<Uint8Array> | undefined): Promise<void> {

@@ -41,13 +41,14 @@ export interface OpenedDump {
 
 /** Rejects with `UnsupportedDump`, `DumpDamaged`, or the error of `dump`. */
 export async function openDumpForRestore(
-  content: string,
+  dumpContentType: string,
   dump: AsyncIterable<Uint8Array>,
   options: OpenOptions = {},
 ): Promise<OpenedDump> {
   const bytes = streamWithByteProgress(dump, options);
-  if (content === PLAIN_DUMP) return { database: undefined, archive: undefined, bytes, close: async () => {} };
-  if (content !== CUSTOM_DUMP) throw new UnsupportedDump(`it is ${content}, which this software cannot restore`);
+  if (dumpContentType === PLAIN_DUMP) return { database: undefined, archive: undefined, bytes, close: async () => {} };
+  if (dumpContentType !== CUSTOM_DUMP)
+    throw new UnsupportedDump(`it is ${dumpContentType}, which this software cannot restore`);
   const archive = await openCustomFormatArchive(bytes);
   return { database: parseDumpedDatabase(archive.head), archive, bytes, close: archive.close };
 }
@@ -84,8 +85,8 @@ export async function restoreOpenedDump(
     // Plain SQL has no owners: the database's owner gets everything.
     const as = owner === facts.user ? [] : [`--command=SET ROLE ${quoteIdentifier(owner)}`];
     const args = ['--no-psqlrc', '--quiet', '--set=ON_ERROR_STOP=1', PSQL_WRITES, ...as, '--file=-'];
-    const psql = () => startTool('psql', connection, args, options);
-    await pipeIntoTool('psql', psql, connection, stripTransactionTimeout(dump.bytes), options);
+    const startPsql = () => startTool('psql', connection, args, options);
+    await pipeIntoTool('psql', startPsql, connection, stripTransactionTimeout(dump.bytes), options);
     return [];
   }
   const attempts = createStatementRunner(connection, role, options);
@@ -97,10 +98,10 @@ export async function restoreOpenedDump(
     await filler.createPreDataObjects();
     await attempts.close();
     const args = ['--no-owner', '--exit-on-error', ...(role === undefined ? [] : [`--role=${role}`])];
-    const start = () => startPgRestoreFromStdin(connection, args, archive.head, options);
+    const startPgRestore = () => startPgRestoreFromStdin(connection, args, archive.head, options);
     await pipeIntoTool(
       'pg_restore',
-      start,
+      startPgRestore,
       connection,
       archive.streamEntries(filler.selectEntriesForPgRestore()),
       options,
@@ -170,11 +171,11 @@ async function writeDumpToStdin({ stdin, ended }: RunningTool, dump: AsyncIterab
 /** Resolves when a stream accepts more data or has closed. */
 function waitForDrain(stream: Writable): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
-  const onReady = () => {
-    stream.off('drain', onReady).off('close', onReady);
+  const resolveAndRemoveListeners = () => {
+    stream.off('drain', resolveAndRemoveListeners).off('close', resolveAndRemoveListeners);
     resolve();
   };
-  stream.on('drain', onReady).on('close', onReady);
+  stream.on('drain', resolveAndRemoveListeners).on('close', resolveAndRemoveListeners);
   return promise;
 }
 

@@ -20,11 +20,12 @@ interface ArchiveVersion {
 /**
  * Whether a `pg_restore` can read an archive. Source: `K_VERS_1_15` and `K_VERS_1_16` in its `pg_backup_archiver.h`.
  */
-const canReadArchive = (major: number, { minor }: ArchiveVersion): boolean =>
-  major >= (minor >= 16 ? 17 : minor === 15 ? 16 : 12);
+const canReadArchive = (pgRestoreMajor: number, { minor }: ArchiveVersion): boolean =>
+  pgRestoreMajor >= (minor >= 16 ? 17 : minor === 15 ? 16 : 12);
 
 /** From version 17 on, `pg_restore` sets `transaction_timeout`, which older servers refuse. */
-const isCompatibleWithServer = (major: number, server: number): boolean => major < 17 || server >= 17;
+const isCompatibleWithServer = (pgRestoreMajor: number, serverMajor: number): boolean =>
+  pgRestoreMajor < 17 || serverMajor >= 17;
 
 /**
  * Starts a program that restores a custom dump from its standard input: `pg_restore` with `args`. If the only one that
@@ -52,15 +53,19 @@ export async function startPgRestoreFromStdin(
 }
 
 /** Prefers, in this order: the configured folder, the server's major version, one that needs no `psql`, the newest. */
-export function selectRestoreTools(found: readonly ToolFolder[], archive: ArchiveVersion, server: number): ToolFolder {
+export function selectRestoreTools(
+  found: readonly ToolFolder[],
+  archive: ArchiveVersion,
+  serverMajor: number,
+): ToolFolder {
   const capable = found.filter(({ major }) => canReadArchive(major, archive));
   const best =
     capable.find(({ given }) => given) ??
-    capable.find(({ major }) => major === server) ??
-    capable.find(({ major }) => isCompatibleWithServer(major, server)) ??
+    capable.find(({ major }) => major === serverMajor) ??
+    capable.find(({ major }) => isCompatibleWithServer(major, serverMajor)) ??
     capable.toSorted((a, b) => b.major - a.major)[0];
   if (best !== undefined) return best;
-  const needed = canReadArchive(server, archive) ? server : 18;
+  const needed = canReadArchive(serverMajor, archive) ? serverMajor : 18;
   throw new NoPostgresTools(
     `no pg_restore on this machine can read this dump, which has archive version 1.${archive.minor}`,
     formatInstallRemedy(needed),
@@ -79,17 +84,17 @@ const PSQL_ARGS = [
 
 /** Lets `pg_restore` write SQL and `psql` run it. */
 async function startRestoreViaPsql(
-  folder: string,
+  binFolder: string,
   connection: Connection,
   args: readonly string[],
   options: ToolOptions,
 ): Promise<Program> {
-  const argv = [join(folder, 'pg_restore'), ...args, '--file=-'];
+  const argv = [join(binFolder, 'pg_restore'), ...args, '--file=-'];
   const reader = await startProgramWithLargeOutput({ argv, environment: getEnvironmentWithoutPgVariables(options) });
   try {
     const psql = await startTool('psql', connection, PSQL_ARGS, options);
-    const stop = async () => void (await Promise.all([reader.stop(), psql.stop()]));
-    return { stdin: reader.stdin, stdout: psql.stdout, ended: pipeIntoPsql(reader, psql), stop };
+    const stopPgRestoreAndPsql = async () => void (await Promise.all([reader.stop(), psql.stop()]));
+    return { stdin: reader.stdin, stdout: psql.stdout, ended: pipeIntoPsql(reader, psql), stop: stopPgRestoreAndPsql };
   } catch (error) {
     await reader.stop();
     throw error;
@@ -100,18 +105,18 @@ async function startRestoreViaPsql(
  * Pipes `pg_restore` into `psql`. Resolves to the exit of the one that failed first. `psql`'s stdin is closed normally
  * only if `pg_restore` succeeded.
  */
-async function pipeIntoPsql(reader: LargeOutputProgram, psql: Program): Promise<ProgramEnd> {
+async function pipeIntoPsql(pgRestore: LargeOutputProgram, psql: Program): Promise<ProgramEnd> {
   let psqlExited = false;
   void psql.ended.then(() => {
     psqlExited = true;
   });
-  for await (const chunk of stripTransactionTimeout(reader.chunks)) {
+  for await (const chunk of stripTransactionTimeout(pgRestore.chunks)) {
     if (psqlExited) break;
     // Await the write, because the chunk's buffer is reused afterwards.
     await new Promise((written) => psql.stdin.write(chunk, written));
   }
   if (!psqlExited) {
-    const end = await reader.ended;
+    const end = await pgRestore.ended;
     if (end.status !== 0) {
       await psql.stop();
       return { ...end, program: 'pg_restore' };
@@ -119,7 +124,7 @@ async function pipeIntoPsql(reader: LargeOutputProgram, psql: Program): Promise<
     psql.stdin.end();
   }
   const end = await psql.ended;
-  await reader.stop();
+  await pgRestore.stop();
   return { ...end, program: 'psql' };
 }
 

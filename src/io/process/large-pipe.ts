@@ -48,22 +48,24 @@ export async function openBufferedNamedPipe(): Promise<LargePipe> {
  * Enlarges the pipe from Linux's 64 KiB to 1 MiB, so that writer and reader wait less. Node has no `fcntl`, so this
  * uses Perl. Without Perl or permission, the pipe keeps its size.
  */
-function tryEnlargePipeBuffer(pipe: number): Promise<void> {
+function tryEnlargePipeBuffer(pipeFd: number): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   const F_SETPIPE_SZ = 1031;
-  const child = spawn('perl', ['-e', `fcntl(STDOUT, ${F_SETPIPE_SZ}, 1048576)`], { stdio: ['ignore', pipe, 'ignore'] });
+  const child = spawn('perl', ['-e', `fcntl(STDOUT, ${F_SETPIPE_SZ}, 1048576)`], {
+    stdio: ['ignore', pipeFd, 'ignore'],
+  });
   child.once('error', () => resolve()).once('close', () => resolve());
   return promise;
 }
 
 /** Reuses its buffers. New ones would make garbage collection take as long as all other work. */
-function createChunkReader(readEnd: number): Pick<LargePipe, 'chunks' | 'close'> {
+function createChunkReader(readEndFd: number): Pick<LargePipe, 'chunks' | 'close'> {
   const free = Array.from({ length: MAX_QUEUED_CHUNKS }, () => Buffer.allocUnsafeSlow(CHUNK_BYTES));
   const ready: Buffer<ArrayBuffer>[] = [];
   let filling: Buffer<ArrayBuffer> | undefined = free.pop();
   let used = 0;
   let chunkReady = Promise.withResolvers<void>();
-  const flushChunk = () => {
+  const queueCurrentChunkForReader = () => {
     if (filling !== undefined && used > 0) ready.push(filling.subarray(0, used));
     filling = free.pop();
     used = 0;
@@ -72,23 +74,23 @@ function createChunkReader(readEnd: number): Pick<LargePipe, 'chunks' | 'close'>
   const appendToCurrentChunk = (size: number, readBuffer: Uint8Array) => {
     filling?.set(size === readBuffer.length ? readBuffer : readBuffer.subarray(0, size), used);
     used += size;
-    if (used > CHUNK_BYTES - MAX_READ_BYTES) flushChunk();
+    if (used > CHUNK_BYTES - MAX_READ_BYTES) queueCurrentChunkForReader();
     return filling !== undefined;
   };
   const onread = { buffer: Buffer.allocUnsafeSlow(MAX_READ_BYTES), callback: appendToCurrentChunk };
-  const socket = new Socket({ fd: readEnd, readable: true, writable: false, onread });
+  const socket = new Socket({ fd: readEndFd, readable: true, writable: false, onread });
   let failure: Error | undefined;
   socket.once('error', (error) => {
     failure = error;
   });
   // Set by the `close` event. `socket.closed` turns true earlier, so a reader using it would miss the last chunk.
-  let ended = false;
+  let hasCloseEventFired = false;
   socket.once('close', () => {
-    ended = true;
-    flushChunk();
+    hasCloseEventFired = true;
+    queueCurrentChunkForReader();
   });
   async function* readChunks(): AsyncGenerator<Buffer, void> {
-    while (!ended || ready.length > 0) {
+    while (!hasCloseEventFired || ready.length > 0) {
       const chunk = ready.shift();
       if (chunk === undefined) {
         chunkReady = Promise.withResolvers();

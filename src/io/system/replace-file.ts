@@ -35,8 +35,8 @@ export function writeFileAtomicallySync(
   if (durable) syncFolderSync(dirname(path));
 }
 
-const getTemporaryFilePath = (path: string, shared = false): string =>
-  `${path}${shared ? `.${process.pid}` : ''}${UNFINISHED_SUFFIX}`;
+const getTemporaryFilePath = (path: string, includesPid = false): string =>
+  `${path}${includesPid ? `.${process.pid}` : ''}${UNFINISHED_SUFFIX}`;
 
 /** Makes new, renamed and removed files in the folder survive a power loss. */
 export async function syncFolder(path: string): Promise<void> {

@@ -202,9 +202,12 @@ function buildClaimFromSnapshot(
 function serializeClaimWithNotes(
   { metadata, spec, ...claim }: RestoringClaim,
   deletionPolicy: string,
-  reading?: object,
+  databasePositions?: object,
 ): VolumeFile {
-  const annotations = { ...metadata.annotations, ...(reading && { 'ledgerhold/reading': JSON.stringify(reading) }) };
+  const annotations = {
+    ...metadata.annotations,
+    ...(databasePositions && { 'ledgerhold/reading': JSON.stringify(databasePositions) }),
+  };
   const file = { ...claim, metadata: { ...metadata, annotations }, spec };
   return {
     bytes: Buffer.from(`${JSON.stringify(file, undefined, 2)}\n`),

@@ -192,11 +192,11 @@ async function putDeliverable(
   return verifyExistingFileDigest(vault, item.key, item.sha256);
 }
 
-async function verifyExistingFileDigest(vault: Vault, key: string, sha256: string): Promise<Stored> {
+async function verifyExistingFileDigest(vault: Vault, objectKey: string, sha256: string): Promise<Stored> {
   const hash = createHash('sha256');
-  for await (const chunk of translateMemberStreamErrors(vault.read(key))) hash.update(chunk);
+  for await (const chunk of translateMemberStreamErrors(vault.read(objectKey))) hash.update(chunk);
   if (hash.digest('hex') === sha256) return { outcome: 'same' };
-  throw new MemberRefused(createTamperedFault(vault.url, key));
+  throw new MemberRefused(createTamperedFault(vault.url, objectKey));
 }
 
 /** Rewords a vault's full-disk error for a member's folder. Returns undefined for any other error. */

@@ -22,15 +22,15 @@ export const defineKeysComponent = ({ rpc, vpc }: TemplateNode): Fetched => ({
   capture: (ports) => captureKeys(rpc, ports),
 });
 
-export async function captureKeys(rpc: string, { http, signal, now, store }: FetchPorts) {
+export async function captureKeys(rpcUrl: string, { http, signal, now, store }: FetchPorts) {
   const startedAt = toInstant(now());
   const call = JSON.stringify({ jsonrpc: '2.0', id: 1, method: 'export_keys' });
   const headers = { 'content-type': 'application/json' };
-  const { body } = await http([rpc])(rpc, { method: 'POST', headers, body: call, signal });
+  const { body } = await http([rpcUrl])(rpcUrl, { method: 'POST', headers, body: call, signal });
   try {
     // Store the response only if it can be parsed.
     const reading = parseKeyOwnerReading(body);
-    if (reading.status === 'unknown') throw new CaptureFailed(reading.reason, `Check the answer of ${rpc}.`);
+    if (reading.status === 'unknown') throw new CaptureFailed(reading.reason, `Check the answer of ${rpcUrl}.`);
     const artifact = await store(body, { name: '.json', content: KEYS_CONTENT });
     return { startedAt, endedAt: toInstant(now()), artifacts: [artifact], reading, versions: {}, notes: {} };
   } finally {

@@ -104,18 +104,22 @@ export function formatRight({ kind }: Right): string {
     .join(' ');
 }
 
-function describeChangedFields(name: string, now: object, before: object | undefined): string[] {
-  if (before === undefined) return [`${name} is there, and was not at the capture`];
-  const fields = new Set([...Object.keys(now), ...Object.keys(before)]);
+function describeChangedFields(
+  resourceLabel: string,
+  currentResource: object,
+  capturedResource: object | undefined,
+): string[] {
+  if (capturedResource === undefined) return [`${resourceLabel} is there, and was not at the capture`];
+  const fields = new Set([...Object.keys(currentResource), ...Object.keys(capturedResource)]);
   const differ = [...fields].filter(
-    (field) => toCanonicalText(getField(now, field)) !== toCanonicalText(getField(before, field)),
+    (field) => toCanonicalText(getField(currentResource, field)) !== toCanonicalText(getField(capturedResource, field)),
   );
   return differ.map((field) => {
-    return `${name} has ${field} ${formatValue(getField(now, field))}, and had ${formatValue(getField(before, field))} at the capture`;
+    return `${resourceLabel} has ${field} ${formatValue(getField(currentResource, field))}, and had ${formatValue(getField(capturedResource, field))} at the capture`;
   });
 }
 
-const getField = (of: object, field: string): unknown => (of as Readonly<Record<string, unknown>>)[field];
+const getField = (resource: object, field: string): unknown => (resource as Readonly<Record<string, unknown>>)[field];
 
 const formatValue = (value: unknown): string =>
   value === undefined ? 'none' : typeof value === 'string' ? value : toCanonicalText(value);

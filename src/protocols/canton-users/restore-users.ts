@@ -85,7 +85,8 @@ async function createPartyBlockerCheck(
   };
 }
 
-const getNamespace = (id: string): string => id.slice(id.lastIndexOf('::') + 2);
+const getNamespace = (partyOrParticipantId: string): string =>
+  partyOrParticipantId.slice(partyOrParticipantId.lastIndexOf('::') + 2);
 
 const CREATE_CONCURRENCY = 4;
 
@@ -102,7 +103,7 @@ async function createMissingResources(
 ): Promise<CreationOutcomes> {
   const limit = pLimit(CREATE_CONCURRENCY);
   const done: CreationOutcomes = { created: [], failed: [] };
-  const each = async <Item>(
+  const createItemsAndRecordOutcomes = async <Item>(
     items: readonly Item[],
     describeItem: (item: Item) => string,
     createResource: (item: Item) => unknown,
@@ -123,27 +124,33 @@ async function createMissingResources(
       limit.clearQueue();
     }
   };
-  await each(missing.identityProviders, formatMissing.identityProvider, (provider) =>
+  await createItemsAndRecordOutcomes(missing.identityProviders, formatMissing.identityProvider, (provider) =>
     api.create('/v2/idps', { identityProviderConfig: { isDeactivated: false, audience: '', ...provider } }),
   );
   const synchronizerId = synchronizers[0]?.synchronizerId ?? '';
-  await each(missing.parties, formatMissing.party, ({ party, identityProviderId = '', localMetadata }) =>
-    api.create('/v2/parties', {
-      partyIdHint: party.slice(0, party.lastIndexOf('::')),
-      identityProviderId,
-      synchronizerId,
-      userId: '',
-      localMetadata: addMetadataDefaults(localMetadata),
-    }),
+  await createItemsAndRecordOutcomes(
+    missing.parties,
+    formatMissing.party,
+    ({ party, identityProviderId = '', localMetadata }) =>
+      api.create('/v2/parties', {
+        partyIdHint: party.slice(0, party.lastIndexOf('::')),
+        identityProviderId,
+        synchronizerId,
+        userId: '',
+        localMetadata: addMetadataDefaults(localMetadata),
+      }),
   );
-  await each(missing.users, formatMissing.user, ({ user, rights }) =>
+  await createItemsAndRecordOutcomes(missing.users, formatMissing.user, ({ user, rights }) =>
     api.create('/v2/users', {
       user: { ...EMPTY_USER, ...user, metadata: addMetadataDefaults(user['metadata']) },
       rights,
     }),
   );
-  await each(missing.rights, formatMissing.rights, ({ user: { id, identityProviderId = '' }, rights }) =>
-    api.create(`/v2/users/${encodeURIComponent(id)}/rights`, { userId: id, identityProviderId, rights }),
+  await createItemsAndRecordOutcomes(
+    missing.rights,
+    formatMissing.rights,
+    ({ user: { id, identityProviderId = '' }, rights }) =>
+      api.create(`/v2/users/${encodeURIComponent(id)}/rights`, { userId: id, identityProviderId, rights }),
   );
   return done;
 }
@@ -151,8 +158,8 @@ async function createMissingResources(
 /** Defaults for a new user, because Canton 3.4 requires every field. */
 const EMPTY_USER = { primaryParty: '', isDeactivated: false, identityProviderId: '' };
 
-const addMetadataDefaults = (captured: unknown): object => ({
+const addMetadataDefaults = (capturedMetadata: unknown): object => ({
   resourceVersion: '',
   annotations: {},
-  ...(captured as object),
+  ...(capturedMetadata as object),
 });

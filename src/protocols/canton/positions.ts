@@ -108,8 +108,8 @@ export const SEQUENCER_INSTANCES = 'sequencer_watermarks.sequencer_online';
 function readLowestOnlineWatermark(facts: Facts): Pick<Counter, 'value' | 'source'> | undefined {
   const table = 'sequencer_watermarks';
   const column = 'watermark_ts';
-  const [largest] = requireTableRows(facts, table);
-  if (largest === undefined) return undefined;
+  const [findMaxBigInt] = requireTableRows(facts, table);
+  if (findMaxBigInt === undefined) return undefined;
   const instances = facts[SEQUENCER_INSTANCES] === undefined ? [] : requireTableRows(facts, SEQUENCER_INSTANCES);
   const online = instances.filter(({ sequencer_online: isOnline }) => isOnline === 't' || isOnline === 'true');
   const values = online.map((row) => BigInt(requireInteger(row, table, column)));
@@ -117,7 +117,7 @@ function readLowestOnlineWatermark(facts: Facts): Pick<Counter, 'value' | 'sourc
     (min, value) => (min === undefined || value < min ? value : min),
     undefined,
   );
-  const value = requireInteger(largest, table, column);
+  const value = requireInteger(findMaxBigInt, table, column);
   return least === undefined || String(least) === value
     ? { value, source: `${table}.${column}` }
     : { value: String(least), source: `least ${table}.${column} of those online` };
@@ -146,8 +146,8 @@ export function readIngestedOffset(facts: Facts): Counter {
   const column = 'last_ingested_offset';
   const getMigrationId = (row: FactRow) => BigInt(requireInteger(row, table, 'migration_id'));
   const rows = getRowsOfAllSchemas(facts, table);
-  const newest = largest(rows.map(getMigrationId));
-  const offset = largest(
+  const newest = findMaxBigInt(rows.map(getMigrationId));
+  const offset = findMaxBigInt(
     rows
       // A store without data has no offset.
       .filter((row) => getMigrationId(row) === newest && row[column] !== null)
@@ -157,7 +157,7 @@ export function readIngestedOffset(facts: Facts): Counter {
   return { name: 'ingested-offset', value: String(offset), unit: 'offset', source: `${table}.${column}` };
 }
 
-const largest = (values: readonly bigint[]): bigint | undefined =>
+const findMaxBigInt = (values: readonly bigint[]): bigint | undefined =>
   values.reduce<bigint | undefined>((max, value) => (max === undefined || value > max ? value : max), undefined);
 
 /** Parses a ledger offset of Splice's stores: hexadecimal text, padded with zeros to nine bytes. */

@@ -8,8 +8,8 @@ export function encodeMessage(...fields: readonly (readonly [number: number, val
   return Buffer.concat(fields.flatMap(([number, value]) => (value === undefined ? [] : encodeField(number, value))));
 }
 
-function encodeField(number: number, value: Value): Uint8Array[] {
-  const tag = BigInt(number) << 3n;
+function encodeField(fieldNumber: number, value: Value): Uint8Array[] {
+  const tag = BigInt(fieldNumber) << 3n;
   if (typeof value !== 'bigint') return [encodeVarint(tag | BYTES), encodeVarint(BigInt(value.length)), value];
   return value === 0n ? [] : [encodeVarint(tag), encodeVarint(value)];
 }

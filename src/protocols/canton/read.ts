@@ -30,7 +30,7 @@ export function createPositionReader(
 
 function assertDatabaseMatchesRole(reader: RoleReader, readers: readonly RoleReader[], facts: Facts): void {
   const { title, marks, mayHold = [], whenEmpty } = reader;
-  const hasForeignMarkerRows = (mark: string) => !mayHold.includes(mark) && hasRows(facts, mark);
+  const hasForeignMarkerRows = (markerTable: string) => !mayHold.includes(markerTable) && hasRows(facts, markerTable);
   const other = readers.find((each) => each !== reader && each.marks.some(hasForeignMarkerRows));
   const hasOwnRows = marks.some((mark) => hasRows(facts, mark));
   if (hasOwnRows && other !== undefined)

@@ -2,9 +2,9 @@
 const PHYSICAL = /::\d+-(\d+)$/;
 
 /** Strips the version and serial, which leaves the id that is stable across upgrades. */
-export const toLogicalSynchronizerId = (physical: string): string => physical.replace(PHYSICAL, '');
+export const toLogicalSynchronizerId = (physicalId: string): string => physicalId.replace(PHYSICAL, '');
 
-export const getSynchronizerSerial = (physical: string): number => Number(PHYSICAL.exec(physical)?.[1] ?? 0);
+export const getSynchronizerSerial = (physicalId: string): number => Number(PHYSICAL.exec(physicalId)?.[1] ?? 0);
 
 /** Describes a synchronizer whose serial is now higher than in the backup set. Undefined if none was upgraded. */
 export function describeSynchronizerUpgradeSinceSet(

@@ -24,14 +24,14 @@ type Capture = (folder: string, rpc: LightningRpc, ports: FetchPorts) => Promise
 function createLightningFetchedComponent(
   { folder }: LightningNode,
   name: string,
-  call: string,
+  callDescription: string,
   capture: Capture,
 ): Fetched {
   const source = { kind: 'lightning', at: folder };
   return {
     component: name,
     source,
-    call: `${call} in ${folder}`,
+    call: `${callDescription} in ${folder}`,
     onAws: { elsewhere: source },
     capture: async (ports) => ({
       ...(await capture(folder, createLightningRpc({ folder }, ports.signal), ports)),

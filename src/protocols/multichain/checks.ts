@@ -73,32 +73,32 @@ export const walletFolderCheck: NodeCheck<MultiChainNode> = {
   },
 };
 
-const reportWatchOnlyAddresses = (node: string, watched: number): NodeFinding => ({
+const reportWatchOnlyAddresses = (node: string, addressCount: number): NodeFinding => ({
   level: 'ok',
-  text: `${node}: ${watched} watch-only addresses: keys elsewhere, not protected`,
+  text: `${node}: ${addressCount} watch-only addresses: keys elsewhere, not protected`,
 });
 
 /** A wallet only gains keys and addresses, so one with fewer than the newest set was replaced or is damaged. */
 function compareWalletCountsWithNewestSet(
   node: string,
   { seq, facts }: { readonly seq: number; readonly facts: Readonly<Record<string, string>> },
-  keys: number,
-  addresses: number,
+  keyCount: number,
+  addressCount: number,
 ): NodeFinding[] {
   const set = formatSetId(node, seq);
   const [all = 0, unlisted = 0, watchOnly = 0, scripts = 0] = ['keys', 'unlisted', 'watchOnly', 'scripts'].map((name) =>
     Number(facts[`keys.${name}`] ?? 0),
   );
   const had = all - unlisted;
-  const buildWalletShrunkFinding = (now: string, before: number): NodeFinding => ({
+  const buildWalletShrunkFinding = (currentCountText: string, countInSet: number): NodeFinding => ({
     level: 'fail',
-    text: `${node}: the wallet has ${now}, and the newest set, ${set}, has ${before}`,
+    text: `${node}: the wallet has ${currentCountText}, and the newest set, ${set}, has ${countInSet}`,
     remedy: 'Find out what happened to its wallet.dat; then restore the keys.',
   });
-  if (keys < had) return [buildWalletShrunkFinding(`${formatCount(keys, 'private key')}`, had)];
-  const fresh = addresses - had - watchOnly - scripts;
+  if (keyCount < had) return [buildWalletShrunkFinding(`${formatCount(keyCount, 'private key')}`, had)];
+  const fresh = addressCount - had - watchOnly - scripts;
   if (fresh < 0)
-    return [buildWalletShrunkFinding(`${formatCount(addresses, 'address', 'addresses')}`, addresses - fresh)];
+    return [buildWalletShrunkFinding(`${formatCount(addressCount, 'address', 'addresses')}`, addressCount - fresh)];
   if (fresh === 0) return [];
   const remedy = `Run \`ledgerhold backup --node ${node}\`, and lower \`every\`.`;
   return [{ level: 'warn', text: `${node}: addresses that the newest set, ${set}, does not have: ${fresh}`, remedy }];

@@ -49,13 +49,16 @@ async function importMissingWatchOnlyAndMultisig(
   { watchOnly, scripts }: Wallet,
   existing: ReadonlyMap<string, ListedAddress>,
 ): Promise<number> {
-  const missing = <T extends Watched>(all: readonly T[]) =>
-    all.filter((each) => isAddressOrMultisigScriptMissing(each, existing));
-  const multisigs = missing(scripts);
+  const selectEntriesMissingFromWallet = <T extends Watched>(entries: readonly T[]) =>
+    entries.filter((each) => isAddressOrMultisigScriptMissing(each, existing));
+  const multisigs = selectEntriesMissingFromWallet(scripts);
   for (const { multisig } of multisigs) {
     if (multisig !== undefined) await rpc.callOnce('addmultisigaddress', [multisig.signatures, multisig.keys]);
   }
-  const plain = [...missing(watchOnly), ...multisigs.filter(({ multisig }) => multisig === undefined)];
+  const plain = [
+    ...selectEntriesMissingFromWallet(watchOnly),
+    ...multisigs.filter(({ multisig }) => multisig === undefined),
+  ];
   for (const [label, group] of splitIntoBatchesByLabel(plain)) {
     const addresses = group.map(({ address }) => address);
     await rpc.callOnce('importaddress', [addresses, label, false]);
@@ -80,9 +83,9 @@ async function importMissingKeysWithRescan(
 
 /** Splits entries into batches that share a label, because one import call takes only one label. */
 const splitIntoBatchesByLabel = <T extends { readonly label?: string | undefined }>(
-  all: readonly T[],
+  entries: readonly T[],
 ): [string, T[]][] =>
-  [...Map.groupBy(all, ({ label = '' }) => label)].flatMap(([label, group]) =>
+  [...Map.groupBy(entries, ({ label = '' }) => label)].flatMap(([label, group]) =>
     splitIntoGroups(group, IMPORT_BATCH_SIZE).map((some): [string, T[]] => [label, some]),
   );
 
@@ -94,34 +97,34 @@ async function rescanIfNeededAndListAddresses(
   name: string,
   rpc: WalletRpc,
 ): Promise<ReadonlyMap<string, ListedAddress>> {
-  const [first] = listUnsynchronized(await listOwnedAndWatchedAddresses(rpc));
+  const [first] = listAddressesNeedingRescan(await listOwnedAndWatchedAddresses(rpc));
   if (first !== undefined) await rpc.callOnce('importaddress', [[first.address], first.account ?? '', true]);
   const listed = await listOwnedAndWatchedAddresses(rpc);
-  const remaining = listUnsynchronized(listed).length;
+  const remaining = listAddressesNeedingRescan(listed).length;
   if (remaining > 0)
     throw new ImportIncomplete(name, `has not read the chain for ${formatCount(remaining, 'address', 'addresses')}`);
   return listed;
 }
 
 /** Addresses that still need a rescan, watch-only ones first: only re-importing those is known to trigger one. */
-const listUnsynchronized = (listed: ReadonlyMap<string, ListedAddress>): ListedAddress[] =>
+const listAddressesNeedingRescan = (listed: ReadonlyMap<string, ListedAddress>): ListedAddress[] =>
   [...listed.values()]
     .filter(({ synchronized }) => !synchronized)
     .toSorted((one, other) => Number(one.ismine) - Number(other.ismine));
 
 function assertImportComplete(
-  name: string,
+  nodeName: string,
   { keys, watchOnly, scripts }: Wallet,
-  after: ReadonlyMap<string, ListedAddress>,
+  addressesAfterImport: ReadonlyMap<string, ListedAddress>,
 ) {
   const lost = [
-    ...keys.filter(({ address }) => after.get(address)?.ismine !== true),
-    ...[...watchOnly, ...scripts].filter((each) => isAddressOrMultisigScriptMissing(each, after)),
+    ...keys.filter(({ address }) => addressesAfterImport.get(address)?.ismine !== true),
+    ...[...watchOnly, ...scripts].filter((each) => isAddressOrMultisigScriptMissing(each, addressesAfterImport)),
   ];
   const [first] = lost;
   if (first !== undefined)
     throw new ImportIncomplete(
-      name,
+      nodeName,
       `lacks ${formatCount(lost.length, 'address', 'addresses')}, such as ${first.address}`,
     );
 }

@@ -4,7 +4,7 @@ import { KEY_COUNT, KEYS_CONTENT, parseKeysReading } from './document.ts';
 import { multichainOrdering } from './ordering.ts';
 import { WALLET_FILE_READINGS } from './wallet-file-formats.ts';
 
-const isFewer = (now: number, before: number): boolean => now < before;
+const hasCountDropped = (currentCount: number, previousCount: number): boolean => currentCount < previousCount;
 
 export const multichain: Protocol = {
   ...multichainOrdering,
@@ -27,7 +27,7 @@ export const multichain: Protocol = {
   sameIdentity: [['state', 'keys']],
   // Counts that indicate data loss if they drop from one set to the next. Watch-only addresses are covered only by the
   // total, because their own count drops when their keys are imported.
-  losses: { 'keys.keys': isFewer, 'keys.scripts': isFewer, 'keys.addresses': isFewer },
+  losses: { 'keys.keys': hasCountDropped, 'keys.scripts': hasCountDropped, 'keys.addresses': hasCountDropped },
   restore: {
     maxAgeDays: 3650,
     maxAgeReason: 'our own policy: private keys do not expire, and the chain itself comes back from the peers',

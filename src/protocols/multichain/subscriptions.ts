@@ -20,7 +20,8 @@ async function listStreamsAndAssets(rpc: WalletRpc): Promise<StreamsAndAssets> {
   };
 }
 
-const isSubscribed = (each: Readonly<Record<string, unknown>>): boolean => each['subscribed'] === true;
+const isSubscribed = (streamOrAsset: Readonly<Record<string, unknown>>): boolean =>
+  streamOrAsset['subscribed'] === true;
 
 const selectSubscribed = ({ streams, assets }: StreamsAndAssets): StreamsAndAssets => ({
   streams: streams.filter(isSubscribed),
@@ -66,8 +67,11 @@ export async function subscribeToKnownMissingEntities(
 /** Limits the names in a message, because with `autosubscribe` there can be thousands. */
 const MAX_NAMES = 10;
 
-export const joinFirstTenNames = (all: readonly Pick<Subscription, 'name'>[]): string =>
-  [...all.slice(0, MAX_NAMES).map(({ name }) => name), ...(all.length > MAX_NAMES ? ['…'] : [])].join(', ');
+export const joinFirstTenNames = (subscriptions: readonly Pick<Subscription, 'name'>[]): string =>
+  [
+    ...subscriptions.slice(0, MAX_NAMES).map(({ name }) => name),
+    ...(subscriptions.length > MAX_NAMES ? ['…'] : []),
+  ].join(', ');
 
 const Item = z.looseObject({ offchain: z.boolean().default(false), available: z.boolean().default(true) });
 

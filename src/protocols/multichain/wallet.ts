@@ -40,11 +40,11 @@ const PAGE_SIZE = 2000;
 export async function listAllPages<Form extends z.ZodType>(
   rpc: WalletRpc,
   method: 'listaddresses' | 'liststreams' | 'listassets',
-  form: Form,
+  itemSchema: Form,
 ): Promise<z.infer<Form>[]> {
   const all: z.infer<Form>[] = [];
   for (;;) {
-    const page = await rpc.call(method, ['*', method === 'listaddresses', PAGE_SIZE, all.length], z.array(form));
+    const page = await rpc.call(method, ['*', method === 'listaddresses', PAGE_SIZE, all.length], z.array(itemSchema));
     all.push(...page);
     if (page.length < PAGE_SIZE) return all;
   }
@@ -76,7 +76,7 @@ type Wallet = Pick<KeysDocument, 'keys' | 'watchOnly' | 'scripts'>;
 export async function exportKeysAndAddresses(
   node: string,
   rpc: WalletRpc,
-  form: AddressFormat,
+  addressFormat: AddressFormat,
   copiedAddresses: readonly string[] = [],
 ): Promise<Wallet> {
   const keys = new Map<string, string>();
@@ -89,7 +89,7 @@ export async function exportKeysAndAddresses(
     const params = missing.map(({ address }) => [address]);
     await rpc.callBatched('dumpprivkey', params, z.string(), (key, at) => {
       const address = missing[at]?.address ?? '';
-      if (derivePrivateKeyAddress(key, form) !== address) throw new KeyOfOtherAddress(node, address);
+      if (derivePrivateKeyAddress(key, addressFormat) !== address) throw new KeyOfOtherAddress(node, address);
       keys.set(address, key);
     });
     if (keys.size === 0) throw await createNoPrivateKeysError(node, rpc);
@@ -98,8 +98,8 @@ export async function exportKeysAndAddresses(
       return fetchAndMarkCopiedWalletKeys(
         node,
         rpc,
-        form,
-        sortIntoKeysWatchOnlyAndScripts(node, listed, keys, form),
+        addressFormat,
+        sortIntoKeysWatchOnlyAndScripts(node, listed, keys, addressFormat),
         copiedAddresses,
       );
   }
@@ -113,7 +113,7 @@ export async function exportKeysAndAddresses(
 async function fetchAndMarkCopiedWalletKeys(
   node: string,
   rpc: WalletRpc,
-  form: AddressFormat,
+  addressFormat: AddressFormat,
   wallet: Wallet,
   copiedAddresses: readonly string[],
 ): Promise<Wallet> {
@@ -128,7 +128,7 @@ async function fetchAndMarkCopiedWalletKeys(
     });
   const more = unlisted.map((address, at) => {
     const key = texts[at] ?? '';
-    if (derivePrivateKeyAddress(key, form) !== address) throw new KeyOfOtherAddress(node, address);
+    if (derivePrivateKeyAddress(key, addressFormat) !== address) throw new KeyOfOtherAddress(node, address);
     return { address, key, unlisted: true };
   });
   const keys = [...wallet.keys, ...more];
@@ -139,16 +139,16 @@ async function fetchAndMarkCopiedWalletKeys(
 export async function readUnlistedKeys(
   node: string,
   rpc: WalletRpc,
-  form: AddressFormat,
+  addressFormat: AddressFormat,
   { keys }: Wallet,
-  wanted: readonly string[],
+  wantedAddresses: readonly string[],
 ): Promise<Wallet['keys']> {
   const found: Wallet['keys'] = [];
   const listed = new Set(keys.map(({ address }) => address));
-  for (const address of new Set(wanted.filter((each) => !listed.has(each)))) {
+  for (const address of new Set(wantedAddresses.filter((each) => !listed.has(each)))) {
     const key = await ignoreRefusedCall(rpc.call('dumpprivkey', [address], z.string()));
     if (key === undefined) continue;
-    if (derivePrivateKeyAddress(key, form) !== address) throw new KeyOfOtherAddress(node, address);
+    if (derivePrivateKeyAddress(key, addressFormat) !== address) throw new KeyOfOtherAddress(node, address);
     found.push({ address, key, unlisted: true });
   }
   return found;
@@ -159,16 +159,16 @@ const isOwnKey = ({ ismine, isscript }: ListedAddress): boolean => ismine && !is
 function sortIntoKeysWatchOnlyAndScripts(
   node: string,
   listed: readonly ListedAddress[],
-  keys: ReadonlyMap<string, string>,
-  form: AddressFormat,
+  privateKeysByAddress: ReadonlyMap<string, string>,
+  addressFormat: AddressFormat,
 ): Wallet {
   const wallet: { [Kind in keyof Wallet]: Wallet[Kind][number][] } = { keys: [], watchOnly: [], scripts: [] };
   for (const { address, account, hex: script } of listed) {
     const named = { address, ...(account && { label: account }) };
-    const key = keys.get(address);
+    const key = privateKeysByAddress.get(address);
     if (key !== undefined) wallet.keys.push({ ...named, key });
     else if (script === undefined) wallet.watchOnly.push(named);
-    else if (deriveScriptAddress(script, form) === address) {
+    else if (deriveScriptAddress(script, addressFormat) === address) {
       const multisig = parseMultisigScript(script);
       wallet.scripts.push({ ...named, script, ...(multisig && { multisig }) });
     } else throw new NotMultiChain(node, `the script that it lists for ${address} belongs to another address`);
@@ -183,13 +183,13 @@ export async function callRpcForAddressGroups<Form extends z.ZodType>(
   rpc: WalletRpc,
   method: 'getmultibalances' | 'listpermissions',
   addresses: readonly string[],
-  form: Form,
+  responseSchema: Form,
 ): Promise<z.infer<Form>[]> {
   const params = splitIntoGroups(addresses, ADDRESSES_PER_CALL).map((group) =>
     // Include unconfirmed, watch-only and locked balances.
     method === 'listpermissions' ? ['*', group] : [group, '*', 0, true, true],
   );
-  return await rpc.callBatched(method, params, form, (response) => response, 1);
+  return await rpc.callBatched(method, params, responseSchema, (response) => response, 1);
 }
 
 /** An asset that is in no block yet has `null` for its reference. */

@@ -28,9 +28,9 @@ async function captureNodeIdentities(node: SvNode, ports: FetchPorts): Promise<C
 }
 
 /** Converts a validator's Lambda settings for a super validator, which differs only in the endpoint. */
-function toSuperValidatorAwsCaptureSource(source: CaptureSource, at: string): CaptureSource {
-  if (!('identities' in source)) return { elsewhere: { kind: 'identities', at } };
-  const { url, auth, participant, scan, private: isPrivate } = source.identities;
+function toSuperValidatorAwsCaptureSource(validatorSource: CaptureSource, identitiesLocation: string): CaptureSource {
+  if (!('identities' in validatorSource)) return { elsewhere: { kind: 'identities', at: identitiesLocation } };
+  const { url, auth, participant, scan, private: isPrivate } = validatorSource.identities;
   const { clientSecretArn: clientSecret, ...client } = auth;
   const settings = { client, ...(participant && { participant }), ...(scan && { scan }) };
   return {

@@ -8,7 +8,7 @@ import type { SvNode } from './schema.ts';
 export function listCometbftComponents({ cometbft }: SvNode): Fetched[] {
   if (cometbft === undefined) return [];
   const at = formatVolumeLocation(cometbft);
-  const capture = async (ports: LocalFetchPorts): Promise<Captured> => {
+  const captureVolumeSnapshot = async (ports: LocalFetchPorts): Promise<Captured> => {
     if (ports.snapshot === undefined) throw new TypeError('nothing can take a snapshot of a volume here');
     const startedAt = toInstant(ports.now());
     const { bytes, content, notes } = await ports.snapshot(cometbft);
@@ -28,7 +28,7 @@ export function listCometbftComponents({ cometbft }: SvNode): Fetched[] {
       call: describeSnapshotCall(cometbft),
       onAws: { elsewhere: { kind: 'volume', at } },
       volume: cometbft,
-      capture,
+      capture: captureVolumeSnapshot,
     },
   ];
 }

@@ -75,19 +75,20 @@ export function isJsonObject(body: Buffer): boolean {
 function validateIdentitiesResponse(
   endpoint: string,
   { status, body }: HttpResponse,
-  registered: string | undefined,
+  expectedParticipantId: string | undefined,
 ): IdentitiesFacts {
   if (status === 401 || status === 403) throw new NotAnAdministrator(endpoint, status);
   if (NOT_SERVED_STATUSES.includes(status)) throw new IdentitiesNotServed(endpoint, status);
   // Splice responds with 400 and a JSON object if the participant refuses. A 400 from another server looks different.
   if (status === 400 && isJsonObject(body)) throw new KeysNotGivenOut(endpoint, status);
   if (status === 429 || status >= 500) throw new ValidatorFailed(endpoint, status);
-  const fail = (why: string): never => {
+  const throwNotIdentities = (why: string): never => {
     throw new NotIdentities(endpoint, why);
   };
-  if (status !== 200) fail(`the status is ${status}`);
-  const facts = parseIdentitiesFacts(body, sha256, fail);
-  if (registered !== undefined && facts.id !== registered) throw new ForeignParticipant(endpoint, facts.id, registered);
+  if (status !== 200) throwNotIdentities(`the status is ${status}`);
+  const facts = parseIdentitiesFacts(body, sha256, throwNotIdentities);
+  if (expectedParticipantId !== undefined && facts.id !== expectedParticipantId)
+    throw new ForeignParticipant(endpoint, facts.id, expectedParticipantId);
   return facts;
 }
 

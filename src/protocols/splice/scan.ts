@@ -27,8 +27,8 @@ type SynchronizerSequencers = z.infer<typeof DsoSequencers>['domainSequencers'];
  * Fetches the network's migration id and synchronizer from a Scan base URL, such as `https://scan.example.com`. Rejects
  * only if `signal` aborts: if Scan is unreachable, the facts are marked unavailable, and the backup goes on.
  */
-export async function fetchScanFacts(scan: string, http: Http, signal?: AbortSignal): Promise<ScanFacts> {
-  const base = `${scan.replace(/\/+$/, '')}/api/scan/v0`;
+export async function fetchScanFacts(scanUrl: string, http: Http, signal?: AbortSignal): Promise<ScanFacts> {
+  const base = `${scanUrl.replace(/\/+$/, '')}/api/scan/v0`;
   const [active, listed] = await Promise.all([
     fetchScanJsonOrUnavailableText(`${base}/active-synchronizer-serial`, ActiveSerial, http, signal),
     fetchScanJsonOrUnavailableText(`${base}/dso-sequencers`, DsoSequencers, http, signal),
@@ -42,11 +42,13 @@ export async function fetchScanFacts(scan: string, http: Http, signal?: AbortSig
 }
 
 /** The synchronizer whose sequencers have the active serial. Without serials, the only synchronizer. */
-function selectActiveSynchronizer(listed: SynchronizerSequencers, serial: number | undefined) {
+function selectActiveSynchronizer(listed: SynchronizerSequencers, activeSerial: number | undefined) {
   const bySerial = listed
     .map(({ domainId, sequencers }) => ({
       domainId,
-      sequencers: sequencers.filter(({ synchronizerSerial }) => serial !== undefined && synchronizerSerial === serial),
+      sequencers: sequencers.filter(
+        ({ synchronizerSerial }) => activeSerial !== undefined && synchronizerSerial === activeSerial,
+      ),
     }))
     .filter(({ sequencers }) => sequencers.length > 0);
   const candidates = bySerial.length > 0 ? bySerial : listed;
@@ -69,22 +71,24 @@ const BY_SERIAL = 'none: the serial counts';
  * upgrade can be restored only while the nodes of the old synchronizer are running.
  */
 export function describeSynchronizerChange(
-  facts: Readonly<Record<string, string>>,
-  now: ScanFacts,
+  setFacts: Readonly<Record<string, string>>,
+  currentFacts: ScanFacts,
 ): string | undefined {
-  const getSetFact = (name: keyof ScanFacts) => Object.entries(facts).find(([fact]) => fact.endsWith(`.${name}`))?.[1];
-  const serial = getSetFact('serial');
-  const synchronizer = getSetFact('logicalSynchronizer');
+  const findFactRecordedInSet = (name: keyof ScanFacts) =>
+    Object.entries(setFacts).find(([fact]) => fact.endsWith(`.${name}`))?.[1];
+  const serial = findFactRecordedInSet('serial');
+  const synchronizer = findFactRecordedInSet('logicalSynchronizer');
   if (
     isFactAvailable(synchronizer) &&
-    isFactAvailable(now.logicalSynchronizer) &&
-    synchronizer !== now.logicalSynchronizer
+    isFactAvailable(currentFacts.logicalSynchronizer) &&
+    synchronizer !== currentFacts.logicalSynchronizer
   ) {
-    return `it is from the synchronizer ${synchronizer}, but Scan has ${now.logicalSynchronizer}: it belongs to another network, or the network was reset`;
+    return `it is from the synchronizer ${synchronizer}, but Scan has ${currentFacts.logicalSynchronizer}: it belongs to another network, or the network was reset`;
   }
-  if (!isFactAvailable(serial) || !isFactAvailable(now.serial) || serial === now.serial) return undefined;
+  if (!isFactAvailable(serial) || !isFactAvailable(currentFacts.serial) || serial === currentFacts.serial)
+    return undefined;
   return (
-    `it is from before a logical synchronizer upgrade (serial ${serial}, now ${now.serial}). It can be restored only ` +
+    `it is from before a logical synchronizer upgrade (serial ${serial}, now ${currentFacts.serial}). It can be restored only ` +
     'while the nodes of the old synchronizer are running: make a new set'
   );
 }

@@ -62,21 +62,21 @@ export const RECONNECT_REMEDY =
 async function buildErrorIfMonitorStillBehind(
   vault: Vault,
   records: readonly ChainRecord[],
-  last: BlockRef,
+  lastBackedUpBlock: BlockRef,
   source: ChainSource,
   signal: AbortSignal | undefined,
 ): Promise<Error | undefined> {
   const { monitor } = source;
   const head = await monitor.fetchHead(signal);
-  if (head >= last.number) return undefined;
+  if (head >= lastBackedUpBlock.number) return undefined;
   const [monitorHash] = await monitor.fetchHashes([head], signal);
   const known = await findStoredBlockHash(vault, records, head);
   const forked = monitorHash !== undefined && known !== undefined && monitorHash !== known;
-  const answers = await source.queryValidators(last, signal);
+  const answers = await source.queryValidators(lastBackedUpBlock, signal);
   const missing = answers.filter(({ outcome }) => outcome === 'behind' || outcome === 'differs');
   const isConfirmed = answers.some(({ outcome }) => outcome === 'agrees');
   const message = [
-    `${monitor.name} is at block ${head}${forked ? ' of another branch' : ''}, but the history ends with block ${last.number}`,
+    `${monitor.name} is at block ${head}${forked ? ' of another branch' : ''}, but the history ends with block ${lastBackedUpBlock.number}`,
     ...(isConfirmed ? missing : answers).map(describeValidatorAnswer),
   ].join('; ');
   if (!isConfirmed || missing.length > 0) return new NodeBehind(message, VALIDATORS_BEHIND_REMEDY);

@@ -30,9 +30,9 @@ export const findNewestTrustedChainManifest = (
   vault: Vault,
   node: string,
   trust: Trust,
-  since: Date,
+  earliestSealedAt: Date,
 ): Promise<Document<ChainManifest> | undefined> =>
-  findNewestTrustedManifest(vault, readChainManifestsNewestFirst(vault, node), trust, since);
+  findNewestTrustedManifest(vault, readChainManifestsNewestFirst(vault, node), trust, earliestSealedAt);
 
 /** If the newest run stopped at the files-per-run limit, returns the slot time for a run that exports the rest. */
 export async function findCatchUpSlotIfFileLimitReached(vault: Vault, node: string): Promise<Date | undefined> {

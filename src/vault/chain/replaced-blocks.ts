@@ -61,7 +61,7 @@ export async function findStoredBlockHash(
 async function readBlockHashes(
   vault: Vault,
   { node, file, end }: ChainRecord,
-  last = end.number,
+  lastBlockNumber = end.number,
 ): Promise<ReadonlyMap<number, string>> {
   const hashes = new Map<number, string>();
   const layout = createEmptyBlockLayout();
@@ -73,7 +73,7 @@ async function readBlockHashes(
         getFieldEnd(layout, FIELD.parentHash),
       );
       hashes.set(layout.number - 1, toHex(parent));
-      if (layout.number > last) break;
+      if (layout.number > lastBlockNumber) break;
     }
   } catch (error) {
     if (!(error instanceof LedgerholdError && error.kind === 'violation')) throw error;

@@ -12,8 +12,8 @@ export function buildManifestObjectList(
   records: readonly ChainRecord[],
 ): ManifestUnit {
   const { node, seq, sealedAt, head, agreement } = value;
-  const toListedDocument = (at: string, digest: Sha256): DeliverableObject => {
-    return { key: at, sha256: digest, size: undefined, kind: 'document' };
+  const toListedDocument = (objectKey: string, digest: Sha256): DeliverableObject => {
+    return { key: objectKey, sha256: digest, size: undefined, kind: 'document' };
   };
   const objects: DeliverableObject[] = [
     ...records.map(({ file: { name, size, sha256: digest } }): DeliverableObject => {

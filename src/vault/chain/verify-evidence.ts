@@ -28,7 +28,8 @@ export async function verifyAgreement(vault: Vault, manifest: ChainManifest): Pr
     return { agreement: undefined, findings: [...findings, createViolation('EVIDENCE_CHANGED', key, text)] };
   }
   const { value: agreement } = found;
-  const addViolation = (text: string) => void findings.push(createViolation('EVIDENCE_WRONG', key, `${key}${text}`));
+  const addViolation = (messageSuffix: string) =>
+    void findings.push(createViolation('EVIDENCE_WRONG', key, `${key}${messageSuffix}`));
   const foreign = (['network', 'node', 'slot', 'fence'] as const).filter((name) => agreement[name] !== manifest[name]);
   if (foreign.length > 0) addViolation(` belongs to another run than manifest ${manifest.seq}: ${foreign.join(', ')}`);
   for (const error of findEvidenceErrors(agreement.evidence)) addViolation(`: ${error}`);
@@ -79,15 +80,17 @@ function findEvidenceErrors({ end, answers, rule }: Evidence): string[] {
 
 /** Notes validators that the previous agreement queried and this one does not. Only the config lists validators. */
 export function noteOmittedValidators(
-  about: string,
-  before: ChainAgreement | undefined,
-  now: ChainAgreement,
+  manifestKey: string,
+  previousAgreement: ChainAgreement | undefined,
+  currentAgreement: ChainAgreement,
 ): Finding[] {
-  const names = new Set(now.evidence.answers.map(({ validator }) => validator));
-  const gone = new Set(before?.evidence.answers.map(({ validator }) => validator).filter((name) => !names.has(name)));
+  const names = new Set(currentAgreement.evidence.answers.map(({ validator }) => validator));
+  const gone = new Set(
+    previousAgreement?.evidence.answers.map(({ validator }) => validator).filter((name) => !names.has(name)),
+  );
   if (gone.size === 0) return [];
-  const text = `from ${about} on, no answer of ${[...gone].join(', ')} is recorded: ask the operator why`;
-  return [{ level: 'note', code: 'VALIDATOR_LEFT_OUT', about, text }];
+  const text = `from ${manifestKey} on, no answer of ${[...gone].join(', ')} is recorded: ask the operator why`;
+  return [{ level: 'note', code: 'VALIDATOR_LEFT_OUT', about: manifestKey, text }];
 }
 
 /** Notes a manifest that takes committed blocks out of the chain. `orphaned`: the records that it marks. */

@@ -227,14 +227,14 @@ function checkAndApplyRecordsToCanonicalList(
  * continues the previous one.
  */
 function verifyBlockContinuity(
-  about: string,
+  manifestKey: string,
   canonical: readonly RecordWithManifestSeq[],
-  changedFrom: number,
+  firstChangedIndex: number,
   { from, to: head }: { readonly from: BlockRef | null; readonly to: BlockRef | null },
 ): Finding[] {
   const findings: Finding[] = [];
-  let before: BlockRef | null = canonical[changedFrom - 1]?.record.value.end ?? from;
-  for (const { record } of canonical.slice(changedFrom)) {
+  let before: BlockRef | null = canonical[firstChangedIndex - 1]?.record.value.end ?? from;
+  for (const { record } of canonical.slice(firstChangedIndex)) {
     const { start, end } = record.value;
     const expected: number = (before?.number ?? -1) + 1;
     if (start.number !== expected) {
@@ -247,8 +247,8 @@ function verifyBlockContinuity(
     before = end;
   }
   if (before?.hash === head?.hash && before?.number === head?.number) return findings;
-  const text = `${about} says that the chain ends with block ${head?.number ?? 'none'}, but its records end with ${before?.number ?? 'none'}`;
-  return [...findings, createViolation('HISTORY_HEAD_WRONG', about, text)];
+  const text = `${manifestKey} says that the chain ends with block ${head?.number ?? 'none'}, but its records end with ${before?.number ?? 'none'}`;
+  return [...findings, createViolation('HISTORY_HEAD_WRONG', manifestKey, text)];
 }
 
 /** Most files are small, so request latency costs as much as the transfer. */

@@ -58,12 +58,12 @@ export async function copyObjectOrMarkDamaged(
 ): Promise<boolean> {
   const { key } = object;
   const { damaged, onObject } = context;
-  const damage = new CopyRefused([key]);
+  const digestMismatchError = new CopyRefused([key]);
   try {
-    onObject(key, await copyObjectCheckingDigest(context, object, sha256, damage));
+    onObject(key, await copyObjectCheckingDigest(context, object, sha256, digestMismatchError));
   } catch (error) {
     if (error instanceof NoSuchKey) return false;
-    if (error === damage) damaged.add(key);
+    if (error === digestMismatchError) damaged.add(key);
     else if (error instanceof KeyTaken) await assertCopiesMatch(context, key, sha256);
     else throw error;
   }
@@ -75,13 +75,13 @@ async function copyObjectCheckingDigest(
   { from, to, signal, large }: CopyContext,
   { key, size }: StoredObject,
   sha256: string | undefined,
-  damage: CopyRefused,
+  digestMismatchError: CopyRefused,
 ): Promise<number> {
   if (large === undefined || size < large.atLeast) {
-    return (await to.writeOnce(key, verifyStreamDigest(from.read(key), sha256, damage), signal)).size;
+    return (await to.writeOnce(key, verifyStreamDigest(from.read(key), sha256, digestMismatchError), signal)).size;
   }
   const copied = await large.copy(key, sha256, signal);
-  if (copied === undefined) throw damage;
+  if (copied === undefined) throw digestMismatchError;
   return copied;
 }
 
@@ -113,13 +113,17 @@ export async function copySignatureAndDocument(
   else await assertCopiesMatch(context, key);
 }
 
-async function* verifyStreamDigest(source: AsyncIterable<Uint8Array>, sha256: string | undefined, damage: CopyRefused) {
+async function* verifyStreamDigest(
+  source: AsyncIterable<Uint8Array>,
+  sha256: string | undefined,
+  digestMismatchError: CopyRefused,
+) {
   const hash = createHash('sha256');
   for await (const chunk of source) {
     hash.update(chunk);
     yield chunk;
   }
-  if (sha256 !== undefined && hash.digest('hex') !== sha256) throw damage;
+  if (sha256 !== undefined && hash.digest('hex') !== sha256) throw digestMismatchError;
 }
 
 async function hashObject(vault: Vault, key: string): Promise<string> {

@@ -76,7 +76,7 @@ export async function copySnapshots(
         assertCopyNotOverdue(each.wanted, ports),
       );
   }
-  const countByStatus = (is: CopyStatus['is']) => all.filter((each) => each.is === is).length;
+  const countByStatus = (statusName: CopyStatus['is']) => all.filter((each) => each.is === statusName).length;
   const pauses = all.flatMap((each) => (each.is === 'going' ? [each.lookAgainSeconds] : []));
   return {
     copied: countByStatus('copied'),
@@ -182,7 +182,7 @@ async function startMissingCopiesWithinLimit(
 
 async function shareSnapshotAndStartCopy(
   wanted: PendingCopy,
-  begun: readonly CopyStatus[],
+  startedCopies: readonly CopyStatus[],
   quotas: SnapshotQuotas,
   ports: CopySnapshotsPorts,
 ): Promise<CopyStatus> {
@@ -190,7 +190,7 @@ async function shareSnapshotAndStartCopy(
   const { copier, clock, journal } = ports;
   const source = await requireEncryptedSourceSnapshot(wanted, copier);
   if (!isSnapshotCompleteOrThrow(`snapshot ${order.source.id}`, source.status)) return { is: 'waiting', wanted };
-  const sameKind = begun.filter((each) => 'wanted' in each && each.wanted.order.kind === order.kind);
+  const sameKind = startedCopies.filter((each) => 'wanted' in each && each.wanted.order.kind === order.kind);
   assertCopyQuotaAvailable(order.kind, sameKind.length, quotas);
   const requested = await withUnshareOnFailure(
     order,

@@ -155,22 +155,23 @@ interface CopyScanResult {
 /** Copies everything except sets' manifests and tombstones. Of chain manifests, copies only the given ones, last. */
 async function copyObjectsExceptSetManifests(
   context: CopyContext,
-  cited: ReadonlyMap<string, string>,
+  citedDigestsByKey: ReadonlyMap<string, string>,
   chainManifestKeys: ReadonlySet<string>,
 ): Promise<CopyScanResult> {
   const last: StoredObject[] = [];
   const held = new Set<string>();
-  const missing = new Set(cited.keys());
+  const missing = new Set(citedDigestsByKey.keys());
   for await (const { key, ours, theirs } of mergeListings(context)) {
     context.signal.throwIfAborted();
     if (theirs !== undefined) {
       missing.delete(key);
       if (SET_LOG.test(key)) held.add(key);
-      if (ours !== undefined && ours.size !== theirs.size) await assertCopiesMatch(context, key, cited.get(key));
+      if (ours !== undefined && ours.size !== theirs.size)
+        await assertCopiesMatch(context, key, citedDigestsByKey.get(key));
     } else if (ours !== undefined && HISTORY_MANIFEST.test(key)) {
       if (chainManifestKeys.has(key)) last.push(ours);
-    } else if (ours !== undefined && (cited.has(key) || !(SET_LOG.test(key) || SET_RUN.test(key)))) {
-      if (await copyObjectOrMarkDamaged(context, ours, cited.get(key))) missing.delete(key);
+    } else if (ours !== undefined && (citedDigestsByKey.has(key) || !(SET_LOG.test(key) || SET_RUN.test(key)))) {
+      if (await copyObjectOrMarkDamaged(context, ours, citedDigestsByKey.get(key))) missing.delete(key);
     }
   }
   for (const manifest of last) await copyObjectOrMarkDamaged(context, manifest, undefined);

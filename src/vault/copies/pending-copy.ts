@@ -56,7 +56,7 @@ export async function readCopyOrderIfStillNeeded(
 export async function writeSnapshotCopyRecord(
   { key, reference, digest, order }: PendingCopy,
   copy: FoundSnapshot,
-  second: Vault,
+  secondVault: Vault,
 ): Promise<void> {
   const { network, node, slot, fence, component, kind } = reference;
   const document = SnapshotCopy.parse({
@@ -75,5 +75,5 @@ export async function writeSnapshotCopyRecord(
     tags: copy.tags,
     createdAt: (copy.createdAt ?? getCopyRequestTime(copy))?.toISOString(),
   });
-  await second.putOnce(key, toCanonicalBytes(document));
+  await secondVault.putOnce(key, toCanonicalBytes(document));
 }

@@ -33,8 +33,12 @@ export async function recordPercentAndGetStallSeconds(
 }
 
 /** The longest time that a capture's percentage did not change, in seconds, including the time before it ended. */
-export async function readLongestStallSeconds(vault: Vault, capture: CaptureRef, ended: Date): Promise<number> {
-  const times = [ended.getTime()];
+export async function readLongestStallSeconds(
+  vault: Vault,
+  capture: CaptureRef,
+  captureEndedAt: Date,
+): Promise<number> {
+  const times = [captureEndedAt.getTime()];
   for await (const { key } of vault.list(getProgressPrefix(capture))) {
     const seen = await readDocument(vault, key, SeenProgress);
     if (seen !== undefined) times.push(Date.parse(seen.value.at));

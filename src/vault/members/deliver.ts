@@ -83,13 +83,13 @@ export async function deliverToMembers(
 async function deliverToMember(
   ports: DeliverPorts,
   member: Member,
-  asOf: Date,
+  memberReadAt: Date,
   options: DeliverOptions,
 ): Promise<Delivery> {
   try {
-    if (!(options.now === true ? isDeliveryEnabled(member) : isDeliveryDue(member, asOf)))
+    if (!(options.now === true ? isDeliveryEnabled(member) : isDeliveryDue(member, memberReadAt)))
       return { end: await buildSkippedResult(ports, member), failures: [] };
-    const { share, damages } = await sendMissingObjects(ports, member, asOf, options);
+    const { share, damages } = await sendMissingObjects(ports, member, memberReadAt, options);
     const failures = [...new Set(share.internalError === undefined ? damages : [...damages, share.internalError])];
     if (share.internalError !== undefined && share.refusal === undefined) return { failures };
     return await recordDeliveryOutcome(ports, share).then(
@@ -112,14 +112,14 @@ async function buildSkippedResult({ vault }: DeliverPorts, member: Member): Prom
 async function sendMissingObjects(
   ports: DeliverPorts,
   member: Member,
-  asOf: Date,
+  memberReadAt: Date,
   bounds: DeliverBounds,
 ): Promise<{ readonly share: MemberDeliverySession; readonly damages: readonly unknown[] }> {
   for (let now = member, count = 0; ; ) {
     const state = await readDeliveredState(ports.vault, now);
     const share = new MemberDeliverySession(
       ports,
-      { member: now, asOf, state, destination: ports.openDestination(now) },
+      { member: now, asOf: memberReadAt, state, destination: ports.openDestination(now) },
       count,
     );
     const damages = await deliverChains(ports, share, bounds).catch((error: unknown) => {
@@ -134,15 +134,15 @@ async function sendMissingObjects(
 }
 
 /** Records the result in the registry. */
-async function recordDeliveryOutcome(ports: DeliverPorts, share: MemberDeliverySession): Promise<DeliveryResult> {
-  const { count, refusal, totals } = share;
-  const { member, since, state } = share.member;
+async function recordDeliveryOutcome(ports: DeliverPorts, session: MemberDeliverySession): Promise<DeliveryResult> {
+  const { count, refusal, totals } = session;
+  const { member, since, state } = session.member;
   const end = { member, objects: count, totals };
-  if (share.isWithdrawn) return { ...end, outcome: 'off' };
+  if (session.isWithdrawn) return { ...end, outcome: 'off' };
   try {
     if (refusal === undefined) {
       if (state === 'degraded') await updateMember(ports, member, { what: 'recover', since });
-      return { ...end, outcome: (await isMemberUpToDate(ports, share)) ? 'whole' : 'more' };
+      return { ...end, outcome: (await isMemberUpToDate(ports, session)) ? 'whole' : 'more' };
     }
     const fault = toMemberFault(refusal);
     const suspends = refusal.kind === 'refused';
@@ -162,11 +162,11 @@ async function reloadMemberIfSameRegistration({ vault }: DeliverPorts, member: M
 }
 
 /** Whether the member has received everything that it currently subscribes to. */
-async function isMemberUpToDate(ports: DeliverPorts, share: MemberDeliverySession): Promise<boolean> {
+async function isMemberUpToDate(ports: DeliverPorts, session: MemberDeliverySession): Promise<boolean> {
   const { vault } = ports;
-  const member = await reloadMemberIfSameRegistration(ports, share.member);
+  const member = await reloadMemberIfSameRegistration(ports, session.member);
   for (const node of await listVaultSubfolderNames(vault, 'chain')) {
-    const next = getChainManifestKey(node, (share.getDeliveredChainPosition(node)?.seq ?? 0) + 1);
+    const next = getChainManifestKey(node, (session.getDeliveredChainPosition(node)?.seq ?? 0) + 1);
     if (isSubscribedToChain(member, node) && (await vault.stat(next)) !== undefined) return false;
   }
   return true;

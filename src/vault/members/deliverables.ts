@@ -12,7 +12,7 @@ import { InvalidKey } from '../keys.ts';
 import {
   FORMAT_KEY,
   getChainFileKey,
-  getPublicKeyKey,
+  getPublicKeyObjectKey,
   getSignatureKey,
   parseEndorsementKey,
   parseKeyNumber,
@@ -51,21 +51,21 @@ const MAX_READ_AHEAD = 8;
 export async function* readDeliveryUnits(
   vault: Vault,
   node: string,
-  after: Pick<Cursor, 'seq' | 'sha256'> | undefined,
+  lastDeliveredManifest: Pick<Cursor, 'seq' | 'sha256'> | undefined,
 ): AsyncGenerator<DeliveryUnit> {
-  if (after !== undefined) await assertManifestUnchanged(vault, node, after);
+  if (lastDeliveredManifest !== undefined) await assertManifestUnchanged(vault, node, lastDeliveredManifest);
   const done = new AbortController();
   const read = createReadLimiter(done.signal);
   const ahead: Promise<DeliveryUnit | undefined>[] = [];
-  const prefetchUnits = (from: number, count: number): void => {
-    while (ahead.length < count) {
-      const reading = readDeliveryUnitOfManifest(vault, node, from + ahead.length, read);
+  const prefetchUnits = (firstSeq: number, targetQueueLength: number): void => {
+    while (ahead.length < targetQueueLength) {
+      const reading = readDeliveryUnitOfManifest(vault, node, firstSeq + ahead.length, read);
       reading.catch(() => {});
       ahead.push(reading);
     }
   };
   try {
-    for (let before = after, found = 0; ; ) {
+    for (let before = lastDeliveredManifest, found = 0; ; ) {
       const seq = (before?.seq ?? 0) + 1;
       prefetchUnits(seq, 1);
       const unit = await ahead.shift();
@@ -93,10 +93,10 @@ export async function* readDeliveryUnits(
 export async function assertManifestUnchanged(
   vault: Vault,
   node: string,
-  existing: Pick<Cursor, 'seq' | 'sha256'>,
+  deliveredManifest: Pick<Cursor, 'seq' | 'sha256'>,
 ): Promise<void> {
-  if ((await readSealedManifest(vault, HISTORY, node, existing.seq))?.sha256 !== existing.sha256) {
-    throw createDamagedError(HISTORY.getKey(node, existing.seq));
+  if ((await readSealedManifest(vault, HISTORY, node, deliveredManifest.seq))?.sha256 !== deliveredManifest.sha256) {
+    throw createDamagedError(HISTORY.getKey(node, deliveredManifest.seq));
   }
 }
 
@@ -121,11 +121,11 @@ export const isDamageError = (error: unknown): error is LedgerholdError =>
 /** Runs a read within the concurrency limit. Rejects if the consumer has stopped meanwhile. */
 type ReadLimiter = <T>(task: () => Promise<T>) => Promise<T>;
 
-function createReadLimiter(done: AbortSignal): ReadLimiter {
+function createReadLimiter(stopSignal: AbortSignal): ReadLimiter {
   const limit = pLimit(READ_CONCURRENCY);
   return (task) =>
     limit(() => {
-      done.throwIfAborted();
+      stopSignal.throwIfAborted();
       return task();
     });
 }
@@ -184,12 +184,12 @@ export async function* readFormatAndPublicKeyFiles(vault: Vault): AsyncGenerator
 
 async function isValidEndorsement(
   vault: Vault,
-  of: { fingerprint: string; by: string },
+  endorsement: { fingerprint: string; by: string },
   signature: Uint8Array,
 ): Promise<boolean> {
-  const key = await vault.get(getPublicKeyKey(of.fingerprint));
-  const by = await vault.get(getPublicKeyKey(of.by));
-  if (key === undefined || by === undefined || !matchesKeyFingerprint(of.by, by)) return false;
+  const key = await vault.get(getPublicKeyObjectKey(endorsement.fingerprint));
+  const by = await vault.get(getPublicKeyObjectKey(endorsement.by));
+  if (key === undefined || by === undefined || !matchesKeyFingerprint(endorsement.by, by)) return false;
   return verifySignature(Buffer.from(by).toString(), key, signature);
 }
 

@@ -57,12 +57,12 @@ export async function* readDeliveryReceiptsNewestFirst(vault: Vault, member: str
 async function* readReceiptsBackwards(
   vault: Vault,
   member: string,
-  newest: number,
+  newestSeq: number,
   concurrency: number,
 ): AsyncGenerator<SignedReceipt> {
   const signers = createSignerKeyCache(vault);
   let newer: SignedReceipt | undefined;
-  for (let seq = newest; seq > 0; seq -= concurrency) {
+  for (let seq = newestSeq; seq > 0; seq -= concurrency) {
     const seqs = Array.from({ length: Math.min(concurrency, seq) }, (_, n) => seq - n);
     for (const receipt of await Promise.all(
       seqs.map((each) => readSignedDocument(vault, RECEIPTS, member, each, signers)),
@@ -86,9 +86,9 @@ const READ_AHEAD = 16;
 export async function* readCurrentRegistrationReceipts(
   vault: Vault,
   { member, since }: Member,
-  newest: number,
+  newestSeq: number,
 ): AsyncGenerator<SignedReceipt> {
-  for await (const receipt of readReceiptsBackwards(vault, member, newest, READ_AHEAD)) {
+  for await (const receipt of readReceiptsBackwards(vault, member, newestSeq, READ_AHEAD)) {
     if (receipt.value.since < since) return;
     if (receipt.value.since === since) yield receipt;
   }

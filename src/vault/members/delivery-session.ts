@@ -182,12 +182,12 @@ export class MemberDeliverySession {
     const [folder, node = ''] = key.split('/');
     if (!this.isActive || (folder === 'chain' && !this.isSubscribed(node))) return undefined;
     let vaultFailure: { readonly error: unknown } | undefined;
-    const openBody = () =>
+    const openVerifiedUploadStream = () =>
       this.#readVerifiedBytes(item, (error) => {
         vaultFailure = { error };
       });
     try {
-      const stored = await this.#destination.put(item, openBody, this.#signal);
+      const stored = await this.#destination.put(item, openVerifiedUploadStream, this.#signal);
       const at = toInstant(this.#ports.clock.now());
       this.#delivered.push({ key, size, sha256, kind, manifest, at, ...stored });
       this.#presentKeys.add(key);
@@ -225,8 +225,8 @@ export class MemberDeliverySession {
   /** Queues the upload of a unit's manifest and signature, if all its other objects have arrived. See `closed`. */
   queueManifestUpload({ node, cursor, items }: DeliveryUnit): void {
     const uploadManifestAndAdvanceCursor = async (): Promise<void> => {
-      const hasMissingItems = (isSeal: boolean) =>
-        items.some((item) => (item.kind === 'seal') === isSeal && this.isWantedAndMissing(item));
+      const hasMissingItems = (isManifestOrSignature: boolean) =>
+        items.some((item) => (item.kind === 'seal') === isManifestOrSignature && this.isWantedAndMissing(item));
       if ((this.getDeliveredChainPosition(node)?.seq ?? 0) !== cursor.seq - 1 || hasMissingItems(false)) return;
       for (const item of items.filter(({ kind }) => kind === 'seal')) await this.uploadIfMissing(item);
       if (!this.isActive || hasMissingItems(true)) return;

@@ -53,11 +53,11 @@ interface DeliveryContext extends DeliveryPorts {
  */
 export async function deliverChains(
   ports: DeliveryPorts,
-  share: MemberDeliverySession,
+  session: MemberDeliverySession,
   bounds: DeliverBounds,
 ): Promise<unknown[]> {
   const hasReachedTimeOrObjectLimit = () =>
-    (bounds.until !== undefined && ports.clock.now() >= bounds.until) || share.count >= (bounds.objects ?? Infinity);
+    (bounds.until !== undefined && ports.clock.now() >= bounds.until) || session.count >= (bounds.objects ?? Infinity);
   const damages: unknown[] = [];
   const awaitAndCollectDamageError = (work: Promise<void>) =>
     work.catch((error: unknown) => {
@@ -66,18 +66,20 @@ export async function deliverChains(
     });
   const context: DeliveryContext = {
     ...ports,
-    share,
+    share: session,
     isFull: hasReachedTimeOrObjectLimit,
     trusted: new Set(),
     concurrency: bounds.concurrency ?? FILE_CONCURRENCY,
   };
-  await awaitAndCollectDamageError(share.isNew ? stopIfForeignHistory(context) : stopIfMemberHasNewerHistory(context));
+  await awaitAndCollectDamageError(
+    session.isNew ? stopIfForeignHistory(context) : stopIfMemberHasNewerHistory(context),
+  );
   await awaitAndCollectDamageError(sendFormatAndPublicKeys(context));
   // Stop if the public keys or other initial files are damaged: without them, the member could verify nothing.
   if (damages.length > 0) return damages;
   for (const node of await listVaultSubfolderNames(ports.vault, 'chain')) {
-    if (share.isActive && share.isSubscribed(node)) await awaitAndCollectDamageError(deliverChain(context, node));
-    await share.closed;
+    if (session.isActive && session.isSubscribed(node)) await awaitAndCollectDamageError(deliverChain(context, node));
+    await session.closed;
     ports.signal.throwIfAborted();
     if (hasReachedTimeOrObjectLimit()) break;
   }
@@ -112,13 +114,13 @@ async function stopIfMemberHasNewerHistory({ vault, share }: DeliveryContext): P
 /** Detects another vault's history by comparing the member's first and newest manifests with ours, for each chain. */
 async function detectForeignHistoryByReading(
   vault: Vault,
-  share: MemberDeliverySession,
+  session: MemberDeliverySession,
 ): Promise<MemberFault | undefined> {
   for (const node of await listVaultSubfolderNames(vault, 'chain')) {
-    const first = share.isSubscribed(node) ? await readFirstManifestUnlessDamaged(vault, node) : undefined;
+    const first = session.isSubscribed(node) ? await readFirstManifestUnlessDamaged(vault, node) : undefined;
     if (first === undefined) continue;
-    if (await share.hasDifferentBytesAtDestination(first)) return createForeignHistoryFault(share.url, first.key);
-    const fault = await detectSignedManifestOnlyAtMember(vault, share, node);
+    if (await session.hasDifferentBytesAtDestination(first)) return createForeignHistoryFault(session.url, first.key);
+    const fault = await detectSignedManifestOnlyAtMember(vault, session, node);
     if (fault !== undefined) return fault;
   }
   return undefined;
@@ -131,13 +133,13 @@ async function detectForeignHistoryByReading(
  */
 async function detectForeignHistoryByWriting(
   vault: Vault,
-  share: MemberDeliverySession,
+  session: MemberDeliverySession,
 ): Promise<MemberFault | undefined> {
-  const { url, member } = share;
+  const { url, member } = session;
   if (await hasReceiptForDestination(vault, member.member, url)) return undefined;
-  const getMarkerKey = (what: DestinationMarker) =>
-    getDestinationMarkerKey(member.member, hashDestinationUrl(url), what);
-  const writeMarker = (what: DestinationMarker) => vault.putOnce(getMarkerKey(what), Buffer.from('{}'));
+  const getMarkerKey = (marker: DestinationMarker) =>
+    getDestinationMarkerKey(member.member, hashDestinationUrl(url), marker);
+  const writeMarker = (marker: DestinationMarker) => vault.putOnce(getMarkerKey(marker), Buffer.from('{}'));
   const isFirst = await writeMarker('begun');
   const wasOther = !isFirst && (await vault.stat(getMarkerKey('other'))) !== undefined;
   if (!isFirst && !wasOther) {
@@ -145,7 +147,7 @@ async function detectForeignHistoryByWriting(
     return undefined;
   }
   for await (const format of readFormatAndPublicKeyFiles(vault)) {
-    const stored = await share.uploadIfMissing({ ...format, asClaim: true });
+    const stored = await session.uploadIfMissing({ ...format, asClaim: true });
     if (stored === undefined || stored.outcome === 'written') return undefined;
     if (!wasOther && (await vault.stat(getMarkerKey('again'))) !== undefined) return undefined;
     await writeMarker('other');

@@ -7,7 +7,7 @@ import { type Document, NotADocument, readDocument } from '../documents.ts';
 import {
   getDeliveriesPrefix,
   getDeliveryReceiptKey,
-  getPublicKeyKey,
+  getPublicKeyObjectKey,
   getReadBackKey,
   getReadBacksPrefix,
   getSignatureKey,
@@ -59,7 +59,7 @@ type SignerKeys = (signer: string) => Promise<string | undefined>;
 export function createSignerKeyCache(vault: Vault): SignerKeys {
   const known = new Map<string, Promise<string | undefined>>();
   const readSignerPublicKey = async (signer: string) => {
-    const bytes = await vault.get(getPublicKeyKey(signer));
+    const bytes = await vault.get(getPublicKeyObjectKey(signer));
     return bytes !== undefined && matchesKeyFingerprint(signer, bytes) ? Buffer.from(bytes).toString() : undefined;
   };
   return (signer) => {
@@ -132,5 +132,5 @@ export function assertCitesPrevious(
 export const createMissingDocumentError = (key: string): NotADocument =>
   createDocumentError(`${key} is missing, but newer ones exist`);
 
-const createDocumentError = (what: string): NotADocument =>
-  new NotADocument(what, 'Compare the object with another copy of the vault.');
+const createDocumentError = (message: string): NotADocument =>
+  new NotADocument(message, 'Compare the object with another copy of the vault.');

@@ -64,11 +64,11 @@ export function withIdleTimeout(destination: Destination, state: IdleTimeoutStat
 function createIdleGuard(url: string, { timer, stuck }: IdleTimeoutState) {
   // Progress of any call shows that the store answers.
   let lastProgressAt = timer.now();
-  const waitForIdleTimeout = async (pending: Call, end: AbortSignal): Promise<boolean> => {
+  const waitForIdleTimeout = async (pending: Call, callEndedSignal: AbortSignal): Promise<boolean> => {
     for (;;) {
       const remainingMs = Math.max(lastProgressAt, pending.waitingSince) + IDLE_TIMEOUT_MS - timer.now();
       if (remainingMs <= 0) return true;
-      await timer.after(Math.min(remainingMs, IDLE_TIMEOUT_MS), end);
+      await timer.after(Math.min(remainingMs, IDLE_TIMEOUT_MS), callEndedSignal);
     }
   };
   const callWithIdleTimeout = async <T>(

@@ -134,13 +134,13 @@ export async function registerDestination(
   ports: RegistryPorts,
   id: string,
   destination: MemberDestination,
-  again = false,
+  forceReregistration = false,
 ): Promise<Member> {
   const dayAgo = ports.clock.now().getTime() - DAY_MS;
   const newest = MemberId.safeParse(id).success ? await readMember(ports.vault, id) : undefined;
   const isCurrent =
     newest !== undefined && isActiveMember(newest.value) && hasSameDestination(newest.value, destination);
-  if (isCurrent && !again) return newest.value;
+  if (isCurrent && !forceReregistration) return newest.value;
   let registered = 0;
   for await (const { at, what } of readVersionsNewestFirst(ports.vault, id, newest)) {
     if (Date.parse(at) <= dayAgo) break;
@@ -152,9 +152,13 @@ export async function registerDestination(
 }
 
 /** Whether anybody except the actor `by` has changed a member since the given version number. */
-export async function wasChangedByOthers({ vault, by }: Pick<RegistryPorts, 'vault' | 'by'>, id: string, n: number) {
+export async function wasChangedByOthers(
+  { vault, by }: Pick<RegistryPorts, 'vault' | 'by'>,
+  id: string,
+  sinceVersion: number,
+) {
   for await (const version of readVersionsNewestFirst(vault, id, await readMember(vault, id))) {
-    if (version.n <= n) return false;
+    if (version.n <= sinceVersion) return false;
     if (version.by !== by) return true;
   }
   return false;
@@ -188,8 +192,8 @@ export async function assertChangeRateLimit({ vault, clock }: RegistryPorts, id:
   throw createRateLimitError(`${id} was changed ${MAX_VERSIONS_PER_DAY} times within a day`);
 }
 
-const createRateLimitError = (what: string): TooManyActs =>
-  new TooManyActs(what, 'Find out what repeats this. You can try again a day later.');
+const createRateLimitError = (message: string): TooManyActs =>
+  new TooManyActs(message, 'Find out what repeats this. You can try again a day later.');
 
 /** Whether an action changed nothing. Such a version is not written. */
 function hasSameMemberState(before: Member, after: Omit<Member, 'self'>): boolean {

@@ -5,7 +5,7 @@ import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
 import { NotADocument, parseCanonicalDocument } from '../documents.ts';
-import { getChainManifestKey, getPublicKeyKey, getSignatureKey } from '../layout.ts';
+import { getChainManifestKey, getPublicKeyObjectKey, getSignatureKey } from '../layout.ts';
 import type { MemberDeliverySession } from './delivery-session.ts';
 
 /**
@@ -25,9 +25,9 @@ export async function detectSignedManifestOnlyAtMember(
   if (ours !== undefined && Buffer.compare(ours, bytes) === 0) return undefined;
   const signer = tryParseManifestSigner(key, bytes);
   if (signer === undefined) return undefined;
-  const ownKey = await vault.get(getPublicKeyKey(signer));
+  const ownKey = await vault.get(getPublicKeyObjectKey(signer));
   // Fall back to the member's copy of the key: a vault restored from before a key rotation lacks the newer key.
-  const publicKey = ownKey ?? (await session.readDocumentFromDestination(getPublicKeyKey(signer)));
+  const publicKey = ownKey ?? (await session.readDocumentFromDestination(getPublicKeyObjectKey(signer)));
   const signature = await session.readDocumentFromDestination(getSignatureKey(key, sha256(bytes)));
   if (publicKey === undefined || signature === undefined || !matchesKeyFingerprint(signer, publicKey)) return undefined;
   if (!verifySignature(Buffer.from(publicKey).toString(), bytes, signature)) return undefined;

@@ -62,12 +62,12 @@ export async function readBackObjectsOfDay(
 ): Promise<ReadBackDayOutcome> {
   const { receipts, due } = await listDueObjects(ports, job);
   const read = { objects: 0, bytes: 0, unread: 0, newlyProven: 0, after: job.place.after };
-  const buildResult = (whole: boolean, fault: ReadBackResult['fault'] = null): ReadBackResult => ({
+  const buildResult = (isDayComplete: boolean, fault: ReadBackResult['fault'] = null): ReadBackResult => ({
     destination: job.destination.url,
     at: toInstant(ports.clock.now()),
     day: job.place.day,
     receipts,
-    whole,
+    whole: isDayComplete,
     fault,
     ...read,
   });
@@ -100,28 +100,28 @@ export async function readBackObjectsOfDay(
 type Counts = Pick<ReadBackResult, 'objects' | 'bytes' | 'unread' | 'newlyProven' | 'after'>;
 
 function addObjectToReadBackCounts(
-  read: { -readonly [Key in keyof Counts]: Counts[Key] },
+  counts: { -readonly [Key in keyof Counts]: Counts[Key] },
   { key, size, unproven }: DueObject,
   maxObjectBytes: number,
 ): void {
-  read.after = key;
+  counts.after = key;
   if (size > maxObjectBytes) {
-    read.unread += 1;
+    counts.unread += 1;
     return;
   }
-  read.objects += 1;
-  read.bytes += size;
-  read.newlyProven += unproven;
+  counts.objects += 1;
+  counts.bytes += size;
+  counts.newlyProven += unproven;
 }
 
 /** Returns the leading objects that fit into the byte budget. Objects over `maxObjectBytes` count as 0 bytes. */
 function takeLeadingObjectsWithinBudget(
   due: readonly DueObject[],
-  budget: number,
+  budgetBytes: number,
   maxObjectBytes: number,
 ): readonly DueObject[] {
   let sum = 0;
-  const full = due.findIndex(({ size }) => size <= maxObjectBytes && (sum += size) > budget);
+  const full = due.findIndex(({ size }) => size <= maxObjectBytes && (sum += size) > budgetBytes);
   return full === -1 ? due : due.slice(0, full);
 }
 

@@ -178,7 +178,7 @@ async function notePrefilledDestination(
 async function verifyReadBacks(
   context: MemberContext,
   { member, receipts, proofs }: MemberHeads,
-  newest: Document<DeliveryReceipt> | undefined,
+  newestReceipt: Document<DeliveryReceipt> | undefined,
   found: FindingCollector,
 ): Promise<void> {
   let highestReceipt: number = 0;
@@ -199,12 +199,12 @@ async function verifyReadBacks(
     }
     known = document !== undefined;
   }
-  const unproven = newest?.value.since === last?.since ? newest?.value.totals.unproven : undefined;
+  const unproven = newestReceipt?.value.since === last?.since ? newestReceipt?.value.totals.unproven : undefined;
   if (last !== undefined && unproven !== undefined && last.proven > unproven) {
     const text = `${getReadBackKey(member, last.seq)} says that ${formatCount(last.proven, 'object was', 'objects were')} unproven, but the receipts say ${unproven}`;
     found.add([createViolation('READ_BACK_WRONG', getReadBackKey(member, last.seq), text)]);
   }
-  found.add(reportDamageFromLastReadBack(last, newest));
+  found.add(reportDamageFromLastReadBack(last, newestReceipt));
   if (highestReceipt <= receipts) return;
   const about = getDeliveryReceiptKey(member, highestReceipt);
   const text = `a proof mentions ${about}, but the newest receipt is ${receipts}: removed, or not copied yet`;
@@ -213,14 +213,14 @@ async function verifyReadBacks(
 
 /** Reports damage that the newest read-back found at the member. The copy's current state is not known here. */
 function reportDamageFromLastReadBack(
-  last: ReadBack | undefined,
-  newest: Document<DeliveryReceipt> | undefined,
+  lastReadBack: ReadBack | undefined,
+  newestReceipt: Document<DeliveryReceipt> | undefined,
 ): Finding[] {
-  const fault = last?.fault ?? undefined;
-  if (last === undefined || fault === undefined || !READ_BACK_FAULTS.includes(fault.name)) return [];
+  const fault = lastReadBack?.fault ?? undefined;
+  if (lastReadBack === undefined || fault === undefined || !READ_BACK_FAULTS.includes(fault.name)) return [];
   // Ignore the damage if the member has registered a destination again since that read-back, which resends all files.
-  if ((newest?.value.since ?? 0) > last.since) return [];
-  const about = getReadBackKey(last.member, last.seq);
-  const text = `${about} says ${fault.name} about ${fault.key} at ${last.destination}, and no later proof says that it is good again`;
+  if ((newestReceipt?.value.since ?? 0) > lastReadBack.since) return [];
+  const about = getReadBackKey(lastReadBack.member, lastReadBack.seq);
+  const text = `${about} says ${fault.name} about ${fault.key} at ${lastReadBack.destination}, and no later proof says that it is good again`;
   return [{ level: 'unknown', code: 'MEMBER_COPY_DAMAGED', about, text }];
 }

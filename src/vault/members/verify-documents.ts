@@ -28,7 +28,7 @@ export async function* verifyMemberDocuments<T extends MemberDocument & { readon
   context: VerifyContext,
   kind: DocumentKind<T>,
   member: string,
-  last: number,
+  lastSeq: number,
 ): AsyncGenerator<VerifiedDocument<T>> {
   const { schema, getKey } = kind;
   const readDocumentAndVerifySignature = async (seq: number) => {
@@ -42,10 +42,10 @@ export async function* verifyMemberDocuments<T extends MemberDocument & { readon
     return { document, findings };
   };
   let before: Document<T> | undefined;
-  for (let seq = 1, next = 1; seq <= last; seq = next) {
+  for (let seq = 1, next = 1; seq <= lastSeq; seq = next) {
     context.signal?.throwIfAborted();
     next = seq + READ_CONCURRENCY;
-    const count = Math.min(READ_CONCURRENCY, last - seq + 1);
+    const count = Math.min(READ_CONCURRENCY, lastSeq - seq + 1);
     const page = await Promise.all(Array.from({ length: count }, (_, n) => readDocumentAndVerifySignature(seq + n)));
     for (const [n, { document, findings }] of page.entries()) {
       const cited = seq + n === 1 ? null : before?.sha256;

@@ -94,30 +94,34 @@ interface RecordedDestination {
 
 /** Compares the destination in a signed receipt or proof with the registration that it names. */
 export function verifyDestinationMatchesRegistration(
-  key: string,
-  sent: RecordedDestination,
+  documentKey: string,
+  recordedDestination: RecordedDestination,
   { versions }: VerifiedRegistry,
 ): Finding[] {
-  const { network, member, since } = sent;
+  const { network, member, since } = recordedDestination;
   const about = getMemberKey(member, since);
   const registered = versions.get(since);
   if (registered === undefined) {
-    const text = `${key} names ${about}, which is not here: removed, or not copied yet`;
+    const text = `${documentKey} names ${about}, which is not here: removed, or not copied yet`;
     return [{ level: 'unknown', code: 'REGISTRY_MISSING', about, text }];
   }
   const { destination } = registered;
   const address = destination === null ? 'nothing' : getDestinationAddress(destination, network, member);
-  if (isSameDestination(address, sent.destination)) return [];
+  if (isSameDestination(address, recordedDestination.destination)) return [];
   return [
-    createViolation('REGISTRY_WRONG', about, `${about} registers ${address}, but ${key} went to ${sent.destination}`),
+    createViolation(
+      'REGISTRY_WRONG',
+      about,
+      `${about} registers ${address}, but ${documentKey} went to ${recordedDestination.destination}`,
+    ),
   ];
 }
 
 /** Receipts store a folder as a `file:` URL, and Node versions differ in which characters they escape. */
-function isSameDestination(address: string, sent: string): boolean {
-  if (!sent.startsWith('file:///')) return address === sent;
+function isSameDestination(registeredAddress: string, recordedUrl: string): boolean {
+  if (!recordedUrl.startsWith('file:///')) return registeredAddress === recordedUrl;
   try {
-    return address === decodeURIComponent(sent.slice('file://'.length));
+    return registeredAddress === decodeURIComponent(recordedUrl.slice('file://'.length));
   } catch {
     return false;
   }

@@ -11,13 +11,13 @@ import { readOrAddFinding } from '../verify-log.ts';
 type SlotRef = Pick<SeenKeys, 'node' | 'slot'>;
 
 const getSeenKeysPrefix = (node: string): string => getLedgerRecordKey('canton', `rotations/${node}/`);
-const getSeenKeysKey = ({ node, slot }: SlotRef): string => `${getSeenKeysPrefix(node)}${slot}.json`;
+const getSeenKeysRecordKey = ({ node, slot }: SlotRef): string => `${getSeenKeysPrefix(node)}${slot}.json`;
 
 /** Signs and stores the observed keys. Keeps an existing record for the slot, whose run may have started since. */
 export async function recordSeenKeys(vault: Vault, signer: Signer, seen: Omit<SeenKeys, 'signer'>): Promise<void> {
   await initOrAssertVaultNetwork(vault, seen.network);
   const record: SeenKeys = { ...seen, signer: await storeSignerPublicKey(vault, signer) };
-  await putSigned(vault, signer, getSeenKeysKey(seen), record);
+  await putSigned(vault, signer, getSeenKeysRecordKey(seen), record);
 }
 
 /** Undefined if there is no record, or no trusted key has signed it. */
@@ -26,7 +26,7 @@ export async function readSeenKeysIfTrusted(
   trust: Trust,
   slotRef: SlotRef,
 ): Promise<SeenKeys | undefined> {
-  const key = getSeenKeysKey(slotRef);
+  const key = getSeenKeysRecordKey(slotRef);
   const found = await readOrAddFinding([], key, () => readDocument(vault, key, SeenKeys));
   if (found === undefined || found.value.node !== slotRef.node || found.value.slot !== slotRef.slot) return undefined;
   const { value, bytes } = found;

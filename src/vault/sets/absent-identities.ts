@@ -66,18 +66,24 @@ export async function storeAbsentIdentitiesMarker(
   };
 }
 
-function toAbsence(reason: AbsenceReason, lastIn: string | undefined): Absence {
+function toAbsence(reason: AbsenceReason, lastSetWithIdentities: string | undefined): Absence {
   if (!(reason instanceof LedgerholdError)) return { absent: 'kept-elsewhere', why: reason.keptElsewhere };
   const { name, message, remedy } = reason;
-  return { absent: 'missing', why: message, error: name, remedy, ...(lastIn !== undefined && { lastIn }) };
+  return {
+    absent: 'missing',
+    why: message,
+    error: name,
+    remedy,
+    ...(lastSetWithIdentities !== undefined && { lastIn: lastSetWithIdentities }),
+  };
 }
 
 async function putIfAbsentAndReadStored(
   vault: Vault,
   key: string,
-  wanted: AbsentIdentities,
+  marker: AbsentIdentities,
 ): Promise<Document<AbsentIdentities>> {
-  await vault.putOnce(key, toCanonicalBytes(wanted));
+  await vault.putOnce(key, toCanonicalBytes(marker));
   const stored = await readDocument(vault, key, AbsentIdentities);
   if (stored === undefined) throw new Error(`${key} was written, but is missing`);
   return stored;

@@ -5,16 +5,22 @@ import { NotADocument, putDocumentIfAbsent, readDocument } from '../documents.ts
 import { getHeartbeatKey, getTaskPrefix, getTaskResultKey, parseKeyNumber } from '../layout.ts';
 
 /** Writes heartbeat `n`. Rejects with `DumpTaskRivalled` if another task has written it. */
-export async function writeHeartbeat(vault: Vault, dump: DumpRef, n: number, now: Date, bytes: number): Promise<void> {
+export async function writeHeartbeat(
+  vault: Vault,
+  dump: DumpRef,
+  heartbeatNumber: number,
+  now: Date,
+  bytesDumped: number,
+): Promise<void> {
   const format = 'ledgerhold/dump-heartbeat/1';
   const heartbeat: DumpHeartbeat = {
     format,
     ...pickAttemptFields(dump),
-    n,
+    n: heartbeatNumber,
     at: toInstant(now),
-    bytes,
+    bytes: bytesDumped,
   };
-  if ((await putDocumentIfAbsent(vault, getHeartbeatKey(dump, dump.component, n), heartbeat)).won) return;
+  if ((await putDocumentIfAbsent(vault, getHeartbeatKey(dump, dump.component, heartbeatNumber), heartbeat)).won) return;
   throw new DumpTaskRivalled(
     `another task is dumping ${dump.component} of ${dump.node}, attempt ${dump.fence} at slot ${dump.slot}, or has done so`,
     'Do nothing for this task. If its run has failed, run the whole backup again.',
@@ -57,8 +63,8 @@ function pickAttemptFields({ network, node, slot, fence, component }: DumpRef): 
   return { network, node, slot, fence, component };
 }
 
-function assertSameAttempt(key: string, found: DumpRef, dump: DumpRef): void {
-  const [recorded, expected] = [found, dump].map((each) => JSON.stringify(pickAttemptFields(each)));
+function assertSameAttempt(key: string, storedRef: DumpRef, expectedRef: DumpRef): void {
+  const [recorded, expected] = [storedRef, expectedRef].map((each) => JSON.stringify(pickAttemptFields(each)));
   if (recorded === expected) return;
   const remedy = 'Compare the object with another copy of the vault.';
   throw new NotADocument(`${key} is about ${recorded}: moved or replayed`, remedy);

@@ -15,7 +15,7 @@ export interface NewestAttempt {
 }
 
 /** Slots of schedules are named by time (`toSlot`), so they sort by time. Names from people do not. */
-const SCHEDULED = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/;
+const SCHEDULED_SLOT_PATTERN = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/;
 
 /** Finds the newest backup attempt at `earliestSlot` or a later slot, with one listing and one read. */
 export async function findNewestAttemptSinceSlot(
@@ -27,7 +27,7 @@ export async function findNewestAttemptSinceSlot(
   let newest: string | undefined;
   for await (const { key } of vault.list(getLeasesPrefix(node), `${getLeasesPrefix(node)}${earliestSlot}`)) {
     const [slot = ''] = key.slice(getLeasesPrefix(node).length).split('/');
-    if (slot >= earliestSlot && SCHEDULED.test(slot) && parseKeyNumber(key) !== undefined) newest = key;
+    if (slot >= earliestSlot && SCHEDULED_SLOT_PATTERN.test(slot) && parseKeyNumber(key) !== undefined) newest = key;
   }
   if (newest === undefined) return { claimed: false, lease: undefined, findings };
   const key = newest;

@@ -42,12 +42,12 @@ export async function findNewestTrustedManifest<M extends SealedManifestFields>(
   vault: Vault,
   manifests: AsyncIterable<Document<M>>,
   trust: Trust,
-  since: Date,
+  earliestSealedAt: Date,
   accepts: (value: M) => boolean = () => true,
 ): Promise<Document<M> | undefined> {
   for await (const manifest of manifests) {
     const { value, key, bytes } = manifest;
-    if (Date.parse(value.sealedAt) < since.getTime()) return undefined;
+    if (Date.parse(value.sealedAt) < earliestSealedAt.getTime()) return undefined;
     if (!accepts(value)) continue;
     const signature = await checkTrustedSignature(vault, trust, value.signer, bytes, (digest) =>
       getSignatureKey(key, digest),
@@ -62,13 +62,13 @@ export const findNewestTrustedSetWithProvenVerdict = (
   vault: Vault,
   node: string,
   trust: Trust,
-  since: Date,
+  earliestSealedAt: Date,
 ): Promise<StoredManifest | undefined> =>
   findNewestTrustedManifest(
     vault,
     readManifestsNewestFirst(vault, node),
     trust,
-    since,
+    earliestSealedAt,
     ({ verdict }) => verdict.status === 'proven',
   );
 

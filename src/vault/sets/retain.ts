@@ -255,8 +255,8 @@ async function findDamagedChunkKey(
   return undefined;
 }
 
-const hasCompleteSnapshot = ({ snapshots }: SetWithSnapshots, key: string): boolean => {
-  const snapshot = snapshots.get(key);
+const hasCompleteSnapshot = ({ snapshots }: SetWithSnapshots, referenceKey: string): boolean => {
+  const snapshot = snapshots.get(referenceKey);
   return snapshot !== undefined && (snapshot.kind === 'volume' ? snapshot.isReady : isSnapshotAvailable(snapshot));
 };
 
@@ -272,31 +272,31 @@ const getVolumeSnapshotIds = ({ manifest: { value } }: StoredSet): ReadonlyMap<s
 /** Whether the artifact with this key refers to a snapshot that should be in the request's RDS or volume listing. */
 const shouldSnapshotBeInListing = (
   stored: StoredSet,
-  key: string,
+  referenceKey: string,
   { snapshots, volumes }: RetentionRequest,
 ): boolean => {
-  const volume = getVolumeSnapshotIds(stored).get(key);
+  const volume = getVolumeSnapshotIds(stored).get(referenceKey);
   if (volume !== undefined) return volumes !== undefined && wasLocationListed(volumes, volume);
-  return snapshots !== undefined && isSnapshotReferenceKey({ key });
+  return snapshots !== undefined && isSnapshotReferenceKey({ key: referenceKey });
 };
 
 /** Matches a set with its snapshots. Their names follow from the manifest, so no artifact is read. */
 function attachSnapshots(
   stored: StoredSet,
-  found: readonly ManagedSnapshot[],
-  volumes: readonly ManagedVolumeSnapshot[],
+  rdsSnapshots: readonly ManagedSnapshot[],
+  volumeSnapshots: readonly ManagedVolumeSnapshot[],
 ): SetWithSnapshots {
   const { network, node, slot, fence, components } = stored.manifest.value;
   const snapshots = new Map<string, ExternalSnapshot>();
   for (const [key, id] of getVolumeSnapshotIds(stored)) {
-    const volume = volumes.find((each) => each.id === id && each.slot === slot && each.fence === fence);
+    const volume = volumeSnapshots.find((each) => each.id === id && each.slot === slot && each.fence === fence);
     if (volume !== undefined) snapshots.set(key, volume);
   }
   for (const { component, artifacts } of components) {
     const reference = artifacts.find(isSnapshotReferenceKey);
     if (reference === undefined) continue;
     const id = buildSnapshotId({ network, node, slot, fence, component }, sha256);
-    const snapshot = found.find((each) => each.id === id && each.slot === slot && each.fence === fence);
+    const snapshot = rdsSnapshots.find((each) => each.id === id && each.slot === slot && each.fence === fence);
     if (snapshot !== undefined) snapshots.set(reference.key, snapshot);
   }
   return { stored, snapshots };

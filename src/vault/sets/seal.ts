@@ -57,7 +57,7 @@ type UnnumberedManifest = Omit<Manifest, 'seq' | 'previous'>;
 export async function sealManifest(
   run: Run,
   fence: Fence,
-  since: number,
+  newestSeqAtClaim: number,
   protocol: Protocol,
   ports: SealPorts,
 ): Promise<StoredManifest> {
@@ -87,18 +87,18 @@ export async function sealManifest(
     signer: await storeSignerPublicKey(ports.vault, ports.signer),
   };
   const from = [...receipts.values()].map(({ start }) => start.value.source.at);
-  return appendManifestUnlessSlotSealed(unnumbered, since, { from, losses: protocol.losses ?? {} }, ports);
+  return appendManifestUnlessSlotSealed(unnumbered, newestSeqAtClaim, { from, losses: protocol.losses ?? {} }, ports);
 }
 
 /** Writes the manifest under the next free number. If that is taken, tries again after the new head. */
 async function appendManifestUnlessSlotSealed(
   unnumbered: UnnumberedManifest,
-  since: number,
+  newestSeqAtClaim: number,
   captured: CapturedFrom,
   { vault, signer }: SealPorts,
 ): Promise<StoredManifest> {
   for (;;) {
-    const existing = await findSlotManifest(vault, SETS, unnumbered, since);
+    const existing = await findSlotManifest(vault, SETS, unnumbered, newestSeqAtClaim);
     if (existing !== undefined) return existing;
     const head = await readHeadManifest(vault, SETS, unnumbered.node);
     await assertNoIdentityChangeOrDataLoss(unnumbered, captured, vault);
@@ -126,13 +126,13 @@ async function readReceiptsAndAssertCaptureOrder(
   return new Map([...pairs].flatMap(([name, { start, end }]) => (start && end ? [[name, { start, end }]] : [])));
 }
 
-function toManifestComponent(named: Run['components'][number], receipts: Receipts) {
-  const { component } = named;
+function toManifestComponent(runComponent: Run['components'][number], receipts: Receipts) {
+  const { component } = runComponent;
   const pair = receipts.get(component);
   if (pair === undefined) throw createOrderError([`${component} has no receipts`]);
   const { start, end } = pair;
   return {
-    ...named,
+    ...runComponent,
     start: { key: start.key, sha256: start.sha256 },
     end: { key: end.key, sha256: end.sha256 },
     artifacts: end.value.artifacts.map(({ key, size, sha256 }) => ({ key, size, sha256 })),
@@ -174,9 +174,9 @@ const createOrderError = (violations: readonly string[]) =>
     'Do not restore from these files. Run the backup again; if it happens again, look for a second writer or a restored database.',
   );
 
-const createSpreadError = (run: Run, seconds: number) =>
+const createSpreadError = (run: Run, captureStartSpreadSeconds: number) =>
   new StaleSet(
-    `the captures of slot ${run.slot} started ${seconds} s apart; at most ${run.maxSpreadSeconds} s are allowed`,
+    `the captures of slot ${run.slot} started ${captureStartSpreadSeconds} s apart; at most ${run.maxSpreadSeconds} s are allowed`,
     'Find the slow capture with `ledgerhold status`, or allow more with `maxSpread`.',
   );
 
@@ -225,13 +225,13 @@ async function assertNoIdentityChangeOrDataLoss(
 /** Whether a restore after the given time moved the keys into the captured node, which explains its new identity. */
 async function wasRestoredIntoSource(
   node: string,
-  since: string,
-  from: readonly string[],
+  earlierSetSealedAt: string,
+  capturedAddresses: readonly string[],
   vault: Vault,
 ): Promise<boolean> {
   try {
     const takeover = await readNewestTakeover(vault, node);
-    return takeover !== undefined && takeover.at > since && from.includes(takeover.to);
+    return takeover !== undefined && takeover.at > earlierSetSealedAt && capturedAddresses.includes(takeover.to);
   } catch (error) {
     // An unreadable or damaged takeover record does not count.
     if (error instanceof VaultUnavailable || error instanceof NotADocument) return false;
@@ -239,8 +239,8 @@ async function wasRestoredIntoSource(
   }
 }
 
-const createIdentityChangedError = (node: string, fact: string, now: string, before: string) =>
+const createIdentityChangedError = (node: string, fact: string, currentValue: string, previousValue: string) =>
   new IdentityChanged(
-    `${fact} of ${node} is ${now}, but was ${before}`,
+    `${fact} of ${node} is ${currentValue}, but was ${previousValue}`,
     'If the node was onboarded again on purpose, run once with `--reason config-change`. Otherwise the config names the wrong node.',
   );

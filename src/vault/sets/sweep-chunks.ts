@@ -49,13 +49,13 @@ async function listCitedChunksAndRuns(vault: Vault, node: string) {
 }
 
 /** The prefix of the run that has stored a chunk. */
-function getChunkRunPrefix(node: string, key: string): string {
-  const [slot = '', fence = ''] = key.slice(getChunksPrefix(node).length).split('/');
+function getChunkRunPrefix(node: string, chunkKey: string): string {
+  const [slot = '', fence = ''] = chunkKey.slice(getChunksPrefix(node).length).split('/');
   return getAttemptPrefix(node, slot, Number(fence));
 }
 
-async function isAttemptAbandoned(vault: Vault, node: string, attempt: string, now: Date): Promise<boolean> {
-  const [, , , slot = '', fence = ''] = attempt.split('/');
+async function isAttemptAbandoned(vault: Vault, node: string, attemptPrefix: string, now: Date): Promise<boolean> {
+  const [, , , slot = '', fence = ''] = attemptPrefix.split('/');
   const lease = (await readLatestLease(vault, node, slot))?.value;
   return classifyLeftoverRuns([{ slot, fence: Number(fence), cited: false, lease }], now).some(({ sweep }) => sweep);
 }

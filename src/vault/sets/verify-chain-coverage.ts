@@ -17,10 +17,10 @@ export async function verifyChainManifestsCitedByReceipts(
 ): Promise<Finding[]> {
   const findings: Finding[] = [];
   for (const [component, { end }] of receipts) {
-    const followed = parseChainCoverageNotes(end?.value.notes ?? {});
-    if (followed === undefined) continue;
-    if (followed !== 'unreadable')
-      findings.push(...(await verifyChainManifestCitedByComponent(vault, component, followed)));
+    const chainCoverage = parseChainCoverageNotes(end?.value.notes ?? {});
+    if (chainCoverage === undefined) continue;
+    if (chainCoverage !== 'unreadable')
+      findings.push(...(await verifyChainManifestCitedByComponent(vault, component, chainCoverage)));
     else
       findings.push(
         createViolation('CHAIN_NOT_FOLLOWED', component, `${component} does not say which blocks it was taken after`),
@@ -32,9 +32,9 @@ export async function verifyChainManifestsCitedByReceipts(
 async function verifyChainManifestCitedByComponent(
   vault: Vault,
   component: string,
-  followed: ChainCoverage,
+  chainCoverage: ChainCoverage,
 ): Promise<Finding[]> {
-  const { chain, seq, manifest, block, hash } = followed;
+  const { chain, seq, manifest, block, hash } = chainCoverage;
   const key = getChainManifestKey(chain, seq);
   const findings: Finding[] = [];
   const stored = await readOrAddFinding(findings, key, () => readDocument(vault, key, ChainManifest));

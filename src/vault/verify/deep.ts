@@ -147,16 +147,16 @@ async function readArtifactPositions(
 
 /** Reads a small artifact at once. It may have private keys, so our copies are overwritten afterwards. */
 async function parseBufferedThenWipe(
-  opened: AsyncIterable<Uint8Array>,
-  read: (bytes: Uint8Array) => Reading,
+  artifactStream: AsyncIterable<Uint8Array>,
+  parseReading: (bytes: Uint8Array) => Reading,
 ): Promise<Reading> {
   // Copied, because we must not overwrite the stream's own buffers.
   const chunks: Buffer[] = [];
   let buffer = Buffer.alloc(0);
   try {
-    for await (const chunk of opened) chunks.push(Buffer.from(chunk));
+    for await (const chunk of artifactStream) chunks.push(Buffer.from(chunk));
     buffer = Buffer.concat(chunks);
-    return read(buffer);
+    return parseReading(buffer);
   } finally {
     for (const chunk of [...chunks, buffer]) chunk.fill(0);
   }
@@ -164,10 +164,10 @@ async function parseBufferedThenWipe(
 
 async function* countStreamBytes(
   source: AsyncIterable<Uint8Array>,
-  count: (bytes: number) => void,
+  onChunkBytes: (bytes: number) => void,
 ): AsyncIterable<Uint8Array> {
   for await (const chunk of source) {
-    count(chunk.length);
+    onChunkBytes(chunk.length);
     yield chunk;
   }
 }

@@ -41,19 +41,19 @@ const selectApplicableLimits = (
 /** Lists the claims in documents that cannot be checked, because a signature shows only who made them. */
 export function listUnverifiableClaims(
   { sets, chains, members }: VerifyResults,
-  stored: readonly Manifest[],
+  unexpiredManifests: readonly Manifest[],
   { depth }: VerifyScope,
 ): Limit[] {
-  const isInSnapshot = stored.some(({ components }) =>
+  const isInSnapshot = unexpiredManifests.some(({ components }) =>
     components.some(({ artifacts }) => artifacts.some(isSnapshotReferenceKey)),
   );
-  const isInVolume = stored.some((set) =>
+  const isInVolume = unexpiredManifests.some((set) =>
     set.components.some(({ component }) => getVolumeSnapshotId(set, component) !== undefined),
   );
   return selectApplicableLimits(
     [sets.length + chains.length > 0, 'DATES', 'all dates: they come from the clocks of the operator’s machines'],
     [
-      stored.length > 0 && depth !== 'opened',
+      unexpiredManifests.length > 0 && depth !== 'opened',
       'CONTENTS',
       'what encrypted artifacts hold, and the positions in receipts: `--deep` opens and compares them',
     ],

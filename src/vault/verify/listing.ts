@@ -94,10 +94,10 @@ function withCachedListing(vault: Vault, objects: readonly StoredObject[]): Vaul
 /** Hashes the names, sizes and times of the documents modified up to a time (default: all). Undefined if none. */
 export function computeListingDigest(
   { objects }: Pick<Listing, 'objects'>,
-  upTo?: string,
+  latestModifiedAt?: string,
 ): Checkpoint['listed'] | undefined {
   const getNewestTime = () => objects.reduce((last, { modifiedAt }) => Math.max(last, modifiedAt.getTime()), 0);
-  const last = upTo === undefined ? getNewestTime() : Date.parse(upTo);
+  const last = latestModifiedAt === undefined ? getNewestTime() : Date.parse(latestModifiedAt);
   const hash = createHash('sha256');
   let count = 0;
   for (const { key, size, modifiedAt } of objects) {

@@ -163,16 +163,19 @@ async function* readDocumentsSinceCheckpoint<T extends MemberDocument & { readon
   { vault, network, trust }: VerifyContext,
   kind: DocumentKind<T>,
   member: string,
-  known: KnownMember['proofs'],
-  last: number,
+  checkpointHead: KnownMember['proofs'],
+  lastSeq: number,
   findings: Finding[],
 ): AsyncGenerator<SignedDocument<T>> {
   let before: SignedDocument<T> | undefined;
-  for await (const document of readSignedDocuments(vault, kind, member, { after: (known?.seq ?? 1) - 1, last })) {
+  for await (const document of readSignedDocuments(vault, kind, member, {
+    after: (checkpointHead?.seq ?? 1) - 1,
+    last: lastSeq,
+  })) {
     const { key, value, sha256 } = document;
-    const isKnown = value.seq === known?.seq;
+    const isKnown = value.seq === checkpointHead?.seq;
     if (!isKnown) assertCitesPrevious(before, document);
-    if (!trust.has(value.signer) || value.network !== network || (isKnown && sha256 !== known.sha256))
+    if (!trust.has(value.signer) || value.network !== network || (isKnown && sha256 !== checkpointHead.sha256))
       findings.push(createViolation('LINK_FOREIGN', key, `${key} is in doubt`));
     yield document;
     before = document;

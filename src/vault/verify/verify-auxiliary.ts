@@ -13,7 +13,7 @@ import {
   getChainManifestKey,
   getDrillsPrefix,
   getManifestKey,
-  getPublicKeyKey,
+  getPublicKeyObjectKey,
   getSignatureKey,
   parseEndorsementKey,
   parseKeyNumber,
@@ -40,7 +40,7 @@ export async function verifyPublicKeys(vault: Vault, trust: Trust, signers: Read
       continue;
     }
     const endorser = trust.get(endorsement.by);
-    const pem = await vault.get(getPublicKeyKey(endorsement.fingerprint));
+    const pem = await vault.get(getPublicKeyObjectKey(endorsement.fingerprint));
     if (endorser !== undefined && (pem === undefined || !verifySignature(endorser, pem, bytes))) {
       found.push(
         createViolation('ENDORSEMENT_WRONG', key, `${key} is not a signature of ${endorsement.by} over that key`),
@@ -50,7 +50,7 @@ export async function verifyPublicKeys(vault: Vault, trust: Trust, signers: Read
   return [
     ...found,
     ...[...missing].map((each) =>
-      createViolation('KEY_MISSING', getPublicKeyKey(each), `${getPublicKeyKey(each)} is missing`),
+      createViolation('KEY_MISSING', getPublicKeyObjectKey(each), `${getPublicKeyObjectKey(each)} is missing`),
     ),
   ];
 }
@@ -58,18 +58,18 @@ export async function verifyPublicKeys(vault: Vault, trust: Trust, signers: Read
 /** Returns notes if a successor of a given key signs the newest manifests, or if a signer's key is not trusted. */
 export function noteSuccessorAndUntrustedSigners(
   signers: ReadonlySet<string>,
-  newest: ReadonlySet<string>,
+  newestManifestSigners: ReadonlySet<string>,
   trust: Trust,
   publicKeys: readonly string[],
 ): Finding[] {
   const given = new Set(publicKeys.map(toFingerprint));
-  const createNote = (code: string, key: string, text: string): Finding => ({
+  const createNote = (code: string, fingerprint: string, text: string): Finding => ({
     level: 'note',
     code,
-    about: getPublicKeyKey(key),
+    about: getPublicKeyObjectKey(fingerprint),
     text,
   });
-  const successors = [...newest].filter((key) => trust.has(key) && !given.has(key));
+  const successors = [...newestManifestSigners].filter((key) => trust.has(key) && !given.has(key));
   const unknown = trust.size === 0 ? [] : [...signers].filter((key) => !trust.has(key));
   return [
     ...successors.map((key) =>
@@ -82,7 +82,7 @@ export function noteSuccessorAndUntrustedSigners(
 }
 
 /** Keys of the records that track the progress of a slot's captures. */
-const SEEN = /^leases\/[^/]+\/[^/]+\/seen\/.+\.json$/;
+const PROGRESS_RECORD_KEY_PATTERN = /^leases\/[^/]+\/[^/]+\/seen\/.+\.json$/;
 
 /**
  * Checks leases for damage, skipping those whose key fails `isNew`. Leases are not signed, so one that claims a sealed
@@ -90,7 +90,7 @@ const SEEN = /^leases\/[^/]+\/[^/]+\/seen\/.+\.json$/;
  */
 export async function verifyLeases(
   vault: Vault,
-  sealed: ReadonlySet<string>,
+  sealedSlots: ReadonlySet<string>,
   isNew: (key: string) => boolean,
 ): Promise<Finding[]> {
   const found: Finding[] = [];
@@ -99,11 +99,12 @@ export async function verifyLeases(
   const read = await mapConcurrent(keys, async (key) => {
     const leaseFindings: Finding[] = [];
     if (!isNew(key)) return leaseFindings;
-    if (SEEN.test(key)) await readOrAddFinding(leaseFindings, key, () => readDocument(vault, key, SeenProgress));
+    if (PROGRESS_RECORD_KEY_PATTERN.test(key))
+      await readOrAddFinding(leaseFindings, key, () => readDocument(vault, key, SeenProgress));
     if (parseKeyNumber(key) === undefined) return leaseFindings;
     const lease = await readOrAddFinding(leaseFindings, key, () => readLease(vault, key));
     if (lease?.value.state === 'sealed')
-      leaseFindings.push(...(await verifySealedLeaseHasManifest(vault, key, lease.value.head, sealed)));
+      leaseFindings.push(...(await verifySealedLeaseHasManifest(vault, key, lease.value.head, sealedSlots)));
     return leaseFindings;
   });
   for (const [index, key] of keys.entries()) {
@@ -122,14 +123,16 @@ export async function verifyLeases(
 async function verifySealedLeaseHasManifest(
   vault: Vault,
   key: string,
-  head: number,
-  sealed: ReadonlySet<string>,
+  newestSeqAtClaim: number,
+  sealedSlots: ReadonlySet<string>,
 ): Promise<Finding[]> {
   const [, node = '', slot = ''] = key.split('/');
-  if (sealed.has(`${node}/${slot}`)) return [];
+  if (sealedSlots.has(`${node}/${slot}`)) return [];
   // The slot may have been sealed since the manifests were read. Damaged manifests were already reported.
   const damage: Finding[] = [];
-  const manifest = await readOrAddFinding(damage, key, () => findManifestInAnyLog(vault, { node, slot }, head));
+  const manifest = await readOrAddFinding(damage, key, () =>
+    findManifestInAnyLog(vault, { node, slot }, newestSeqAtClaim),
+  );
   if (manifest !== undefined || damage.length > 0) return [];
   const text = `${key} says that slot ${slot} was sealed, but its manifest is missing: removed, or not copied yet`;
   return [{ level: 'unknown', code: 'SET_MISSING', about: key, text }];
@@ -139,8 +142,10 @@ async function verifySealedLeaseHasManifest(
 const findManifestInAnyLog = async (
   vault: Vault,
   slot: { readonly node: string; readonly slot: string },
-  head: number,
-) => (await findSlotManifest(vault, SETS, slot, head)) ?? (await findSlotManifest(vault, HISTORY, slot, head));
+  newestSeqAtClaim: number,
+) =>
+  (await findSlotManifest(vault, SETS, slot, newestSeqAtClaim)) ??
+  (await findSlotManifest(vault, HISTORY, slot, newestSeqAtClaim));
 
 /** Verifies the signed records of restore drills, skipping those whose key fails `isNew`. */
 export async function verifyDrills(

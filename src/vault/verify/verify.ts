@@ -235,19 +235,22 @@ function addVerifiedLogToState(
   { known, alwaysProved = ALWAYS_VERIFIED_MANIFESTS }: VerifyOptions,
   found: VerifyState,
   { kind, node }: Pick<ManifestLog, 'kind' | 'node'>,
-  now: readonly VerifiedManifest[],
+  newlyVerifiedManifests: readonly VerifiedManifest[],
 ): void {
   const before = findCheckpointLog(known, kind, node)?.log.manifests ?? [];
   const seals = [
     ...before.map(({ sha256 }, n) => ({ seq: Seq.parse(n + 1), sha256 })),
-    ...now.map(({ seq, sha256 }) => ({ seq, sha256 })),
+    ...newlyVerifiedManifests.map(({ seq, sha256 }) => ({ seq, sha256 })),
   ];
   if (seals.length > 0) found.trails.push({ kind, node, seals });
-  for (const { slot } of [...before, ...now]) found.sealed.add(`${node}/${slot}`);
-  const last = now.at(-1 - alwaysProved);
+  for (const { slot } of [...before, ...newlyVerifiedManifests]) found.sealed.add(`${node}/${slot}`);
+  const last = newlyVerifiedManifests.at(-1 - alwaysProved);
   if (last === undefined) return;
   const { files, orphaned, head } = last;
-  const manifests = [...before, ...now.slice(0, -alwaysProved).map(({ sha256, slot }) => ({ sha256, slot }))];
+  const manifests = [
+    ...before,
+    ...newlyVerifiedManifests.slice(0, -alwaysProved).map(({ sha256, slot }) => ({ sha256, slot })),
+  ];
   found.reached.push({ kind, node: NodeName.parse(node), manifests, files, orphaned, head });
 }
 
@@ -267,22 +270,22 @@ async function verifyNodeLogAndSets(node: string, options: VerifyOptions, found:
   const read = new Map<string, Promise<Finding[]>>();
   found.findings.push(...log.findings);
   const manifests: VerifiedManifest[] = [];
-  const isWanted = (entry: LogEntry): boolean =>
+  const isSetSelectedForVerification = (entry: LogEntry): boolean =>
     (options.newest !== true || entry === log.entries.at(-1)) &&
     (options.sets === undefined || options.sets.includes(formatSetId(node, entry.seq)));
   for (const entry of log.entries) {
-    if (!isWanted(entry)) found.findings.push(...entry.findings);
+    if (!isSetSelectedForVerification(entry)) found.findings.push(...entry.findings);
     if (entry.manifest === undefined) continue;
     const { sha256, value } = entry.manifest;
     manifests.push({ seq: Seq.parse(entry.seq), sha256, slot: value.slot, files: 0, orphaned: 0, head: null });
     found.signers.add(value.signer);
   }
-  const wanted = log.entries.filter(isWanted);
+  const wanted = log.entries.filter(isSetSelectedForVerification);
   for (const { manifest, tombstone } of wanted) if (manifest && !tombstone) found.stored.push(manifest.value);
   const sizes = await listSetObjectSizes(vault, node, wanted);
-  const report = (entry: LogEntry) =>
+  const verifyEntryAndBuildSetReport = (entry: LogEntry) =>
     verifySetAndBuildReport(formatSetId(node, entry.seq), entry, { sizes, read }, options);
-  const reports = await mapConcurrent(wanted, report, getSetConcurrency(options));
+  const reports = await mapConcurrent(wanted, verifyEntryAndBuildSetReport, getSetConcurrency(options));
   const newest = log.entries.at(-1)?.manifest;
   if (newest) found.newestSigners.add(newest.value.signer);
   addVerifiedLogToState(options, found, { kind: 'sets', node }, manifests);
@@ -371,8 +374,8 @@ const getSetConcurrency = ({ depth, deep }: VerifyOptions): number =>
   depth === 'structure' ? 32 : deep === undefined ? 4 : 1;
 
 /** Adds findings about the vault as a whole to a report. */
-export function addFindingsAndRecomputeStatus(report: VerifyReport, more: readonly Finding[]): VerifyReport {
-  const all = { ...report, findings: [...report.findings, ...more] };
+export function addFindingsAndRecomputeStatus(report: VerifyReport, extraFindings: readonly Finding[]): VerifyReport {
+  const all = { ...report, findings: [...report.findings, ...extraFindings] };
   return { ...all, status: getWorstFindingStatus(collectAllFindings(all)) };
 }
 
@@ -397,14 +400,14 @@ interface StoredBytes {
 }
 
 async function verifySetAndBuildReport(
-  set: string,
+  setId: string,
   entry: LogEntry,
   stored: StoredBytes,
   options: VerifyOptions,
 ): Promise<SetReport> {
   options.signal?.throwIfAborted();
   const { manifest } = entry;
-  const brief = { set, slot: manifest?.value.slot, sealedAt: manifest?.value.sealedAt };
+  const brief = { set: setId, slot: manifest?.value.slot, sealedAt: manifest?.value.sealedAt };
   if (manifest === undefined) {
     const { findings } = entry;
     return { ...brief, status: getWorstFindingStatus(findings), expired: false, comparisons: [], findings, bytes: 0 };
@@ -417,8 +420,8 @@ async function verifySetAndBuildReport(
     findings.push({
       level: 'note',
       code: 'EXPIRED',
-      about: set,
-      text: `${set} expired: ${entry.tombstone.value.reasons.join('; ')}`,
+      about: setId,
+      text: `${setId} expired: ${entry.tombstone.value.reasons.join('; ')}`,
     });
   } else {
     const missing: Finding[] = [];
@@ -442,14 +445,14 @@ async function verifySetAndBuildReport(
 }
 
 async function verifyArtifactsAtRequestedDepth(
-  proof: SetVerification,
+  verification: SetVerification,
   parts: SetVerification['artifacts'],
   manifest: StoredManifest,
   { read }: StoredBytes,
   options: VerifyOptions,
 ): Promise<{ findings: readonly Finding[]; bytes: number }> {
   if (options.depth === 'structure') return { findings: [], bytes: 0 };
-  if (options.deep !== undefined) return options.deep(proof, manifest);
+  if (options.deep !== undefined) return options.deep(verification, manifest);
   const findings: Finding[] = [];
   let bytes = 0;
   for (const { component, artifact } of parts) {

@@ -2,7 +2,7 @@ import { beforeEach, expect, test } from '@jest/globals';
 import { requireUsableSource } from '../../../src/aws/snapshots/source.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
 import type { CheckContext } from '../../../src/features/doctor/check.ts';
-import { createRdsCheck } from '../../../src/features/doctor/rds.ts';
+import { createRdsSnapshotReadinessCheck } from '../../../src/features/doctor/rds.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
 import { holdStatus } from '../../fakes/snapshots/world.ts';
 
@@ -35,7 +35,7 @@ async function found(more = '') {
   const context = { config, nodes: config.nodes.map((node) => ({ node })) } as unknown as CheckContext;
   const isDefaultKey = async () => true;
   const client = rds.client({ maxAttempts: 1 });
-  const check = createRdsCheck(async (region) => {
+  const check = createRdsSnapshotReadinessCheck(async (region) => {
     asked.push(region);
     return ({ kind, id }, copied) => requireUsableSource(kind, id, { rds: client, ...(copied && { isDefaultKey }) });
   });

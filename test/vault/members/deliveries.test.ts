@@ -4,7 +4,12 @@ import type { Delivered } from '../../../src/core/members/delivery.ts';
 import type { Member } from '../../../src/core/members/members.ts';
 import type { Signer } from '../../../src/core/ports.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { getDeliveryReceiptKey, getPublicKeyKey, getReadBackKey, getSignatureKey } from '../../../src/vault/layout.ts';
+import {
+  getDeliveryReceiptKey,
+  getPublicKeyObjectKey,
+  getReadBackKey,
+  getSignatureKey,
+} from '../../../src/vault/layout.ts';
 import {
   appendReceipt,
   readCurrentRegistrationReceipts,
@@ -82,7 +87,7 @@ const BAD: readonly (readonly [what: string, spoil: (world: World) => unknown, n
       const signer = createToySigner();
       const other = createToySigner();
       await signAgain(receipt(3), json(receipt(3)), signer);
-      vault.objects.set(getPublicKeyKey(await signer.fingerprint()), Buffer.from(await other.publicKeyPem()));
+      vault.objects.set(getPublicKeyObjectKey(await signer.fingerprint()), Buffer.from(await other.publicKeyPem()));
     },
     'whose key is not in the vault',
   ],

@@ -48,7 +48,7 @@ export interface Anvil {
  * Flags that let only transactions change the state, so that other clients compute the same state: no funded accounts,
  * no predeployed contract, and free gas.
  */
-const ONLY_TRANSACTIONS = [
+const REPRODUCIBLE_STATE_FLAGS = [
   '--accounts',
   '1',
   '--balance',
@@ -65,13 +65,16 @@ const ONLY_TRANSACTIONS = [
  * Anvil flags: mine only on request, finalize a block once two more follow it, and keep old states only in memory,
  * because anvil otherwise writes gigabytes to the home folder.
  */
-const ON_DEMAND = ['--no-mining', '--slots-in-an-epoch', '1', '--prune-history=64', '--silent'];
+const ON_DEMAND_MINING_FLAGS = ['--no-mining', '--slots-in-an-epoch', '1', '--prune-history=64', '--silent'];
 
 /** Resolves when the node answers. Rejects with `DemoNodeFailed`, or the signal's reason. */
 export async function startAnvil(options: AnvilOptions): Promise<Anvil> {
   const { binary, name, port, genesis, chainId, signal } = options;
   const networkArgs = ['--host', '127.0.0.1', '--port', String(port), '--chain-id', String(chainId), '--init', genesis];
-  const program = startSupervisedProgram([binary, ...networkArgs, ...ONLY_TRANSACTIONS, ...ON_DEMAND], {});
+  const program = startSupervisedProgram(
+    [binary, ...networkArgs, ...REPRODUCIBLE_STATE_FLAGS, ...ON_DEMAND_MINING_FLAGS],
+    {},
+  );
   const url = `http://127.0.0.1:${port}`;
   const rpc = createJsonRpcClient({ name, url, http: createGuardedHttp({ origins: [url] }) });
   const call: Anvil['call'] = async (method, ...params) => {
@@ -96,7 +99,7 @@ const POLL_INTERVAL_MS = 25;
 async function waitUntilReady(
   name: string,
   program: SupervisedProgram,
-  call: () => Promise<unknown>,
+  probeNode: () => Promise<unknown>,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   let exitReason: string | undefined;
@@ -104,7 +107,7 @@ async function waitUntilReady(
   let cause: unknown;
   for (let waited = 0; waited < READY_TIMEOUT_MS && exitReason === undefined; waited += POLL_INTERVAL_MS) {
     try {
-      await call();
+      await probeNode();
       return;
     } catch (error) {
       signal?.throwIfAborted();

@@ -41,11 +41,11 @@ export async function startDemoChain({ genesis, ...options }: DemoChainOptions):
   const getNodeNameAndUrl = (name: string) => ({ name, url: `http://127.0.0.1:${getPort(name)}` });
   const running = new Map<string, Anvil>();
   let height = 0;
-  const mineAllNodesToHeight: DemoChain['grow'] = async (to) => {
-    height = to;
-    const heads = await Promise.all([...running.values()].map((node) => mineToHeight(node, to)));
+  const mineAllNodesToHeight: DemoChain['grow'] = async (targetHeight) => {
+    height = targetHeight;
+    const heads = await Promise.all([...running.values()].map((node) => mineToHeight(node, targetHeight)));
     if (new Set(heads).size > 1)
-      throw new DemoNodeFailed(`the nodes have different hashes for block ${to}: ${heads.join(', ')}`);
+      throw new DemoNodeFailed(`the nodes have different hashes for block ${targetHeight}: ${heads.join(', ')}`);
   };
   const startNode = async (name: string) => {
     const { chainId } = GENESIS.config;

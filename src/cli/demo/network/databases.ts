@@ -64,9 +64,9 @@ export async function createAndSeedDemoTables(
 }
 
 /** Adds `megabytes` of incompressible events from before the given time, so that a dump takes a while. */
-export async function insertFillerEvents(participant: Sql, megabytes: number, before: Date): Promise<void> {
+export async function insertFillerEvents(participant: Sql, megabytes: number, olderThan: Date): Promise<void> {
   const rows = (1024 * 1024) / HISTORY_EVENT_BYTES;
-  const start = BigInt(before.getTime()) * 1000n - BigInt(megabytes * rows * HISTORY_EVERY_MICROSECONDS);
+  const start = BigInt(olderThan.getTime()) * 1000n - BigInt(megabytes * rows * HISTORY_EVERY_MICROSECONDS);
   for (let done = 0; done < megabytes * rows; done += rows) {
     await participant.query(
       `INSERT INTO common_sequenced_events

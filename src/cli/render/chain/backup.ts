@@ -38,8 +38,11 @@ function formatExportedFilesSummary({ files, backlog }: ChainBackup): string {
 }
 
 /** Says how many blocks are left after a run hit its file limit. The count is undefined if the height is unknown. */
-function formatRemainingBlocks(remaining: number | undefined, head: number): string {
-  const blocks = remaining === undefined ? 'perhaps' : `${formatCount(remaining, 'block')}, up to ${head + remaining}`;
+function formatRemainingBlocks(remainingBlockCount: number | undefined, headBlockNumber: number): string {
+  const blocks =
+    remainingBlockCount === undefined
+      ? 'perhaps'
+      : `${formatCount(remainingBlockCount, 'block')}, up to ${headBlockNumber + remainingBlockCount}`;
   return `More to come: ${blocks}. A run takes ${FILES_PER_RUN} files. Run it again, or let \`serve\` continue.`;
 }
 

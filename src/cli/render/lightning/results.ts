@@ -37,14 +37,14 @@ export function formatShipResult(result: ShipResult): string[] {
   return [`${result.vault} has version ${version} of ${node}`];
 }
 
-export function formatDatabaseRestore(result: DatabaseRestore, args: readonly string[]): readonly string[] {
+export function formatDatabaseRestore(result: DatabaseRestore, lightningdArgs: readonly string[]): readonly string[] {
   if (result.status === 'CLOSE_ONLY') return result.directions;
   if (result.status === 'PLACE_AWAY') {
     return [
       `Nothing was restored: ${result.why}.`,
       'It may have a newer state, and an older one would lose the funds of the channels.',
       'Make it reachable, and run this again. Only if it is lost for good:',
-      `  ledgerhold lightning restore --lost ${result.places.join(' ')}${formatLightningdArgsSuffix(args)}`,
+      `  ledgerhold lightning restore --lost ${result.places.join(' ')}${formatLightningdArgsSuffix(lightningdArgs)}`,
     ];
   }
   const { file, node, nodeId, version, sha256, isStopped, warnings, steps } = result;

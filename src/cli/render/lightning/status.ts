@@ -33,4 +33,4 @@ function* formatReplicaStatusLines(status: ReplicaStatus): Generator<string> {
   if (vault !== undefined) yield* formatVaultCheck(vault);
 }
 
-const formatLatency = (value: number): string => `${value.toFixed(2)} ms`;
+const formatLatency = (milliseconds: number): string => `${milliseconds.toFixed(2)} ms`;

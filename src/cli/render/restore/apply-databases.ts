@@ -126,8 +126,8 @@ const formatProblemsWithFixSql = (title: string, problems: readonly LeftOut[]): 
     ];
   });
 
-const toCommandListIfDefined = (run: string | undefined, why: string): Command[] =>
-  run === undefined ? [] : [{ run, why }];
+const toCommandListIfDefined = (commandLine: string | undefined, purpose: string): Command[] =>
+  commandLine === undefined ? [] : [{ run: commandLine, why: purpose }];
 
 const OUTCOMES = {
   back: 'the old database is back',
@@ -140,7 +140,7 @@ const OUTCOMES = {
 export function renderUndoneDatabases(
   { set, partOf }: RestorePlan,
   undone: readonly UndoneDatabase[],
-  forks: readonly string[],
+  conflictsWithOtherNodes: readonly string[],
 ): string[] {
   const others = partOf === undefined ? 'the later restores of other nodes' : `every other restore of ${partOf}`;
   return [
@@ -151,6 +151,9 @@ export function renderUndoneDatabases(
       const kept = keptAs === null ? '' : `; the restored one is kept as ${keptAs}`;
       return `  ${component}: ${OUTCOMES[outcome]}${kept}`;
     }),
-    ...formatBulletSectionIfAny(`Do not start it yet: the network would fork. First undo ${others} too.`, forks),
+    ...formatBulletSectionIfAny(
+      `Do not start it yet: the network would fork. First undo ${others} too.`,
+      conflictsWithOtherNodes,
+    ),
   ];
 }

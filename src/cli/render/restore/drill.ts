@@ -31,7 +31,7 @@ export function formatDrillReport({ result, record, unrecorded, execution }: Dri
   ];
 }
 
-const formatRecoveryTime = (milliseconds: number, where: string): string =>
+const formatRecoveryTime = (milliseconds: number, drillLocationPhrase: string): string =>
   milliseconds === 0
     ? 'Nothing was restored, so no recovery time was measured.'
-    : `Measured recovery time: ${formatMilliseconds(milliseconds)}, ${where}.`;
+    : `Measured recovery time: ${formatMilliseconds(milliseconds)}, ${drillLocationPhrase}.`;

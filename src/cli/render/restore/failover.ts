@@ -61,29 +61,33 @@ export function formatFailoverPlan({ plan, assessment, file, check, repair }: Fa
  * Tells the operator to run `restore check`, which also records in the vault which ledger events the failover lost.
  * Without that record, a later restore plan could choose a set that still contains those events.
  */
-const formatRestoreCheckInstruction = (check: string | undefined): string[] =>
-  check === undefined
+const formatRestoreCheckInstruction = (checkCommand: string | undefined): string[] =>
+  checkCommand === undefined
     ? []
-    : ['', 'Then compare all positions again, and record in the vault which events are undone:', `  ${check}`];
+    : ['', 'Then compare all positions again, and record in the vault which events are undone:', `  ${checkCommand}`];
 
 export const AFTER_FAILOVER = 'An asynchronous standby may lack the last commits:';
 
 /** Formats a failover's last steps: what to wait for before submitting commands, and the effects of lost commits. */
 const formatWaitsAndLostCommitNotes = (
   { waits = [], after = [] }: FailoverPlan,
-  check: string | undefined,
+  checkCommand: string | undefined,
 ): string[] => [
   ...formatBulletSectionIfAny(
     'Keep applications from submitting, or a command can be accepted twice, because its deduplication may be lost:',
     waits.map(describeWait),
   ),
-  ...(waits.length === 0 || check === undefined
+  ...(waits.length === 0 || checkCommand === undefined
     ? []
-    : ['This command exits when both waits are over:', `  ${check} --wait`]),
+    : ['This command exits when both waits are over:', `  ${checkCommand} --wait`]),
   ...formatBulletSectionIfAny(AFTER_FAILOVER, after),
 ];
 
-const formatPromotionSteps = (plan: FailoverPlan, comparedCount: number, check: string | undefined): string[] => [
+const formatPromotionSteps = (
+  plan: FailoverPlan,
+  comparedCount: number,
+  checkCommand: string | undefined,
+): string[] => [
   '',
   `No component would be ahead of what it reads from (${comparedCount} compared).`,
   ...formatBulletSectionIfAny(
@@ -91,10 +95,10 @@ const formatPromotionSteps = (plan: FailoverPlan, comparedCount: number, check: 
     plan.moves.map(({ id, from }) => `${id}: ${from}`),
   ),
   ...formatCommandSectionIfAny('Then promote, in this order:', plan.promote),
-  ...formatRestoreCheckInstruction(check),
+  ...formatRestoreCheckInstruction(checkCommand),
   ...formatBulletSectionIfAny(`${OUTSIDE_MEMBERS_TITLE}:`, describeStepsForOutsideMembers(plan)),
   ...formatCommandSectionIfAny('Then start, in this order:', plan.start),
-  ...formatWaitsAndLostCommitNotes(plan, check),
+  ...formatWaitsAndLostCommitNotes(plan, checkCommand),
   ...formatBulletSectionIfAny('And afterwards:', [
     'Write the new addresses into the config, and run `ledgerhold backup` for each node that has moved.',
     'Give each new primary a standby. An old server may come back only as one, after pg_rewind or pg_basebackup.',

@@ -71,8 +71,8 @@ export function formatNodePlan(result: NodePlanResult): string[] {
   ];
 }
 
-const formatApprovalInstruction = (approve: string | undefined): string[] =>
-  approve === undefined ? [] : ['', `${APPROVAL_TITLE}:`, `  ${approve}`];
+const formatApprovalInstruction = (approveCommand: string | undefined): string[] =>
+  approveCommand === undefined ? [] : ['', `${APPROVAL_TITLE}:`, `  ${approveCommand}`];
 
 /** Databases are restored while the node is stopped; other components are restored into a running node. */
 const TITLES = {

@@ -24,12 +24,12 @@ const toShellSafeComment = (text: string): string => `# ${text.replaceAll(';', '
 
 export const formatForeseenFixCommands = (
   foreseen: NonNullable<NetworkPlan['foreseen']>,
-  when: 'before' | 'after',
+  phaseRelativeToRestore: 'before' | 'after',
 ): string[] =>
   formatCommandSectionIfAny(
-    PREFLIGHT_TITLES[when],
+    PREFLIGHT_TITLES[phaseRelativeToRestore],
     foreseen
-      .filter((each) => each.when === when)
+      .filter((each) => each.when === phaseRelativeToRestore)
       .map(({ component, what, why, make }) => ({
         run: make.replaceAll('\n', '\n  '),
         why: `${component}: ${what}: ${why}`,

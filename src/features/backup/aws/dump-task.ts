@@ -76,9 +76,14 @@ async function dumpDatabaseIfAllowed(task: DumpTask, { signal, progress }: Captu
   const { urlSecretArn, participant, bytesPerSecond } = source;
   const url = urlSecretArn === undefined ? (source.url ?? '') : await readSecretValue(urlSecretArn);
   // The address is checked against the restore log here, because only this task can read the secret that holds it.
-  const findAddress = (name: string) => (name === component ? formatSourceWithoutCredentials({ url }) : undefined);
+  const getAddressIfDumpedComponent = (componentName: string) =>
+    componentName === component ? formatSourceWithoutCredentials({ url }) : undefined;
   // The guard is built without manifests: the task may not read them, and they matter only for RDS.
-  assertBackupAllowed(node, deriveBackupRestrictions(await readRestoreLog(task.vault, node)), findAddress);
+  assertBackupAllowed(
+    node,
+    deriveBackupRestrictions(await readRestoreLog(task.vault, node)),
+    getAddressIfDumpedComponent,
+  );
   const database = { source: { url }, protocol: getProtocol(protocol), registered: participant, bytesPerSecond };
   const order = { ...task.order, prefix: getAttemptPrefix(node, slot, fence) };
   return captureDatabase(database, order, task, { signal, progress });
@@ -97,8 +102,8 @@ async function withHeartbeat<T>(
   const heartbeats = writeHeartbeatsUntilAborted(task, finished.signal, () => bytes).catch((error: unknown) =>
     leaseLost.abort(error),
   );
-  const progress = (now: { readonly bytes: number }) => {
-    bytes = now.bytes;
+  const progress = (latestProgress: { readonly bytes: number }) => {
+    bytes = latestProgress.bytes;
   };
   try {
     return await work({ signal, progress });
@@ -116,7 +121,11 @@ async function withHeartbeat<T>(
  * Writes heartbeats until the signal aborts. Rejects with `StaleFence`, or if the vault is unreachable for longer than
  * a lease lasts.
  */
-async function writeHeartbeatsUntilAborted(task: DumpTask, finished: AbortSignal, bytes: () => number): Promise<void> {
+async function writeHeartbeatsUntilAborted(
+  task: DumpTask,
+  finished: AbortSignal,
+  getDumpedBytes: () => number,
+): Promise<void> {
   const { order, vault, clock } = task;
   let lastHeartbeatAt = clock.now().getTime();
   for (let n = 2; ; ) {
@@ -124,7 +133,7 @@ async function writeHeartbeatsUntilAborted(task: DumpTask, finished: AbortSignal
     if (finished.aborted) return;
     try {
       await assertAndRenewLease(task, order);
-      await writeHeartbeat(vault, order, n, clock.now(), bytes());
+      await writeHeartbeat(vault, order, n, clock.now(), getDumpedBytes());
       lastHeartbeatAt = clock.now().getTime();
       n += 1;
     } catch (error) {
@@ -153,17 +162,17 @@ function openTaskFromEnvironment(env: Environment, clock: Clock): DumpTask {
   return { order, vault, encryption, clock, env: inherited, isHolderGone: () => false };
 }
 
-function parseLockPolicy(text: string): LockPolicy {
+function parseLockPolicy(json: string): LockPolicy {
   try {
-    return LockPolicy.parse(JSON.parse(text));
+    return LockPolicy.parse(JSON.parse(json));
   } catch (cause) {
     throw createDumpOrderUnusableError('VAULT_LOCK is not valid in this version', { cause });
   }
 }
 
-function parseDumpOrder(text: string): DumpOrder {
+function parseDumpOrder(json: string): DumpOrder {
   try {
-    return DumpOrder.parse(JSON.parse(text));
+    return DumpOrder.parse(JSON.parse(json));
   } catch (cause) {
     throw createDumpOrderUnusableError(`${ORDER_VARIABLE} does not describe a dump`, { cause });
   }

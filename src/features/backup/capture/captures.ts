@@ -82,18 +82,18 @@ function startCaptureJob(
   signal: AbortSignal,
   onEvent: (component: string, event: CaptureEvent) => void,
 ): Job {
-  const emit = (event: CaptureEvent) => onEvent(order.component, event);
+  const emitCaptureEvent = (event: CaptureEvent) => onEvent(order.component, event);
   const state: { progress: Progress } = { progress: { bytes: 0 } };
-  const progress = (now: Progress) => {
-    state.progress = now;
-    emit({ kind: 'progress', progress: now });
+  const progress = (latestProgress: Progress) => {
+    state.progress = latestProgress;
+    emitCaptureEvent({ kind: 'progress', progress: latestProgress });
   };
-  emit({ kind: 'started' });
+  emitCaptureEvent({ kind: 'started' });
   const ended = capture.take(order, { signal, progress });
   // Only reports the error; `poll` throws it. This also avoids an unhandled rejection between two polls.
   ended.then(
-    (captured) => emit({ kind: 'ended', captured }),
-    (error: unknown) => emit({ kind: 'failed', error }),
+    (captured) => emitCaptureEvent({ kind: 'ended', captured }),
+    (error: unknown) => emitCaptureEvent({ kind: 'failed', error }),
   );
   return Object.assign(state, { ended });
 }

@@ -96,9 +96,9 @@ export async function storeChunks(
     const { name, options } = getExtensionAndStoreOptions(ports, order, { ...form, signal });
     const key = getChunkKey(order, `${order.component}-${String(index + 1).padStart(6, '0')}${name}`);
     let before = 0;
-    const onChunkBytes = (now: number) => {
-      read += now - before;
-      before = now;
+    const onChunkBytes = (chunkBytesSoFar: number) => {
+      read += chunkBytesSoFar - before;
+      before = chunkBytesSoFar;
       onBytes?.(read);
     };
     const chunk = await storeArtifact(ports.vault, key, bytes(), { ...options, onBytes: onChunkBytes });

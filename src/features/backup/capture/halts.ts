@@ -61,7 +61,7 @@ export interface HaltPorts {
 /** The component that needs the service stopped. */
 type HaltTarget = Pick<HaltNote, 'node' | 'component'>;
 
-const getNotePath = (folder: string, { node, component }: HaltTarget): string =>
+const getHaltNotePath = (folder: string, { node, component }: HaltTarget): string =>
   join(folder, `${node}-${component}.json`);
 
 /**
@@ -154,7 +154,7 @@ async function startServiceAndRemoveNote(
   { folder, service: ports }: HaltPorts,
   detail?: string,
 ): Promise<void> {
-  const file = getNotePath(folder, note);
+  const file = getHaltNotePath(folder, note);
   try {
     await service.start(ports);
   } catch (error) {
@@ -183,7 +183,7 @@ const serializeNote = (note: HaltNote): string => `${JSON.stringify(note)}\n`;
  * `LeftStopped` if a note exists already.
  */
 async function createHaltNoteExclusively(target: HaltTarget, { folder, clock }: HaltPorts): Promise<HaltNote> {
-  const file = getNotePath(folder, target);
+  const file = getHaltNotePath(folder, target);
   const at = toInstant(clock.now());
   const note: HaltNote = {
     format: 'ledgerhold/halt/1',

@@ -108,8 +108,8 @@ export async function snapshotWhileWritersStopped<Captured>(
     });
     signal.throwIfAborted();
     signal.addEventListener('abort', () => void closeOpenSnapshots(), { once: true });
-    const buildDowntimeNotes = (at: Instant): Notes => ({
-      quietAt: at,
+    const buildDowntimeNotes = (snapshotTakenAt: Instant): Notes => ({
+      quietAt: snapshotTakenAt,
       secondsStopped: (milliseconds / 1000).toFixed(1),
     });
     const read = [...before].filter(([name]) => !opened.has(name));

@@ -76,12 +76,12 @@ export function createBackupSteps(ports: BackupPorts) {
     startCapture: defineLocalStep(startCapture, (input) => runStartCapture(input, ports)),
     pollCapture: defineLocalStep(pollCapture, async (input, signal) => {
       // An abort means that the run has failed or was cancelled: stop its captures instead of waiting for them.
-      const stop = () => void ports.captures.stop(signal.reason);
-      signal.addEventListener('abort', stop, { once: true });
+      const stopCapturesOnAbort = () => void ports.captures.stop(signal.reason);
+      signal.addEventListener('abort', stopCapturesOnAbort, { once: true });
       try {
         return await runPollCapture(input, ports);
       } finally {
-        signal.removeEventListener('abort', stop);
+        signal.removeEventListener('abort', stopCapturesOnAbort);
       }
     }),
     finishCapture: defineLocalStep(finishCapture, (input) => runFinishCapture(input, ports)),

@@ -40,7 +40,7 @@ function toEngineState(state: State): object {
 
 function toEngineTask(
   { Next, End, ...state }: Extract<State, { Type: 'Task' | 'Map' | 'Wait' }>,
-  own: object,
+  handlerParameters: object,
   ResultPath: string | null,
   Retry?: object,
 ): object {
@@ -48,7 +48,7 @@ function toEngineTask(
     Type: 'Task',
     Resource: 'local',
     TimeoutSeconds: MAX_TIMER_SECONDS,
-    Parameters: { 'state.$': '$', ...own },
+    Parameters: { 'state.$': '$', ...handlerParameters },
     ResultPath,
     ...(Retry && { Retry }),
     ...('Catch' in state && state.Catch && { Catch: state.Catch }),

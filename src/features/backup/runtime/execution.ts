@@ -28,11 +28,11 @@ export async function executeWorkflow(execution: Execution, machine: AllowedMach
     new RunTimedOut(`the run took more than ${TimeoutSeconds} s`, 'Find out which step hung.'),
   );
   try {
-    const form = { StartAt, States: toEngineStates(States) };
+    const engineDefinition = { StartAt, States: toEngineStates(States) };
     const signal = AbortSignal.any([stop, timeout.signal]);
     return await runMachine(
       execution,
-      form,
+      engineDefinition,
       States,
       cloneAsJsonWithinSizeLimit('the input of the run', input),
       {},
@@ -48,14 +48,16 @@ export async function executeWorkflow(execution: Execution, machine: AllowedMach
 /** Runs a state machine of the engine. Rejects with the original error, without the engine's wrapper. */
 async function runMachine(
   execution: Execution,
-  form: object,
+  engineDefinition: object,
   states: States,
   input: unknown,
   context: object,
   signal: AbortSignal,
 ): Promise<unknown> {
   // The definition was validated before it was changed for the engine.
-  const machine = new StateMachine(form as StateMachineDefinition, { validationOptions: { noValidate: true } });
+  const machine = new StateMachine(engineDefinition as StateMachineDefinition, {
+    validationOptions: { noValidate: true },
+  });
   const overrides = { taskResourceLocalHandlers: createEngineStateHandlers(execution, states, signal) };
   try {
     return await machine.run(input as never, { overrides, context: { Execution: { Id: execution.id }, ...context } })
@@ -160,22 +162,31 @@ async function runMapItemsConcurrently(
   const results: unknown[] = Array.from({ length: items.length });
   const sibling = new AbortController();
   const signal = AbortSignal.any([stop, sibling.signal]);
-  const form = buildMapItemStateMachine(state);
+  const engineDefinition = buildMapItemStateMachine(state);
   const waiting = items.entries();
   const runTask = async () => {
     for (const [Index, Value] of waiting) {
       signal.throwIfAborted();
       const context = { Map: { Item: { Index, Value } } };
-      results[Index] = await runMachine(execution, form, state.ItemProcessor.States, input, context, signal);
+      results[Index] = await runMachine(
+        execution,
+        engineDefinition,
+        state.ItemProcessor.States,
+        input,
+        context,
+        signal,
+      );
     }
   };
   const failures: unknown[] = [];
-  const runItemsAndAbortOnFailure = () =>
+  const runMapItemsAndAbortOthersOnFailure = () =>
     runTask().catch((error: unknown) => {
       failures.push(error);
       sibling.abort(createGivenUpError(unwrapEngineError(error, execution)));
     });
-  await Promise.all(Array.from({ length: Math.min(state.MaxConcurrency, items.length) }, runItemsAndAbortOnFailure));
+  await Promise.all(
+    Array.from({ length: Math.min(state.MaxConcurrency, items.length) }, runMapItemsAndAbortOthersOnFailure),
+  );
   if (failures.length > 0) throw failures[0];
   return results;
 }
@@ -190,13 +201,13 @@ function unwrapEngineError(error: unknown, { originals }: Execution): unknown {
 }
 
 /** The value after a round trip through JSON. Throws if it is too large for a state of Step Functions. */
-function cloneAsJsonWithinSizeLimit(what: string, value: unknown): unknown {
+function cloneAsJsonWithinSizeLimit(valueLabel: string, value: unknown): unknown {
   // Like a Lambda, a step that returns nothing answers null.
   const text = JSON.stringify(value === undefined ? null : value);
   const size = Buffer.byteLength(text);
   if (size <= MAX_STATE_BYTES) return JSON.parse(text);
   throw new StateTooLarge(
-    `${what} has ${size} bytes; the limit is ${MAX_STATE_BYTES}`,
+    `${valueLabel} has ${size} bytes; the limit is ${MAX_STATE_BYTES}`,
     'Use fewer components in one run.',
   );
 }

@@ -38,8 +38,8 @@ export async function runBackupOnAws(
   );
   const result = await readSealedSetResult(vault, node.name, request.slot, BackupWorkflowOutput.parse(output));
   if (result.outcome === 'sealed') {
-    const findOutdated = () => findSourceMismatchError(vault, ctx.config, node, result.manifest.value);
-    const outdated = await readOrWarn(ctx, `the sources of ${result.set}`, findOutdated);
+    const findOutdatedDeploymentError = () => findSourceMismatchError(vault, ctx.config, node, result.manifest.value);
+    const outdated = await readOrWarn(ctx, `the sources of ${result.set}`, findOutdatedDeploymentError);
     if (outdated !== undefined) throw outdated;
   }
   return { ...result, execution };

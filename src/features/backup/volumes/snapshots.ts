@@ -76,9 +76,9 @@ export async function removeFailedRunSnapshots(
 ): Promise<string[]> {
   if (taken.length === 0) return [];
   const warnings: string[] = [];
-  const addNotDeletedWarning = (id: string, error: unknown) =>
+  const addNotDeletedWarning = (snapshotId: string, error: unknown) =>
     warnings.push(
-      `the volume snapshot ${id} of this run could not be deleted, and \`serve\` tries again after a day: ${getErrorMessage(error)}`,
+      `the volume snapshot ${snapshotId} of this run could not be deleted, and \`serve\` tries again after a day: ${getErrorMessage(error)}`,
     );
   try {
     for await (const { value } of readManifestsNewestFirst(vault, node)) {

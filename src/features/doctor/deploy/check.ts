@@ -14,13 +14,15 @@ export type DeployCheck = Pick<Check, 'id' | 'title'> & {
 };
 
 /** AWS's names for a missing permission. Our error messages include them. */
-const DENIED = /AccessDenied|Forbidden|UnauthorizedOperation|HTTP 403/;
+const ACCESS_DENIED_PATTERN = /AccessDenied|Forbidden|UnauthorizedOperation|HTTP 403/;
 
 /** Like `catchErrorAsFinding`, but a call that AWS denies becomes a "not checked" warning instead of a failure. */
-export async function catchAccessDeniedAsWarning(find: () => Promise<readonly Finding[]>): Promise<readonly Finding[]> {
-  const findings = await catchErrorAsFinding(find);
+export async function catchAccessDeniedAsWarning(
+  runCheck: () => Promise<readonly Finding[]>,
+): Promise<readonly Finding[]> {
+  const findings = await catchErrorAsFinding(runCheck);
   return findings.map((finding) =>
-    finding.level !== 'ok' && DENIED.test(finding.text)
+    finding.level !== 'ok' && ACCESS_DENIED_PATTERN.test(finding.text)
       ? toWarnFinding(
           `not checked: ${finding.text}`,
           'Run this again with credentials that may read everything in the account.',

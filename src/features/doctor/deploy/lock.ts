@@ -18,7 +18,7 @@ export type LockInspector = (location: {
 }) => Promise<BucketLocks>;
 
 /** Warns if a retained vault locks files for longer, or more strictly, than the config says. */
-export const createRetainedObjectLockCheck = (open: () => Promise<LockInspector>): DeployCheck => ({
+export const createRetainedObjectLockCheck = (loadLockInspector: () => Promise<LockInspector>): DeployCheck => ({
   id: 'lock',
   title: 'earlier vault’s Object Lock',
   run: async ({ config }) => {
@@ -26,7 +26,7 @@ export const createRetainedObjectLockCheck = (open: () => Promise<LockInspector>
     if (aws?.retained?.bucket === undefined) return [];
     const { region, account, objectLock } = aws;
     const { bucket } = aws.retained;
-    const { byDefault, records } = await (await open())({ bucket, network, account, region });
+    const { byDefault, records } = await (await loadLockInspector())({ bucket, network, account, region });
     const findings: Finding[] = [];
     if (byDefault !== undefined) {
       const remedy = `Remove the default: \`aws s3api put-object-lock-configuration --bucket ${bucket} --object-lock-configuration ObjectLockEnabled=Enabled\`.`;

@@ -26,7 +26,9 @@ export interface AccountNames {
 }
 
 /** Checks that the stack's fixed names for dashboards, roles and secrets are free: else CloudFormation would fail. */
-export const createNameAvailabilityCheck = (open: (region?: string) => Promise<AccountNames>): DeployCheck => ({
+export const createNameAvailabilityCheck = (
+  openAccountLookup: (region?: string) => Promise<AccountNames>,
+): DeployCheck => ({
   id: 'names',
   title: 'names in the account',
   run: async ({ config }) => {
@@ -35,15 +37,19 @@ export const createNameAvailabilityCheck = (open: (region?: string) => Promise<A
     const dashboard = getFixedDashboardName(config);
     const roles = listFixedRoleNames(config);
     const secrets = listNewSecretNames(config);
-    const account = await open(aws.region);
+    const account = await openAccountLookup(aws.region);
     // The key alias and the state machine are deleted with the main stack, so either shows that it still exists.
     if ((await account.hasKey(getKeyAlias(network, 'Vault'))) || (await account.hasBackupMachine(network)))
       return [toOkFinding(`${network} is deployed already, with its names`)];
     const findings: Finding[] = [];
-    const addFindingIfNameTaken = async (exists: (name: string) => Promise<boolean>, kind: string, name: string) =>
+    const addFindingIfNameTaken = async (
+      exists: (name: string) => Promise<boolean>,
+      resourceType: string,
+      name: string,
+    ) =>
       findings.push(
         ...(await catchAccessDeniedAsWarning(async () =>
-          (await exists(name)) ? [toNameTakenFinding(kind, name)] : [],
+          (await exists(name)) ? [toNameTakenFinding(resourceType, name)] : [],
         )),
       );
     await addFindingIfNameTaken(account.hasDashboard, 'dashboard', dashboard);
@@ -84,10 +90,10 @@ export function listNewSecretNames(config: Config): string[] {
   return names.filter((name) => !retained.some((arn) => arn.includes(`:secret:${name}-`)));
 }
 
-const toNameTakenFinding = (kind: string, name: string): Finding =>
+const toNameTakenFinding = (resourceType: string, name: string): Finding =>
   toFailFinding(
-    `the ${kind} ${name} exists: the network is deployed in another Region, or an earlier deployment has left the ${kind}`,
-    `If it is deployed in another Region, write \`regionInNames: true\` under \`aws\`. If not, delete the ${kind} if nothing uses it.`,
+    `the ${resourceType} ${name} exists: the network is deployed in another Region, or an earlier deployment has left the ${resourceType}`,
+    `If it is deployed in another Region, write \`regionInNames: true\` under \`aws\`. If not, delete the ${resourceType} if nothing uses it.`,
   );
 
 function checkSecretNameIsFree(name: string, state: Awaited<ReturnType<AccountNames['secret']>>): Finding[] {

@@ -118,12 +118,12 @@ function checkFoundSecretsAreListed(listedArns: readonly string[], found: Pick<R
 async function checkRetainedVault(
   location: NonNullable<Config['vault']['s3']>,
   config: Config,
-  open: RetainedPorts['open'],
+  openBucket: RetainedPorts['open'],
 ): Promise<readonly Finding[]> {
-  const vault = await open(location);
+  const vault = await openBucket(location);
   const format = await readVaultFormat(vault);
   if (format === undefined)
-    return [await inspectBucketWithoutVault(await open({ ...location, prefix: '' }), config.network)];
+    return [await inspectBucketWithoutVault(await openBucket({ ...location, prefix: '' }), config.network)];
   const newer = (await findNewerFormatMarkers(vault)).map(({ text }) =>
     toFailFinding(text, 'Deploy with that version.'),
   );

@@ -7,13 +7,13 @@ import type { DeployCheck } from './check.ts';
 type BucketInspector = (address: NonNullable<Config['vault']['s3']>) => Promise<BucketProtectionSettings>;
 
 /** Checks that the name of the second vault's bucket is free. It is the only new bucket that the config names. */
-export const createSecondBucketNameCheck = (open: () => Promise<BucketInspector>): DeployCheck => ({
+export const createSecondBucketNameCheck = (loadBucketInspector: () => Promise<BucketInspector>): DeployCheck => ({
   id: 'second-vault',
   title: 'second vault’s bucket',
   run: async ({ config }) => {
     const s3 = config.secondVault?.s3;
     if (config.aws === undefined || s3 === undefined || s3.endpoint !== undefined) return [];
-    const inspect = await open();
+    const inspect = await loadBucketInspector();
     try {
       const { ownedAsExpected } = await inspect(s3);
       return [ownedAsExpected ? toBucketExistsFinding(s3.bucket, String(s3.account)) : toNameTakenFinding(s3.bucket)];

@@ -6,14 +6,14 @@ import type { AccountNames } from './names.ts';
 
 /** Checks that the nodes' secrets exist in the Region and account of the AWS backup workflow. Never reads a value. */
 export const createReferencedSecretsExistCheck = (
-  open: (region?: string) => Promise<Pick<AccountNames, 'secret'>>,
+  openSecretLookup: (region?: string) => Promise<Pick<AccountNames, 'secret'>>,
 ): DeployCheck => ({
   id: 'secrets',
   title: 'secrets of the nodes',
   run: async ({ config }) => {
     const named = mapSecretIdsToConfigPaths(config);
     if (named.size === 0) return [];
-    const { secret } = await open(config.aws?.region);
+    const { secret } = await openSecretLookup(config.aws?.region);
     const findings: Finding[] = [];
     for (const [id, path] of named) {
       const misplaced = checkSecretRegionAndAccount(config, id, path);
@@ -39,17 +39,22 @@ function mapSecretIdsToConfigPaths({ nodes }: Config): ReadonlyMap<string, strin
  * Reports a secret in another Region or account: the steps call Secrets Manager in their own Region, and the AWS managed
  * key decrypts only for its own account.
  */
-function checkSecretRegionAndAccount({ aws }: Config, id: string, path: string): Finding[] | undefined {
-  const [, , , region, account] = id.startsWith('arn:') ? id.split(':') : [];
+function checkSecretRegionAndAccount({ aws }: Config, secretId: string, configPath: string): Finding[] | undefined {
+  const [, , , region, account] = secretId.startsWith('arn:') ? secretId.split(':') : [];
   if (aws === undefined || region === undefined || account === undefined) return undefined;
   if (region === aws.region && account === aws.account) return undefined;
-  const text = `${path}: the secret ${id} is in ${region} of account ${account}, and the steps run in ${aws.region} of ${aws.account}`;
+  const text = `${configPath}: the secret ${secretId} is in ${region} of account ${account}, and the steps run in ${aws.region} of ${aws.account}`;
   return [toFailFinding(text, 'Store it there too, and name that secret in the config.')];
 }
 
-function checkSecretExists(id: string, path: string, state: Awaited<ReturnType<AccountNames['secret']>>): Finding[] {
+function checkSecretExists(
+  secretId: string,
+  configPath: string,
+  state: Awaited<ReturnType<AccountNames['secret']>>,
+): Finding[] {
   if (state === 'exists') return [];
-  if (state === 'none') return [toFailFinding(`${path}: there is no secret ${id}`, 'Create it, or correct its ARN.')];
-  const remedy = `Run \`aws secretsmanager restore-secret --secret-id ${id}\`, or name another.`;
-  return [toFailFinding(`${path}: the secret ${id} is being deleted`, remedy)];
+  if (state === 'none')
+    return [toFailFinding(`${configPath}: there is no secret ${secretId}`, 'Create it, or correct its ARN.')];
+  const remedy = `Run \`aws secretsmanager restore-secret --secret-id ${secretId}\`, or name another.`;
+  return [toFailFinding(`${configPath}: the secret ${secretId} is being deleted`, remedy)];
 }

@@ -34,9 +34,9 @@ export class AcknowledgedMark {
     this.#fd = openSync(getAcknowledgedFilePath(folder), constants.O_WRONLY | constants.O_CREAT, 0o600);
   }
 
-  set(number: number, position: number, version: number): void {
-    this.#bytes.writeUInt32BE(number, 0);
-    this.#bytes.writeUIntBE(position, 4, 6);
+  set(logNumber: number, byteOffset: number, version: number): void {
+    this.#bytes.writeUInt32BE(logNumber, 0);
+    this.#bytes.writeUIntBE(byteOffset, 4, 6);
     this.#bytes.writeUInt32BE(version, 10);
     writeSync(this.#fd, this.#bytes, 0, this.#bytes.length, 0);
   }

@@ -54,26 +54,33 @@ export interface BatchesOfFile {
   readonly beyond: number | undefined;
 }
 
-export function decodeConsecutiveBatches(file: Buffer): BatchesOfFile {
+export function decodeConsecutiveBatches(journalBytes: Buffer): BatchesOfFile {
   const batches: Batch[] = [];
   let at = 0;
-  for (let next = decodeBatch(file, 0); next !== undefined; next = decodeBatch(file, at)) {
+  for (let next = decodeBatch(journalBytes, 0); next !== undefined; next = decodeBatch(journalBytes, at)) {
     const { epoch, number } = next.batch;
     if (number !== batches.length || epoch !== (batches[0]?.epoch ?? epoch)) break;
     batches.push(next.batch);
     at += next.size;
   }
-  for (let later = at + PAGE_BYTES; later < file.length; later += PAGE_BYTES) {
-    const batch = decodeBatch(file, later)?.batch;
+  for (let later = at + PAGE_BYTES; later < journalBytes.length; later += PAGE_BYTES) {
+    const batch = decodeBatch(journalBytes, later)?.batch;
     if (batch !== undefined && batch.epoch === (batches[0]?.epoch ?? batch.epoch) && batch.number > batches.length)
       return { batches, beyond: batch.epoch };
   }
   return { batches, beyond: undefined };
 }
 
-function decodeBatch(file: Buffer, start: number): { readonly batch: Batch; readonly size: number } | undefined {
-  if (start + HEADER_BYTES > file.length || !file.subarray(start, start + MAGIC.length).equals(MAGIC)) return undefined;
-  const bytes = file.subarray(start);
+function decodeBatch(
+  journalBytes: Buffer,
+  startOffset: number,
+): { readonly batch: Batch; readonly size: number } | undefined {
+  if (
+    startOffset + HEADER_BYTES > journalBytes.length ||
+    !journalBytes.subarray(startOffset, startOffset + MAGIC.length).equals(MAGIC)
+  )
+    return undefined;
+  const bytes = journalBytes.subarray(startOffset);
   const end = HEADER_BYTES + bytes.readUInt32BE(DIGEST_END + 8);
   if (end > bytes.length) return undefined;
   if (hash('sha256', bytes.subarray(DIGEST_END, end), 'hex') !== bytes.toString('hex', MAGIC.length, DIGEST_END))
@@ -82,8 +89,8 @@ function decodeBatch(file: Buffer, start: number): { readonly batch: Batch; read
   for (let at = HEADER_BYTES; at < end; ) {
     const name = at + ENTRY_HEADER_BYTES + bytes.readUInt16BE(at);
     const last = name + bytes.readUInt32BE(at + 8);
-    const file = bytes.toString('utf8', at + ENTRY_HEADER_BYTES, name);
-    entries.push({ file, position: bytes.readUIntBE(at + 2, 6), bytes: bytes.subarray(name, last) });
+    const journalBytes = bytes.toString('utf8', at + ENTRY_HEADER_BYTES, name);
+    entries.push({ file: journalBytes, position: bytes.readUIntBE(at + 2, 6), bytes: bytes.subarray(name, last) });
     at = last;
   }
   const batch = { epoch: bytes.readUInt32BE(DIGEST_END), number: bytes.readUInt32BE(DIGEST_END + 4), entries };

@@ -5,9 +5,9 @@ import { isDeepStrictEqual } from 'node:util';
  * Returns the first table that is missing from one of two databases, or differs in its rows or their order. Reads one
  * row at a time. Implicit rowids are ignored: lightningd runs VACUUM after an upgrade, which changes them.
  */
-export function findDifferentTable(file: string, other: string): string | undefined {
-  using one = new DatabaseSync(file, { readOnly: true });
-  using two = new DatabaseSync(other, { readOnly: true });
+export function findDifferentTable(databaseFile: string, otherDatabaseFile: string): string | undefined {
+  using one = new DatabaseSync(databaseFile, { readOnly: true });
+  using two = new DatabaseSync(otherDatabaseFile, { readOnly: true });
   const tables = listTables(one);
   const others = listTables(two);
   const isTableEqualInBothDatabases = (table: string) =>
@@ -33,10 +33,10 @@ export function iterateRows(database: DatabaseSync, table: string): Iterator<Row
   return statement.iterate() as Iterator<Row, undefined>;
 }
 
-function haveSameRows(some: Iterator<unknown>, others: Iterator<unknown>): boolean {
+function haveSameRows(leftRows: Iterator<unknown>, rightRows: Iterator<unknown>): boolean {
   for (;;) {
-    const row = some.next();
-    const other = others.next();
+    const row = leftRows.next();
+    const other = rightRows.next();
     if (row.done === true || other.done === true) return row.done === other.done;
     if (!isDeepStrictEqual(row.value, other.value)) return false;
   }

@@ -24,10 +24,10 @@ export interface IncomingWrite {
 export type Decision = 'append' | 'replace' | 'beside' | 'repeat' | 'older' | 'gap';
 
 /** The database of a new node has this version before its first write. */
-const EMPTY: LogHead = { version: 0, write: undefined, record: undefined };
+const EMPTY_LOG_HEAD: LogHead = { version: 0, write: undefined, record: undefined };
 
 export function classifyWrite(newest: LogHead | undefined, incoming: IncomingWrite): Decision {
-  const { version, write, record } = newest ?? EMPTY;
+  const { version, write, record } = newest ?? EMPTY_LOG_HEAD;
   const ahead = getVersionDelta(version, incoming.version);
   if (ahead > 1) return 'gap';
   if (incoming.digest === record) return 'repeat';
@@ -39,4 +39,4 @@ export function classifyWrite(newest: LogHead | undefined, incoming: IncomingWri
 }
 
 /** How many versions `to` is ahead of `from`, negative if behind. Versions have 32 bits and start again at 0. */
-export const getVersionDelta = (from: number, to: number): number => (to - from) | 0;
+export const getVersionDelta = (fromVersion: number, toVersion: number): number => (toVersion - fromVersion) | 0;

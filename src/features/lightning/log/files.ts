@@ -18,7 +18,7 @@ export interface Snapshot {
   readonly version: number;
 }
 
-export const getLogPath = (folder: string, number: number): string => join(folder, `${number}.log`);
+export const getLogPath = (folder: string, logNumber: number): string => join(folder, `${logNumber}.log`);
 export const getSnapshotPath = (folder: string, { number, version }: Snapshot): string =>
   join(folder, `${number}-${version}.sqlite`);
 

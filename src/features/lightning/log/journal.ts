@@ -71,12 +71,12 @@ export class Journal {
   }
 
   /** Replays the last process's entries into the logs in the subfolders. Call this before opening any log. */
-  static open(folder: string, size: number = JOURNAL_FILE_BYTES): Journal {
+  static open(folder: string, fileSizeBytes: number = JOURNAL_FILE_BYTES): Journal {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     const epoch = replayJournalIntoLogs(folder) + 1;
-    const files = [0, 1].map((n) => openPreallocated(getJournalPath(folder, n), size)) as [number, number];
+    const files = [0, 1].map((n) => openPreallocated(getJournalPath(folder, n), fileSizeBytes)) as [number, number];
     syncFolderSync(folder);
-    return new Journal(folder, size, files, epoch);
+    return new Journal(folder, fileSizeBytes, files, epoch);
   }
 
   /** Resolves when the bytes are on stable storage and `log` has accepted them. Rejects with `TargetAway`. */
@@ -132,12 +132,12 @@ export class Journal {
 
   /** Switches to the other journal file, once the logs have synced all entries of that file. */
   async #switchFile(): Promise<void> {
-    const sync = (logs: ReadonlySet<JournaledLog>) => Promise.all([...logs].map((log) => log.sync()));
+    const syncLogsToDisk = (logs: ReadonlySet<JournaledLog>) => Promise.all([...logs].map((log) => log.sync()));
     // Retry a failed sync: the disk may have been full, and have space now.
-    await this.#other.catch(() => sync(this.#before));
+    await this.#other.catch(() => syncLogsToDisk(this.#before));
     this.#before = this.#touched;
     this.#touched = new Set();
-    this.#other = sync(this.#before);
+    this.#other = syncLogsToDisk(this.#before);
     this.#other.catch(() => undefined);
     this.#epoch += 1;
     this.#number = 0;
@@ -146,11 +146,12 @@ export class Journal {
 }
 
 /** Opens a file and fills it with zeros up to `size`, so that it has no holes. Returns the descriptor. */
-function openPreallocated(path: string, size: number): number {
+function openPreallocated(path: string, sizeBytes: number): number {
   const isNew = !existsSync(path);
   const fd = openSync(path, isNew ? 'w+' : 'r+', 0o600);
   const zeros = Buffer.alloc(1024 * 1024);
-  for (let at = fstatSync(fd).size; at < size; ) at += writeSync(fd, zeros, 0, Math.min(zeros.length, size - at), at);
+  for (let at = fstatSync(fd).size; at < sizeBytes; )
+    at += writeSync(fd, zeros, 0, Math.min(zeros.length, sizeBytes - at), at);
   fsyncSync(fd);
   return fd;
 }
@@ -194,4 +195,4 @@ function writeEntriesToLogFiles(folder: string, entries: readonly JournalEntry[]
   }
 }
 
-const getJournalPath = (folder: string, n: number): string => join(folder, `journal-${n}`);
+const getJournalPath = (folder: string, fileIndex: number): string => join(folder, `journal-${fileIndex}`);

@@ -84,10 +84,10 @@ export class WriteLog {
   }
 
   /** Resolves when the write is on stable storage. Rejects as `Target.append` does. */
-  append(version: number, packed: Buffer): Promise<void> {
+  append(version: number, packedStatements: Buffer): Promise<void> {
     return this.#enqueue(async () => {
-      const isPragmaOnly = areAllStatementsPragmas(packed);
-      const record = encodeRecord(isPragmaOnly ? RECORD.pragmas : RECORD.write, version, packed);
+      const isPragmaOnly = areAllStatementsPragmas(packedStatements);
+      const record = encodeRecord(isPragmaOnly ? RECORD.pragmas : RECORD.write, version, packedStatements);
       const decision = classifyWrite(this.#state.newest, { version, digest: record.digest, isPragmaOnly });
       if (decision === 'repeat') return;
       if (decision === 'older') throw createOlderDatabaseError(version, this.newest);
@@ -165,21 +165,21 @@ interface Recovery {
 /** Reads a log into the state, and opens it at its end. */
 function loadLogAndTruncateTornWrite(
   folder: string,
-  number: number,
+  logNumber: number,
   { state, acknowledged, isLast = false }: Recovery,
 ): LogPosition {
-  const file = getLogPath(folder, number);
+  const file = getLogPath(folder, logNumber);
   const fd = openLogOrThrowDamaged(file);
   try {
     const { position, size, following } = addFileRecordsToState(state, file, fd);
-    if (acknowledged.number === number && acknowledged.position > position)
+    if (acknowledged.number === logNumber && acknowledged.position > position)
       throw new LogDamaged(file, `it ends at byte ${position}`);
     if (position < size && (!isLast || following !== undefined))
       throw new LogDamaged(file, `byte ${position} does not start a complete write`);
     if (position < size) ftruncateSync(fd, position);
     // The records just read may exist only in the page cache.
     fsyncSync(fd);
-    return { number, fd, position };
+    return { number: logNumber, fd, position };
   } catch (error) {
     closeSync(fd);
     throw error;
@@ -187,8 +187,8 @@ function loadLogAndTruncateTornWrite(
 }
 
 /** Creates a log file asynchronously, so that the folder sync does not block other nodes. */
-async function createEmptyLogFile(folder: string, number: number): Promise<number> {
-  const fd = await openAsync(getLogPath(folder, number), 'w', 0o600);
+async function createEmptyLogFile(folder: string, logNumber: number): Promise<number> {
+  const fd = await openAsync(getLogPath(folder, logNumber), 'w', 0o600);
   await syncFolder(folder);
   return fd;
 }
@@ -210,14 +210,14 @@ function addFileRecordsToState(state: LogState, file: string, fd: number): LogEn
   }
 }
 
-const createOlderDatabaseError = (version: number, newest: number | undefined): WriteRefused =>
+const createOlderDatabaseError = (sentVersion: number, newestStoredVersion: number | undefined): WriteRefused =>
   new WriteRefused(
-    `the node's database is older than the replica's: it sends version ${version}, and ${newest} is stored`,
+    `the node's database is older than the replica's: it sends version ${sentVersion}, and ${newestStoredVersion} is stored`,
     'Never start this node with this database. Restore the newest one with `ledgerhold lightning restore`.',
   );
 
-const createMissingVersionsError = (version: number, newest: number | undefined): WriteRefused =>
+const createMissingVersionsError = (sentVersion: number, newestStoredVersion: number | undefined): WriteRefused =>
   new WriteRefused(
-    `the replica was rolled back, or the node has changed its database without the plugin: it sends version ${version}, and ${newest ?? 'nothing'} is stored`,
+    `the replica was rolled back, or the node has changed its database without the plugin: it sends version ${sentVersion}, and ${newestStoredVersion ?? 'nothing'} is stored`,
     'Stop the node, run `ledgerhold lightning snapshot`, and start it again.',
   );

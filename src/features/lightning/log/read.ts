@@ -56,8 +56,8 @@ function readRecord(file: FileWindow, position: number): LogRecord | undefined {
   return length === undefined || position + length > file.size ? undefined : decodeRecord(file.read(position, length));
 }
 
-function findNextValidRecordOffset(file: FileWindow, from: number): number | undefined {
-  for (let start = from; start < file.size; start += WINDOW_BYTES) {
+function findNextValidRecordOffset(file: FileWindow, startOffset: number): number | undefined {
+  for (let start = startOffset; start < file.size; start += WINDOW_BYTES) {
     const chunk = file.read(start, WINDOW_BYTES + RECORD_MAGIC.length - 1);
     for (let at = chunk.indexOf(RECORD_MAGIC); at >= 0; at = chunk.indexOf(RECORD_MAGIC, at + 1))
       if (readRecord(file, start + at) !== undefined) return start + at;

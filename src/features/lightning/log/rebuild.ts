@@ -35,14 +35,14 @@ export function rebuildDatabase({ folder, files, to, toCommitted = false }: Rebu
   return version;
 }
 
-function* readLogRecords(folder: string, logs: readonly number[]): Generator<LogRecord> {
-  for (const number of logs) {
+function* readLogRecords(folder: string, logNumbers: readonly number[]): Generator<LogRecord> {
+  for (const number of logNumbers) {
     const file = getLogPath(folder, number);
     const fd = openSync(file, 'r');
     try {
       const { position, size, following } = yield* readRecordsUntilIncomplete(fd);
       // Only the last log may end in a partial write, which is still being stored.
-      if (following !== undefined || (position < size && number !== logs.at(-1)))
+      if (following !== undefined || (position < size && number !== logNumbers.at(-1)))
         throw new LogDamaged(file, `byte ${position} does not start a complete write`);
     } finally {
       closeSync(fd);
@@ -57,16 +57,16 @@ export const FAST_PRAGMAS = 'PRAGMA synchronous = OFF; PRAGMA journal_mode = OFF
  * Applies records to a database, and returns its version. Writes share a transaction, because a commit per write would
  * dominate the time. PRAGMAs run between transactions, as the node sent them, because SQLite ignores some inside one.
  */
-export function replayRecords(file: string, records: Iterable<LogRecord>): number {
-  const database = new DatabaseSync(file, { enableDoubleQuotedStringLiterals: true });
+export function replayRecords(databaseFile: string, records: Iterable<LogRecord>): number {
+  const database = new DatabaseSync(databaseFile, { enableDoubleQuotedStringLiterals: true });
   try {
     database.exec(FAST_PRAGMAS);
     const changes = database.prepare('SELECT changes() AS count');
     let newest: number | undefined;
     let isOpen = false;
-    const beginOrCommitTransaction = (open: boolean) => {
-      if (open !== isOpen) database.exec(open ? 'BEGIN' : 'COMMIT');
-      isOpen = open;
+    const beginOrCommitTransaction = (shouldBeOpen: boolean) => {
+      if (shouldBeOpen !== isOpen) database.exec(shouldBeOpen ? 'BEGIN' : 'COMMIT');
+      isOpen = shouldBeOpen;
     };
     const applyRecord = (record: LogRecord) => {
       const isWrite = record.kind === RECORD.write;
@@ -79,7 +79,10 @@ export function replayRecords(file: string, records: Iterable<LogRecord>): numbe
         task();
       } catch (error) {
         if (isDiskError(error)) throw error;
-        throw new LogDamaged(file, `the write of version ${newest} cannot be applied: ${getErrorMessage(error)}`);
+        throw new LogDamaged(
+          databaseFile,
+          `the write of version ${newest} cannot be applied: ${getErrorMessage(error)}`,
+        );
       }
     };
     for (const record of records) {
@@ -87,9 +90,9 @@ export function replayRecords(file: string, records: Iterable<LogRecord>): numbe
       withErrorsAsLogDamaged(() => applyRecord(record));
     }
     withErrorsAsLogDamaged(() => beginOrCommitTransaction(false));
-    const version = checkOpenDatabaseAndReadVersion(database, file);
+    const version = checkOpenDatabaseAndReadVersion(database, databaseFile);
     if (newest !== undefined && newest !== version)
-      throw new LogDamaged(file, `it has version ${version} after the write of version ${newest}`);
+      throw new LogDamaged(databaseFile, `it has version ${version} after the write of version ${newest}`);
     return version;
   } finally {
     database.close();
@@ -123,6 +126,6 @@ function checkOpenDatabaseAndReadVersion(database: DatabaseSync, file: string): 
 }
 
 /** A write's last statement updates the version only from its predecessor: out of order, it changes no row. */
-function assertOneRowChanged(changed: unknown): void {
-  if (changed !== 1) throw new Error(`its last statement changes ${String(changed)} rows, not one`);
+function assertOneRowChanged(changedRowCount: unknown): void {
+  if (changedRowCount !== 1) throw new Error(`its last statement changes ${String(changedRowCount)} rows, not one`);
 }

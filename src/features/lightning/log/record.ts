@@ -24,13 +24,13 @@ export const RECORD_MAGIC = Buffer.from('LHwr');
 const DIGEST_END = RECORD_MAGIC.length + 32;
 export const RECORD_HEADER_BYTES = DIGEST_END + 9;
 
-export function encodeRecord(kind: number, version: number, packed: Buffer): LogRecord {
-  const bytes = Buffer.allocUnsafe(RECORD_HEADER_BYTES + packed.length);
+export function encodeRecord(kind: number, version: number, packedStatements: Buffer): LogRecord {
+  const bytes = Buffer.allocUnsafe(RECORD_HEADER_BYTES + packedStatements.length);
   RECORD_MAGIC.copy(bytes);
-  bytes.writeUInt32BE(packed.length, DIGEST_END);
+  bytes.writeUInt32BE(packedStatements.length, DIGEST_END);
   bytes.writeUInt32BE(version, DIGEST_END + 4);
   bytes[DIGEST_END + 8] = kind;
-  packed.copy(bytes, RECORD_HEADER_BYTES);
+  packedStatements.copy(bytes, RECORD_HEADER_BYTES);
   const digest = hash('sha256', bytes.subarray(DIGEST_END), 'hex');
   bytes.write(digest, RECORD_MAGIC.length, 'hex');
   return { kind, version, digest, bytes };

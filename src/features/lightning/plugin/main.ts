@@ -6,7 +6,7 @@ import { superviseWorker, type Worker } from './supervisor.ts';
 
 const WORKER = 'worker';
 /** Second argument for a restarted worker whose predecessor already had a write acknowledged. */
-const COMPARED = 'compared';
+const WRITE_ACCEPTED_ARG = 'compared';
 
 /**
  * The plugin's entry point. lightningd starts it in its network folder and talks to it over stdin and stdout. The work
@@ -27,10 +27,17 @@ export async function main([role, state]: readonly string[]): Promise<number> {
       import('../database-vars.ts'),
     ]);
     const folder = process.cwd();
-    const spooling = new Spooling(() => readSpoolConfig(folder), state === COMPARED);
-    const open = (report: NodeReport) => connectReplicaAndDrainSpool(folder, spooling, report);
+    const spooling = new Spooling(() => readSpoolConfig(folder), state === WRITE_ACCEPTED_ARG);
+    const connectToReplica = (report: NodeReport) => connectReplicaAndDrainSpool(folder, spooling, report);
     const readNodeId = () => tryReadVersionAndNodeId('lightningd.sqlite3')?.nodeId;
-    await serveDbWriteRequests({ input: process.stdin, output: process.stdout, open, readNodeId, pause, spooling });
+    await serveDbWriteRequests({
+      input: process.stdin,
+      output: process.stdout,
+      open: connectToReplica,
+      readNodeId,
+      pause,
+      spooling,
+    });
     return 0;
   }
   // A lightningd with `--developer` passes that on to its plugins.
@@ -51,14 +58,14 @@ function ignoreTerminationSignals(): void {
   for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => {});
 }
 
-function startWorker(isCompared: boolean): Worker {
+function startWorker(hasReplicaAcceptedWrite: boolean): Worker {
   const [, script = ''] = process.argv;
   const argv = [
     ...process.execArgv,
     '--disable-warning=ExperimentalWarning',
     script,
     WORKER,
-    ...(isCompared ? [COMPARED] : []),
+    ...(hasReplicaAcceptedWrite ? [WRITE_ACCEPTED_ARG] : []),
   ];
   const child = spawn(process.execPath, argv, { stdio: ['pipe', 'pipe', 'inherit'] });
   const { promise: ended, resolve } = Promise.withResolvers<string>();

@@ -49,10 +49,13 @@ const describeOptionSource = ({ location }: LightningdOption): string => locatio
  * Whether the `clear-plugins` option at this index may remove our plugin: it removes all plugins listed before it.
  * lightningd versions differ in whether they read the command line before the config files.
  */
-function mayClearPlugin(options: readonly LightningdOption[], at: number): boolean {
-  const isGiven = options[at]?.location === undefined;
-  const isAddedAfterClearPlugins = ({ name, location }: LightningdOption, own: number) =>
-    name === 'important-plugin' && own > at && (location === undefined) === isGiven;
+function mayClearPluginsOptionRemoveLedgerhold(
+  options: readonly LightningdOption[],
+  clearPluginsIndex: number,
+): boolean {
+  const isGiven = options[clearPluginsIndex]?.location === undefined;
+  const isAddedAfterClearPlugins = ({ name, location }: LightningdOption, optionIndex: number) =>
+    name === 'important-plugin' && optionIndex > clearPluginsIndex && (location === undefined) === isGiven;
   return !options.some((option, own) => isLedgerholdPlugin(option) && isAddedAfterClearPlugins(option, own));
 }
 
@@ -68,7 +71,9 @@ async function findPluginProblems({ options, folder }: LightningdConfig, env: Pl
         ]
       : ['the config has no line `important-plugin=` with the plugin: `ledgerhold lightning setup` prints it'];
   }
-  const cleared = options.find((option, at) => option.name === 'clear-plugins' && mayClearPlugin(options, at));
+  const cleared = options.find(
+    (option, at) => option.name === 'clear-plugins' && mayClearPluginsOptionRemoveLedgerhold(options, at),
+  );
   if (cleared !== undefined) {
     return [
       `${describeOptionSource(cleared)} has \`clear-plugins\`, which removes the plugin: write \`important-plugin=\` after it`,
@@ -120,33 +125,38 @@ async function checkDatabaseAgainstReplica(
 async function diagnoseNodeRestoredElsewhere(
   replica: Replica,
   ownLease: number,
-  version: number | undefined,
-  spool: string,
+  localDatabaseVersion: number | undefined,
+  spoolFolder: string,
 ): Promise<string> {
   const problem = 'this node was restored on another machine';
-  const spooled = readSpooledVersions(spool)?.newest;
+  const spooled = readSpooledVersions(spoolFolder)?.newest;
   const { lease, version: stored, restoredVersion } = await replica.status();
   // A restore uploads the spooled writes after it takes the lease, so `restoredVersion` does not include them.
   const isTaken = spooled !== undefined && getVersionDelta(spooled, stored ?? 0) >= 0;
   const restored = isTaken ? spooled : restoredVersion;
-  if (version === undefined || restored === undefined || getVersionDelta(restored, version) <= 0) return problem;
-  const ahead = `${problem}, with version ${restored}, and this database has version ${version}. Keep it: the restored node has an old state`;
+  if (
+    localDatabaseVersion === undefined ||
+    restored === undefined ||
+    getVersionDelta(restored, localDatabaseVersion) <= 0
+  )
+    return problem;
+  const ahead = `${problem}, with version ${restored}, and this database has version ${localDatabaseVersion}. Keep it: the restored node has an old state`;
   // If the restored node has already run, the two databases have diverged, and neither has all changes.
   if (stored !== restored || lease !== ownLease + 1) return `${ahead}, and must close no channel itself`;
-  await replica.report({ version });
+  await replica.report({ version: localDatabaseVersion });
   return `${ahead}, and has not run yet. Replace the restored database with this one, and run \`ledgerhold lightning snapshot\` there`;
 }
 
 /** Resolves to the problem, if any. A killed node may be one write behind the replica or its spool. */
 async function findAndReportVersionMismatch(
   replica: Replica,
-  version: number,
-  spool: string,
+  localDatabaseVersion: number,
+  spoolFolder: string,
 ): Promise<string | undefined> {
-  const spooled = readSpooledVersions(spool);
+  const spooled = readSpooledVersions(spoolFolder);
   const { version: stored, newerVersion } = await replica.status();
-  if (newerVersion !== undefined && getVersionDelta(version, newerVersion) > 0)
-    return `the database is old: it has version ${version}, and the node has reached version ${newerVersion}, which the replica lacks, too. Never start it: find the newest database`;
+  if (newerVersion !== undefined && getVersionDelta(localDatabaseVersion, newerVersion) > 0)
+    return `the database is old: it has version ${localDatabaseVersion}, and the node has reached version ${newerVersion}, which the replica lacks, too. Never start it: find the newest database`;
   // A spool counts only if it continues from the replica's version without a gap.
   const isSpooled =
     spooled !== undefined &&
@@ -154,19 +164,19 @@ async function findAndReportVersionMismatch(
     getVersionDelta(stored ?? 0, spooled.newest) > 0;
   const newest = isSpooled ? spooled.newest : stored;
   const source = isSpooled ? 'its spool' : 'the replica';
-  const missing = getVersionDelta(version, newest ?? 0);
+  const missing = getVersionDelta(localDatabaseVersion, newest ?? 0);
   if (missing > 1)
-    return `the database is old: it has version ${version}, and ${source} ${newest}. Never start it: restore the newest one with \`ledgerhold lightning restore\``;
+    return `the database is old: it has version ${localDatabaseVersion}, and ${source} ${newest}. Never start it: restore the newest one with \`ledgerhold lightning restore\``;
   if (missing >= 0) return undefined;
   // Tells the replica the database's version now: lightningd will not be started, so the plugin cannot report it.
-  await replica.report({ version });
-  return `the database has version ${version}, and ${source} ${newest ?? 'nothing of it'}: give it the whole database with \`ledgerhold lightning snapshot\``;
+  await replica.report({ version: localDatabaseVersion });
+  return `the database has version ${localDatabaseVersion}, and ${source} ${newest ?? 'nothing of it'}: give it the whole database with \`ledgerhold lightning snapshot\``;
 }
 
 /** Reads the spool's version range. Throws a plain `Error`, not `TargetAway`, so that a failure blocks the start. */
-function readSpooledVersions(spool: string): SpoolInfo['versions'] {
+function readSpooledVersions(spoolFolder: string): SpoolInfo['versions'] {
   try {
-    return readSpoolSummary(spool)?.versions;
+    return readSpoolSummary(spoolFolder)?.versions;
   } catch (cause) {
     throw new Error(getErrorMessage(cause), { cause });
   }

@@ -271,14 +271,15 @@ function readAndValidateSpoolLog(folder: string): SpoolScan {
 const createStateBeforeRecord = ({ kind, version }: LogRecord): LogState =>
   new LogState(kind === RECORD.write ? (version - 1) >>> 0 : version);
 
-function createEmptyLogFile(folder: string, number: number): void {
-  closeSync(openSync(getLogPath(folder, number), 'w', 0o600));
+function createEmptyLogFile(folder: string, logNumber: number): void {
+  closeSync(openSync(getLogPath(folder, logNumber), 'w', 0o600));
   syncFolderSync(folder);
 }
 
 /** Removes the spool's older log files, whose changes have all been sent to the replica. */
-function removeEarlierLogs(folder: string, number: number): void {
-  for (const each of listNewestSnapshotAndLogs(folder).logs) if (each < number) rmSync(getLogPath(folder, each));
+function removeEarlierLogs(folder: string, currentLogNumber: number): void {
+  for (const each of listNewestSnapshotAndLogs(folder).logs)
+    if (each < currentLogNumber) rmSync(getLogPath(folder, each));
 }
 
 const createSpoolError = (folder: string, cause: unknown): TargetAway =>

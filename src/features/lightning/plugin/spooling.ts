@@ -122,9 +122,9 @@ export class Spooling {
   }
 }
 
-const createOlderThanVaultError = (version: number, inVault: number): WriteRefused =>
+const createOlderThanVaultError = (sentVersion: number, vaultVersion: number): WriteRefused =>
   new WriteRefused(
-    `the node's database is older than the vault's: it sends version ${version}, and ${inVault} is stored. The replica was rolled back, too`,
+    `the node's database is older than the vault's: it sends version ${sentVersion}, and ${vaultVersion} is stored. The replica was rolled back, too`,
     'Never start this node with this database. `ledgerhold lightning restore --vault URL` says what is left.',
   );
 

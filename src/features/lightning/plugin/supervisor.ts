@@ -58,8 +58,8 @@ export const REPORT_STOP = 'report_stop';
 const MAX_REQUEST_BYTES = (MAX_FRAME_BYTES / 16) * 15;
 
 /** The message for a change too large to replicate. An upgrade of lightningd can write millions of rows at once. */
-const describeOversizedChange = (size: number): string =>
-  `a change of ${formatBytes(size)} is too large for the replica, so lightningd ends without it. If you have just updated lightningd: start it once with \`--offline --disable-plugin=PATH\`, where PATH is that of \`important-plugin=\`. When it runs, stop it, run \`ledgerhold lightning snapshot\`, and start it as usual.`;
+const describeOversizedChange = (sizeBytes: number): string =>
+  `a change of ${formatBytes(sizeBytes)} is too large for the replica, so lightningd ends without it. If you have just updated lightningd: start it once with \`--offline --disable-plugin=PATH\`, where PATH is that of \`important-plugin=\`. When it runs, stop it, run \`ledgerhold lightning snapshot\`, and start it as usual.`;
 
 /**
  * Relays messages between lightningd and a worker. Holds each write until the worker has answered it, and resends it to

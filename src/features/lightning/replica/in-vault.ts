@@ -2,14 +2,16 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
 
-const getVaultVersionPath = (folder: string): string => join(folder, 'in-vault');
+const getShippedVersionFilePath = (folder: string): string => join(folder, 'in-vault');
 
 /** Writes the vault's version to a file for the replica. No fsync: each start reads the version from the vault. */
 export function writeVaultVersion(folder: string, version: number): void {
   if (readVaultVersion(folder) === version) return;
-  writeFileAtomicallySync(getVaultVersionPath(folder), String(version), { durable: false });
+  writeFileAtomicallySync(getShippedVersionFilePath(folder), String(version), { durable: false });
 }
 
 /** Undefined if there is no vault, or the vault is still empty. */
 export const readVaultVersion = (folder: string): number | undefined =>
-  existsSync(getVaultVersionPath(folder)) ? Number(readFileSync(getVaultVersionPath(folder), 'utf8')) : undefined;
+  existsSync(getShippedVersionFilePath(folder))
+    ? Number(readFileSync(getShippedVersionFilePath(folder), 'utf8'))
+    : undefined;

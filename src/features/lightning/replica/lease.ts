@@ -20,8 +20,8 @@ export class Lease {
   }
 
   /** Returns when the number is on stable storage. */
-  raise(number: number): void {
-    writeFileAtomicallySync(this.#file, `${number}\n`);
-    this.#number = number;
+  raise(newLeaseNumber: number): void {
+    writeFileAtomicallySync(this.#file, `${newLeaseNumber}\n`);
+    this.#number = newLeaseNumber;
   }
 }

@@ -50,11 +50,11 @@ export class LogMaintenance {
     this.#folder = folder;
     this.#options = options;
     this.#log = log;
-    const verifyIfDue = () => {
+    const startLogVerificationIfDue = () => {
       const last = Math.max(this.#tried, this.verifiedAt?.getTime() ?? 0);
       if (Date.now() - last > options.verifyEvery) void this.verifyLogByRebuilding();
     };
-    this.#pollTimer = setInterval(verifyIfDue, Math.min(POLL_INTERVAL_MS, options.verifyEvery)).unref();
+    this.#pollTimer = setInterval(startLogVerificationIfDue, Math.min(POLL_INTERVAL_MS, options.verifyEvery)).unref();
   }
 
   /** Why the last rebuild failed, if it did. */
@@ -117,12 +117,16 @@ export class LogMaintenance {
    * differs, if any. Rejects with `RebuildFailed` if the log does not give a valid database.
    */
   async findDifferentTable(
-    other: string,
+    otherDatabaseFile: string,
     { toCommitted }: { readonly toCommitted: boolean },
   ): Promise<string | undefined> {
     const { file } = await this.#rebuildIntoTemporaryFile('compared', toCommitted);
     try {
-      return await this.#runQueuedTaskInWorker<Comparison, string | undefined>(() => ({ do: 'compare', file, other }));
+      return await this.#runQueuedTaskInWorker<Comparison, string | undefined>(() => ({
+        do: 'compare',
+        file,
+        other: otherDatabaseFile,
+      }));
     } finally {
       await unlinkAndTruncateGradually(file);
     }

@@ -4,11 +4,11 @@ import { writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
 import { getVersionDelta } from '../log/decide.ts';
 
 /** The file with the node's highest known database version. Restoring an older one risks revoked channel states. */
-const NAME = 'newer-version';
+const REACHED_VERSION_FILE = 'newer-version';
 
 /** The version that is recorded in a node's folder, if it is ahead of the log's newest version. */
 export function readReachedVersionIfAhead(folder: string, newestInLog: number): number | undefined {
-  const file = join(folder, NAME);
+  const file = join(folder, REACHED_VERSION_FILE);
   const version = existsSync(file) ? Number(readFileSync(file, 'utf8')) : newestInLog;
   return getVersionDelta(newestInLog, version) > 0 ? version : undefined;
 }
@@ -17,9 +17,10 @@ export function readReachedVersionIfAhead(folder: string, newestInLog: number): 
 export function recordReachedVersionIfAhead(folder: string, newestInLog: number, version: number): boolean {
   if (getVersionDelta(readReachedVersionIfAhead(folder, newestInLog) ?? newestInLog, version) <= 0) return false;
   // `ship` also writes this file, from its own process.
-  writeFileAtomicallySync(join(folder, NAME), `${version}\n`, { shared: true });
+  writeFileAtomicallySync(join(folder, REACHED_VERSION_FILE), `${version}\n`, { shared: true });
   return true;
 }
 
 /** Removes the recorded version. Call only after a snapshot has reached that version. */
-export const clearReachedVersion = (folder: string): void => rmSync(join(folder, NAME), { force: true });
+export const clearReachedVersion = (folder: string): void =>
+  rmSync(join(folder, REACHED_VERSION_FILE), { force: true });

@@ -90,16 +90,16 @@ export class ReplicatedNode {
   }
 
   /** Stores a change. `isSpooled`: the change comes from the node's spool, so its database is not outdated. */
-  async append(lease: number, version: number, packed: Buffer, isSpooled = false): Promise<void> {
+  async append(lease: number, version: number, packedStatements: Buffer, isSpooled = false): Promise<void> {
     const start = performance.now();
     this.validateAndAdoptLease(lease);
     this.#stopMark.remove();
     // A write proves that the previous version was committed. PRAGMAs already carry that previous version.
-    const committed = areAllStatementsPragmas(packed) ? version : (version - 1) >>> 0;
+    const committed = areAllStatementsPragmas(packedStatements) ? version : (version - 1) >>> 0;
     await this.recordReachedVersion(committed);
     if (!isSpooled) this.#assertNotOlderThanReachedVersion(committed);
-    await this.#requireLog().append(version, packed);
-    this.#owner = findInsertedNodeId(packed) ?? this.#owner;
+    await this.#requireLog().append(version, packedStatements);
+    this.#owner = findInsertedNodeId(packedStatements) ?? this.#owner;
     this.#changed.touch();
     this.#timings.add(performance.now() - start);
     this.maintenance.compactIfLarge();
@@ -126,8 +126,8 @@ export class ReplicatedNode {
    * Raises the lease, and resolves to it once no write with an older lease is in progress. `knowsSpool`: the restoring
    * client takes the node's spool into account.
    */
-  async raiseLeaseForRestore(knowsSpool: boolean): Promise<number> {
-    if (this.maySpool && !knowsSpool)
+  async raiseLeaseForRestore(clientHandlesSpool: boolean): Promise<number> {
+    if (this.maySpool && !clientHandlesSpool)
       throw new WriteRefused(
         `${this.name} could continue without this replica, so only its spool has its newest changes`,
         'Install a newer Ledgerhold on the machine that restores it.',
@@ -193,7 +193,7 @@ export class ReplicatedNode {
     }
   }
 
-  status(connected: boolean): ReplicaStatus {
+  status(isPluginConnected: boolean): ReplicaStatus {
     const { snapshot, logs } = listNewestSnapshotAndLogs(this.#folder);
     // A compaction may remove a file meanwhile.
     const statFile = (file: string) => statSync(file, { throwIfNoEntry: false });
@@ -211,7 +211,7 @@ export class ReplicatedNode {
       inVault: readVaultVersion(this.#folder),
       vault: this.maintenance.vault,
       maySpool: this.maySpool,
-      connected,
+      connected: isPluginConnected,
       changedAt: this.#changed.at?.toISOString(),
       perWrite: this.#timings.perWrite,
       logSize: logs.reduce((sum, number) => sum + (statFile(getLogPath(this.#folder, number))?.size ?? 0), 0),

@@ -6,7 +6,7 @@ import { readRecordsUntilIncomplete } from '../log/read.ts';
 import { RECORD_HEADER_BYTES } from '../log/record.ts';
 
 /** How many log records are searched for the node id. lightningd writes the id within its first ten changes. */
-const MAX_RECORDS = 1000;
+const MAX_RECORDS_TO_SEARCH = 1000;
 
 /** Reads the id of the node whose database is stored in this folder. Undefined if the database has no id yet. */
 export function readStoredNodeId(folder: string): string | undefined {
@@ -22,7 +22,7 @@ export function readStoredNodeId(folder: string): string | undefined {
     for (const { bytes } of readRecordsUntilIncomplete(fd)) {
       owner = findInsertedNodeId(bytes.subarray(RECORD_HEADER_BYTES)) ?? owner;
       count += 1;
-      if (count === MAX_RECORDS) break;
+      if (count === MAX_RECORDS_TO_SEARCH) break;
     }
     return owner;
   } finally {
@@ -31,10 +31,14 @@ export function readStoredNodeId(folder: string): string | undefined {
 }
 
 /** Throws `WriteRefused` if the replica already stores a database with another node id under this node name. */
-export function assertSameNode(name: string, owner: string | undefined, offeredNodeId: string | undefined): void {
-  if (owner === undefined || owner === offeredNodeId) return;
+export function assertSameNode(
+  nodeName: string,
+  storedNodeId: string | undefined,
+  offeredNodeId: string | undefined,
+): void {
+  if (storedNodeId === undefined || storedNodeId === offeredNodeId) return;
   throw new WriteRefused(
-    `the replica keeps the node ${owner} as ${name}, and this database belongs to ${offeredNodeId ?? 'no node yet'}`,
+    `the replica keeps the node ${storedNodeId} as ${nodeName}, and this database belongs to ${offeredNodeId ?? 'no node yet'}`,
     'Give this node a name of its own with `ledgerhold lightning setup --node NAME`, and start the replica with that name, too.',
   );
 }

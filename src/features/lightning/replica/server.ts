@@ -46,12 +46,13 @@ export async function serveReplica(options: ReplicaServerOptions): Promise<Repli
   const { openNode = openLocalNode } = options;
   const replicatedNodes = new Map<string, ReplicatedNode>();
   const writers = new Writers();
-  const authorizeNode = (name: string, pin: string | undefined): ReplicatedNode => {
+  const authorizeNode = (name: string, clientKeyPin: string | undefined): ReplicatedNode => {
     const node = replicatedNodes.get(name);
-    if (node !== undefined && pin !== undefined && nodes.get(name)?.includes(pin) === true) return node;
+    if (node !== undefined && clientKeyPin !== undefined && nodes.get(name)?.includes(clientKeyPin) === true)
+      return node;
     throw new WriteRefused(
-      `the replica does not know the node ${name} with the key ${pin}`,
-      `Start the replica with \`--node ${name}=${pin}\`. If the node was restored on another machine, never start this one again.`,
+      `the replica does not know the node ${name} with the key ${clientKeyPin}`,
+      `Start the replica with \`--node ${name}=${clientKeyPin}\`. If the node was restored on another machine, never start this one again.`,
     );
   };
 

@@ -59,14 +59,14 @@ export class Session implements Writer {
     const receivedBefore = this.#framesReceived;
     this.#socket.write(encodeFrame(KIND.ping));
     return new Promise((resolve) => {
-      const end = (isAlive: boolean) => {
+      const stopPollingAndResolve = (isAlive: boolean) => {
         clearInterval(pollTimer);
         resolve(isAlive);
       };
       const deadline = performance.now() + PING_TIMEOUT_MS;
       const pollTimer = setInterval(() => {
-        if (this.#socket.destroyed || performance.now() > deadline) end(false);
-        else if (this.#framesReceived > receivedBefore) end(true);
+        if (this.#socket.destroyed || performance.now() > deadline) stopPollingAndResolve(false);
+        else if (this.#framesReceived > receivedBefore) stopPollingAndResolve(true);
       }, 20);
     });
   }

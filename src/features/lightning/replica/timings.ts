@@ -11,7 +11,7 @@ export class Timings {
   /** Undefined if there was no write. */
   get perWrite(): { readonly p50: number; readonly p99: number } | undefined {
     const sorted = this.#newest.slice(0, this.#count).sort();
-    const getPercentile = (part: number) => sorted[Math.floor(sorted.length * part)] ?? 0;
+    const getPercentile = (fraction: number) => sorted[Math.floor(sorted.length * fraction)] ?? 0;
     return sorted.length === 0 ? undefined : { p50: getPercentile(0.5), p99: getPercentile(0.99) };
   }
 }

@@ -25,9 +25,11 @@ export type RestoreDecision =
  */
 export function decideIfNewestStateRestorable(
   reports: readonly SourceReport[],
-  lost: readonly RestoreSourceName[],
+  sourcesDeclaredLost: readonly RestoreSourceName[],
 ): RestoreDecision {
-  const unavailable = reports.flatMap((each) => ('away' in each && !lost.includes(each.place) ? [each] : []));
+  const unavailable = reports.flatMap((each) =>
+    'away' in each && !sourcesDeclaredLost.includes(each.place) ? [each] : [],
+  );
   if (unavailable.length > 0) {
     const why = unavailable.map((each) => `the ${each.place} is unavailable: ${each.away}`).join('; ');
     return { kind: 'unknown', places: unavailable.map(({ place }) => place), why };
@@ -42,7 +44,9 @@ export function decideIfNewestStateRestorable(
   );
   const replica = known.find(({ place }) => place === 'replica');
   if (replica === undefined) {
-    const why = lost.includes('replica') ? 'the replica is lost' : 'the replica has no write of this node';
+    const why = sourcesDeclaredLost.includes('replica')
+      ? 'the replica is lost'
+      : 'the replica has no write of this node';
     return { kind: 'gone', why };
   }
   const spool = known.find((each) => each.place === 'spool');
@@ -60,4 +64,5 @@ export function decideIfNewestStateRestorable(
   return { kind: 'gone', why, newer: ahead.newest };
 }
 
-const getNewerVersion = (one: number, other: number): number => (getVersionDelta(one, other) > 0 ? other : one);
+const getNewerVersion = (versionA: number, versionB: number): number =>
+  getVersionDelta(versionA, versionB) > 0 ? versionB : versionA;

@@ -117,11 +117,11 @@ interface SpoolReport {
 
 async function readSpoolVersionReport(
   replica: Pick<Replica, 'status'> | Unavailable | undefined,
-  spools: string,
+  spoolsFolder: string,
 ): Promise<SpoolReport> {
-  if (replica === undefined || 'away' in replica) return { folder: spools, hasChanges: false, reports: [] };
+  if (replica === undefined || 'away' in replica) return { folder: spoolsFolder, hasChanges: false, reports: [] };
   const { node, maySpool } = await replica.status();
-  const folder = join(spools, node);
+  const folder = join(spoolsFolder, node);
   const toUnavailableReport = (why: string): SpoolReport => ({
     folder,
     hasChanges: false,
@@ -165,18 +165,18 @@ async function querySourceNewestVersion({ place, newest }: RestoreSource): Promi
 /** The file appears at `to` only when it is complete and on stable storage. */
 async function downloadDatabase(
   replica: Pick<Replica, 'download'>,
-  to: string,
+  targetFile: string,
   minVersion: number,
 ): Promise<NewestState> {
-  const unfinished = `${to}.unfinished`;
-  await mkdir(dirname(to), { recursive: true, mode: 0o700 });
+  const unfinished = `${targetFile}.unfinished`;
+  await mkdir(dirname(targetFile), { recursive: true, mode: 0o700 });
   await rm(unfinished, { force: true });
   try {
     const state = await replica.download(unfinished);
     if (getVersionDelta(minVersion, state.version) < 0) throw new OlderState(state.version, minVersion);
     // Unlike `rename`, `link` never replaces a file.
-    await link(unfinished, to).catch((error: unknown) => {
-      throw getErrorCode(error) === 'EEXIST' ? new DatabaseExists(to) : error;
+    await link(unfinished, targetFile).catch((error: unknown) => {
+      throw getErrorCode(error) === 'EEXIST' ? new DatabaseExists(targetFile) : error;
     });
     return state;
   } finally {
@@ -185,8 +185,8 @@ async function downloadDatabase(
 }
 
 /** Also rejects a leftover journal or WAL, which SQLite would replay into the new file. */
-async function assertNoDatabaseFiles(to: string): Promise<void> {
-  for (const path of [to, `${to}-journal`, `${to}-wal`]) {
+async function assertNoDatabaseFiles(databasePath: string): Promise<void> {
+  for (const path of [databasePath, `${databasePath}-journal`, `${databasePath}-wal`]) {
     const found = await lstat(path).catch((error: unknown) => {
       if (getErrorCode(error) === 'ENOENT') return undefined;
       throw error;

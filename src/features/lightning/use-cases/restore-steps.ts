@@ -6,15 +6,15 @@ export function listChannelClosingInstructions(
   node: string,
   why: string,
   folder: string,
-  args: readonly string[],
+  lightningdArgs: readonly string[],
 ): string[] {
-  const formatIndentedRestoreCommand = (component: string, name: string) =>
-    `       ${formatRestoreCommand(component, folder, name)}`;
+  const formatIndentedRestoreCommand = (component: string, fileName: string) =>
+    `       ${formatRestoreCommand(component, folder, fileName)}`;
   return [
     `The channels of ${node} cannot go on: ${why}.`,
     'An older database would lose their funds, so nothing was restored. Their peers can still close them:',
     '  1. See that the old node never starts again. If its disk can be read, stop here: its own database is the newest.',
-    `     Move it here, with its -journal file if it has one, and with hsm_secret. Then run \`ledgerhold lightning snapshot${formatLightningdArgsSuffix(args)}\`.`,
+    `     Move it here, with its -journal file if it has one, and with hsm_secret. Then run \`ledgerhold lightning snapshot${formatLightningdArgsSuffix(lightningdArgs)}\`.`,
     '     If that says that the node was restored on another machine, move its ledgerhold-lightning.json here, too.',
     '  2. Get the secret and the recovery file from the newest set, into a folder without any database. Move files of these names away first:',
     formatIndentedRestoreCommand('hsm-secret', 'hsm_secret'),
@@ -38,8 +38,12 @@ const WAIT_FOR_PEERS_STEP =
   'Hear every peer before any close: wait until `lightning-cli listpeerchannels` shows `"reestablished": true` for the channel. If it shows `"lost_state": true`, or the peer stays away, never close that channel yourself: ask the peer’s operator to close it.';
 
 /** The steps between a restore of the database and the start of lightningd. */
-export function listStepsAfterRestore(secret: SecretStatus, folder: string, args: readonly string[]): string[] {
-  const argv = formatLightningdArgsSuffix(args);
+export function listStepsAfterRestore(
+  secret: SecretStatus,
+  folder: string,
+  lightningdArgs: readonly string[],
+): string[] {
+  const argv = formatLightningdArgsSuffix(lightningdArgs);
   const secretStep = formatSecretRecoveryInstruction(secret, folder);
   return [
     'Did the old node ever run without the plugin after this version? Then this is an old state: do not start it.',

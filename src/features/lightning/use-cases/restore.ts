@@ -61,16 +61,16 @@ export async function restoreDatabase(ctx: BaseContext, request: DatabaseRestore
   return { status: 'CLOSE_ONLY', why, directions: listChannelClosingInstructions(settings.node, why, folder, args) };
 }
 
-function resolveSpoolsFolder(ctx: BaseContext, spool: string | undefined, node: string): string | undefined {
-  const folder = spool === undefined ? undefined : ctx.resolvePath(spool);
+function resolveSpoolsFolder(ctx: BaseContext, requestedPath: string | undefined, node: string): string | undefined {
+  const folder = requestedPath === undefined ? undefined : ctx.resolvePath(requestedPath);
   if (folder !== undefined && !existsSync(join(folder, node)))
     throw new UsageError(`${folder} has no spool of ${node}`, `Name the folder \`${SPOOLS_FOLDER}\` of the old node.`);
   return folder;
 }
 
 /** Rejects a spool made for another replica: it could hide lost writes, or mark this replica as behind for good. */
-function assertSpoolMatchesReplicaPin(spools: string, { settings }: LocalNode): void {
-  const folder = join(spools, settings.node);
+function assertSpoolMatchesReplicaPin(spoolsFolder: string, { settings }: LocalNode): void {
+  const folder = join(spoolsFolder, settings.node);
   const pin = readSpoolReplicaPin(folder);
   if (pin === undefined || settings.replica === undefined || pin === settings.replica.pin) return;
   throw new UsageError(
@@ -92,7 +92,7 @@ async function openVaultSource(ctx: BaseContext, url: string, { settings }: Loca
   return { place: 'vault', newest: readNewestVaultVersion };
 }
 
-function toRestoredDatabase(local: LocalNode, restored: Restored, args: readonly string[]): RestoredDatabase {
+function toRestoredDatabase(local: LocalNode, restored: Restored, lightningdArgs: readonly string[]): RestoredDatabase {
   const { version, size, sha256, lease, isStopped } = restored;
   const nodeId = tryReadVersionAndNodeId(local.database)?.nodeId;
   return {
@@ -106,6 +106,6 @@ function toRestoredDatabase(local: LocalNode, restored: Restored, args: readonly
     lease,
     isStopped,
     warnings: isStopped ? [] : [UNCLEAN_STOP_WARNING],
-    steps: listStepsAfterRestore(compareHsmSecretWithNodeId(local, nodeId), local.folder, args),
+    steps: listStepsAfterRestore(compareHsmSecretWithNodeId(local, nodeId), local.folder, lightningdArgs),
   };
 }

@@ -41,8 +41,8 @@ export function compareHsmSecretWithNodeId(
 }
 
 /** The command that writes a component of the newest set into `folder`. It needs no config: a new machine has none. */
-export const formatRestoreCommand = (component: string, folder: string, name: string): string =>
-  `ledgerhold restore --only ${component} --to ${quoteShellArg(join(folder, name))} --vault URL --public-key public-key.pem --identity identity.txt`;
+export const formatRestoreCommand = (component: string, folder: string, fileName: string): string =>
+  `ledgerhold restore --only ${component} --to ${quoteShellArg(join(folder, fileName))} --vault URL --public-key public-key.pem --identity identity.txt`;
 
 /** The instruction for getting the node's own secret into the folder. Undefined if it is there already. */
 export function formatSecretRecoveryInstruction(secret: SecretStatus, folder: string): string | undefined {

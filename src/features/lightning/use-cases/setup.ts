@@ -54,8 +54,11 @@ export async function writePluginSettingsAndListSteps(
   };
 }
 
-function mergeSettings(present: PluginSettings, { node, replica, aloneAfter }: PluginSetupRequest): PluginSettings {
-  const { spool: before, ...others } = present;
+function mergeSettings(
+  existingSettings: PluginSettings,
+  { node, replica, aloneAfter }: PluginSetupRequest,
+): PluginSettings {
+  const { spool: before, ...others } = existingSettings;
   const spool = aloneAfter === undefined ? before : { megabytes: 1000, ...before, afterSeconds: aloneAfter };
   return {
     ...others,
@@ -66,28 +69,29 @@ function mergeSettings(present: PluginSettings, { node, replica, aloneAfter }: P
 }
 
 function listSetupSteps(
-  present: PluginSettings,
-  settings: PluginSettings,
+  previousSettings: PluginSettings,
+  newSettings: PluginSettings,
   configFile: string,
-  args: readonly string[],
+  lightningdArgs: readonly string[],
 ): string[][] {
-  const argv = formatLightningdArgsSuffix(args);
-  const { replica: before } = present;
-  const isReplaced = before !== undefined && (before.pin !== settings.replica?.pin || present.node !== settings.node);
+  const argv = formatLightningdArgsSuffix(lightningdArgs);
+  const { replica: before } = previousSettings;
+  const isReplaced =
+    before !== undefined && (before.pin !== newSettings.replica?.pin || previousSettings.node !== newSettings.node);
   return [
     ...(isReplaced
       ? [
           [
-            `Stop the replica that was at ${before.host}:${before.port}, and remove what it keeps of ${present.node}, unless that is another node’s.`,
+            `Stop the replica that was at ${before.host}:${before.port}, and remove what it keeps of ${previousSettings.node}, unless that is another node’s.`,
             'From the next change on that is an old state: a restore from it would lose the funds of the channels.',
           ],
         ]
       : []),
     [
       'On the machine of the replica, start it with this option. It prints its address and pin:',
-      `ledgerhold lightning replica --node ${quoteShellArg(settings.node)}=${computePublicKeyPin(settings.key)}`,
+      `ledgerhold lightning replica --node ${quoteShellArg(newSettings.node)}=${computePublicKeyPin(newSettings.key)}`,
     ],
-    ...(settings.replica === undefined
+    ...(newSettings.replica === undefined
       ? [['Here, name it:', `ledgerhold lightning setup --replica HOST:PORT=PIN${argv}`]]
       : []),
     [`Add this line to ${configFile}:`, PLUGIN_LINE],

@@ -101,7 +101,7 @@ function findNotRestorableResultIfBehind(node: string, folder: string): ShipResu
   return newerVersion === undefined ? undefined : { status: 'NOT_RESTORABLE', node, version, newerVersion };
 }
 
-function toShippedResult(node: string, vault: string, newest: Link | undefined): ShipResult {
-  const { n: entries = 0, version = null } = newest?.header ?? {};
+function toShippedResult(node: string, vault: string, newestEntry: Link | undefined): ShipResult {
+  const { n: entries = 0, version = null } = newestEntry?.header ?? {};
   return { status: 'SHIPPED', node, vault, entries, version };
 }

@@ -40,11 +40,12 @@ export async function verifyNewAndSomeOlderEntries({
   return { url, checkedAt, newest: last, next, damage };
 }
 
-const createRange = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, at) => from + at);
+const createRange = (start: number, endExclusive: number): number[] =>
+  Array.from({ length: endExclusive - start }, (_, at) => start + at);
 
-async function findEntryDamage(location: LogLocation, n: number): Promise<string[]> {
+async function findEntryDamage(location: LogLocation, entryNumber: number): Promise<string[]> {
   try {
-    return (await readVerifiedEntry(location, n)) === undefined ? [`entry ${n} is missing`] : [];
+    return (await readVerifiedEntry(location, entryNumber)) === undefined ? [`entry ${entryNumber} is missing`] : [];
   } catch (error) {
     if (error instanceof EntryDamaged) return [error.message];
     throw error;

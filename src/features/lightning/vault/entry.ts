@@ -66,35 +66,46 @@ export async function encodeAndSignEntry(
 }
 
 /** Throws `EntryDamaged` unless the entry is intact and signed, by the key with the expected fingerprint if given. */
-export function decodeAndVerifyEntry(name: string, bytes: Uint8Array, signedBy?: string): Entry {
-  const { header, payload } = decodeAndVerifyHeader(name, bytes, signedBy);
-  if (sha256(payload) !== header.payload) throw new EntryDamaged(name, 'its payload has changed');
+export function decodeAndVerifyEntry(objectKey: string, bytes: Uint8Array, expectedSignerFingerprint?: string): Entry {
+  const { header, payload } = decodeAndVerifyHeader(objectKey, bytes, expectedSignerFingerprint);
+  if (sha256(payload) !== header.payload) throw new EntryDamaged(objectKey, 'its payload has changed');
   return { header, payload, bytes, sha256: sha256(bytes) };
 }
 
 /** Throws `EntryDamaged` unless the header is intact and signed. Does not verify the payload. */
 export function decodeAndVerifyHeader(
-  name: string,
+  objectKey: string,
   bytes: Uint8Array,
-  signedBy?: string,
+  expectedSignerFingerprint?: string,
 ): Pick<Entry, 'header' | 'payload'> {
   const all = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const first = all.indexOf('\n');
   const second = all.indexOf('\n', first + 1);
   const line = all.subarray(0, first);
   const header = first < 0 || second < 0 ? undefined : parseHeader(line);
-  if (header === undefined) throw new EntryDamaged(name, 'its format is invalid');
+  if (header === undefined) throw new EntryDamaged(objectKey, 'its format is invalid');
   const written = all.toString('latin1', first + 1, second);
   const signature = Buffer.from(written, 'base64');
   // Accept only canonical Base64: several encodings decode to the same bytes.
-  if (signature.toString('base64') !== written || !isSignatureValid(header.key, line, signature, signedBy))
-    throw new EntryDamaged(name, 'its signature is wrong');
+  if (
+    signature.toString('base64') !== written ||
+    !isSignatureValid(header.key, line, signature, expectedSignerFingerprint)
+  )
+    throw new EntryDamaged(objectKey, 'its signature is wrong');
   return { header, payload: all.subarray(second + 1) };
 }
 
-function isSignatureValid(key: string, line: Buffer, signature: Buffer, signedBy: string | undefined): boolean {
+function isSignatureValid(
+  publicKeyPem: string,
+  headerLine: Buffer,
+  signature: Buffer,
+  expectedSignerFingerprint: string | undefined,
+): boolean {
   try {
-    return (signedBy === undefined || computeKeyFingerprint(key) === signedBy) && verifySignature(key, line, signature);
+    return (
+      (expectedSignerFingerprint === undefined || computeKeyFingerprint(publicKeyPem) === expectedSignerFingerprint) &&
+      verifySignature(publicKeyPem, headerLine, signature)
+    );
   } catch (error) {
     if (error instanceof NotAPublicKey) return false;
     throw error;

@@ -21,12 +21,16 @@ export interface LogLocation {
 }
 
 /** Reads a vault entry by number. Resolves to undefined if it does not exist. Rejects with `EntryDamaged`. */
-export async function readVerifiedEntry({ vault, node, signedBy }: LogLocation, n: number): Promise<Entry | undefined> {
-  const key = getLightningKey(node, n);
+export async function readVerifiedEntry(
+  { vault, node, signedBy }: LogLocation,
+  entryNumber: number,
+): Promise<Entry | undefined> {
+  const key = getLightningKey(node, entryNumber);
   const bytes = await vault.get(key, MAX_ENTRY_BYTES);
   if (bytes === undefined) return undefined;
   const entry = decodeAndVerifyEntry(key, bytes, signedBy);
-  if (entry.header.node !== node || entry.header.n !== n) throw new EntryDamaged(key, 'it is a copy of another entry');
+  if (entry.header.node !== node || entry.header.n !== entryNumber)
+    throw new EntryDamaged(key, 'it is a copy of another entry');
   return entry;
 }
 
@@ -55,16 +59,16 @@ export interface NewEntryContent extends Pick<Header, 'kind' | 'version' | 'repl
 /** Builds the compressed, encrypted and signed entry that follows the given entry. */
 export async function buildNextEncryptedEntry(
   { node, signer, encryption, clock }: LogWriter,
-  newest: Link | undefined,
+  previousEntry: Link | undefined,
   { payload, beginsState, ...fields }: NewEntryContent,
 ): Promise<Entry> {
-  const n = (newest?.header.n ?? 0) + 1;
+  const n = (previousEntry?.header.n ?? 0) + 1;
   const header = {
     node,
     n,
-    previous: newest?.sha256 ?? null,
+    previous: previousEntry?.sha256 ?? null,
     at: toInstant(clock.now()),
-    base: beginsState ? n : (newest?.header.base ?? n),
+    base: beginsState ? n : (previousEntry?.header.base ?? n),
     ...fields,
   };
   const compressed =

@@ -23,9 +23,9 @@ export interface VaultMaintenanceOptions {
  */
 export async function shipWritesAndVerifyVault(
   options: VaultMaintenanceOptions,
-  newest: Link | undefined,
+  newestShippedEntry: Link | undefined,
 ): Promise<Link | undefined> {
-  const end = await shipAllPendingEntries(options, await restartShippingIfDamaged(options, newest));
+  const end = await shipAllPendingEntries(options, await restartShippingIfDamaged(options, newestShippedEntry));
   if (end === undefined || !isVaultCheckDue(options)) return end;
   const { folder, signedBy, signal } = options;
   const { vault, node, clock } = options.writer;
@@ -53,21 +53,21 @@ export function warnAboutDamage({ entries }: VaultDamage, { writer, warn }: Vaul
 /** If damage was found, starts shipping the entire state again. Resolves to the newest entry. */
 async function restartShippingIfDamaged(
   { folder, writer }: VaultMaintenanceOptions,
-  newest: Link | undefined,
+  newestShippedEntry: Link | undefined,
 ): Promise<Link | undefined> {
   const check = readLastVaultCheckResult(folder, writer.vault.url);
-  if (!hasUnrepairedDamage(check)) return newest;
-  const first = await uploadNextEntry(folder, writer, newest, true);
+  if (!hasUnrepairedDamage(check)) return newestShippedEntry;
+  const first = await uploadNextEntry(folder, writer, newestShippedEntry, true);
   saveVaultCheckResult(folder, { ...check, damage: { ...check.damage, mendedAt: writer.clock.now().toISOString() } });
-  return first ?? newest;
+  return first ?? newestShippedEntry;
 }
 
 async function shipAllPendingEntries(
   options: VaultMaintenanceOptions,
-  newest: Link | undefined,
+  newestShippedEntry: Link | undefined,
 ): Promise<Link | undefined> {
-  const next = await uploadNextEntry(options.folder, options.writer, newest);
-  return next === undefined ? newest : shipAllPendingEntries(options, next);
+  const next = await uploadNextEntry(options.folder, options.writer, newestShippedEntry);
+  return next === undefined ? newestShippedEntry : shipAllPendingEntries(options, next);
 }
 
 function isVaultCheckDue({ folder, writer, checkEvery }: VaultMaintenanceOptions): boolean {

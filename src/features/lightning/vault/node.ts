@@ -55,12 +55,18 @@ export class VaultNode extends ReplicatedNode {
       .catch((error: unknown) => this.#options.warn(getErrorMessage(error)));
   }
 
-  override async append(lease: number, version: number, packed: Buffer): Promise<void> {
+  override async append(lease: number, version: number, packedStatements: Buffer): Promise<void> {
     const start = performance.now();
     this.validateAndAdoptLease(lease);
     const writes = await this.openVaultWriteStream();
-    await super.append(lease, version, packed);
-    await writes.store(encodeRecord(areAllStatementsPragmas(packed) ? RECORD.pragmas : RECORD.write, version, packed));
+    await super.append(lease, version, packedStatements);
+    await writes.store(
+      encodeRecord(
+        areAllStatementsPragmas(packedStatements) ? RECORD.pragmas : RECORD.write,
+        version,
+        packedStatements,
+      ),
+    );
     this.#timings.add(performance.now() - start);
   }
 
@@ -79,11 +85,11 @@ export class VaultNode extends ReplicatedNode {
   }
 
   /** Re-reads the vault first: if another machine now serves the node, nothing may be restored from this one. */
-  override async raiseLeaseForRestore(knowsSpool: boolean): Promise<number> {
+  override async raiseLeaseForRestore(clientHandlesSpool: boolean): Promise<number> {
     await (await this.openVaultWriteStream()).waitForIdle();
     this.#writes = undefined;
     await this.openVaultWriteStream();
-    const lease = await super.raiseLeaseForRestore(knowsSpool);
+    const lease = await super.raiseLeaseForRestore(clientHandlesSpool);
     await (await this.openVaultWriteStream()).waitForIdle();
     return lease;
   }
@@ -99,8 +105,8 @@ export class VaultNode extends ReplicatedNode {
     return version;
   }
 
-  override status(connected: boolean): ReplicaStatus {
-    return { ...super.status(connected), perWrite: this.#timings.perWrite };
+  override status(isPluginConnected: boolean): ReplicaStatus {
+    return { ...super.status(isPluginConnected), perWrite: this.#timings.perWrite };
   }
 
   override async close(): Promise<void> {

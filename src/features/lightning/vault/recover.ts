@@ -64,17 +64,17 @@ export async function recoverLogAndClaimWriteStream({ folder, writer, decrypt }:
 /** Rebuilds the database from the shipped log and the single writes after it. */
 async function rebuildFromLogAndSingleWrites(
   location: LogLocation,
-  last: Entry,
+  newestWriteEntry: Entry,
   { decrypt, to }: { readonly decrypt: ByteFilter; readonly to: string },
 ): Promise<number> {
   const folder = `${to}.parts`;
   try {
     const files = await downloadNewestCompleteState(folder, decrypt, location);
-    await appendUnshippedWritesToLog(folder, files, { location, last, decrypt });
+    await appendUnshippedWritesToLog(folder, files, { location, last: newestWriteEntry, decrypt });
     const version = rebuildDatabase({ folder, files, to });
-    const ahead = getVersionDelta(last.header.version ?? 0, version);
-    if (ahead < 0 && (await decryptAndDecompressPayload(last, decrypt)).length === 0)
-      throw new VaultBehind(location.node, location.vault.url, last.header.version ?? 0, version);
+    const ahead = getVersionDelta(newestWriteEntry.header.version ?? 0, version);
+    if (ahead < 0 && (await decryptAndDecompressPayload(newestWriteEntry, decrypt)).length === 0)
+      throw new VaultBehind(location.node, location.vault.url, newestWriteEntry.header.version ?? 0, version);
     if (ahead < 0)
       throw new EntryDamaged(location.vault.url, `it leads to version ${version} of ${location.node} only`);
     // The database may be one version ahead of the per-write entries. Any more, and the node bypassed the vault.
@@ -154,8 +154,8 @@ async function appendUnshippedWritesToLog(
 }
 
 /** Undefined if the log has no write. */
-function readLastWriteVersion(log: string): number | undefined {
-  const fd = openSync(log, 'r');
+function readLastWriteVersion(logFile: string): number | undefined {
+  const fd = openSync(logFile, 'r');
   try {
     let version: number | undefined;
     for (const record of readRecordsUntilIncomplete(fd)) if (record.kind === RECORD.write) version = record.version;

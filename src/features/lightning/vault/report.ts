@@ -4,20 +4,20 @@ import { writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
 import type { VaultCheck } from '../ports.ts';
 
 /** The file in the node's folder with the last vault check. `ship` writes it, and the replica reports its content. */
-const NAME = 'vault.json';
+const VAULT_CHECK_FILE = 'vault.json';
 
 /** Undefined if the file is missing, corrupt, or about another vault than `url`. The next check starts over. */
-export function readLastVaultCheckResult(folder: string, url?: string): VaultCheck | undefined {
-  const file = join(folder, NAME);
+export function readLastVaultCheckResult(folder: string, expectedVaultUrl?: string): VaultCheck | undefined {
+  const file = join(folder, VAULT_CHECK_FILE);
   if (!existsSync(file)) return undefined;
   try {
     const check = JSON.parse(readFileSync(file, 'utf8')) as VaultCheck;
-    return url === undefined || check.url === url ? check : undefined;
+    return expectedVaultUrl === undefined || check.url === expectedVaultUrl ? check : undefined;
   } catch {
     return undefined;
   }
 }
 
 export function saveVaultCheckResult(folder: string, check: VaultCheck): void {
-  writeFileAtomicallySync(join(folder, NAME), `${JSON.stringify(check)}\n`);
+  writeFileAtomicallySync(join(folder, VAULT_CHECK_FILE), `${JSON.stringify(check)}\n`);
 }

@@ -13,17 +13,18 @@ import { OtherShipper } from './ship.ts';
  */
 export async function findShippingResumePoint(
   options: VaultMaintenanceOptions,
-  signedBy?: string,
+  expectedSignerFingerprint?: string,
 ): Promise<Link | undefined> {
   const { vault, node, signer } = options.writer;
-  const location: LogLocation = { vault, node, signedBy };
+  const location: LogLocation = { vault, node, signedBy: expectedSignerFingerprint };
   const n = await findNewestEntryNumber(location);
   if (n === 0) return undefined;
   try {
     return await readVerifiedEntry(location, n);
   } catch (error) {
     if (!(error instanceof EntryDamaged)) throw error;
-    if (signedBy !== undefined && (await isEntryValid({ vault, node }, n))) throw new OtherShipper(node);
+    if (expectedSignerFingerprint !== undefined && (await isEntryValid({ vault, node }, n)))
+      throw new OtherShipper(node);
     recordAndWarnAboutDamage(options, n, error.message);
   }
   const damaged = await vault.get(getLightningKey(node, n), MAX_ENTRY_BYTES);
@@ -32,9 +33,9 @@ export async function findShippingResumePoint(
   return { header: { ...header, n, base: n }, sha256: sha256(damaged ?? Buffer.alloc(0)) };
 }
 
-async function isEntryValid(location: LogLocation, n: number): Promise<boolean> {
+async function isEntryValid(location: LogLocation, entryNumber: number): Promise<boolean> {
   try {
-    return (await readVerifiedEntry(location, n)) !== undefined;
+    return (await readVerifiedEntry(location, entryNumber)) !== undefined;
   } catch (error) {
     if (error instanceof EntryDamaged) return false;
     throw error;
@@ -44,9 +45,9 @@ async function isEntryValid(location: LogLocation, n: number): Promise<boolean> 
 /** Searches backwards for an intact entry header. Its version is needed to detect a replica that was rolled back. */
 async function findNewestValidHeader(
   { vault, node, signedBy }: LogLocation,
-  n: number,
+  highestEntryNumber: number,
 ): Promise<Link['header'] | undefined> {
-  for (let at = n; at > 0; at -= 1) {
+  for (let at = highestEntryNumber; at > 0; at -= 1) {
     const key = getLightningKey(node, at);
     try {
       const { header } = decodeAndVerifyHeader(
@@ -62,13 +63,13 @@ async function findNewestValidHeader(
   return undefined;
 }
 
-function recordAndWarnAboutDamage(options: VaultMaintenanceOptions, n: number, message: string): void {
+function recordAndWarnAboutDamage(options: VaultMaintenanceOptions, damagedEntryNumber: number, message: string): void {
   const { folder, writer } = options;
   const { url } = writer.vault;
   const before = readLastVaultCheckResult(folder, url);
   if (hasUnrepairedDamage(before)) return;
   const now = writer.clock.now().toISOString();
-  const check: VaultCheck = before ?? { url, checkedAt: now, newest: n, next: n };
+  const check: VaultCheck = before ?? { url, checkedAt: now, newest: damagedEntryNumber, next: damagedEntryNumber };
   const damage = { entries: [message], foundAt: now };
   saveVaultCheckResult(folder, { ...check, damage });
   warnAboutDamage(damage, options);

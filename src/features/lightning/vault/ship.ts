@@ -37,18 +37,18 @@ export const OtherShipper = defineError('OtherShipper', 'refused', (node: string
 export async function uploadNextEntry(
   folder: string,
   writer: LogWriter,
-  newest: Link | undefined,
+  newestShippedEntry: Link | undefined,
   restartFromFullState = false,
 ): Promise<Entry | undefined> {
-  const vaultVersion = newest?.header.version ?? null;
+  const vaultVersion = newestShippedEntry?.header.version ?? null;
   const { version: replicaVersion, position } = readAcknowledgedPosition(folder);
   if (vaultVersion !== null) writeVaultVersion(folder, vaultVersion);
   // A log that was just reset to a snapshot may be missing the newest write, which was never committed.
   if (vaultVersion !== null && replicaVersion !== undefined)
     recordReachedVersionIfAhead(folder, replicaVersion, position === 0 ? (vaultVersion - 1) >>> 0 : vaultVersion);
   const addition =
-    (await readNextSnapshotOrLogChunk(folder, newest, restartFromFullState)) ??
-    buildNewerVersionMarker(folder, newest, replicaVersion);
+    (await readNextSnapshotOrLogChunk(folder, newestShippedEntry, restartFromFullState)) ??
+    buildNewerVersionMarker(folder, newestShippedEntry, replicaVersion);
   if (addition === undefined) return undefined;
   // An uploaded database may be missing the newest write, which its node then sends again.
   const allowedLag = addition.kind === 'database' ? 1 : 0;
@@ -59,7 +59,7 @@ export async function uploadNextEntry(
     getVersionDelta(replicaVersion, vaultVersion) > allowedLag
   )
     throw new ReplicaSetBack(writer.node, replicaVersion, vaultVersion);
-  const entry = await buildNextEncryptedEntry(writer, newest, {
+  const entry = await buildNextEncryptedEntry(writer, newestShippedEntry, {
     ...addition,
     version: getNewerVersion(vaultVersion, addition.version),
   });
@@ -67,18 +67,18 @@ export async function uploadNextEntry(
   return entry;
 }
 
-const getNewerVersion = (one: number | null, other: number | null): number | null =>
-  one === null || (other !== null && getVersionDelta(one, other) > 0) ? other : one;
+const getNewerVersion = (versionA: number | null, versionB: number | null): number | null =>
+  versionA === null || (versionB !== null && getVersionDelta(versionA, versionB) > 0) ? versionB : versionA;
 
 /** Builds an empty vault entry with a version that the node reached but the replica lacks, so restores see the gap. */
 function buildNewerVersionMarker(
   folder: string,
-  newest: Link | undefined,
+  newestShippedEntry: Link | undefined,
   replicaVersion: number | undefined,
 ): NewEntryContent | undefined {
   const version = replicaVersion === undefined ? undefined : readReachedVersionIfAhead(folder, replicaVersion);
-  if (version === undefined || newest === undefined) return undefined;
-  const { kind, replica, version: vaultVersion } = newest.header;
+  if (version === undefined || newestShippedEntry === undefined) return undefined;
+  const { kind, replica, version: vaultVersion } = newestShippedEntry.header;
   if (getNewerVersion(vaultVersion, version) === vaultVersion) return undefined;
   const position = kind === 'writes' ? replica.position : 0;
   return { kind: 'writes', beginsState: false, payload: Buffer.alloc(0), version, replica: { ...replica, position } };
@@ -86,14 +86,14 @@ function buildNewerVersionMarker(
 
 async function readNextSnapshotOrLogChunk(
   folder: string,
-  newest: Link | undefined,
+  newestShippedEntry: Link | undefined,
   restartFromFullState: boolean,
 ): Promise<NewEntryContent | undefined> {
   const { snapshot } = listNewestSnapshotAndLogs(folder);
-  const shipped = newest?.header.replica;
+  const shipped = newestShippedEntry?.header.replica;
   const isNew = restartFromFullState || shipped === undefined || shipped.log < (snapshot?.number ?? 1);
   const from = isNew ? { log: snapshot?.number ?? 1, position: 0 } : shipped;
-  if (snapshot?.number === from.log && (isNew || newest?.header.kind === 'database')) {
+  if (snapshot?.number === from.log && (isNew || newestShippedEntry?.header.kind === 'database')) {
     const { size, payload } = await readFileUnlessUnlinkedMeanwhile(getSnapshotPath(folder, snapshot), async (file) => {
       const { size } = await file.stat();
       return {
@@ -112,7 +112,7 @@ async function readNextSnapshotOrLogChunk(
         replica: { log: from.log, position },
       };
   }
-  const position = newest?.header.kind === 'writes' && !isNew ? from.position : 0;
+  const position = newestShippedEntry?.header.kind === 'writes' && !isNew ? from.position : 0;
   return readNextAcknowledgedWrites(folder, { log: from.log, position }, isNew);
 }
 
@@ -159,10 +159,10 @@ async function readFileUnlessUnlinkedMeanwhile<Result>(
 }
 
 /** Reads at least one complete record from `start` on, and returns the bytes and the version of the last write. */
-async function readCompleteRecords(file: FileHandle, name: string, start: number, end: number) {
-  const header = await readBytes(file, start, RECORD_HEADER_BYTES);
-  const length = Math.min(end - start, Math.max(ENTRY_PAYLOAD_BYTES, readRecordLength(header) ?? 0));
-  const bytes = await readBytes(file, start, length);
+async function readCompleteRecords(file: FileHandle, pathForErrors: string, startOffset: number, endOffset: number) {
+  const header = await readBytes(file, startOffset, RECORD_HEADER_BYTES);
+  const length = Math.min(endOffset - startOffset, Math.max(ENTRY_PAYLOAD_BYTES, readRecordLength(header) ?? 0));
+  const bytes = await readBytes(file, startOffset, length);
   let version: number | undefined;
   let at = 0;
   for (let size = readRecordLength(bytes); size !== undefined && at + size <= bytes.length; ) {
@@ -172,8 +172,8 @@ async function readCompleteRecords(file: FileHandle, name: string, start: number
     at += size;
     size = readRecordLength(bytes.subarray(at));
   }
-  if (at === 0 || (start + length === end && at < length))
-    throw new LogDamaged(name, `byte ${start + at} does not start a complete write`);
+  if (at === 0 || (startOffset + length === endOffset && at < length))
+    throw new LogDamaged(pathForErrors, `byte ${startOffset + at} does not start a complete write`);
   return { payload: bytes.subarray(0, at), version };
 }
 

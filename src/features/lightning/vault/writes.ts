@@ -65,16 +65,16 @@ export class VaultWrites {
 }
 
 /** Claims the next entry number for this machine with an empty entry. Resolves to false if another machine won. */
-export async function claimWriteStream(writer: LogWriter, newest: Entry, version: number): Promise<boolean> {
-  return putEntryIfAbsent(writer, await buildWriteEntry(writer, newest, { version, bytes: Buffer.alloc(0) }));
+export async function claimWriteStream(writer: LogWriter, newestEntry: Entry, version: number): Promise<boolean> {
+  return putEntryIfAbsent(writer, await buildWriteEntry(writer, newestEntry, { version, bytes: Buffer.alloc(0) }));
 }
 
 const buildWriteEntry = (
   writer: LogWriter,
-  newest: Entry | undefined,
+  previousEntry: Entry | undefined,
   { version, bytes }: Pick<LogRecord, 'version' | 'bytes'>,
 ) =>
-  buildNextEncryptedEntry(writer, newest, {
+  buildNextEncryptedEntry(writer, previousEntry, {
     kind: 'writes',
     version,
     payload: bytes,

@@ -6,7 +6,7 @@ export interface HclBody {
   readonly [name: string]: HclValue | HclBody | undefined;
 }
 
-export const toExpression = (text: string): HclValue => ({ expression: text });
+export const toExpression = (hclSource: string): HclValue => ({ expression: hclSource });
 
 /** JSON as an HCL expression, in the format of `terraform fmt`. */
 export function toJsonencodeCall(value: unknown): HclValue {
@@ -18,8 +18,8 @@ export function toJsonencodeCall(value: unknown): HclValue {
 const unwrapSingleInterpolations = (text: string): string => text.replaceAll(/"\$\{([a-z_.]+)\}"/g, '$1');
 
 /** The lines of a block, in the format of `terraform fmt`. */
-export function formatBlock(head: readonly string[], body: HclBody): string[] {
-  const [kind = '', ...labels] = head;
+export function formatBlock(typeAndLabels: readonly string[], body: HclBody): string[] {
+  const [kind = '', ...labels] = typeAndLabels;
   const opening = [kind, ...labels.map((label) => JSON.stringify(label)), '{'].join(' ');
   const inside = formatBody(body);
   return inside.length === 0 ? [`${opening}}`] : [opening, ...inside.map((line) => line && `  ${line}`), '}'];
@@ -42,12 +42,15 @@ function formatBody(body: HclBody): string[] {
 /** The column width for an attribute's name. Adjacent attributes are aligned; a multi-line value ends the group. */
 function getAlignedNameColumnWidth(
   attributes: readonly { readonly name: string; readonly text: string }[],
-  at: number,
+  attributeIndex: number,
 ): number {
   const isMultiline = ({ text }: { readonly text: string }) => text.includes('\n');
-  const start = attributes.slice(0, at).findLastIndex(isMultiline) + 1;
-  const end = attributes.findIndex((each, n) => n >= at && isMultiline(each));
-  const column = end === at ? attributes.slice(at, at + 1) : attributes.slice(start, end === -1 ? undefined : end);
+  const start = attributes.slice(0, attributeIndex).findLastIndex(isMultiline) + 1;
+  const end = attributes.findIndex((each, n) => n >= attributeIndex && isMultiline(each));
+  const column =
+    end === attributeIndex
+      ? attributes.slice(attributeIndex, attributeIndex + 1)
+      : attributes.slice(start, end === -1 ? undefined : end);
   return Math.max(...column.map(({ name }) => name.length));
 }
 

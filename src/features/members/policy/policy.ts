@@ -82,12 +82,12 @@ const warn = (ctx: Context, message: string): void => ctx.report({ type: 'warnin
 /** The member's bucket on an S3 server other than AWS, from the request or the registry. */
 async function findNonAwsBucket(
   { config, openVault }: Context,
-  id: string,
+  memberId: string,
   { endpoint, bucket }: PolicyRequest,
 ): Promise<{ readonly bucket: string | undefined } | undefined> {
   const isOnAws = config.vault.s3 !== undefined && config.vault.s3.endpoint === undefined;
-  if (isOnAws || !MemberId.safeParse(id).success) return endpoint === undefined ? undefined : { bucket };
-  const found = (await readMember(await openVault(), id))?.value.destination;
+  if (isOnAws || !MemberId.safeParse(memberId).success) return endpoint === undefined ? undefined : { bucket };
+  const found = (await readMember(await openVault(), memberId))?.value.destination;
   const registered = found?.kind === 'bucket' && found.endpoint !== undefined ? found.bucket : undefined;
   return endpoint === undefined && registered === undefined ? undefined : { bucket: bucket ?? registered };
 }
@@ -122,10 +122,10 @@ interface SelectedMember {
   readonly region?: string | undefined;
 }
 
-function selectNamedOrOnlyMember({ members = [] }: Config, wanted: string | undefined): SelectedMember {
+function selectNamedOrOnlyMember({ members = [] }: Config, requestedMemberId: string | undefined): SelectedMember {
   const ids = members.map(({ id }) => id);
   const [only, ...others] = ids;
-  const id = wanted ?? (others.length === 0 ? only : undefined);
+  const id = requestedMemberId ?? (others.length === 0 ? only : undefined);
   if (id === undefined) {
     const remedy = `Name one with --member${ids.length === 0 ? ' ID' : `: ${ids.join(', ')}`}.`;
     throw new UsageError(`the configuration has ${ids.length} members`, remedy);

@@ -288,13 +288,16 @@ async function swapInRestoredDatabases(
 }
 
 /** Reads a database's restore result from the server, so that a repeated run reports the same as the first. */
-async function queryRestoreOutcome(destination: Destination, earlier: boolean): Promise<RestoredDatabase> {
+async function queryRestoreOutcome(
+  destination: Destination,
+  wasSwappedByEarlierRun: boolean,
+): Promise<RestoredDatabase> {
   const { component, target, server } = destination;
   const state = await queryNextStepOrThrow(destination);
   const keptAs = state.next === 'nothing' && state.old ? state.names.keptAs : null;
   const lost = keptAs === null ? [] : await server.listLostSettings(keptAs, target.database);
   const leftOut = await readOmissionsFromMark(destination, keptAs ?? target.database);
   const applied = { component: component.component, database: target.database, keptAs, lost, leftOut };
-  const since = earlier ? await findLastMarkTime(destination, ['replaced', 'in-place']) : undefined;
+  const since = wasSwappedByEarlierRun ? await findLastMarkTime(destination, ['replaced', 'in-place']) : undefined;
   return since === undefined ? applied : { ...applied, inPlaceSince: since };
 }

@@ -94,11 +94,11 @@ export const SignerUnknown = defineError('SignerUnknown', 'unknown', (what: stri
 ]);
 
 /** Throws `SignerUnknown` if every violation is a signature by an unknown key. */
-export function assertKnownSigner(what: string, findings: readonly Finding[]): void {
+export function assertKnownSigner(signedItemLabel: string, findings: readonly Finding[]): void {
   const violations = findings.filter(({ level }) => level === 'violation');
   const [first] = violations;
   if (first !== undefined && violations.every(({ code }) => code === SIGNER_UNTRUSTED)) {
-    throw new SignerUnknown(what, first.text);
+    throw new SignerUnknown(signedItemLabel, first.text);
   }
 }
 

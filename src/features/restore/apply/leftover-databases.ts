@@ -36,16 +36,20 @@ export async function listLeftoverDatabases(
   options: LeftoverOptions,
 ): Promise<FoundDatabase[]> {
   const found = new Map<string, FoundDatabase>();
-  await forEachServerConnection(sources, options, async (server, at) => {
+  await forEachServerConnection(sources, options, async (server, serverAddress) => {
     const open = sources
-      .filter((each) => formatServerAddress(each) === at)
+      .filter((each) => formatServerAddress(each) === serverAddress)
       .map((each) => parseConnection(each).database);
     const databases = await server.listDatabases();
     const manifests = await readManifestDigestsOfMarkedSets(node, databases, options.vault);
     for (const leftover of findLeftoverDatabases({ node, open, manifests }, databases, sha256)) {
-      const key = `${at} ${leftover.database}`;
+      const key = `${serverAddress} ${leftover.database}`;
       if (!found.has(key))
-        found.set(key, { ...leftover, server: at, bytes: (await server.querySize(leftover.database)) ?? null });
+        found.set(key, {
+          ...leftover,
+          server: serverAddress,
+          bytes: (await server.querySize(leftover.database)) ?? null,
+        });
     }
   });
   return [...found.values()];
@@ -74,34 +78,35 @@ async function readManifestDigestsOfMarkedSets(
  */
 export async function dropLeftoverDatabases(
   node: string,
-  names: readonly string[],
+  databaseNames: readonly string[],
   sources: readonly PostgresSource[],
   options: LeftoverOptions,
 ): Promise<{ readonly removed: readonly FoundDatabase[]; readonly orphans: readonly FoundDatabase[] }> {
   const all = await listLeftoverDatabases(node, sources, options);
-  for (const name of names) {
+  for (const name of databaseNames) {
     const leftover = all.find(({ database }) => database === name);
     if (leftover === undefined) throw new NotLeftOver(name, 'no restore of this node has left it');
     if (!leftover.removable) throw new NotLeftOver(name, leftover.when);
   }
-  const removed = all.filter(({ database }) => names.includes(database));
+  const removed = all.filter(({ database }) => databaseNames.includes(database));
   const errors = new Map<FoundDatabase, LedgerholdError | undefined>();
-  await forEachServerConnection(sources, options, async (server, at) => {
-    for (const each of removed.filter((one) => one.server === at)) {
+  await forEachServerConnection(sources, options, async (server, serverAddress) => {
+    for (const each of removed.filter((one) => one.server === serverAddress)) {
       // The config may have several users for a server. One user who may drop the database is enough.
       if (!errors.has(each) || errors.get(each) !== undefined)
         errors.set(each, await findReasonDropIsRefused(server, each));
     }
   });
   for (const error of errors.values()) if (error !== undefined) throw error;
-  await forEachServerConnection(sources, options, async (server, at) => {
-    for (const each of removed.filter((one) => one.server === at)) {
+  await forEachServerConnection(sources, options, async (server, serverAddress) => {
+    for (const each of removed.filter((one) => one.server === serverAddress)) {
       const isThere = (await server.queryOwnership(each.database)) !== undefined;
       if (isThere && (await findReasonDropIsRefused(server, each)) === undefined) await server.drop(each.database);
     }
   });
-  const isOrphan = (each: FoundDatabase) => removed.some((one) => wereReplacedBySameRestore(one, each));
-  return { removed, orphans: all.filter((each) => !removed.includes(each) && isOrphan(each)) };
+  const wasReplacedWithDroppedDatabase = (leftover: FoundDatabase) =>
+    removed.some((one) => wereReplacedBySameRestore(one, leftover));
+  return { removed, orphans: all.filter((each) => !removed.includes(each) && wasReplacedWithDroppedDatabase(each)) };
 }
 
 /** Why this server's user cannot drop a database. */
@@ -120,7 +125,7 @@ async function findReasonDropIsRefused(
 async function forEachServerConnection(
   sources: readonly PostgresSource[],
   options: ToolOptions,
-  work: (server: DatabaseServer, at: string) => Promise<void>,
+  work: (server: DatabaseServer, serverAddress: string) => Promise<void>,
 ): Promise<void> {
   for (const [source] of Map.groupBy(sources, getConnectionKey).values()) {
     if (source === undefined) continue;

@@ -69,13 +69,13 @@ interface ReadinessOptions {
  * these databases needs.
  */
 export async function requireRestoreReadiness(
-  all: readonly PendingRestore[],
+  allPendingRestores: readonly PendingRestore[],
   options: ReadinessOptions,
 ): Promise<ReadonlyMap<string, Readiness>> {
   const found = new Map<string, Readiness>();
-  for (const pending of all) {
+  for (const pending of allPendingRestores) {
     const { component } = pending.destination.component;
-    const { missing, ...readiness } = await inspectReadiness(pending, all, options);
+    const { missing, ...readiness } = await inspectReadiness(pending, allPendingRestores, options);
     if (missing.length > 0) throw new NotReadyToRestore(component, missing);
     found.set(component, readiness);
   }
@@ -84,14 +84,14 @@ export async function requireRestoreReadiness(
 
 async function inspectReadiness(
   pending: PendingRestore,
-  all: readonly PendingRestore[],
+  allPendingRestores: readonly PendingRestore[],
   options: ReadinessOptions,
 ): Promise<ReadinessCheck> {
   const { destination, beside, receipt } = pending;
   const { component, target, server } = destination;
   const { artifact } = component;
   const facts = await server.queryFacts();
-  const space = await checkDiskSpace(pending, all);
+  const space = await checkDiskSpace(pending, allPendingRestores);
   const bytes = await estimateRestoredDatabaseBytes(pending);
   const missing = [
     ...listMissingCreateDbPermission(facts),
@@ -134,10 +134,10 @@ async function findMissingLoginPermission({ source, tools }: Destination, databa
 
 /** Warns if the server is older than the captured one: it rejects newer features, which the data may need. */
 export function listWarningsIfServerOlder(
-  captured: string | undefined,
+  capturedServerVersion: string | undefined,
   { version }: Pick<ServerFacts, 'version'>,
 ): LeftOut[] {
-  const major = captured === undefined ? version : parseMajorVersion(captured);
+  const major = capturedServerVersion === undefined ? version : parseMajorVersion(capturedServerVersion);
   if (major <= version) return [];
   const why = `the database is from version ${major}, and this server of version ${version} may refuse what is new in it`;
   return [{ what: `PostgreSQL ${major}`, why, make: `-- restore into a server of version ${major}` }];
@@ -146,9 +146,11 @@ export function listWarningsIfServerOlder(
 /** Checks the server's free space. Its databases share the disk, so only the first of them gets the result. */
 export async function checkDiskSpace(
   pending: PendingRestore,
-  all: readonly PendingRestore[],
+  allPendingRestores: readonly PendingRestore[],
 ): Promise<Pick<ReadinessCheck, 'missing' | 'doubts'>> {
-  const onServer = all.filter(({ destination }) => destination.target.server === pending.destination.target.server);
+  const onServer = allPendingRestores.filter(
+    ({ destination }) => destination.target.server === pending.destination.target.server,
+  );
   const space = onServer[0] === pending ? await pending.destination.server.queryFreeSpace() : undefined;
   if (space === undefined) return { missing: [], doubts: [] };
   let least = 0;

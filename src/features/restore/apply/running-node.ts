@@ -130,10 +130,10 @@ export async function restoreIntoNode(
     throw refusal;
   }
   const imports: NodeImport[] = [];
-  await forEachDecryptedNodeComponent(plan, options, async (component, at, bytes) => {
+  await forEachDecryptedNodeComponent(plan, options, async (component, nodeAddress, bytes) => {
     await options.preflight(component, bytes);
-    if (imports.length === 0) await options.record(buildTakeoverRecord(plan, at, fence, options));
-    imports.push({ component, at, result: await options.importComponent(component, bytes) });
+    if (imports.length === 0) await options.record(buildTakeoverRecord(plan, nodeAddress, fence, options));
+    imports.push({ component, at: nodeAddress, result: await options.importComponent(component, bytes) });
   });
   return { imports, fence };
 }
@@ -155,7 +155,7 @@ export async function preflightComponentsIfDecryptable(
 async function forEachDecryptedNodeComponent(
   { components }: RestorePlan,
   { vault, decrypt }: Pick<RunningNodeOptions, 'vault' | 'decrypt'>,
-  use: (component: string, at: string, bytes: Uint8Array) => Promise<void>,
+  use: (component: string, nodeAddress: string, bytes: Uint8Array) => Promise<void>,
 ): Promise<void> {
   for (const { component, artifact, target } of components) {
     if (target.kind !== 'node') continue;
@@ -176,13 +176,13 @@ function findFenceError(node: string, { state, seen, missing }: FenceEvidence, s
 
 const buildTakeoverRecord = (
   { node, seq }: RestorePlan,
-  to: string,
+  newNodeAddress: string,
   { seen }: FenceEvidence,
   { statement, clock }: RunningNodeOptions,
 ): Omit<Takeover, 'format' | 'n'> => ({
   node,
   seq,
-  to,
+  to: newNodeAddress,
   at: toInstant(clock.now()),
   seen: [...seen],
   ...(statement && { statement }),

@@ -141,8 +141,11 @@ export function listRdsTargets({ components }: RestorePlan): [component: string,
 const listDistinctRdsTargets = (plan: RestorePlan): [component: string, RdsTarget][] =>
   listRdsTargets(plan).filter(([, target], index, all) => all.findIndex(([, other]) => other === target) === index);
 
-function describeSettingsRefusedByRds({ beside, snapshot }: RdsTarget, found: FoundCopy | undefined): string[] {
-  const code = found?.tags[REFUSED_SETTINGS_TAG];
+function describeSettingsRefusedByRds(
+  { beside, snapshot }: RdsTarget,
+  restoredInstance: FoundCopy | undefined,
+): string[] {
+  const code = restoredInstance?.tags[REFUSED_SETTINGS_TAG];
   if (code === undefined) return [];
   const refused = describeRequestedStorageAndLogExports(snapshot).join('; ');
   return [`${beside} has the defaults of RDS, which refused these settings (${code}), so set them by hand: ${refused}`];

@@ -67,13 +67,13 @@ export async function undoDatabaseRestores(plan: RestorePlan, options: UndoOptio
 }
 
 /** Rejects with `PartialUndo` if some databases would go back while another one of the restore stays: the node would fork. */
-async function assertUndoCoversAllDatabases(all: readonly DestinationState[]): Promise<void> {
-  const back = all.filter(({ state }) => state.next === 'nothing').map(({ destination }) => destination);
+async function assertUndoCoversAllDatabases(databaseStates: readonly DestinationState[]): Promise<void> {
+  const back = databaseStates.filter(({ state }) => state.next === 'nothing').map(({ destination }) => destination);
   const [first] = back;
   if (first === undefined) return;
   const since: string[] = [];
   for (const destination of back) since.push((await findLastMarkTime(destination, ['replaced', 'in-place'])) ?? '');
-  for (const { destination, state } of all) {
+  for (const { destination, state } of databaseStates) {
     const wasInPlace = state.next === 'stop' || (state.next === 'restore' && state.beside !== 'leftover');
     // An interrupted undo may have reverted this database already.
     const takenBack = wasInPlace ? await findLastMarkTime(destination, ['taken-back']) : undefined;
@@ -100,16 +100,17 @@ async function findRestoredDatabaseOutsidePlan({ plan, component, server }: Dest
 /** Undoes the restore on one server: renames its databases in one transaction, then drops the unused copies. */
 async function undoServerDatabases(
   server: DatabaseServer,
-  ours: readonly DestinationState[],
+  databasesOnServer: readonly DestinationState[],
   options: MarkOptions,
 ): Promise<UndoneDatabase[]> {
   const renamings: Renaming[] = [];
-  for (const { destination, state } of ours) {
+  for (const { destination, state } of databasesOnServer) {
     if (state.next === 'nothing') renamings.push(...(await planUndoRenames(destination, state, options)));
   }
   if (renamings.length > 0) await server.rename(renamings);
   const undone: UndoneDatabase[] = [];
-  for (const { destination, state } of ours) undone.push(await dropUnusedStagingAndGetOutcome(destination, state));
+  for (const { destination, state } of databasesOnServer)
+    undone.push(await dropUnusedStagingAndGetOutcome(destination, state));
   return undone;
 }
 

@@ -42,7 +42,12 @@ export async function drillOnAwsIfConfigured(
 }
 
 /** A local server cannot restore RDS snapshots. Without this check, the drill would record the set as `unknown`. */
-async function assertNoRdsSnapshots(vault: Vault, setSelector: string, node: string | undefined, isDeployed: boolean) {
+async function assertNoRdsSnapshots(
+  vault: Vault,
+  setSelector: string,
+  node: string | undefined,
+  hasAwsRestoreDrill: boolean,
+) {
   const set = await requireSetBySelector(vault, setSelector, node).catch((error: unknown) => {
     // Ignore a missing set here: a chain node has no sets, and for other nodes the drill itself reports the error.
     if (error instanceof NoSuchSet) return undefined;
@@ -55,7 +60,7 @@ async function assertNoRdsSnapshots(vault: Vault, setSelector: string, node: str
   if (inRds.length === 0) return;
   throw new UsageError(
     `${formatSetId(owner, seq)} has snapshots of RDS (${inRds.join(', ')}), which only AWS can restore`,
-    isDeployed
+    hasAwsRestoreDrill
       ? `\`ledgerhold drill --node ${owner}\` restores the newest set there.`
       : 'Write `aws.drills` into the config and deploy it: docs/drills.md.',
   );

@@ -61,12 +61,12 @@ export async function drillSet(node: string, seq: number, options: DrillOptions)
   const set = await verifySetStructureAndLoad(node, seq, options);
   const steps: DrillStep[] = [];
   const runStep = createTimedStepRunner(steps, options);
-  const checkSet = async () => ({
+  const runSetValidationStep = async () => ({
     value: requireValidSetAndGetProtocol(set, false),
     text: 'signature, chain, order and receipts',
   });
-  const meaning = await runStep('prove the set', checkSet, began);
-  if (meaning !== undefined) await restoreAndCheckInTemporaryServers(set, meaning, runStep, options);
+  const restoreProtocol = await runStep('prove the set', runSetValidationStep, began);
+  if (restoreProtocol !== undefined) await restoreAndCheckInTemporaryServers(set, restoreProtocol, runStep, options);
   const { network } = set.manifest.value;
   return {
     format: 'ledgerhold/drill/1',
@@ -87,7 +87,7 @@ export async function drillSet(node: string, seq: number, options: DrillOptions)
 
 async function restoreAndCheckInTemporaryServers(
   set: VerifiedSet,
-  meaning: RestoreProtocol,
+  restoreProtocol: RestoreProtocol,
   runStep: RunStep,
   options: DrillOptions,
 ): Promise<void> {
@@ -96,7 +96,7 @@ async function restoreAndCheckInTemporaryServers(
   try {
     for (const { artifact, spec } of parts) {
       if (artifact.content in VOLUME_CONTENTS) continue;
-      if (meaning.contents?.[artifact.content] !== undefined || servers.has(getServerKey(spec))) continue;
+      if (restoreProtocol.contents?.[artifact.content] !== undefined || servers.has(getServerKey(spec))) continue;
       const server = await runStep('start a server of its own', async () => {
         const value = await options.startServer(spec);
         return { value, text: value.title };
@@ -113,7 +113,7 @@ async function restoreAndCheckInTemporaryServers(
       }
       const reading = await restorePartAndReadPosition(
         part,
-        meaning,
+        restoreProtocol,
         servers.get(getServerKey(part.spec)),
         runStep,
         options,
@@ -128,7 +128,7 @@ async function restoreAndCheckInTemporaryServers(
       });
     }
     await runStep('check positions and identity', async () => {
-      assertReadingsMatchCaptureAndInvariants(set.report.set, restored, meaning, false);
+      assertReadingsMatchCaptureAndInvariants(set.report.set, restored, restoreProtocol, false);
       return { value: undefined, text: 'as attested at the capture, and within the ledger’s laws' };
     });
     if (options.start !== undefined)
@@ -169,18 +169,19 @@ interface Part {
 /** Restores a dump, or opens another artifact, and returns its reading. */
 async function restorePartAndReadPosition(
   { component, role, artifact }: Part,
-  meaning: RestoreProtocol,
+  restoreProtocol: RestoreProtocol,
   server: IsolatedServer | undefined,
   runStep: RunStep,
   options: DrillOptions,
 ): Promise<Reading | undefined> {
   const { size } = artifact.plain;
-  const open = () => openDecodedArtifactStream(options.vault, artifact, options.decrypt);
-  const reader = meaning.contents?.[artifact.content];
+  const openDecodedArtifact = () => openDecodedArtifactStream(options.vault, artifact, options.decrypt);
+  const reader = restoreProtocol.contents?.[artifact.content];
   if (reader !== undefined) {
     return runStep(`open ${component}`, async () => {
-      if (reader.stream !== undefined) return { value: await reader.stream(open()), text: formatBytes(size) };
-      const bytes = Buffer.concat(await Array.fromAsync(open()));
+      if (reader.stream !== undefined)
+        return { value: await reader.stream(openDecodedArtifact()), text: formatBytes(size) };
+      const bytes = Buffer.concat(await Array.fromAsync(openDecodedArtifact()));
       const value = reader(bytes);
       // The buffer may contain private keys.
       bytes.fill(0);
@@ -189,10 +190,13 @@ async function restorePartAndReadPosition(
   }
   if (server === undefined) return undefined;
   return runStep(`restore ${component}`, async () => {
-    const onBytes = (bytes: number) => options.onBytes?.(component, bytes, size);
-    const beyond = await server.restore(component, artifact.content, open, { ...options, onBytes });
-    const facts = await server.queryFacts(component, meaning.positions.queries);
+    const reportRestoredBytes = (bytes: number) => options.onBytes?.(component, bytes, size);
+    const beyond = await server.restore(component, artifact.content, openDecodedArtifact, {
+      ...options,
+      onBytes: reportRestoredBytes,
+    });
+    const facts = await server.queryFacts(component, restoreProtocol.positions.queries);
     const text = beyond === undefined ? formatBytes(size) : `${formatBytes(size)}, as a superuser: ${beyond}`;
-    return { value: parseReadingOrThrow(component, role, facts, meaning), text };
+    return { value: parseReadingOrThrow(component, role, facts, restoreProtocol), text };
   });
 }

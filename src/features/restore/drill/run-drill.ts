@@ -92,7 +92,7 @@ async function runSetDrill(ctx: VaultContext, request: DrillRequest, options: Co
     const message = `--start starts software with the identity of ${node}: it must not reach the live network`;
     ctx.report({ type: 'warning', message });
   }
-  const run = () =>
+  const drillChosenSet = () =>
     drillSet(node, seq, {
       ...options,
       lookupProtocol: getProtocol,
@@ -103,8 +103,8 @@ async function runSetDrill(ctx: VaultContext, request: DrillRequest, options: Co
     });
   // Protect the set from retention only in the config's vault: a vault given by its URL is never written to.
   return ctx.access.vault === undefined
-    ? withSetProtectedFromRetention(ctx, vault, { node, seq }, 'drill', run)
-    : run();
+    ? withSetProtectedFromRetention(ctx, vault, { node, seq }, 'drill', drillChosenSet)
+    : drillChosenSet();
 }
 
 /** Drills a chain's restore. Unlike a set, a chain needs no protection from retention, which never removes chains. */

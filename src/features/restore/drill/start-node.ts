@@ -49,8 +49,8 @@ export async function startAndWatchNode(
 ): Promise<void> {
   const environment = { ...options.environment, ...toLoginEnvironmentVariables(logins) };
   let group: ProgramGroup | undefined;
-  const stop = () => void group?.stop();
-  signal.addEventListener('abort', stop, { once: true });
+  const stopNodeProcessGroup = () => void group?.stop();
+  signal.addEventListener('abort', stopNodeProcessGroup, { once: true });
   try {
     await runStep('start the node', async () => {
       const began = elapsed();
@@ -64,7 +64,7 @@ export async function startAndWatchNode(
       return { value: undefined, text: `for ${options.staySeconds} s` };
     });
   } finally {
-    signal.removeEventListener('abort', stop);
+    signal.removeEventListener('abort', stopNodeProcessGroup);
     await group?.stop();
   }
 }

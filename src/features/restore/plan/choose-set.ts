@@ -100,11 +100,11 @@ async function verifyCandidateInDetail(node: string, chosen: Candidate, options:
  * `upTo`: the highest set number to consider. Rejects like `chooseStoredSet`.
  */
 export async function findNewestUsableSet(
-  named: string | undefined,
+  requestedNodeName: string | undefined,
   now: Date,
   { upTo = Number.POSITIVE_INFINITY, ...options }: VerifySetOptions & { readonly upTo?: number | undefined },
 ): Promise<{ node: string; seq: number; passedOver: readonly PassedOver[] }> {
-  const node = await resolveNamedOrOnlyNodeWithSets(options.vault, named);
+  const node = await resolveNamedOrOnlyNodeWithSets(options.vault, requestedNodeName);
   const passedOver: PassedOver[] = [];
   const reports: SetReport[] = [];
   const seqs = await listManifestSeqs(options.vault, node);
@@ -129,14 +129,20 @@ export const createMissingPublicKeyError = (): UsageError =>
   );
 
 /** The named node, or the only one with sets. Reads no manifest. Rejects with `NoSuchSet` or `UsageError`. */
-export async function resolveNamedOrOnlyNodeWithSets(vault: Vault, named: string | undefined): Promise<string> {
+export async function resolveNamedOrOnlyNodeWithSets(
+  vault: Vault,
+  requestedNodeName: string | undefined,
+): Promise<string> {
   const nodes: string[] = [];
-  for (const node of named === undefined ? await listVaultSubfolderNames(vault) : [named]) {
+  for (const node of requestedNodeName === undefined ? await listVaultSubfolderNames(vault) : [requestedNodeName]) {
     if ((await listManifestSeqs(vault, node)).length > 0) nodes.push(node);
   }
   const [only, another] = nodes;
   if (only === undefined)
-    throw new NoSuchSet(named === undefined ? `at all: ${vault.url}` : `of ${named}: ${vault.url}`, []);
+    throw new NoSuchSet(
+      requestedNodeName === undefined ? `at all: ${vault.url}` : `of ${requestedNodeName}: ${vault.url}`,
+      [],
+    );
   if (another === undefined) return only;
   throw new UsageError('the vault has sets of several nodes', `Name one with --node: ${nodes.join(', ')}.`);
 }

@@ -52,8 +52,8 @@ export async function prepareNodeStopAndStartSteps(ctx: Context, vault: Vault, c
 }
 
 /** Merges the steps of all nodes. Each step appears once, with the names of the nodes that need it. */
-export function mergeNodeSteps(nodes: readonly NodeSteps[], when: 'stop' | 'start'): Command[] {
-  const steps = nodes.flatMap(({ node, deployment }) => deployment[when].map((step) => ({ node, step })));
+export function mergeNodeSteps(nodes: readonly NodeSteps[], phase: 'stop' | 'start'): Command[] {
+  const steps = nodes.flatMap(({ node, deployment }) => deployment[phase].map((step) => ({ node, step })));
   return [...Map.groupBy(steps, ({ step }) => step.run).values()].flatMap((same) => {
     const [first] = same;
     const names = [...new Set(same.map(({ node }) => node))].join(', ');

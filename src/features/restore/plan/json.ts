@@ -63,8 +63,8 @@ export function toRestorePlanJson(result: RestorePlanResult): Json<typeof Restor
 }
 
 /** Says whether the set's bytes were verified. Both texts are values of the JSON. */
-export const describeByteCheck = (full: boolean): Json<typeof NodePlanJson>['bytes'] =>
-  full ? 'proved' : 'not read; apply proves them while it restores';
+export const describeByteCheck = (wasEveryByteVerified: boolean): Json<typeof NodePlanJson>['bytes'] =>
+  wasEveryByteVerified ? 'proved' : 'not read; apply proves them while it restores';
 
 function toNodePlanJson(result: NodePlanResult): Json<typeof NodePlanJson> {
   const { plan, file, conflicts, network, passedOver, drill, full, approve, apply, until, runbook: page } = result;

@@ -52,19 +52,19 @@ export async function queryClientsOfReplacedInstances(
 const listWriters = ({ clients }: ReplacedInstanceClients): DatabaseClient[] =>
   clients.filter(({ mayWrite }) => mayWrite);
 
-export const hasWriters = (all: readonly ReplacedInstanceClients[]): boolean =>
-  all.some((old) => listWriters(old).length > 0);
+export const hasWriters = (replacedInstances: readonly ReplacedInstanceClients[]): boolean =>
+  replacedInstances.some((old) => listWriters(old).length > 0);
 
 /** Throws `TargetInUse` if a client may write. Read-only clients do no harm, because no database is renamed in RDS. */
-export function assertNoWriters(all: readonly ReplacedInstanceClients[]): void {
-  for (const old of all) {
+export function assertNoWriters(replacedInstances: readonly ReplacedInstanceClients[]): void {
+  for (const old of replacedInstances) {
     const writers = listWriters(old);
     if (writers.length > 0) throw createTargetInUseError(`${old.database} of the old ${old.instance}`, writers);
   }
 }
 
 /** One message for each instance whose clients are unknown. */
-export const describeFailedClientQueries = (all: readonly ReplacedInstanceClients[]): string[] =>
-  all.flatMap(({ instance, unknown }) =>
+export const describeFailedClientQueries = (replacedInstances: readonly ReplacedInstanceClients[]): string[] =>
+  replacedInstances.flatMap(({ instance, unknown }) =>
     unknown === undefined ? [] : [`nobody can say who is connected to the old ${instance}: ${unknown}`],
   );

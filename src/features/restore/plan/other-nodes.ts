@@ -89,8 +89,8 @@ export async function findConflictsWithUnrestoredDatabases(
  * Whether a conflict is certain. Having read an event that a restore undid is certain only if the reading component
  * (the `lower` side) is the restored one: a reader that is not restored may have been rolled back too.
  */
-const isCertainConflict = ({ kind }: StateConflict, side: 'lower' | 'upper'): boolean =>
-  ['ahead', 'absent', 'pruned', 'foreign'].includes(kind) || (kind === 'undone' && side === 'lower');
+const isCertainConflict = ({ kind }: StateConflict, restoredSideOfInvariant: 'lower' | 'upper'): boolean =>
+  ['ahead', 'absent', 'pruned', 'foreign'].includes(kind) || (kind === 'undone' && restoredSideOfInvariant === 'lower');
 
 /**
  * Lists the pairs that would fork after a restore is undone. Only warns if they cannot be compared, because the

@@ -46,7 +46,7 @@ export interface Points {
 interface Log extends Omit<ComponentLogWindow, 'role'> {
   readonly parts: readonly ConfiguredPart[];
   /** For a self-hosted server: plans its recovery to a time. */
-  readonly planServer?: (at: number) => Promise<SelfHostedServer>;
+  readonly planServer?: (targetTimeMs: number) => Promise<SelfHostedServer>;
   /** The server's clock offset. Undefined if the server is unreachable. */
   readonly clock?: ClockRange | undefined;
 }
@@ -64,9 +64,11 @@ export async function resolveRestorePoints(
   const time = at === 'latest' ? at : parseRequestTime(at, ctx.config.timeZone).getTime();
   const servers = mapPartIdsToWalArchiveServers(parts);
   const instances = mapPartIdsToRdsInstances(parts);
-  const getLogKey = (id: string): string => servers.get(id) ?? instances.get(id) ?? id;
+  const getTransactionLogKey = (partId: string): string => servers.get(partId) ?? instances.get(partId) ?? partId;
   const responses = await Promise.all(
-    [...Map.groupBy(parts, ({ id }) => getLogKey(id)).values()].map((same) => inspectSharedTransactionLog(ctx, same)),
+    [...Map.groupBy(parts, ({ id }) => getTransactionLogKey(id)).values()].map((same) =>
+      inspectSharedTransactionLog(ctx, same),
+    ),
   );
   const logs = responses.filter((each) => 'window' in each);
   const unlogged = new Map(
@@ -76,17 +78,21 @@ export async function resolveRestorePoints(
   if (logs.length === 0 && first !== undefined) throw new LogMissing(...first);
   const pairs = listReaderSourcePairs(parts, invariants);
   // Only pairs on different servers can have clock skew: the databases of one server share a clock and a log.
-  const between = pairs.filter(([reader, source]) => getLogKey(reader) !== getLogKey(source));
+  const between = pairs.filter(([reader, source]) => getTransactionLogKey(reader) !== getTransactionLogKey(source));
   const clocks = logs.flatMap(({ clock, parts: same }) => (clock ? same.map(({ id }) => [id, clock] as const) : []));
   assertClockSkewWithinMargin(new Map(clocks), between, apart);
-  const delays = computeRestorePointOffsetsByServer(new Map(parts.map(({ id }) => [id, getLogKey(id)])), pairs, apart);
+  const delays = computeRestorePointOffsetsByServer(
+    new Map(parts.map(({ id }) => [id, getTransactionLogKey(id)])),
+    pairs,
+    apart,
+  );
   // Sources are restored to a later time than the applications that read from them. The requested time is that of
   // the applications, even if none is restored, so each restored role keeps its offset from it.
   const least = Math.min(...parts.map(({ role }) => createRestorePointOffsetLookup(invariants, apart)(role)));
   const found = chooseRestorePoints(
     time,
     logs,
-    ({ parts: [part] }) => least + (delays.get(getLogKey(part?.id ?? '')) ?? 0),
+    ({ parts: [part] }) => least + (delays.get(getTransactionLogKey(part?.id ?? '')) ?? 0),
   );
   const points = new Map<string, Point>();
   for (const { id, planServer, parts: same } of logs) {
@@ -133,16 +139,16 @@ async function inspectSharedTransactionLog(
     const [archive, clock] = await Promise.all([readServerArchive(ctx, archived), measureServerClockOffset(ctx, part)]);
     for (const repo of archive.unusable)
       ctx.report({ type: 'warning', message: `${id}: pgBackRest cannot restore from ${repo}, so it is left out` });
-    const planServer = async (at: number): Promise<SelfHostedServer> => ({
+    const planServerRecovery = async (targetTimeMs: number): Promise<SelfHostedServer> => ({
       stanza: archived.stanza,
       data: archived.data,
-      recovery: await archive.planRecovery(at),
-      missing: archive.spans.findLast(({ from }) => from <= at)?.missing,
+      recovery: await archive.planRecovery(targetTimeMs),
+      missing: archive.spans.findLast(({ from }) => from <= targetTimeMs)?.missing,
     });
     // A window's `to` is exclusive, and an archive span's is inclusive.
     const spans = archive.spans.map(({ from, to }) => ({ from, to: to + 1 }));
     const window = { from: Math.min(...spans.map(({ from }) => from)), to: archive.to + 1, now, spans };
-    return { id, parts, source: getServerKey(archived), planServer, window, clock };
+    return { id, parts, source: getServerKey(archived), planServer: planServerRecovery, window, clock };
   }
   const source = part && listRdsSources(part.config).find(({ component }) => component === part.component);
   if (source === undefined) return { id, why: 'neither RDS nor pgBackRest has its log' };

@@ -93,10 +93,10 @@ export async function recordPromotedStandbys(
 export async function recordConsistentReaders(
   ctx: Context,
   plan: NetworkPlan | FailoverPlan,
-  ids: readonly string[],
+  readerPartIds: readonly string[],
 ): Promise<void> {
   const at = ctx.clock.now().getTime();
-  const readers = [...new Set(ids)].map((id) => {
+  const readers = [...new Set(readerPartIds)].map((id) => {
     const [node, component = ''] = id.split('/');
     return { node: NodeName.parse(node), at, database: { component, database: component, keptAs: null } };
   });
@@ -108,13 +108,13 @@ async function appendMissingRestoreEntries(
   ctx: Context,
   plan: NetworkPlan | FailoverPlan,
   act: 'restored' | 'fits',
-  all: readonly RecordedPart[],
+  partsToRecord: readonly RecordedPart[],
 ): Promise<void> {
-  if (all.length === 0) return;
+  if (partsToRecord.length === 0) return;
   const digest = sha256(toCanonicalBytes(plan));
   try {
     const vault = await openWritableVault(ctx.config.vault, ctx.path);
-    for (const [node, parts] of Map.groupBy(all, (each) => each.node)) {
+    for (const [node, parts] of Map.groupBy(partsToRecord, (each) => each.node)) {
       const recorded = await listRecordedComponents(vault, node, digest, act);
       const missing = parts.filter(({ database }) => !recorded.has(database.component));
       if (missing.length === 0) continue;
@@ -142,12 +142,12 @@ async function appendMissingRestoreEntries(
 async function listRecordedComponents(
   vault: Vault,
   node: NodeName,
-  digest: string,
+  planDigest: string,
   act: RestoreEntry['act'],
 ): Promise<ReadonlySet<string>> {
   const found = new Set<string>();
   for await (const { value } of readRestoresNewestFirst(vault, node)) {
-    if (value.plan === digest && value.act === act)
+    if (value.plan === planDigest && value.act === act)
       for (const { component } of value.databases ?? []) found.add(component);
   }
   return found;

@@ -175,8 +175,8 @@ const scaleDeliveryVolume = (
   bytes: bytes * factor,
 });
 
-const sumDeliveryVolumes = (all: readonly DeliveryVolume[]): DeliveryVolume =>
-  all.reduce(
+const sumDeliveryVolumes = (deliveryVolumes: readonly DeliveryVolume[]): DeliveryVolume =>
+  deliveryVolumes.reduce(
     (sum, { manifests, records, files, objects, bytes }) => ({
       manifests: sum.manifests + manifests,
       records: sum.records + records,

@@ -35,15 +35,15 @@ export function createCachedExternalStateReader(ctx: Context): ExternalStateRead
 async function readExternalState(
   ctx: Context,
   node: SetNode,
-  last: StoredManifest | undefined,
+  newestManifest: StoredManifest | undefined,
 ): Promise<ExternalState> {
-  const leftDatabases = await queryLeftoverDatabases(ctx, await ctx.openVault(), last);
+  const leftDatabases = await queryLeftoverDatabases(ctx, await ctx.openVault(), newestManifest);
   const ports = createNodePorts(ctx, () => ctx.clock.now(), ctx.signal);
   const holders = (await getSetLedger(node.protocol).fence?.listKeyHolders?.(node, ports)) ?? [];
   return {
     leftDatabases,
     ...(holders.length > 0 && { holders }),
-    ...(last && { logLag: await measureLogLagSeconds(ctx, node) }),
-    ...(last && { upgraded: await describeUpgradeSinceSet(node, last.value, ctx.signal) }),
+    ...(newestManifest && { logLag: await measureLogLagSeconds(ctx, node) }),
+    ...(newestManifest && { upgraded: await describeUpgradeSinceSet(node, newestManifest.value, ctx.signal) }),
   };
 }

@@ -27,7 +27,7 @@ export async function openCustomFormatArchive(source: AsyncIterable<Uint8Array>)
   const chunks = source[Symbol.asyncIterator]();
   const close = async () => void (await chunks.return?.());
   try {
-    const { head, bytes } = await readHeadWithBytes(chunks);
+    const { head, bytes } = await parseHeadAndKeepRawBytes(chunks);
     return {
       head,
       close,
@@ -48,7 +48,9 @@ export async function openCustomFormatArchive(source: AsyncIterable<Uint8Array>)
 }
 
 /** Parses the head, and returns it with a copy of all bytes read, including the whole chunk in which it ends. */
-async function readHeadWithBytes(chunks: AsyncIterator<Uint8Array>): Promise<{ head: ArchiveHead; bytes: Buffer }> {
+async function parseHeadAndKeepRawBytes(
+  chunks: AsyncIterator<Uint8Array>,
+): Promise<{ head: ArchiveHead; bytes: Buffer }> {
   const input: Input = { bytes: Buffer.alloc(0), at: 0, before: 0 };
   const parser = readArchiveHeaderAndToc(input);
   const read: Buffer[] = [];
@@ -66,23 +68,25 @@ const getTocEndOffset = ({ count, entries }: ArchiveHead): number => entries.at(
 
 function encodeHeadWithSelectedEntries(
   { count }: ArchiveHead,
-  bytes: Buffer,
+  originalHeadBytes: Buffer,
   entries: readonly SelectedEntry[],
 ): Buffer {
-  const slice = ({ start, end }: Span) => bytes.subarray(start, end);
+  const sliceHeadBytes = ({ start, end }: Span) => originalHeadBytes.subarray(start, end);
   const written = entries.flatMap(({ entry: { at }, sql, sqlPrefix = '', defaultTablespace }) => {
     const sqlStart = at.sql.start + INTEGER_BYTES;
     const text =
-      sql === undefined ? [Buffer.from(sqlPrefix), slice({ start: sqlStart, end: at.sql.end })] : [Buffer.from(sql)];
+      sql === undefined
+        ? [Buffer.from(sqlPrefix), sliceHeadBytes({ start: sqlStart, end: at.sql.end })]
+        : [Buffer.from(sql)];
     return [
-      slice({ start: at.start, end: at.sql.start }),
-      ...(sql === undefined && sqlPrefix === '' ? [slice(at.sql)] : [encodeTextField(text)]),
-      slice({ start: at.sql.end, end: at.tablespace.start }),
-      defaultTablespace === true ? encodeTextField([]) : slice(at.tablespace),
-      slice({ start: at.tablespace.end, end: at.end }),
+      sliceHeadBytes({ start: at.start, end: at.sql.start }),
+      ...(sql === undefined && sqlPrefix === '' ? [sliceHeadBytes(at.sql)] : [encodeTextField(text)]),
+      sliceHeadBytes({ start: at.sql.end, end: at.tablespace.start }),
+      defaultTablespace === true ? encodeTextField([]) : sliceHeadBytes(at.tablespace),
+      sliceHeadBytes({ start: at.tablespace.end, end: at.end }),
     ];
   });
-  return Buffer.concat([bytes.subarray(0, count.start), encodeIntegerField(entries.length), ...written]);
+  return Buffer.concat([originalHeadBytes.subarray(0, count.start), encodeIntegerField(entries.length), ...written]);
 }
 
 function encodeTextField(parts: readonly Buffer[]): Buffer {

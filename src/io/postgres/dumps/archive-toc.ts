@@ -105,7 +105,7 @@ const FORMATS = { custom: 1, files: 3 } as const;
 type ArchiveFormat = keyof typeof FORMATS;
 const COMPRESSIONS = ['none', 'gzip', 'lz4', 'zstd'] as const;
 
-export function* readArchiveHeaderAndToc(input: Input, wanted: ArchiveFormat = 'custom'): Parser<ArchiveHead> {
+export function* readArchiveHeaderAndToc(input: Input, expectedFormat: ArchiveFormat = 'custom'): Parser<ArchiveHead> {
   const within = 'its header';
   const magic = yield* parseFieldsWhenBuffered(input, within, (fields) => decodeFixedText(fields, MAGIC.length));
   if (magic !== MAGIC) throw new DumpDamaged(`it does not begin with ${MAGIC}`);
@@ -114,8 +114,8 @@ export function* readArchiveHeaderAndToc(input: Input, wanted: ArchiveFormat = '
   );
   const [major = 0, minor = 0, , integerBytes, offsetBytes = 0, format] = form;
   if (major !== 1 || minor < 12 || minor > 16) throw new UnsupportedDump(`its archive version is ${major}.${minor}`);
-  if (integerBytes !== 4 || format !== FORMATS[wanted]) {
-    const known = `${FORMATS[wanted]} with 4`;
+  if (integerBytes !== 4 || format !== FORMATS[expectedFormat]) {
+    const known = `${FORMATS[expectedFormat]} with 4`;
     throw new UnsupportedDump(`its format is ${format} with integers of ${integerBytes} bytes, not ${known}`);
   }
   const compression = yield* readCompression(input, minor);
@@ -126,15 +126,15 @@ export function* readArchiveHeaderAndToc(input: Input, wanted: ArchiveFormat = '
     dumpVersion: parseTextField(fields),
   }));
   const start = getBytesRead(input);
-  const entries = yield* readToc(input, { minor, offsetBytes, format: wanted });
+  const entries = yield* readToc(input, { minor, offsetBytes, format: expectedFormat });
   const { time, ...names } = about;
   const count = { start, end: start + INTEGER_BYTES };
   return { minor, compression, createdAt: formatCreationTime(time), ...names, count, entries };
 }
 
 /** From version 1.15 on, the header has a method number. Earlier versions have zlib's level, where -1 is default. */
-function* readCompression(input: Input, minor: number): Parser<ArchiveHead['compression']> {
-  if (minor < 15)
+function* readCompression(input: Input, archiveMinorVersion: number): Parser<ArchiveHead['compression']> {
+  if (archiveMinorVersion < 15)
     return (yield* parseFieldsWhenBuffered(input, 'its header', parseIntegerField)) === 0 ? 'none' : 'gzip';
   const number = yield* parseFieldsWhenBuffered(input, 'its header', parseByteField);
   const compression = COMPRESSIONS[number];
@@ -149,13 +149,15 @@ function formatCreationTime([second = 0, minute = 0, hour = 0, day = 0, month = 
   return date.toISOString().slice(0, 19);
 }
 
-function* readToc(input: Input, form: Omit<EntryLayout, 'decode'>): Parser<TocEntry[]> {
+function* readToc(input: Input, entryLayout: Omit<EntryLayout, 'decode'>): Parser<TocEntry[]> {
   const count = yield* parseFieldsWhenBuffered(input, 'its table of contents', parseIntegerField);
   const entries: TocEntry[] = [];
   let decode = decodeUtf8;
   for (let number = 1; number <= count; number += 1) {
     const within = `entry ${number} of ${count} of its table of contents`;
-    const entry = yield* parseFieldsWhenBuffered(input, within, (fields) => parseTocEntry(fields, { ...form, decode }));
+    const entry = yield* parseFieldsWhenBuffered(input, within, (fields) =>
+      parseTocEntry(fields, { ...entryLayout, decode }),
+    );
     if (entry.kind === 'ENCODING') decode = createDecoderFromEncodingSql(entry.sql);
     entries.push(entry);
   }

@@ -43,7 +43,7 @@ function* readArchive(
   verifiesAllRows: boolean,
 ): Parser<DumpSummaryAndFacts> {
   const head = yield* readArchiveHeaderAndToc(input);
-  const folds = createArchiveFactCollector(head, queries);
+  const factCollector = createArchiveFactCollector(head, queries);
   const pendingEntries = new Map(head.entries.filter(({ hasData }) => hasData).map((entry) => [entry.id, entry]));
   // The input may end only here, between blocks.
   while (yield* waitForMoreInput(input)) {
@@ -55,7 +55,7 @@ function* readArchive(
     if (type === BLOBS_BLOCK) yield* skipLargeObjects(input, entry.tag);
     else {
       const rows =
-        createRowReaderIfQueried(entry, head, folds) ?? (verifiesAllRows ? createRowSkipper(entry) : undefined);
+        createRowReaderIfQueried(entry, head, factCollector) ?? (verifiesAllRows ? createRowSkipper(entry) : undefined);
       yield* readBlockChunks(input, entry.tag, rows && createDecompressingRowSink(rows, entry, head, pending));
       // Wait for this table's decompression, or the compressed bytes of all tables could pile up in memory.
       if (verifiesAllRows) pending.beforeNextChunk.push(...pending.atEnd.splice(0));
@@ -64,17 +64,17 @@ function* readArchive(
   const [missing] = pendingEntries.values();
   if (missing !== undefined)
     throw new DumpDamaged(`it ends after ${getBytesRead(input)} bytes, before the data of ${missing.tag}`);
-  return buildArchiveSummaryAndFacts(head, folds, getBytesRead(input));
+  return buildArchiveSummaryAndFacts(head, factCollector, getBytesRead(input));
 }
 
 export function buildArchiveSummaryAndFacts(
   head: ArchiveHead,
-  folds: FactCollector,
-  bytes: number,
+  factCollector: FactCollector,
+  dumpSizeBytes: number,
 ): DumpSummaryAndFacts {
   const { database, createdAt, serverVersion, dumpVersion, entries } = head;
-  const summary = { database, createdAt, serverVersion, dumpVersion, entries: entries.length, bytes };
-  return { summary, facts: folds.getFacts() };
+  const summary = { database, createdAt, serverVersion, dumpVersion, entries: entries.length, bytes: dumpSizeBytes };
+  return { summary, facts: factCollector.getFacts() };
 }
 
 function* readBlockIdAndRemovePendingEntry(input: Input, pendingEntries: Map<number, TocEntry>): Parser<TocEntry> {
@@ -85,9 +85,9 @@ function* readBlockIdAndRemovePendingEntry(input: Input, pendingEntries: Map<num
   return entry;
 }
 
-function* skipLargeObjects(input: Input, tag: string): Parser<void> {
-  while ((yield* parseFieldsWhenBuffered(input, tag, parseIntegerField)) !== 0)
-    yield* readBlockChunks(input, tag, undefined);
+function* skipLargeObjects(input: Input, entryNameForErrors: string): Parser<void> {
+  while ((yield* parseFieldsWhenBuffered(input, entryNameForErrors, parseIntegerField)) !== 0)
+    yield* readBlockChunks(input, entryNameForErrors, undefined);
 }
 
 /** Receives the bytes of one block. The buffer is valid only during the call. */
@@ -97,13 +97,14 @@ interface Sink {
 }
 
 /** A chunk is a length and its bytes. Length 0 ends the block. Each row can be a chunk, so this loop must be fast. */
-function* readBlockChunks(input: Input, tag: string, sink: Sink | undefined): Parser<void> {
+function* readBlockChunks(input: Input, entryNameForErrors: string, sink: Sink | undefined): Parser<void> {
   for (;;) {
-    let remaining = tryReadInteger(input) ?? (yield* parseFieldsWhenBuffered(input, tag, parseIntegerField));
+    let remaining =
+      tryReadInteger(input) ?? (yield* parseFieldsWhenBuffered(input, entryNameForErrors, parseIntegerField));
     if (remaining === 0) break;
-    if (remaining < 0) throw new DumpDamaged(`a chunk of ${remaining} bytes in ${tag}`);
+    if (remaining < 0) throw new DumpDamaged(`a chunk of ${remaining} bytes in ${entryNameForErrors}`);
     while (remaining > 0) {
-      if (input.at === input.bytes.length) yield* requireMoreInput(input, tag);
+      if (input.at === input.bytes.length) yield* requireMoreInput(input, entryNameForErrors);
       const size = Math.min(remaining, input.bytes.length - input.at);
       sink?.write(input.bytes.subarray(input.at, input.at + size));
       input.at += size;
@@ -149,17 +150,19 @@ function createDecompressingRowSink(rows: RowReader, entry: TocEntry, head: Arch
 export function createRowReaderIfQueried(
   entry: TocEntry,
   head: ArchiveHead,
-  folds: FactCollector,
+  factCollector: FactCollector,
 ): RowReader | undefined {
   const key = toTableKey(entry.schema, entry.tag);
-  folds.markPresent(key);
+  factCollector.markPresent(key);
   const isInserted = entry.copy === '';
-  const sink = isInserted ? folds.createSink(key) : folds.createSink(key, () => parseCopyColumns(entry.copy));
+  const sink = isInserted
+    ? factCollector.createSink(key)
+    : factCollector.createSink(key, () => parseCopyColumns(entry.copy));
   if (sink === undefined) return undefined;
   const encoding = head.entries.find(({ kind }) => kind === 'ENCODING')?.sql ?? '';
   if (!/'(?:UTF8|SQL_ASCII)'/.test(encoding)) throw new UnsupportedDump(`its text is not UTF-8: ${encoding.trim()}`);
   return isInserted
-    ? createInsertRowReader(createInsertToRowSinkHandler(folds.createSink))
+    ? createInsertRowReader(createInsertToRowSinkHandler(factCollector.createSink))
     : createCopyRowReader(sink.wanted, sink.addRow);
 }
 
@@ -174,7 +177,7 @@ export function assertRowsComplete(rows: RowReader, { tag }: TocEntry): void {
 }
 
 /** Input is batched to this size: `pg_dump` writes 4 KB chunks, too small for the overhead of a decoder call. */
-const ENCODED_BYTES = 128 * 1024;
+const DECODER_INPUT_BATCH_BYTES = 128 * 1024;
 const DECODED_BYTES = 256 * 1024;
 /** Compressed bytes that may wait for their decoder, while the parser reads the tables after them. */
 const MAX_QUEUED_BYTES = 16 * 1024 * 1024;
@@ -183,7 +186,7 @@ const MAX_QUEUED_BYTES = 16 * 1024 * 1024;
 function createBackgroundDecompressionSink(
   decoder: Inflate | ZstdDecompress,
   rows: RowReader,
-  end: () => void,
+  onAllRowsDecoded: () => void,
   pending: PendingWork,
 ): Sink {
   const decoded = new Promise<void>((resolve, reject) => {
@@ -203,7 +206,7 @@ function createBackgroundDecompressionSink(
   });
   // Avoids an unhandled rejection. The error surfaces where the promise is awaited.
   decoded.catch(() => undefined);
-  let buffer = Buffer.allocUnsafe(ENCODED_BYTES);
+  let buffer = Buffer.allocUnsafe(DECODER_INPUT_BATCH_BYTES);
   let size = 0;
   const flushBufferToDecoder = () => {
     const encoded = buffer;
@@ -215,7 +218,7 @@ function createBackgroundDecompressionSink(
     });
     // Backpressure. Also waits on `decoded`, because a failed decompressor never calls the write callback.
     if (decoder.writableLength > MAX_QUEUED_BYTES) pending.beforeNextChunk.push(Promise.race([written, decoded]));
-    [buffer, size] = [Buffer.allocUnsafe(ENCODED_BYTES), 0];
+    [buffer, size] = [Buffer.allocUnsafe(DECODER_INPUT_BATCH_BYTES), 0];
   };
   return {
     write(chunk) {
@@ -224,13 +227,13 @@ function createBackgroundDecompressionSink(
         const copied = chunk.copy(buffer, size, at);
         at += copied;
         size += copied;
-        if (size === ENCODED_BYTES) flushBufferToDecoder();
+        if (size === DECODER_INPUT_BATCH_BYTES) flushBufferToDecoder();
       }
     },
     end() {
       if (size > 0) flushBufferToDecoder();
       decoder.end();
-      const ended = decoded.then(end);
+      const ended = decoded.then(onAllRowsDecoded);
       ended.catch(() => undefined);
       pending.atEnd.push(ended);
     },

@@ -28,8 +28,8 @@ export interface Slice {
   end: number;
 }
 
-export const toSlice = (raw: string): Slice => {
-  const bytes = Buffer.from(raw, 'latin1');
+export const toSlice = (byteString: string): Slice => {
+  const bytes = Buffer.from(byteString, 'latin1');
   return { bytes, start: 0, end: bytes.length };
 };
 
@@ -47,21 +47,21 @@ export interface RowReader {
 const SHORT_SCAN_BYTES = 24;
 
 /** Returns a function that finds the end of the value at `from`: a tab or a newline, or else the end of the chunk. */
-function createValueEndFinder(chunk: Buffer): (from: number) => number {
-  const findByte = (byte: number, from: number) => {
-    const found = chunk.indexOf(byte, from);
+function createValueEndFinder(chunk: Buffer): (startOffset: number) => number {
+  const findByteOrChunkEnd = (byte: number, startOffset: number) => {
+    const found = chunk.indexOf(byte, startOffset);
     return found === -1 ? chunk.length : found;
   };
   let newline = -1;
-  return (from) => {
-    const near = Math.min(from + SHORT_SCAN_BYTES, chunk.length);
-    for (let at = from; at < near; at += 1) {
+  return (startOffset) => {
+    const near = Math.min(startOffset + SHORT_SCAN_BYTES, chunk.length);
+    for (let at = startOffset; at < near; at += 1) {
       const byte = chunk[at];
       if (byte === TAB || byte === NEWLINE) return at;
     }
     // Long rows are searched once for their end, and not again for each value.
-    if (newline < near) newline = findByte(NEWLINE, near);
-    return Math.min(newline, findByte(TAB, near));
+    if (newline < near) newline = findByteOrChunkEnd(NEWLINE, near);
+    return Math.min(newline, findByteOrChunkEnd(TAB, near));
   };
 }
 
@@ -76,12 +76,15 @@ const DOT = 46;
  * Finds the values of some columns in a stream of rows. `wanted` has column numbers from 0. `onRow` gets the values by
  * column number. They are valid only during the call.
  */
-export function createCopyRowReader(wanted: readonly number[], onRow: (values: readonly Slice[]) => void): RowReader {
-  const last = Math.max(0, ...wanted);
+export function createCopyRowReader(
+  wantedColumnIndexes: readonly number[],
+  onRow: (values: readonly Slice[]) => void,
+): RowReader {
+  const last = Math.max(0, ...wantedColumnIndexes);
   // Column 0 is always read, because the end marker appears there.
   const values = Array.from({ length: last + 1 }, (_, column) => ({
     ...toSlice(''),
-    isWanted: column === 0 || wanted.includes(column),
+    isWanted: column === 0 || wantedColumnIndexes.includes(column),
   }));
   let column = 0;
   /** The beginning of a value that continues in the next chunk. */
@@ -109,11 +112,12 @@ export function createCopyRowReader(wanted: readonly number[], onRow: (values: r
     column = 0;
   };
   /** Copies what was read of a row that continues in the next chunk, because this chunk's buffer may be reused. */
-  const savePartialRow = (chunk: Buffer, from: number) => {
+  const savePartialRow = (chunk: Buffer, valueStartOffset: number) => {
     for (const value of values.slice(0, column)) {
       if (value.isWanted && value.bytes === chunk) Object.assign(value, cloneSlice(value));
     }
-    if (values[column]?.isWanted === true && from < chunk.length) partialValue.push(Buffer.from(chunk.subarray(from)));
+    if (values[column]?.isWanted === true && valueStartOffset < chunk.length)
+      partialValue.push(Buffer.from(chunk.subarray(valueStartOffset)));
   };
   const feed = (chunk: Buffer) => {
     const findValueEnd = createValueEndFinder(chunk);
@@ -133,10 +137,10 @@ export function createCopyRowReader(wanted: readonly number[], onRow: (values: r
   return { feed, hasEnded: () => done };
 }
 
-function findRowEnd(chunk: Buffer, from: number): number {
-  const near = Math.min(from + SHORT_SCAN_BYTES, chunk.length);
-  for (let at = from; at < near; at += 1) if (chunk[at] === NEWLINE) return at;
-  const newline = chunk.indexOf(NEWLINE, from);
+function findRowEnd(chunk: Buffer, startOffset: number): number {
+  const near = Math.min(startOffset + SHORT_SCAN_BYTES, chunk.length);
+  for (let at = startOffset; at < near; at += 1) if (chunk[at] === NEWLINE) return at;
+  const newline = chunk.indexOf(NEWLINE, startOffset);
   return newline === -1 ? chunk.length : newline;
 }
 
@@ -149,15 +153,17 @@ const END_LINE = Buffer.from('\n\\.\n');
 /** Returns a reader that only finds the end of the rows. Much faster than parsing them. */
 export function createCopyRowSkipper(): RowReader {
   /** The last bytes of the previous chunk, in which the end marker may begin. */
-  let before = Buffer.from('\n');
+  let previousChunkTail = Buffer.from('\n');
   let done = false;
   const feed = (chunk: Buffer) => {
     if (done) return 0;
-    const seam = Buffer.concat([before, chunk.subarray(0, END_LINE.length - 1)]).indexOf(END_LINE);
-    const end = seam === -1 ? chunk.indexOf(END_LINE) : seam - before.length;
+    const seam = Buffer.concat([previousChunkTail, chunk.subarray(0, END_LINE.length - 1)]).indexOf(END_LINE);
+    const end = seam === -1 ? chunk.indexOf(END_LINE) : seam - previousChunkTail.length;
     done = seam !== -1 || end !== -1;
     if (done) return end + END_LINE.length;
-    before = Buffer.concat([before, chunk.subarray(1 - END_LINE.length)]).subarray(1 - END_LINE.length);
+    previousChunkTail = Buffer.concat([previousChunkTail, chunk.subarray(1 - END_LINE.length)]).subarray(
+      1 - END_LINE.length,
+    );
     return chunk.length;
   };
   return { feed, hasEnded: () => done };

@@ -79,7 +79,7 @@ async function runPgDumpAndStoreOutput(
 async function* streamVerifiedDump(
   pgDump: LargeOutputProgram,
   connection: Connection,
-  { bytes: of }: Snapshot,
+  { bytes: estimatedTotalBytes }: Snapshot,
   { onProgress }: DumpOptions,
 ): AsyncGenerator<Uint8Array, void> {
   const reader = createDumpReader(CUSTOM_DUMP);
@@ -87,7 +87,7 @@ async function* streamVerifiedDump(
   for await (const chunk of pgDump.chunks) {
     await rethrowAsDumpCutShort(async () => reader.push(chunk));
     bytes += chunk.length;
-    onProgress?.({ bytes, of });
+    onProgress?.({ bytes, of: estimatedTotalBytes });
     yield chunk;
   }
   const end = await pgDump.ended;
@@ -97,11 +97,11 @@ async function* streamVerifiedDump(
 
 /** Runs `work`, then closes the resource. If the signal aborts, closes the resource immediately. */
 async function withCloseOnAbortOrFinish<T>(
-  open: { close(): Promise<void> },
+  resource: { close(): Promise<void> },
   signal: AbortSignal | undefined,
   work: () => Promise<T>,
 ): Promise<T> {
-  const closeOnAbort = () => void open.close();
+  const closeOnAbort = () => void resource.close();
   signal?.addEventListener('abort', closeOnAbort);
   try {
     signal?.throwIfAborted();
@@ -112,7 +112,7 @@ async function withCloseOnAbortOrFinish<T>(
     throw error;
   } finally {
     signal?.removeEventListener('abort', closeOnAbort);
-    await open.close();
+    await resource.close();
   }
 }
 

@@ -52,7 +52,8 @@ const KINDS_WITH_ARGUMENTS = ['AGGREGATE', 'FUNCTION', 'PROCEDURE', 'OPERATOR', 
 
 /** Statements that make `owner` the owner of an entry's objects. Empty for objects without an owner. */
 export function buildOwnerStatements({ kind, tag, schema, sql, drop }: TocEntry, owner: string): string[] {
-  const buildAlterOwner = (what: string) => `ALTER ${what} OWNER TO ${quoteIdentifier(owner)};`;
+  const buildAlterOwner = (objectKindAndName: string) =>
+    `ALTER ${objectKindAndName} OWNER TO ${quoteIdentifier(owner)};`;
   const name = `${schema === '' ? '' : `${quoteIdentifier(schema)}.`}${quoteIdentifier(tag)}`;
   if (TABLE_KINDS.includes(kind)) return [buildAlterOwner(`TABLE ${name}`)];
   if (KINDS_WITH_PLAIN_NAME.includes(kind)) return [buildAlterOwner(`${kind} ${name}`)];

@@ -13,7 +13,11 @@ export interface Fields {
 }
 
 /** Parses a group of fields, waiting for more bytes if needed. The callback may run several times. */
-export function* parseFieldsWhenBuffered<T>(input: Input, within: string, parse: (fields: Fields) => T): Parser<T> {
+export function* parseFieldsWhenBuffered<T>(
+  input: Input,
+  structureName: string,
+  parse: (fields: Fields) => T,
+): Parser<T> {
   for (;;) {
     const { bytes, before, at } = input;
     const fields: Fields = { bytes, before, at, missing: 0 };
@@ -22,18 +26,18 @@ export function* parseFieldsWhenBuffered<T>(input: Input, within: string, parse:
       input.at = fields.at;
       return parsed;
     }
-    yield* extendInput(input, fields.missing, within);
+    yield* extendInput(input, fields.missing, structureName);
   }
 }
 
 /** Appends at least `count` more bytes of the stream to the unread input. */
-function* extendInput(input: Input, count: number, within: string): Parser<void> {
+function* extendInput(input: Input, minExtraBytes: number, structureName: string): Parser<void> {
   // Copy the unread bytes, because they are valid only until the next chunk arrives.
   const chunks = [Buffer.from(input.bytes.subarray(input.at))];
   const before = input.before + input.at;
-  for (let remaining = count; remaining > 0; remaining -= input.bytes.length) {
+  for (let remaining = minExtraBytes; remaining > 0; remaining -= input.bytes.length) {
     input.at = input.bytes.length;
-    yield* requireMoreInput(input, within);
+    yield* requireMoreInput(input, structureName);
     chunks.push(Buffer.from(input.bytes));
   }
   input.bytes = Buffer.concat(chunks);

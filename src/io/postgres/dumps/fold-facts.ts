@@ -25,12 +25,12 @@ export interface RowSink {
 
 export interface FactCollector {
   /** Call it for each table whose rows are in the dump, even if it has none. */
-  markPresent(key: string): void;
+  markPresent(tableKey: string): void;
   /**
    * Returns the sink for a table's rows, or undefined, without calling `columns`, if no query needs them. `columns`
    * defaults to all columns that the table declares.
    */
-  createSink(key: string, columns?: () => readonly string[]): RowSink | undefined;
+  createSink(tableKey: string, columns?: () => readonly string[]): RowSink | undefined;
   /** Throws `UnsupportedDump` if the dump lacks rows that a query needs. */
   getFacts(): Facts;
 }
@@ -51,12 +51,12 @@ export function createFactCollector(queries: readonly FactQuery[], dumped: Dumpe
     queries.filter((query) => query.table === shape.table).map((query) => createTableQueryState(query, shape, dumped)),
   );
   const present = new Set<string>();
-  const getDeclaredColumns = (key: string) =>
-    dumped.shapes.find(({ schema, table }) => toTableKey(schema, table) === key)?.declared ?? [];
+  const getDeclaredColumns = (tableKey: string) =>
+    dumped.shapes.find(({ schema, table }) => toTableKey(schema, table) === tableKey)?.declared ?? [];
   return {
-    markPresent: (key) => void present.add(key),
-    createSink(key, columns = () => getDeclaredColumns(key)) {
-      const fed = folds.filter((fold) => acceptsTableRows(fold, key) && findMissingColumn(fold) === undefined);
+    markPresent: (tableKey) => void present.add(tableKey),
+    createSink(tableKey, columns = () => getDeclaredColumns(tableKey)) {
+      const fed = folds.filter((fold) => acceptsTableRows(fold, tableKey) && findMissingColumn(fold) === undefined);
       return fed.length === 0 ? undefined : createSinkForTableQueries(fed, columns());
     },
     getFacts() {
@@ -75,8 +75,8 @@ function createTableQueryState(
   { shapes, parents }: DumpedTables,
 ): TableQueryState {
   const ownKey = toTableKey(shape.schema, shape.table);
-  const isSameTableOrPartition = (key: string | undefined): boolean =>
-    key === ownKey || (key !== undefined && isSameTableOrPartition(parents.get(key)));
+  const isSameTableOrPartition = (tableKey: string | undefined): boolean =>
+    tableKey === ownKey || (tableKey !== undefined && isSameTableOrPartition(parents.get(tableKey)));
   const leaves = shapes.filter(({ partitioned }) => !partitioned).map(({ schema, table }) => toTableKey(schema, table));
   const rows =
     query.max === undefined ? createAllRowsCollector() : createMaxPerGroupCollector(shape.integers.has(query.max));
@@ -90,8 +90,8 @@ function createTableQueryState(
 }
 
 /** With `--load-via-partition-root`, the rows of partitions are loaded through their parent table. */
-const acceptsTableRows = ({ sources, shape }: TableQueryState, key: string): boolean =>
-  sources.includes(key) || key === toTableKey(shape.schema, shape.table);
+const acceptsTableRows = ({ sources, shape }: TableQueryState, tableKey: string): boolean =>
+  sources.includes(tableKey) || tableKey === toTableKey(shape.schema, shape.table);
 
 /** The columns of a query's answer, in order. */
 export const getQueriedColumns = ({ columns, max }: FactQuery): readonly string[] =>
@@ -100,8 +100,8 @@ export const getQueriedColumns = ({ columns, max }: FactQuery): readonly string[
 const findMissingColumn = ({ queriedColumns, shape }: TableQueryState): string | undefined =>
   queriedColumns.find((name) => !shape.columns.includes(name));
 
-function createSinkForTableQueries(folds: readonly TableQueryState[], columns: readonly string[]): RowSink {
-  const fed = folds.map((fold) => ({
+function createSinkForTableQueries(queryStates: readonly TableQueryState[], columns: readonly string[]): RowSink {
+  const fed = queryStates.map((fold) => ({
     fold,
     indexes: fold.queriedColumns.map((name) => requireColumnIndex(name, columns, fold.shape)),
   }));
@@ -128,14 +128,17 @@ export function sortBySchemaOrReportTooMany(answers: FactAnswer[]): FactAnswer[]
   return answers.sort((a, b) => (a.schema < b.schema ? -1 : 1));
 }
 
-function buildTableQueryAnswer(fold: TableQueryState, present: ReadonlySet<string>): FactAnswer {
-  const { schema, table } = fold.shape;
-  const column = findMissingColumn(fold);
+function buildTableQueryAnswer(
+  queryState: TableQueryState,
+  keysOfTablesWithDumpedRows: ReadonlySet<string>,
+): FactAnswer {
+  const { schema, table } = queryState.shape;
+  const column = findMissingColumn(queryState);
   if (column !== undefined) return { schema, status: 'no-such-column', column };
-  if (!fold.sources.every((key) => present.has(key))) {
+  if (!queryState.sources.every((tableKey) => keysOfTablesWithDumpedRows.has(tableKey))) {
     throw new UnsupportedDump(`it lacks the rows of ${schema}.${table}`);
   }
-  return buildSortedRowsAnswer(schema, fold.queriedColumns, fold.rows.getRows().map(decodeByteStrings));
+  return buildSortedRowsAnswer(schema, queryState.queriedColumns, queryState.rows.getRows().map(decodeByteStrings));
 }
 
 const decodeByteStrings = (values: readonly (string | null)[]) =>
@@ -144,13 +147,13 @@ const decodeByteStrings = (values: readonly (string | null)[]) =>
 /** Sorts the rows, so that a dump and a live database give the same order. */
 export function buildSortedRowsAnswer(
   schema: string,
-  names: readonly string[],
+  columnNames: readonly string[],
   rows: readonly (readonly (string | null)[])[],
 ): FactAnswer {
   if (rows.length > FACT_ROWS_LIMIT) return { schema, status: 'too-many-rows' };
   const sorted = rows.map((values) => ({ values, by: JSON.stringify(values) })).sort((a, b) => (a.by < b.by ? -1 : 1));
   const named = sorted.map(
-    ({ values }): FactRow => Object.fromEntries(names.map((name, index) => [name, values[index] ?? null])),
+    ({ values }): FactRow => Object.fromEntries(columnNames.map((name, index) => [name, values[index] ?? null])),
   );
   return { schema, status: 'rows', rows: named };
 }

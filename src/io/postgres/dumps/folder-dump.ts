@@ -33,9 +33,9 @@ export async function readFolderDump(
   const head = runParserOnBuffer((input) => readArchiveHeaderAndToc(input, 'files'), contents);
   const folds = createArchiveFactCollector(head, queries);
   let bytes = contents.length;
-  const addBytesRead = (read: number) => {
-    bytes += read;
-    onRead(read);
+  const addBytesRead = (byteCount: number) => {
+    bytes += byteCount;
+    onRead(byteCount);
   };
   const readAndVerifyTableRows = async (entry: TocEntry) => {
     const name = requireDataFileName(entry, names);
@@ -47,11 +47,11 @@ export async function readFolderDump(
     assertRowsComplete(rows, entry);
   };
   const queue = toGenerator(head.entries.filter(isTableDataEntry));
-  const drainQueue = async () => {
+  const readQueuedTableFiles = async () => {
     // On a failure this loop closes the shared generator, which stops the other readers too.
     for (const entry of queue) await readAndVerifyTableRows(entry);
   };
-  await Promise.all(Array.from({ length: FILE_CONCURRENCY }, drainQueue));
+  await Promise.all(Array.from({ length: FILE_CONCURRENCY }, readQueuedTableFiles));
   return buildArchiveSummaryAndFacts(head, folds, bytes);
 }
 
@@ -60,9 +60,13 @@ function* toGenerator<T>(items: readonly T[]): Generator<T, void> {
 }
 
 /** Finds an entry's data file, to whose name `pg_dump` may have added a compression suffix. */
-export function requireDataFileName({ tag, file }: Pick<TocEntry, 'tag' | 'file'>, names: readonly string[]): string {
-  const name = ['', '.gz', '.zst'].map((ending) => `${file}${ending}`).find((each) => names.includes(each));
+export function requireDataFileName(
+  { tag, file }: Pick<TocEntry, 'tag' | 'file'>,
+  fileNamesInFolder: readonly string[],
+): string {
+  const name = ['', '.gz', '.zst'].map((ending) => `${file}${ending}`).find((each) => fileNamesInFolder.includes(each));
   if (name !== undefined) return name;
-  if (!names.includes(`${file}.lz4`)) throw new DumpDamaged(`it has no file ${file} with the data of ${tag}`);
+  if (!fileNamesInFolder.includes(`${file}.lz4`))
+    throw new DumpDamaged(`it has no file ${file} with the data of ${tag}`);
   throw new UnsupportedDump('its files are compressed with lz4', 'Unpack them in their folder: `lz4 -dm --rm *.lz4`.');
 }

@@ -31,8 +31,8 @@ function parseInsertStatement(sql: string): InsertStatement {
 const TOKEN = /\s*(?:([(),;])|B?(')|([^\s,()';]+))/y;
 
 /** Returns the index of a string literal's closing quote, or -1. A regex would overflow the stack on megabytes. */
-function findClosingQuote(sql: string, from: number): number {
-  let at = sql.indexOf("'", from);
+function findClosingQuote(sql: string, startIndex: number): number {
+  let at = sql.indexOf("'", startIndex);
   while (at !== -1 && sql[at + 1] === "'") at = sql.indexOf("'", at + 2);
   return at;
 }
@@ -40,18 +40,18 @@ function findClosingQuote(sql: string, from: number): number {
 /** Yields each row as an array of values in COPY's format. */
 function* parseInsertedRows({ head, sql }: InsertStatement): Generator<string[]> {
   let row: string[] = [];
-  const createRowError = () => new DumpDamaged(`a row that cannot be read in ${head.trim()}`);
+  const createMalformedInsertError = () => new DumpDamaged(`a row that cannot be read in ${head.trim()}`);
   for (let at = head.length; at < sql.length; ) {
     TOKEN.lastIndex = at;
     const token = TOKEN.exec(sql);
-    if (token === null) throw createRowError();
+    if (token === null) throw createMalformedInsertError();
     at = TOKEN.lastIndex;
     const [, mark, quote, bare] = token;
     if (mark === '(') row = [];
     if (bare !== undefined) row.push(toCopyValue(bare));
     if (quote !== undefined) {
       const end = findClosingQuote(sql, at);
-      if (end === -1) throw createRowError();
+      if (end === -1) throw createMalformedInsertError();
       row.push(escapeCopy(sql.slice(at, end).replaceAll("''", "'")));
       at = end + 1;
     }
@@ -60,9 +60,10 @@ function* parseInsertedRows({ head, sql }: InsertStatement): Generator<string[]>
 }
 
 /** Maps unquoted SQL keywords in an INSERT to the same values in COPY's text format. */
-const BARE: Readonly<Record<string, string>> = { NULL: '\\N', true: 't', false: 'f' };
+const COPY_VALUE_BY_SQL_KEYWORD: Readonly<Record<string, string>> = { NULL: '\\N', true: 't', false: 'f' };
 
-const toCopyValue = (bare: string): string => BARE[bare] ?? bare;
+const toCopyValue = (unquotedSqlLiteral: string): string =>
+  COPY_VALUE_BY_SQL_KEYWORD[unquotedSqlLiteral] ?? unquotedSqlLiteral;
 
 /** Passes the rows of `INSERT` statements on to the queries that need them. */
 export function createInsertToRowSinkHandler(createSink: FactCollector['createSink']): (sql: string) => void {
@@ -85,12 +86,12 @@ const END = ';\n\n\n';
 /** Returns a reader that only checks that a table's `INSERT` statements are complete. */
 export function createInsertRowSkipper(): RowReader {
   // Starts as if a statement had just ended, so that a table without rows (only two empty lines) counts as complete.
-  let last = ';\n';
+  let trailingText = ';\n';
   const feed = (chunk: Buffer) => {
-    last = (last + chunk.toString('latin1', Math.max(0, chunk.length - END.length))).slice(-END.length);
+    trailingText = (trailingText + chunk.toString('latin1', Math.max(0, chunk.length - END.length))).slice(-END.length);
     return chunk.length;
   };
-  return { feed, hasEnded: () => last === END };
+  return { feed, hasEnded: () => trailingText === END };
 }
 
 /** Returns a reader for table data that consists of `INSERT` statements. Chunks may be split anywhere. */

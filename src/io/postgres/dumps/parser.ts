@@ -64,13 +64,13 @@ export function* waitForMoreInput(input: Input): Parser<boolean> {
 }
 
 /** Like `waitForMoreInput`, but throws `DumpDamaged` at the end of the input. */
-export function* requireMoreInput(input: Input, within: string): Parser<void> {
+export function* requireMoreInput(input: Input, structureName: string): Parser<void> {
   if (yield* waitForMoreInput(input)) return;
-  throw new DumpDamaged(`it ends after ${getBytesRead(input)} bytes, within ${within}`);
+  throw new DumpDamaged(`it ends after ${getBytesRead(input)} bytes, within ${structureName}`);
 }
 
-export function* readByte(input: Input, within: string): Parser<number> {
-  if (input.at === input.bytes.length) yield* requireMoreInput(input, within);
+export function* readByte(input: Input, structureName: string): Parser<number> {
+  if (input.at === input.bytes.length) yield* requireMoreInput(input, structureName);
   const byte = input.bytes.readUInt8(input.at);
   input.at += 1;
   return byte;

@@ -132,11 +132,11 @@ function* readUntilDatabaseDumpEnds(
   return buildSummaryAndFacts(dump, getBytesRead(input) - start);
 }
 
-function buildSummaryAndFacts(dump: DumpState, bytes: number): DumpSummaryAndFacts {
+function buildSummaryAndFacts(dump: DumpState, dumpSizeBytes: number): DumpSummaryAndFacts {
   const { database, entries, versions } = dump;
   const serverVersion = versions.get('from database') ?? null;
   const dumpVersion = versions.get('by pg_dump') ?? null;
-  const summary = { database, createdAt: null, serverVersion, dumpVersion, entries, bytes };
+  const summary = { database, createdAt: null, serverVersion, dumpVersion, entries, bytes: dumpSizeBytes };
   return { summary, facts: getOrCreateFactCollector(dump).getFacts() };
 }
 
@@ -204,10 +204,10 @@ function* readCopyRows(sql: string, input: Input, dump: DumpState): Parser<void>
 
 function createTableSinkIfQueried(
   dump: DumpState,
-  key: string,
+  tableKey: string,
   columns?: () => readonly string[],
 ): RowSink | undefined {
-  const sink = getOrCreateFactCollector(dump).createSink(key, columns);
+  const sink = getOrCreateFactCollector(dump).createSink(tableKey, columns);
   if (sink === undefined || dump.encoding === undefined) return sink;
   throw new UnsupportedDump(`its text is not UTF-8: ${dump.encoding}`);
 }

@@ -11,19 +11,20 @@ const READERS: Readonly<Record<string, (queries: readonly FactQuery[]) => DumpRe
   'pg_dump-plain': createPlainDumpReader,
 };
 
-export function createDumpReader(content: string, queries: readonly FactQuery[] = []): DumpReader {
-  const reader = READERS[content];
-  if (reader === undefined) throw new UnsupportedDump(`it is ${content}, not ${Object.keys(READERS).join(' or ')}`);
+export function createDumpReader(dumpContentType: string, queries: readonly FactQuery[] = []): DumpReader {
+  const reader = READERS[dumpContentType];
+  if (reader === undefined)
+    throw new UnsupportedDump(`it is ${dumpContentType}, not ${Object.keys(READERS).join(' or ')}`);
   return reader(queries);
 }
 
 /** Reads a dump to its end. Resolves to its summary and the answers to `queries`. */
 export async function readDumpSummaryAndFacts(
-  content: string,
+  dumpContentType: string,
   source: AsyncIterable<Uint8Array>,
   queries: readonly FactQuery[] = [],
 ): Promise<DumpSummaryAndFacts> {
-  return runDumpReader(createDumpReader(content, queries), source);
+  return runDumpReader(createDumpReader(dumpContentType, queries), source);
 }
 
 export async function runDumpReader<T>(reader: DumpReader<T>, source: AsyncIterable<Uint8Array>): Promise<T> {

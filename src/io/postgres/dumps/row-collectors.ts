@@ -30,14 +30,14 @@ interface Group {
 }
 
 /** Keeps the row with the largest value of the last column, for each combination of the others. */
-export function createMaxPerGroupCollector(isInteger: boolean): RowCollector {
-  const isLarger = isInteger ? isLargerInteger : isLargerText;
+export function createMaxPerGroupCollector(isMaxColumnInteger: boolean): RowCollector {
+  const isLarger = isMaxColumnInteger ? isLargerInteger : isLargerText;
   const groups = new Map<string, Group>();
   /** The previous row's group, cached because most rows belong to the same one. */
   let last: Group | undefined;
-  const getOrCreateGroup = (same: readonly Slice[]): Group => {
-    const key = same.map(({ bytes, start, end }) => bytes.toString('latin1', start, end)).join('\t');
-    const group = groups.get(key) ?? { same: same.map(cloneSlice), largest: cloneSlice(NULL) };
+  const getOrCreateGroup = (groupByValues: readonly Slice[]): Group => {
+    const key = groupByValues.map(({ bytes, start, end }) => bytes.toString('latin1', start, end)).join('\t');
+    const group = groups.get(key) ?? { same: groupByValues.map(cloneSlice), largest: cloneSlice(NULL) };
     groups.set(key, group);
     return group;
   };
@@ -56,9 +56,9 @@ export function createMaxPerGroupCollector(isInteger: boolean): RowCollector {
   };
 }
 
-function matchesGroup({ same }: Group, values: readonly Slice[], indexes: readonly number[]): boolean {
+function matchesGroup({ same }: Group, values: readonly Slice[], answerColumnIndexes: readonly number[]): boolean {
   for (let index = 0; index < same.length; index += 1) {
-    if (!isSameSlice(same[index] ?? NULL, values[indexes[index] ?? -1] ?? NULL)) return false;
+    if (!isSameSlice(same[index] ?? NULL, values[answerColumnIndexes[index] ?? -1] ?? NULL)) return false;
   }
   return true;
 }

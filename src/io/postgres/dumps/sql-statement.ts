@@ -7,9 +7,9 @@ const MARK = /['";]|--|(?<![\w$\x80-\xff])\$(?:[A-Za-z_\x80-\xff][\w\x80-\xff]*)
 /** Whether a statement ends with this line of SQL. Does not support backslash escapes and block comments. */
 export function scanStatementEnd(
   line: string,
-  open: OpenQuote,
+  quoteOpenAtLineStart: OpenQuote,
 ): { readonly quote: OpenQuote; readonly ended: boolean } {
-  let quote = open;
+  let quote = quoteOpenAtLineStart;
   let ended = false;
   for (let at = 0; at < line.length; ) {
     if (quote !== '') {

@@ -60,9 +60,9 @@ export const isTableDataEntry = ({ hasData, kind }: TocEntry): boolean => hasDat
 
 /** Reads the tar header of the next file, and ignores its checksum. Undefined at the end of the archive. */
 function* readNextTarHeader(input: Input): Parser<TarHeader | undefined> {
-  const within = 'the header of a file';
+  const structureName = 'the header of a file';
   const head = Buffer.alloc(TAR_BLOCK_BYTES);
-  for (let at = 0; at < TAR_BLOCK_BYTES; at += 1) head[at] = yield* readByte(input, within);
+  for (let at = 0; at < TAR_BLOCK_BYTES; at += 1) head[at] = yield* readByte(input, structureName);
   if (head.every((byte) => byte === 0)) return undefined;
   const header = parseTarHeader(head);
   if (Number.isNaN(header.size)) throw new DumpDamaged(`${header.path} has no valid size`);
@@ -73,11 +73,11 @@ function* readNextTarHeader(input: Input): Parser<TarHeader | undefined> {
 function* consumeBytes(
   input: Input,
   count: number,
-  within: string,
+  structureName: string,
   onChunk?: (chunk: Buffer) => unknown,
 ): Parser<void> {
   for (let remaining = count; remaining > 0; ) {
-    if (input.at === input.bytes.length) yield* requireMoreInput(input, within);
+    if (input.at === input.bytes.length) yield* requireMoreInput(input, structureName);
     const chunk = input.bytes.subarray(input.at, input.at + remaining);
     onChunk?.(chunk);
     input.at += chunk.length;

@@ -85,10 +85,10 @@ export function selectOldestCompatibleToolFolder(
   );
 }
 
-const createToolTooOldError = (tool: string, server: string, where: string) =>
+const createToolTooOldError = (toolVersion: string, serverVersion: string, toolLocation: string) =>
   new ToolOlderThanServer(
-    `pg_dump in ${where} has version ${tool}, which cannot dump a server of version ${extractVersion(server)}`,
-    formatInstallRemedy(parseMajorVersion(server)),
+    `pg_dump in ${toolLocation} has version ${toolVersion}, which cannot dump a server of version ${extractVersion(serverVersion)}`,
+    formatInstallRemedy(parseMajorVersion(serverVersion)),
   );
 
 /** Runs `tool --version` through the connection's `via` command. */

@@ -21,8 +21,8 @@ export const encodeText = (text: string | null): Buffer =>
 export const encodeUnknownDataOffset = (hasData: boolean, offsetBytes: number): Buffer =>
   Buffer.alloc(1 + offsetBytes).fill(hasData ? 1 : 3, 0, 1);
 
-export const encodeBlockStart = (id: number, kind: string): Buffer =>
-  Buffer.concat([Buffer.of(kind === 'BLOBS' ? LARGE_OBJECTS_BLOCK : DATA_BLOCK), encodeInteger(id)]);
+export const encodeBlockStart = (tocEntryId: number, tocEntryKind: string): Buffer =>
+  Buffer.concat([Buffer.of(tocEntryKind === 'BLOBS' ? LARGE_OBJECTS_BLOCK : DATA_BLOCK), encodeInteger(tocEntryId)]);
 
 /** Ends the chunks of a table or a large object, and the list of large objects. */
 export const encodeZeroTerminator = (): Buffer => encodeInteger(0);

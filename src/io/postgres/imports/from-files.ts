@@ -83,13 +83,13 @@ export async function* convertTarDumpToCustomFormat(
 /** Byte offsets of three header fields: the size of file offsets, the format, and the compression. */
 const HEADER = { offsetBytes: 9, format: 10, compression: 11 };
 
-function convertHeadToCustomFormat({ minor, count, entries }: ArchiveHead, contents: Buffer): Buffer {
-  const header = Buffer.from(contents.subarray(0, count.end));
+function convertHeadToCustomFormat({ minor, count, entries }: ArchiveHead, tocFileBytes: Buffer): Buffer {
+  const header = Buffer.from(tocFileBytes.subarray(0, count.end));
   header.writeUInt8(CUSTOM_FORMAT, HEADER.format);
   header.fill(0, HEADER.compression, HEADER.compression + (minor < 15 ? INTEGER_BYTES : 1));
   // A directory-format entry ends with its file name, a custom-format entry with a data position.
   const converted = entries.flatMap(({ at, file, hasData }) => [
-    contents.subarray(at.start, at.end - INTEGER_BYTES - (file ?? '').length),
+    tocFileBytes.subarray(at.start, at.end - INTEGER_BYTES - (file ?? '').length),
     encodeUnknownDataOffset(hasData, header.readUInt8(HEADER.offsetBytes)),
   ]);
   return Buffer.concat([header, ...converted]);

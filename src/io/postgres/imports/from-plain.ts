@@ -40,8 +40,11 @@ export async function* convertPlainDumpToCustomFormat(
 }
 
 /** `pg_dump` ends a table's rows with two empty lines. */
-const encodeBlockEnd = (kind: string): Buffer =>
-  Buffer.concat([encodeLengthPrefixedChunk(Buffer.from(kind === 'BLOBS' ? '' : '\n\n')), encodeZeroTerminator()]);
+const encodeBlockEnd = (tocEntryKind: string): Buffer =>
+  Buffer.concat([
+    encodeLengthPrefixedChunk(Buffer.from(tocEntryKind === 'BLOBS' ? '' : '\n\n')),
+    encodeZeroTerminator(),
+  ]);
 
 /** Encodes an INSERT, or a statement that fills a large object, as block data. Other statements give no bytes. */
 function encodeInsertOrLargeObjectData(sql: string): Buffer {
@@ -61,15 +64,21 @@ const splitLargeObjects = (entry: PlainEntry): PlainEntry[] =>
       })
     : [entry];
 
-function encodeArchiveHeaderAndToc({ entries, about }: PlainDumpToc, at: Date): Buffer {
-  const time = [at.getUTCSeconds(), at.getUTCMinutes(), at.getUTCHours(), at.getUTCDate(), at.getUTCMonth()];
+function encodeArchiveHeaderAndToc({ entries, about }: PlainDumpToc, createdAt: Date): Buffer {
+  const time = [
+    createdAt.getUTCSeconds(),
+    createdAt.getUTCMinutes(),
+    createdAt.getUTCHours(),
+    createdAt.getUTCDate(),
+    createdAt.getUTCMonth(),
+  ];
   const needs = inferDependencies(entries);
   const firstRows = entries.findIndex((entry) => entry.hasData);
   return Buffer.concat([
     Buffer.from('PGDMP'),
     Buffer.of(...VERSION, OFFSET_BYTES, CUSTOM_FORMAT),
     // Header fields: compression level 0, then the creation time as the members of C's `struct tm`.
-    ...[0, ...time, at.getUTCFullYear() - 1900, 0].map(encodeInteger),
+    ...[0, ...time, createdAt.getUTCFullYear() - 1900, 0].map(encodeInteger),
     encodeText(entries.find(({ kind }) => kind === 'DATABASE')?.tag ?? ''),
     encodeText(about.get('Dumped from database version') ?? null),
     encodeText(about.get('Dumped by pg_dump version') ?? null),
@@ -87,7 +96,12 @@ function getTocSectionNumber({ kind, hasData: isData }: PlainEntry, isAfterRows:
   return isAfterRows ? SECTIONS.after : SECTIONS.before;
 }
 
-function encodeTocEntry(entry: PlainEntry, id: number, section: number, needs: readonly number[]): Buffer {
+function encodeTocEntry(
+  entry: PlainEntry,
+  id: number,
+  sectionNumber: number,
+  dependencyIds: readonly number[],
+): Buffer {
   const { tag, kind, schema, owner, copy } = entry;
   const isStored = ['TABLE', 'MATERIALIZED VIEW'].includes(kind);
   const tablespace = isStored || ['INDEX', 'CONSTRAINT'].includes(kind) ? entry.tablespace : null;
@@ -101,9 +115,9 @@ function encodeTocEntry(entry: PlainEntry, id: number, section: number, needs: r
     encodeInteger(entry.hasData ? 1 : 0),
     // The two zeros replace the object's catalog OID and its own OID, which a plain dump does not record.
     ...['0', '0', tag, kind].map(encodeText),
-    encodeInteger(section),
+    encodeInteger(sectionNumber),
     ...[sql, drop, copy, schema === '' ? null : schema, tablespace, accessMethod, owner, 'false'].map(encodeText),
-    ...[...needs.map((index) => String(index + 1)), null].map(encodeText),
+    ...[...dependencyIds.map((index) => String(index + 1)), null].map(encodeText),
     encodeUnknownDataOffset(entry.hasData, OFFSET_BYTES),
   ]);
 }

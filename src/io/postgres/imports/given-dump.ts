@@ -33,28 +33,40 @@ export interface VerifiedDumpFile {
  */
 export async function readAndVerifyDumpFile(file: string, options: DumpFileOptions): Promise<VerifiedDumpFile> {
   const format = await detectDumpFormat(file, options);
-  const bytes = () => streamDecompressedDump(file, options);
-  const plain = format === 'plain' ? await extractTocFromPlainDump(splitPlainDumpIntoParts(bytes())) : undefined;
-  const open = (dumpedAt: Date): AsyncIterable<Uint8Array> => {
+  const streamDumpFileBytes = () => streamDecompressedDump(file, options);
+  const plain =
+    format === 'plain' ? await extractTocFromPlainDump(splitPlainDumpIntoParts(streamDumpFileBytes())) : undefined;
+  const streamAsCustomFormat = (dumpedAt: Date): AsyncIterable<Uint8Array> => {
     if (plain !== undefined)
       return mergeSmallChunks(
-        convertPlainDumpToCustomFormat(plain, splitPlainDumpIntoParts(bytes()), dumpedAt),
+        convertPlainDumpToCustomFormat(plain, splitPlainDumpIntoParts(streamDumpFileBytes()), dumpedAt),
         options.signal,
       );
-    if (format === 'custom') return bytes();
+    if (format === 'custom') return streamDumpFileBytes();
     return mergeSmallChunks(
-      format === 'tar' ? convertTarDumpToCustomFormat(bytes()) : convertFolderDumpToCustomFormat(file),
+      format === 'tar' ? convertTarDumpToCustomFormat(streamDumpFileBytes()) : convertFolderDumpToCustomFormat(file),
       options.signal,
     );
   };
-  const reading = await runDumpReader(createRowVerifyingArchiveReader(options.queries), open(new Date(0)));
+  const reading = await runDumpReader(
+    createRowVerifyingArchiveReader(options.queries),
+    streamAsCustomFormat(new Date(0)),
+  );
   const createdAt = plain ? parseStartTime(plain.about.get('Started on')) : reading.summary.createdAt;
-  return { file, format, queries: options.queries, reading, createdAt: createdAt ?? undefined, open };
+  return {
+    file,
+    format,
+    queries: options.queries,
+    reading,
+    createdAt: createdAt ?? undefined,
+    open: streamAsCustomFormat,
+  };
 }
 
 /** Converts `Started on` to ISO 8601. Keeps UTC and numeric offsets; drops other zone names, which are ambiguous. */
-function parseStartTime(text: string | undefined): string | undefined {
-  const [, day, time, zone = ''] = /^(\S+) (\S+)(?: (UTC|GMT|[+-]\d\d(?:\d\d)?)$)?/.exec(text ?? '') ?? [];
+function parseStartTime(startedOnHeaderValue: string | undefined): string | undefined {
+  const [, day, time, zone = ''] =
+    /^(\S+) (\S+)(?: (UTC|GMT|[+-]\d\d(?:\d\d)?)$)?/.exec(startedOnHeaderValue ?? '') ?? [];
   return day === undefined ? undefined : `${day}T${time}${zone.replace(/UTC|GMT/, 'Z')}`;
 }
 

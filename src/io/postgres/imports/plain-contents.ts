@@ -109,8 +109,8 @@ function parseEntryHeader(comment: string, settings: ReadonlyMap<string, string>
   };
 }
 
-export const hasData = (prefix: string | undefined, kind: string | undefined): boolean =>
-  prefix === 'Data for ' && (kind === 'TABLE DATA' || kind === 'BLOBS');
+export const hasData = (headerCommentPrefix: string | undefined, tocEntryKind: string | undefined): boolean =>
+  headerCommentPrefix === 'Data for ' && (tocEntryKind === 'TABLE DATA' || tocEntryKind === 'BLOBS');
 
 function classifyAndRecordStatement(
   sql: string,

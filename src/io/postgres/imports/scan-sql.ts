@@ -67,8 +67,8 @@ function assertNoPsqlCommand(statement: string): void {
 }
 
 /** The message quotes only the leading keywords, because the rest of the statement may be user data. */
-export const createUnexpectedSqlError = (text: string): Error =>
+export const createUnexpectedSqlError = (sqlText: string): Error =>
   new UnsupportedDump(
-    `it has SQL that pg_dump does not write there: ${decodeLatin1BytesAsUtf8(/^\S*(?: [A-Z]{2,})*/.exec(text)?.[0] ?? '').slice(0, 60)} …`,
+    `it has SQL that pg_dump does not write there: ${decodeLatin1BytesAsUtf8(/^\S*(?: [A-Z]{2,})*/.exec(sqlText)?.[0] ?? '').slice(0, 60)} …`,
     `Give the dump as pg_dump wrote it. Or: ${DUMP_AGAIN_REMEDY}`,
   );

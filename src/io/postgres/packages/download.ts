@@ -50,7 +50,7 @@ export async function downloadCondaFile(path: string, { environment, signal }: F
   }
 }
 
-async function fetchFollowingRedirects(url: URL, signal: AbortSignal, redirects: number): Promise<IncomingMessage> {
+async function fetchFollowingRedirects(url: URL, signal: AbortSignal, redirectsLeft: number): Promise<IncomingMessage> {
   const { get, Agent } = await (url.protocol === 'https:' ? import('node:https') : import('node:http'));
   const proxy = getProcessProxy()?.proxy;
   const call = get(url, { signal, ...(proxy && { agent: new Agent({ proxyEnv: proxy.variables }) }) });
@@ -59,6 +59,6 @@ async function fetchFollowingRedirects(url: URL, signal: AbortSignal, redirects:
   if (response?.statusCode === 200) return response;
   response?.destroy();
   const { location } = response?.headers ?? {};
-  if (location === undefined || redirects === 0) throw new Error(`it answers ${response?.statusCode}`);
-  return fetchFollowingRedirects(new URL(location, url), signal, redirects - 1);
+  if (location === undefined || redirectsLeft === 0) throw new Error(`it answers ${response?.statusCode}`);
+  return fetchFollowingRedirects(new URL(location, url), signal, redirectsLeft - 1);
 }

@@ -102,8 +102,10 @@ async function downloadVerifiedPackage({ path, sha256: known }: CondaPackage, op
 const ZSTD_FRAME = Buffer.from('28b52ffd', 'hex');
 
 /** A `.conda` file is an uncompressed zip. Its `pkg-….tar.zst` is one zstd frame, whose end needs no zip parser. */
-async function extractPackageTar(file: Buffer): Promise<Buffer> {
-  const rest = Readable.from([file.subarray(file.indexOf(ZSTD_FRAME, file.indexOf('pkg-')))]);
+async function extractPackageTar(condaPackageBytes: Buffer): Promise<Buffer> {
+  const rest = Readable.from([
+    condaPackageBytes.subarray(condaPackageBytes.indexOf(ZSTD_FRAME, condaPackageBytes.indexOf('pkg-'))),
+  ]);
   const frames = createZstdFrameReader(createByteReaderForCompressedData(rest, 'zstd'));
   await frames.seekNextFrame();
   return promisify(zstdDecompress)(await buffer(frames.readFrame()));
@@ -116,16 +118,16 @@ const BUILD_PREFIX = /\/home\/conda\/[\w/.-]*?_placehold[_acdehlop]*/g;
  * Replaces the build prefix in all files with the final `folder`: the server looks there for its time zones, and
  * OpenSSL for its CA certificates. Strings are padded to their old length, as conda does.
  */
-async function replaceBuildPrefix(unpacked: string, folder: string): Promise<void> {
-  const name = Buffer.from(resolve(folder)).toString('latin1');
-  for (const file of await readdir(unpacked, { recursive: true, withFileTypes: true })) {
+async function replaceBuildPrefix(unpackedFolder: string, finalInstallFolder: string): Promise<void> {
+  const name = Buffer.from(resolve(finalInstallFolder)).toString('latin1');
+  for (const file of await readdir(unpackedFolder, { recursive: true, withFileTypes: true })) {
     if (!file.isFile()) continue;
     const path = join(file.parentPath, file.name);
     const before = await readFile(path, 'latin1');
     const after = before.replace(/\/home\/conda\/[^\0]*/g, (text) =>
       text.replace(BUILD_PREFIX, () => name).padEnd(text.length, '\0'),
     );
-    if (after.length > before.length) throw new PostgresNotFetched(`the path ${folder} is too long`);
+    if (after.length > before.length) throw new PostgresNotFetched(`the path ${finalInstallFolder} is too long`);
     if (after !== before) await writeFile(path, after, 'latin1');
   }
 }

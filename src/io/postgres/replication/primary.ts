@@ -57,8 +57,8 @@ export async function measureCommitLatencies(session: Session): Promise<CommitCo
   return Promise.race([measureLocalAndSynchronousCommits(), sleep(MEASURE_TIMEOUT_MS, undefined, { ref: false })]);
 }
 
-async function measureMedianCommitMs(session: Session, setting: string): Promise<number> {
-  await session.run(setting);
+async function measureMedianCommitMs(session: Session, setCommitModeSql: string): Promise<number> {
+  await session.run(setCommitModeSql);
   const times: number[] = [];
   for (let commit = 0; commit < COMMITS; commit += 1) {
     const began = performance.now();

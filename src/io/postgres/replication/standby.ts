@@ -73,8 +73,8 @@ async function queryStandbyState(session: Session, primaryWalPosition: string | 
   };
 }
 
-async function queryEpochMs(session: Session, time: string): Promise<number | undefined> {
-  const [[seconds] = []] = await session.queryRows(`SELECT extract(epoch FROM ${time})`);
+async function queryEpochMs(session: Session, timestampSqlExpression: string): Promise<number | undefined> {
+  const [[seconds] = []] = await session.queryRows(`SELECT extract(epoch FROM ${timestampSqlExpression})`);
   return typeof seconds === 'string' ? Math.trunc(Number(seconds) * 1000) : undefined;
 }
 

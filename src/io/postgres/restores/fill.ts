@@ -177,14 +177,14 @@ export class DatabaseFiller {
   }
 
   /** Gives `database` the dumped database's settings and permissions. SQL for the report uses its final name. */
-  async applyDatabaseProperties(database: string, as: string): Promise<void> {
+  async applyDatabaseProperties(database: string, finalDatabaseName: string): Promise<void> {
     const { dumped, facts } = this.context;
     if (dumped === undefined) return;
     for (const statement of dumped.statements) {
-      const make = replaceDatabaseName(statement, dumped, as);
+      const make = replaceDatabaseName(statement, dumped, finalDatabaseName);
       const role = parseGrantee(statement);
       if (role !== undefined && !facts.roles.has(role)) {
-        if (!statement.startsWith('REVOKE')) appendToKey(this.ungranted, role, make);
+        if (!statement.startsWith('REVOKE')) appendToListInMap(this.ungranted, role, make);
         continue;
       }
       const refusal = await this.attempts.run(replaceDatabaseName(statement, dumped, database));
@@ -226,7 +226,7 @@ export class DatabaseFiller {
     for (const statement of splitGrantsAndExpandLargeObjects(entry, this.entries)) {
       const role = parseGrantee(statement);
       if (role !== undefined && !this.context.facts.roles.has(role)) {
-        if (!statement.startsWith('REVOKE')) appendToKey(this.ungranted, role, statement);
+        if (!statement.startsWith('REVOKE')) appendToListInMap(this.ungranted, role, statement);
         continue;
       }
       const refusal = await this.attempts.run(statement);
@@ -249,7 +249,7 @@ export class DatabaseFiller {
       if (!isAllowed || (await this.attempts.run(statement)) !== undefined) refused.push(statement);
     }
     for (const statement of appendGrantsToLastStatement(refused, entry, this.entries))
-      appendToKey(this.ownerless, owner, statement);
+      appendToListInMap(this.ownerless, owner, statement);
   }
 
   /**
@@ -288,15 +288,15 @@ export class DatabaseFiller {
   private recordOmissionOrThrowIfRequired(
     entry: TocEntry,
     { code, why }: SqlRejection,
-    ignoresErrorCode = false,
+    isSkippableWithAnyErrorCode = false,
   ): void {
     const title = formatEntryTitle(entry);
     const held = this.entries.find(({ section, needs }) => section === 'rows' && needs.includes(entry.id));
-    if (held !== undefined || (!ignoresErrorCode && !SKIPPABLE_CODES.test(code)))
+    if (held !== undefined || (!isSkippableWithAnyErrorCode && !SKIPPABLE_CODES.test(code)))
       throw new ObjectRefused(title, why, maskCredentialsInEntrySql(entry), this.context.facts.superuser);
     this.omitted.set(entry.id, title);
     if (DEPENDENT_KINDS.includes(entry.kind) && code === MISSING_DEPENDENCY) return;
-    const hint = FUNCTION_CALLING_KINDS.includes(entry.kind) && UNKNOWN_NAME.test(code) ? `${SET_PATH}\n` : '';
+    const hint = FUNCTION_CALLING_KINDS.includes(entry.kind) && UNDEFINED_NAME_CODES.test(code) ? `${SET_PATH}\n` : '';
     this.leftOut.push({
       what: title,
       why,
@@ -320,7 +320,7 @@ export class DatabaseFiller {
     // The last word of a constraint's tag is the name of its index.
     const [what, name] = kind === 'CONSTRAINT' ? ['INDEX', tag.split(' ').at(-1) ?? ''] : [kind, tag];
     const moved = `ALTER ${what} ${quoteIdentifier(schema)}.${quoteIdentifier(name)} SET TABLESPACE ${quoteIdentifier(tablespace)};`;
-    appendToKey(this.displaced, tablespace, moved);
+    appendToListInMap(this.displaced, tablespace, moved);
     return false;
   }
 
@@ -342,7 +342,7 @@ export class DatabaseFiller {
 /** Objects that call functions while they are created. */
 const FUNCTION_CALLING_KINDS = ['MATERIALIZED VIEW DATA', 'INDEX'];
 /** Matches the SQLSTATE codes `undefined_function` and `undefined_table`. */
-const UNKNOWN_NAME = /^(?:42883|42P01)$/;
+const UNDEFINED_NAME_CODES = /^(?:42883|42P01)$/;
 const SET_PATH = '-- first set the search_path of the function: ALTER FUNCTION … SET search_path = …;';
 
 const EMPTY_PATH = "SET search_path TO '';";
@@ -359,6 +359,6 @@ const SKIPPABLE_CODES = /^(?:42501|0A000|58P01|22023|42704|needs)$/;
 export const formatObjectCount = ({ length }: readonly string[]): string =>
   length === 1 ? 'one object' : `${length} objects`;
 
-function appendToKey(to: Map<string, string[]>, key: string, value: string): void {
-  to.set(key, [...(to.get(key) ?? []), value]);
+function appendToListInMap(listsByKey: Map<string, string[]>, key: string, value: string): void {
+  listsByKey.set(key, [...(listsByKey.get(key) ?? []), value]);
 }

@@ -16,11 +16,11 @@ const NO_ANSWER = 'the server could not be queried when the plan was made';
  * have no notes. `facts` is undefined if the target server is unreachable.
  */
 export function listManualRestoreSteps(
-  notes: Readonly<Record<string, string>>,
+  receiptNotes: Readonly<Record<string, string>>,
   facts: ServerFacts | undefined,
   database: string,
 ): PreflightItem[] {
-  const getNoteLines = (note: string) => (notes[note] ?? '').split('\n').filter((line) => line !== '');
+  const getNoteLines = (noteName: string) => (receiptNotes[noteName] ?? '').split('\n').filter((line) => line !== '');
   const isRoleMissingOrUnknown = (role: string) => facts?.roles.has(role) !== true;
   const roles = getNoteLines('roles').flatMap((make) => {
     const made = parseCreatedRole(make);
@@ -35,8 +35,10 @@ export function listManualRestoreSteps(
   const form =
     facts === undefined
       ? []
-      : filterSupportedOptions(parseDatabaseOptions(notes['database'] ?? ''), facts, database).leftOut;
-  const owner = /^CREATE DATABASE (?:"(?:[^"]|"")+"|\S+) OWNER ("(?:[^"]|"")+"|\S+)/.exec(notes['database'] ?? '')?.[1];
+      : filterSupportedOptions(parseDatabaseOptions(receiptNotes['database'] ?? ''), facts, database).leftOut;
+  const owner = /^CREATE DATABASE (?:"(?:[^"]|"")+"|\S+) OWNER ("(?:[^"]|"")+"|\S+)/.exec(
+    receiptNotes['database'] ?? '',
+  )?.[1];
   const membership =
     facts === undefined || owner === undefined ? [] : findMissingRoleMembership(unquoteIdentifier(owner), facts);
   const before = [
@@ -48,7 +50,7 @@ export function listManualRestoreSteps(
   return [
     ...before.map((each) => ({ ...each, when: 'before' as const })),
     ...superuser.map((make) => ({ what: parseObjectTitle(make), why, make, when: 'after' as const })),
-    ...listUndumpedObjects(notes).map((each) => ({ ...each, when: 'after' as const })),
+    ...listUndumpedObjects(receiptNotes).map((each) => ({ ...each, when: 'after' as const })),
   ];
 }
 
@@ -64,8 +66,8 @@ export const listUndumpedObjects = ({ undumped: lines = '' }: Readonly<Record<st
     }));
 
 /** Extracts a title such as `EVENT TRIGGER noted` from a CREATE statement. */
-const parseObjectTitle = (make: string): string =>
-  /^CREATE ((?:[A-Z]+ )+(?:"(?:[^"]|"")+"|[^\s;]+))/.exec(make)?.[1] ?? make;
+const parseObjectTitle = (createStatement: string): string =>
+  /^CREATE ((?:[A-Z]+ )+(?:"(?:[^"]|"")+"|[^\s;]+))/.exec(createStatement)?.[1] ?? createStatement;
 
 /** Reports that the user may not act as `owner`, and so cannot restore its ownership. Empty if the user may. */
 export function findMissingRoleMembership(owner: string, { user, superuser, roles, version }: ServerFacts): LeftOut[] {

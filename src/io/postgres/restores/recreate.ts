@@ -22,9 +22,9 @@ interface OwnerContext {
  * Chooses the role that owns a restored object: normally its original owner. If that role owned the dumped database,
  * and is missing here or is a superuser, the restored database's owner replaces it.
  */
-export function chooseObjectOwner(name: string, { facts, dumped, owner }: OwnerContext): string {
-  const role = facts.roles.get(name);
-  return name === dumped?.owner && (role === undefined || role.superuser) ? owner : name;
+export function chooseObjectOwner(originalOwner: string, { facts, dumped, owner }: OwnerContext): string {
+  const role = facts.roles.get(originalOwner);
+  return originalOwner === dumped?.owner && (role === undefined || role.superuser) ? owner : originalOwner;
 }
 
 /** SQL with which a superuser creates a left-out object as it was: with its owner, permissions, comment and label. */
@@ -45,12 +45,12 @@ export function buildRecreateSql(entry: TocEntry, entries: readonly TocEntry[], 
 
 /** Appends an entry's grants to its ALTER … OWNER statements, because the change removes the old owner's grants. */
 export const appendGrantsToLastStatement = (
-  owners: readonly string[],
+  alterOwnerStatements: readonly string[],
   entry: TocEntry,
   entries: readonly TocEntry[],
 ): string[] =>
-  owners.map((statement, at) =>
-    at < owners.length - 1 ? statement : [statement, ...listEntryGrants(entry, entries)].join('\n'),
+  alterOwnerStatements.map((statement, at) =>
+    at < alterOwnerStatements.length - 1 ? statement : [statement, ...listEntryGrants(entry, entries)].join('\n'),
   );
 
 const listEntryGrants = ({ id }: TocEntry, entries: readonly TocEntry[]): string[] =>
@@ -69,8 +69,8 @@ export function splitGrantsAndExpandLargeObjects(
   const statements = splitStatements(sql);
   if (!tag.startsWith('LARGE OBJECTS ')) return statements;
   const [first = '', ...others] = parseLargeObjectIds(entries.find(({ id }) => id === needs[0])?.sql ?? '');
-  const rewriteGrantsForLargeObject = (number: string) =>
-    statements.map((each) => each.replace(`LARGE OBJECT ${first} `, `LARGE OBJECT ${number} `));
+  const rewriteGrantsForLargeObject = (largeObjectId: string) =>
+    statements.map((each) => each.replace(`LARGE OBJECT ${first} `, `LARGE OBJECT ${largeObjectId} `));
   return [first, ...others].flatMap(rewriteGrantsForLargeObject);
 }
 

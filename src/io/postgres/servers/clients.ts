@@ -24,7 +24,7 @@ const MAX_CLIENTS = 10;
  */
 export async function listDatabaseClients(
   session: Session,
-  name: string,
+  databaseName: string,
   connect: () => Promise<Session>,
 ): Promise<DatabaseClient[]> {
   // For other users' sessions, an ordinary user sees only database and user; everything else is null. Processes of the
@@ -35,7 +35,7 @@ export async function listDatabaseClients(
          coalesce(nullif(application_name, ''), 'a program without a name') END, host(client_addr),
        to_char(backend_start AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'), backend_xid IS NOT NULL
      FROM pg_stat_activity
-     WHERE datname = ${quoteLiteral(name)} AND pid <> pg_backend_pid()
+     WHERE datname = ${quoteLiteral(databaseName)} AND pid <> pg_backend_pid()
        AND (backend_type = 'client backend' OR backend_type LIKE 'logical replication%'
          OR backend_type IS NULL AND usename IS NOT NULL)
      ORDER BY backend_start`,
@@ -63,8 +63,8 @@ export async function listDatabaseClients(
   return clients.toSorted((a, b) => Number(b.mayWrite) - Number(a.mayWrite)).slice(0, MAX_CLIENTS);
 }
 
-function formatWriteActivitySuffix(mayWrite: boolean, writing: boolean): string {
-  if (writing) return ', writing now';
+function formatWriteActivitySuffix(mayWrite: boolean, isWritingNow: boolean): string {
+  if (isWritingNow) return ', writing now';
   return mayWrite ? '' : ', only reads';
 }
 

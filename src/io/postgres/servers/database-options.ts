@@ -48,8 +48,8 @@ export function parseDumpedDatabase({ entries }: Pick<ArchiveHead, 'entries'>): 
 export const parseDatabaseOptions = (sql: string): CreateDatabaseOptions =>
   new Map([...sql.matchAll(OPTION)].map(([, option = '', value = '']) => [option, value]));
 
-export const replaceDatabaseName = (statement: string, { name }: DumpedDatabase, to: string): string =>
-  statement.replace(`DATABASE ${name} `, () => `DATABASE ${quoteIdentifier(to)} `);
+export const replaceDatabaseName = (statement: string, { name }: DumpedDatabase, newName: string): string =>
+  statement.replace(`DATABASE ${name} `, () => `DATABASE ${quoteIdentifier(newName)} `);
 
 /** The options that a database was created with. Undefined if there is no such database. */
 export async function queryDatabaseOptions(
@@ -82,24 +82,24 @@ const PROVIDER_OPTIONS = ['LOCALE_PROVIDER', 'ICU_LOCALE', 'ICU_RULES', 'BUILTIN
 
 /** The options that the server supports, and what is left out. `database`: name for messages. */
 export function filterSupportedOptions(
-  form: CreateDatabaseOptions,
+  createOptions: CreateDatabaseOptions,
   { version, icu, tablespaces, user }: Pick<ServerFacts, 'version' | 'icu' | 'tablespaces' | 'user'>,
   database: string,
 ): { readonly form: CreateDatabaseOptions; readonly leftOut: readonly LeftOut[] } {
-  const supported = new Map(form);
+  const supported = new Map(createOptions);
   const leftOut: LeftOut[] = [];
-  const provider = form.get('LOCALE_PROVIDER');
+  const provider = createOptions.get('LOCALE_PROVIDER');
   const isProviderSupported = provider === 'icu' ? icu && version >= 15 : provider === 'builtin' ? version >= 17 : true;
   // Up to version 14 there was only one provider and no option for it, but a newer pg_dump writes one.
   if (!isProviderSupported || version < 15) for (const option of PROVIDER_OPTIONS) supported.delete(option);
   if (!isProviderSupported) {
     leftOut.push({
-      what: `the sort order of ${provider} (${form.get('ICU_LOCALE') ?? form.get('BUILTIN_LOCALE') ?? form.get('LOCALE')})`,
-      why: `this server has version ${version}, which does not support it; it will use ${form.get('LC_COLLATE') ?? form.get('LOCALE')}`,
-      make: `-- on a server that supports it: CREATE DATABASE ${quoteIdentifier(database)} TEMPLATE template0 ${formatDatabaseOptions(form)};`,
+      what: `the sort order of ${provider} (${createOptions.get('ICU_LOCALE') ?? createOptions.get('BUILTIN_LOCALE') ?? createOptions.get('LOCALE')})`,
+      why: `this server has version ${version}, which does not support it; it will use ${createOptions.get('LC_COLLATE') ?? createOptions.get('LOCALE')}`,
+      make: `-- on a server that supports it: CREATE DATABASE ${quoteIdentifier(database)} TEMPLATE template0 ${formatDatabaseOptions(createOptions)};`,
     });
   }
-  const tablespace = form.get('TABLESPACE');
+  const tablespace = createOptions.get('TABLESPACE');
   const name = tablespace && unquoteIdentifier(tablespace);
   if (name === 'pg_default') supported.delete('TABLESPACE');
   else if (name !== undefined && tablespaces.get(name) !== true) {
@@ -114,5 +114,5 @@ export function filterSupportedOptions(
   return { form: supported, leftOut };
 }
 
-export const formatDatabaseOptions = (form: CreateDatabaseOptions): string =>
-  [...form].map(([name, value]) => `${name} = ${value}`).join(' ');
+export const formatDatabaseOptions = (createOptions: CreateDatabaseOptions): string =>
+  [...createOptions].map(([name, value]) => `${name} = ${value}`).join(' ');

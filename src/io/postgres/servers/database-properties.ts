@@ -1,7 +1,7 @@
 import { quoteIdentifier } from '../quote.ts';
 import { quoteLiteral } from '../sessions/session.ts';
 import { type Session } from '../sessions/session-port.ts';
-import { ACTS_AS, buildMembershipGrant } from './facts.ts';
+import { ACT_AS_ROLE_PRIVILEGE_SQL, buildMembershipGrant } from './facts.ts';
 
 /** The owner of a database, and the connected user. */
 export interface Ownership {
@@ -16,7 +16,7 @@ export interface Ownership {
 /** Undefined if there is no such database. */
 export async function queryOwnership(session: Session, database: string): Promise<Ownership | undefined> {
   const rows = await session.queryRows(
-    `SELECT pg_get_userbyid(datdba), current_user, pg_has_role(datdba, 'USAGE') AND pg_has_role(datdba, ${ACTS_AS}), rolsuper,
+    `SELECT pg_get_userbyid(datdba), current_user, pg_has_role(datdba, 'USAGE') AND pg_has_role(datdba, ${ACT_AS_ROLE_PRIVILEGE_SQL}), rolsuper,
        current_setting('server_version_num')::int / 10000
      FROM pg_database JOIN pg_roles r ON r.oid = datdba WHERE datname = ${quoteLiteral(database)}`,
   );
@@ -77,14 +77,18 @@ export const isDefaultReadOnlySetting = ({ name, value }: DatabaseSetting): bool
  * Statements that copy one database's permissions and connection limit to another, in one transaction. Copies only the
  * limit if the permissions would lock out the owner of the target or of an object in it.
  */
-export async function buildSqlToCopyDatabaseAccess(session: Session, from: string, to: string): Promise<string[]> {
-  const database = quoteIdentifier(to);
+export async function buildSqlToCopyDatabaseAccess(
+  session: Session,
+  sourceDatabase: string,
+  targetDatabase: string,
+): Promise<string[]> {
+  const database = quoteIdentifier(targetDatabase);
   const [about] = await session.queryRows(
     `SELECT old.datconnlimit, old.datacl IS NULL, pg_get_userbyid(old.datdba), EXISTS (
        SELECT FROM pg_roles r WHERE NOT has_database_privilege(r.oid, old.oid, 'CONNECT')
          AND has_database_privilege(r.oid, new.oid, 'CONNECT') AND (r.oid = new.datdba OR r.oid IN (
            SELECT refobjid FROM pg_shdepend WHERE dbid = new.oid AND deptype = 'o' AND refclassid = 'pg_authid'::regclass)))
-     FROM pg_database old, pg_database new WHERE old.datname = ${quoteLiteral(from)} AND new.datname = ${quoteLiteral(to)}`,
+     FROM pg_database old, pg_database new WHERE old.datname = ${quoteLiteral(sourceDatabase)} AND new.datname = ${quoteLiteral(targetDatabase)}`,
   );
   const [limit, untouched, owner, locked] = about ?? [];
   const limited = limit === '0' ? [] : [`ALTER DATABASE ${database} CONNECTION LIMIT ${limit ?? '-1'}`];
@@ -92,17 +96,27 @@ export async function buildSqlToCopyDatabaseAccess(session: Session, from: strin
   const revoked = ['PUBLIC', quoteIdentifier(owner ?? '')].map(
     (who) => `REVOKE ALL ON DATABASE ${database} FROM ${who}`,
   );
-  return ['BEGIN', ...limited, ...revoked, ...(await buildSqlToCopyDatabaseGrants(session, from, database)), 'COMMIT'];
+  return [
+    'BEGIN',
+    ...limited,
+    ...revoked,
+    ...(await buildSqlToCopyDatabaseGrants(session, sourceDatabase, database)),
+    'COMMIT',
+  ];
 }
 
-async function buildSqlToCopyDatabaseGrants(session: Session, from: string, database: string): Promise<string[]> {
+async function buildSqlToCopyDatabaseGrants(
+  session: Session,
+  sourceDatabase: string,
+  quotedTargetDatabase: string,
+): Promise<string[]> {
   const rows = await session.queryRows(
     `SELECT rolname, privilege_type, is_grantable
      FROM pg_database, aclexplode(datacl) LEFT JOIN pg_roles ON pg_roles.oid = grantee
-     WHERE datname = ${quoteLiteral(from)}`,
+     WHERE datname = ${quoteLiteral(sourceDatabase)}`,
   );
   return rows.map(([role, privilege, grantable]) => {
     const whom = role ? quoteIdentifier(role) : 'PUBLIC';
-    return `GRANT ${privilege} ON DATABASE ${database} TO ${whom}${grantable === 't' ? ' WITH GRANT OPTION' : ''}`;
+    return `GRANT ${privilege} ON DATABASE ${quotedTargetDatabase} TO ${whom}${grantable === 't' ? ' WITH GRANT OPTION' : ''}`;
   });
 }

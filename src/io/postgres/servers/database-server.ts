@@ -93,9 +93,9 @@ export interface DatabaseServer {
 
 /** Connects to the server with the source's user, but to another database: the source's may not exist. */
 export async function openDatabaseServer(source: PostgresSource, options: ToolOptions): Promise<DatabaseServer> {
-  const open = () => openMaintenanceSession(parseConnection(source), options);
+  const connectToMaintenanceDatabase = () => openMaintenanceSession(parseConnection(source), options);
   const createConnector = (database: string) => () => openSession({ ...parseConnection(source), database }, options);
-  const session = await open();
+  const session = await connectToMaintenanceDatabase();
   return {
     listDatabases: () => listDatabases(session),
     querySize: (name) => queryDatabaseSize(session, name),
@@ -105,7 +105,7 @@ export async function openDatabaseServer(source: PostgresSource, options: ToolOp
     create: (name, like, dumped) => createDatabase(session, { name, like, dumped }, parseConnection(source), options),
     drop: (name) => dropDatabase(session, name, { ...parseConnection(source), database: name }, options),
     listForeignSubscriptions: (name) => listSubscriptionsOwnedByOthers(session, name),
-    copyProperties: (from, to) => copyDatabaseProperties(session, from, to, open),
+    copyProperties: (from, to) => copyDatabaseProperties(session, from, to, connectToMaintenanceDatabase),
     listLostSettings: (from, to) => listSettingsMissingInTarget(session, from, to),
     comment: (name, text) => session.run(buildCommentSql(name, text)),
     listClients: (name) => listDatabaseClients(session, name, createConnector(name)),
@@ -183,17 +183,17 @@ async function createDatabase(
     undefined,
     options,
   );
-  const tryCreate = (how: CreateDatabaseOptions) =>
+  const tryCreateDatabase = (createOptions: CreateDatabaseOptions) =>
     attempts.run(
-      `CREATE DATABASE ${quoteIdentifier(name)} OWNER ${quoteIdentifier(owner)} TEMPLATE template0 ${formatDatabaseOptions(how)}`,
+      `CREATE DATABASE ${quoteIdentifier(name)} OWNER ${quoteIdentifier(owner)} TEMPLATE template0 ${formatDatabaseOptions(createOptions)}`,
     );
   try {
-    const refusal = await tryCreate(form);
+    const refusal = await tryCreateDatabase(form);
     if (refusal === undefined) return [...leftOut];
     if (!NO_SUCH_LOCALE.test(refusal.code))
       throw createClassifiedPostgresError(refusal.why, { ...connection, database: name }, refusal);
     const plain = new Map([...form].filter(([option]) => !option.startsWith('LC_') && option !== 'LOCALE'));
-    const again = await tryCreate(plain);
+    const again = await tryCreateDatabase(plain);
     if (again !== undefined) throw createClassifiedPostgresError(again.why, { ...connection, database: name }, again);
     const what = `the locale ${form.get('LOCALE') ?? form.get('LC_COLLATE')}`;
     const statement = `CREATE DATABASE ${quoteIdentifier(like)} TEMPLATE template0 ${formatDatabaseOptions(wanted)};`;
@@ -214,12 +214,13 @@ const NO_SUCH_LOCALE = /^(?:42809|22023)$/;
  * database has another owner.
  */
 function chooseDatabaseOwner(
-  dumped: string | undefined,
+  dumpedOwner: string | undefined,
   currentOwner: string | undefined,
   { roles, user }: ServerFacts,
 ): string {
-  const role = dumped === undefined ? undefined : roles.get(dumped);
-  if (dumped !== undefined && role?.within === true && (currentOwner === undefined || !role.superuser)) return dumped;
+  const role = dumpedOwner === undefined ? undefined : roles.get(dumpedOwner);
+  if (dumpedOwner !== undefined && role?.within === true && (currentOwner === undefined || !role.superuser))
+    return dumpedOwner;
   return currentOwner ?? user;
 }
 
@@ -255,33 +256,34 @@ async function dropDatabase(
   await session.run(`DROP DATABASE ${quoteIdentifier(name)}`);
 }
 
-async function listSubscriptionsOwnedByOthers(session: Session, name: string) {
+async function listSubscriptionsOwnedByOthers(session: Session, databaseName: string) {
   const rows = await session.queryRows(
     `SELECT subname, pg_get_userbyid(subowner) FROM pg_subscription JOIN pg_database d ON d.oid = subdbid
-     WHERE datname = ${quoteLiteral(name)} AND NOT pg_has_role(subowner, 'USAGE')`,
+     WHERE datname = ${quoteLiteral(databaseName)} AND NOT pg_has_role(subowner, 'USAGE')`,
   );
   return rows.map(([subscription, owner]) => ({ subscription: subscription ?? '', owner: owner ?? '' }));
 }
 
 async function copyDatabaseProperties(
   session: Session,
-  from: string,
-  to: string,
-  open: () => Promise<Session>,
+  sourceDatabase: string,
+  targetDatabase: string,
+  openExtraSession: () => Promise<Session>,
 ): Promise<void> {
-  if ((await queryOwnership(session, from)) === undefined) return;
-  for (const command of await buildSqlToCopyDatabaseAccess(session, from, to)) await session.run(command);
-  for (const setting of await queryDatabaseSettings(session, from))
-    if (!isDefaultReadOnlySetting(setting)) await tryApplySetting(to, setting, open);
+  if ((await queryOwnership(session, sourceDatabase)) === undefined) return;
+  for (const command of await buildSqlToCopyDatabaseAccess(session, sourceDatabase, targetDatabase))
+    await session.run(command);
+  for (const setting of await queryDatabaseSettings(session, sourceDatabase))
+    if (!isDefaultReadOnlySetting(setting)) await tryApplySetting(targetDatabase, setting, openExtraSession);
 }
 
 /** Applies a setting and ignores a refusal. Uses an extra session, because an error makes a session unusable. */
 async function tryApplySetting(
   database: string,
   setting: DatabaseSetting,
-  open: () => Promise<Session>,
+  openExtraSession: () => Promise<Session>,
 ): Promise<void> {
-  const session = await open();
+  const session = await openExtraSession();
   try {
     for (const command of buildSettingCommands(database, setting)) await session.run(command);
   } catch (error) {
@@ -291,17 +293,21 @@ async function tryApplySetting(
   }
 }
 
-async function listSettingsMissingInTarget(session: Session, from: string, to: string): Promise<string[]> {
+async function listSettingsMissingInTarget(
+  session: Session,
+  sourceDatabase: string,
+  targetDatabase: string,
+): Promise<string[]> {
   const listSettingTitles = async (database: string) =>
     (await queryDatabaseSettings(session, database))
       .filter((setting) => !isDefaultReadOnlySetting(setting))
       .map(({ role, name }) => (role === null ? name : `${name} of ${role}`));
-  const kept = await listSettingTitles(to);
-  return (await listSettingTitles(from)).filter((title) => !kept.includes(title));
+  const kept = await listSettingTitles(targetDatabase);
+  return (await listSettingTitles(sourceDatabase)).filter((title) => !kept.includes(title));
 }
 
-const buildCommentSql = (name: string, text: string | null): string =>
-  `COMMENT ON DATABASE ${quoteIdentifier(name)} IS ${text === null ? 'NULL' : quoteLiteral(text)}`;
+const buildCommentSql = (databaseName: string, commentText: string | null): string =>
+  `COMMENT ON DATABASE ${quoteIdentifier(databaseName)} IS ${commentText === null ? 'NULL' : quoteLiteral(commentText)}`;
 
 async function renameDatabases(session: Session, renamings: readonly Renaming[]): Promise<void> {
   await session.run('BEGIN');

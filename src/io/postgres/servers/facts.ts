@@ -23,11 +23,11 @@ export interface ServerFacts {
 }
 
 /** SQL for the privilege needed to act as another role: `SET` from PostgreSQL 16 on, `MEMBER` before. */
-export const ACTS_AS = `CASE WHEN current_setting('server_version_num')::int >= 160000 THEN 'SET' ELSE 'MEMBER' END`;
+export const ACT_AS_ROLE_PRIVILEGE_SQL = `CASE WHEN current_setting('server_version_num')::int >= 160000 THEN 'SET' ELSE 'MEMBER' END`;
 
 /** Builds a GRANT that lets a user act as a role. From PostgreSQL 16 on, that needs the options INHERIT and SET. */
-export const buildMembershipGrant = (role: string, user: string, version: number): string =>
-  `GRANT ${quoteIdentifier(role)} TO ${quoteIdentifier(user)}${version >= 16 ? ' WITH INHERIT TRUE, SET TRUE' : ''};`;
+export const buildMembershipGrant = (role: string, user: string, serverMajor: number): string =>
+  `GRANT ${quoteIdentifier(role)} TO ${quoteIdentifier(user)}${serverMajor >= 16 ? ' WITH INHERIT TRUE, SET TRUE' : ''};`;
 
 /** Superuser settings that were granted to this user. Such grants exist from version 15 on. */
 const GRANTED_SETTINGS = `SELECT parname FROM pg_parameter_acl WHERE has_parameter_privilege(parname, 'SET')`;
@@ -42,7 +42,7 @@ export async function queryServerFacts(session: Session): Promise<ServerFacts> {
     'mayCreateRoles', (SELECT rolcreaterole FROM pg_roles WHERE rolname = current_user),
     'settings', (SELECT json_agg(lower(name)) FROM pg_settings WHERE context = 'user'),
     'roles', (SELECT json_object_agg(rolname, json_build_object('superuser', rolsuper,
-      'within', pg_has_role(oid, ${ACTS_AS}))) FROM pg_roles),
+      'within', pg_has_role(oid, ${ACT_AS_ROLE_PRIVILEGE_SQL}))) FROM pg_roles),
     'tablespaces', (SELECT json_object_agg(spcname, has_tablespace_privilege(oid, 'CREATE')) FROM pg_tablespace),
     'icu', EXISTS (SELECT FROM pg_collation WHERE collname = 'und-x-icu'),
     'extensions', (SELECT json_object_agg(v.name, json_build_object('superuserOnly', v.superuser AND NOT v.trusted))

@@ -57,7 +57,8 @@ export async function startIsolatedPostgres(options: ThrowawayOptions & ToolOpti
   const { tools } = options;
   const source = { url: server.url('postgres'), ...(tools !== undefined && { tools }) };
   const owners = new Map<string, string>();
-  const drop = (database: string) => withDatabaseServer(source, options, (databases) => databases.drop(database));
+  const dropDatabase = (database: string) =>
+    withDatabaseServer(source, options, (databases) => databases.drop(database));
   return {
     title: `PostgreSQL ${server.version}`,
     restore: async (database, content, open, restoreOptions) => {
@@ -74,7 +75,7 @@ export async function startIsolatedPostgres(options: ThrowawayOptions & ToolOpti
         return undefined;
       } catch (error) {
         if (!(error instanceof ObjectRefused)) throw error;
-        await drop(database);
+        await dropDatabase(database);
         const again = await openDumpForRestore(content, open(), restoreOptions);
         try {
           await createDatabaseAndRestoreDump(source, database, again, restoreOptions);

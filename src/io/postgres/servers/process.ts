@@ -21,7 +21,7 @@ const READY_TIMEOUT_MS = 30_000;
 
 /** Starts PostgreSQL with the initialised `folder/data`. If it does not start, resolves to the end of its log. */
 export async function startServerOrReturnLogTail(
-  tools: string,
+  binFolder: string,
   folder: string,
   owner: Owner,
   settings: Readonly<Record<string, string>>,
@@ -29,7 +29,7 @@ export async function startServerOrReturnLogTail(
   const [port = 0] = await reserveFreePorts(1);
   const flags = Object.entries({ ...settings, port: String(port), unix_socket_directories: folder });
   const server = [
-    join(tools, 'postgres'),
+    join(binFolder, 'postgres'),
     '-D',
     join(folder, 'data'),
     ...flags.flatMap(([k, v]) => ['-c', `${k}=${v}`]),

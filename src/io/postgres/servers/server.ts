@@ -106,17 +106,17 @@ async function requireServerToolFolder({
 
 /** Tries three times, because another program may take the port first. */
 async function initAndStartServerOnFreePort(
-  tools: string,
+  binFolder: string,
   password: string,
   { dir = tmpdir(), settings }: ThrowawayOptions,
 ): Promise<{ folder: string; server: ServerProcess }> {
   const owner = await findUnprivilegedUserIfRoot();
   for (let attempt = 1; ; attempt += 1) {
-    const folder = await initDataFolder(tools, dir, password, owner);
-    const server = await startServerOrReturnLogTail(tools, folder, owner, { ...SETTINGS, ...settings });
+    const folder = await initDataFolder(binFolder, dir, password, owner);
+    const server = await startServerOrReturnLogTail(binFolder, folder, owner, { ...SETTINGS, ...settings });
     if (typeof server !== 'string') return { folder, server };
     if (attempt < 3 && server.includes('Address already in use')) continue;
-    throw new ThrowawayPostgresFailed(`PostgreSQL of ${tools} did not start: ${server}`);
+    throw new ThrowawayPostgresFailed(`PostgreSQL of ${binFolder} did not start: ${server}`);
   }
 }
 
@@ -131,14 +131,19 @@ async function findUnprivilegedUserIfRoot(): Promise<Owner> {
 }
 
 /** Resolves to a new folder with an initialised `data`. */
-async function initDataFolder(tools: string, dir: string, password: string, owner: Owner): Promise<string> {
-  const folder = await mkdtemp(join(dir, 'ledgerhold-pg-'));
+async function initDataFolder(
+  binFolder: string,
+  parentFolder: string,
+  password: string,
+  owner: Owner,
+): Promise<string> {
+  const folder = await mkdtemp(join(parentFolder, 'ledgerhold-pg-'));
   const passwordFile = join(folder, 'password');
   const args = ['-D', join(folder, 'data'), '-U', 'postgres', '-A', 'scram-sha-256', '--pwfile', passwordFile];
   try {
     await writeFile(passwordFile, password, { mode: 0o600, flag: 'wx' });
     if (owner.uid !== undefined) for (const path of [passwordFile, folder]) await chown(path, owner.uid, owner.gid);
-    const argv = [join(tools, 'initdb'), ...args, '-E', 'UTF8', '--locale=C', '-N', '--no-instructions'];
+    const argv = [join(binFolder, 'initdb'), ...args, '-E', 'UTF8', '--locale=C', '-N', '--no-instructions'];
     const { status, signal, stderr } = await runProgram({ argv, environment: process.env, cwd: folder, owner });
     if (status !== 0) throw new Error(stderr || `it exited with ${signal ?? status}`);
     await rm(passwordFile);

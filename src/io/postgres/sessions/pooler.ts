@@ -56,13 +56,13 @@ const queryBackendPid = async (session: Session): Promise<string | null | undefi
 
 function createPoolerError(
   { host, port, database }: Connection,
-  name?: string,
-  direct = 'the address of the server itself',
+  poolerName?: string,
+  directAddressHint = 'the address of the server itself',
 ) {
-  const who = name ?? 'a connection pooler, such as PgBouncer, Odyssey or pgcat,';
+  const who = poolerName ?? 'a connection pooler, such as PgBouncer, Odyssey or pgcat,';
   return new PoolerInBetween(
     `database ${database}: ${who} answers at ${host === '' ? `port ${port}` : `${host}:${port}`}, not PostgreSQL itself. ` +
       'The settings of a dump would remain on connections that the node uses later',
-    `Write the direct address of PostgreSQL into the config: ${direct}. The node itself can still use the pooler.`,
+    `Write the direct address of PostgreSQL into the config: ${directAddressHint}. The node itself can still use the pooler.`,
   );
 }

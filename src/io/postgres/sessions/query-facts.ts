@@ -105,31 +105,33 @@ const isIntegerColumn = ({ columns }: FoundTable, name: string): boolean =>
   columns.some((column) => column.name === name && /^int[248]$/.test(column.type));
 
 /** Builds the SQL expression for a column's value as text, as a dump has it. */
-const buildTextExpression = (name: string): string =>
-  `CASE WHEN ${quoteIdentifier(name)} IS NOT NULL THEN format('%s', ${quoteIdentifier(name)}) END`;
+const buildTextExpression = (columnName: string): string =>
+  `CASE WHEN ${quoteIdentifier(columnName)} IS NOT NULL THEN format('%s', ${quoteIdentifier(columnName)}) END`;
 
 /** Whether an index can give the maximum of an integer column for each group. Group columns must be NOT NULL. */
-function hasIndexForSkipScan(table: FoundTable, columns: readonly string[], max: string): boolean {
-  const areNotNull = columns.every((name) => table.columns.some((column) => column.name === name && column.notNull));
-  const wanted = JSON.stringify([...columns, max]);
-  const startsWithWanted = (index: readonly (string | null)[]) =>
-    JSON.stringify(index.slice(0, columns.length + 1)) === wanted;
-  return areNotNull && isIntegerColumn(table, max) && (table.indexes ?? []).some(startsWithWanted);
+function hasIndexForSkipScan(table: FoundTable, groupByColumns: readonly string[], maxColumn: string): boolean {
+  const areNotNull = groupByColumns.every((name) =>
+    table.columns.some((column) => column.name === name && column.notNull),
+  );
+  const wanted = JSON.stringify([...groupByColumns, maxColumn]);
+  const startsWithGroupAndMaxColumns = (index: readonly (string | null)[]) =>
+    JSON.stringify(index.slice(0, groupByColumns.length + 1)) === wanted;
+  return areNotNull && isIntegerColumn(table, maxColumn) && (table.indexes ?? []).some(startsWithGroupAndMaxColumns);
 }
 
 /** A loose index scan: jumps from key to key, with two look-ups for each. GROUP BY would read every row. */
-function buildSkipScanSql(from: string, columns: readonly string[], max: string): string {
-  const names = columns.map(quoteIdentifier);
+function buildSkipScanSql(tableSql: string, groupByColumns: readonly string[], maxColumn: string): string {
+  const names = groupByColumns.map(quoteIdentifier);
   const keys = names.join(', ');
-  const qualifyKeys = (alias: string) => names.map((name) => `${alias}.${name}`).join(', ');
+  const prefixGroupColumnsWithAlias = (alias: string) => names.map((name) => `${alias}.${name}`).join(', ');
   const same = names.map((name) => `t.${name} = keys.${name}`).join(' AND ');
-  const field = quoteIdentifier(max);
+  const field = quoteIdentifier(maxColumn);
   return `WITH RECURSIVE keys AS (
-      (SELECT ${keys} FROM ${from} ORDER BY ${keys} LIMIT 1)
+      (SELECT ${keys} FROM ${tableSql} ORDER BY ${keys} LIMIT 1)
       UNION ALL
-      SELECT ${qualifyKeys('next')} FROM keys CROSS JOIN LATERAL (
-        SELECT ${keys} FROM ${from} t WHERE (${qualifyKeys('t')}) > (${qualifyKeys('keys')}) ORDER BY ${keys} LIMIT 1) next)
-    SELECT ${keys}, (SELECT t.${field} FROM ${from} t WHERE ${same} AND t.${field} IS NOT NULL
+      SELECT ${prefixGroupColumnsWithAlias('next')} FROM keys CROSS JOIN LATERAL (
+        SELECT ${keys} FROM ${tableSql} t WHERE (${prefixGroupColumnsWithAlias('t')}) > (${prefixGroupColumnsWithAlias('keys')}) ORDER BY ${keys} LIMIT 1) next)
+    SELECT ${keys}, (SELECT t.${field} FROM ${tableSql} t WHERE ${same} AND t.${field} IS NOT NULL
       ORDER BY t.${field} DESC LIMIT 1)
     FROM keys ${LIMIT}`;
 }

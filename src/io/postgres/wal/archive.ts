@@ -27,7 +27,7 @@ export interface Archive {
   /** Each repository that pgBackRest cannot use, with its reason. */
   readonly unusable: readonly string[];
   /** Chooses the base backup and the recovery target that restore the server to a time within a span. */
-  planRecovery(at: number): Promise<Recovery>;
+  planRecovery(targetEpochMs: number): Promise<Recovery>;
 }
 
 interface BaseBackup {
@@ -45,7 +45,7 @@ interface RepositorySpan extends Span {
   /** Oldest first. */
   readonly backups: readonly BaseBackup[];
   /** Yields the commit times of each WAL segment in the span, from the newest back to the named segment. */
-  readBackwards(until: string): AsyncGenerator<SegmentTimes, void>;
+  readBackwards(oldestSegmentName: string): AsyncGenerator<SegmentTimes, void>;
 }
 
 /** Rejects with `ArchiveUnusable`. */
@@ -72,7 +72,11 @@ export async function readArchiveRecoverableSpans(backrest: Backrest): Promise<A
     timeline,
     newest: repositories.reduce((all, { newest }) => (newest > all ? newest : all), ''),
     unusable: info.repo.flatMap(({ key, status }) => (status.code === 0 ? [] : `repo${key} (${status.message})`)),
-    planRecovery: (at) => planRecovery(spans.findLast(({ from, to }) => from <= at && at <= to) ?? last, at),
+    planRecovery: (targetEpochMs) =>
+      planRecovery(
+        spans.findLast(({ from, to }) => from <= targetEpochMs && targetEpochMs <= to) ?? last,
+        targetEpochMs,
+      ),
   };
 }
 
@@ -91,12 +95,13 @@ interface Repository {
 async function readRepositoryRecoverableSpans(
   backrest: Backrest,
   info: Info,
-  log: Info['archive'][number],
+  walArchiveInfo: Info['archive'][number],
 ): Promise<Repository> {
-  const folder: LogFolder = { repo: log.database['repo-key'], id: log.id };
+  const folder: LogFolder = { repo: walArchiveInfo.database['repo-key'], id: walArchiveInfo.id };
   const files = await backrest.listFiles(folder);
   const made = info.backup.filter(
-    ({ error, database }) => error !== true && database.id === log.database.id && database['repo-key'] === folder.repo,
+    ({ error, database }) =>
+      error !== true && database.id === walArchiveInfo.database.id && database['repo-key'] === folder.repo,
   );
   const timeline = findNewestActiveTimeline(files, made);
   const paths = new Map<string, string>();
@@ -120,8 +125,8 @@ async function readRepositoryRecoverableSpans(
     const backups = filterBackupsWithCompleteWal(made, new Set(names));
     const [first] = backups;
     if (first === undefined) continue;
-    const readBackwards = (until: string) =>
-      readSegmentTimesNewestFirst(names.slice(names.indexOf(until)).toReversed(), readSegmentByName);
+    const readBackwards = (oldestSegmentName: string) =>
+      readSegmentTimesNewestFirst(names.slice(names.indexOf(oldestSegmentName)).toReversed(), readSegmentByName);
     const to = await findLatestRecoverableTime(backups.at(-1) ?? first, readBackwards);
     spans.push({ from: first.from, to, missing, repo: folder.repo, timeline, backups, readBackwards });
   }
@@ -132,10 +137,13 @@ async function readRepositoryRecoverableSpans(
  * Picks the newest timeline, as PostgreSQL does. But if a base backup was made on an older one after the last file of
  * the newer ones, those were abandoned: the server went back to its old folder, or somebody only tested a restore.
  */
-function findNewestActiveTimeline(files: ReadonlyMap<string, number>, backups: Info['backup']): number {
+function findNewestActiveTimeline(
+  storedEpochSecondsByPath: ReadonlyMap<string, number>,
+  backups: Info['backup'],
+): number {
   const { archive, timestamp } = backups.toSorted((a, b) => a.timestamp.stop - b.timestamp.stop).at(-1) ?? {};
   const backupTimeline = parseTimelineId(archive?.stop ?? '1');
-  const newer = [...files].filter(
+  const newer = [...storedEpochSecondsByPath].filter(
     ([path]) => (SEGMENT.test(path) || HISTORY.test(path)) && parseTimelineId(path) > backupTimeline,
   );
   if (newer.every(([, time]) => time < (timestamp?.stop ?? 0))) return backupTimeline;
@@ -143,21 +151,21 @@ function findNewestActiveTimeline(files: ReadonlyMap<string, number>, backups: I
 }
 
 /** Returns the base backups whose WAL segments are all in `names`, oldest first. */
-function filterBackupsWithCompleteWal(backups: Info['backup'], names: ReadonlySet<string>): BaseBackup[] {
+function filterBackupsWithCompleteWal(backups: Info['backup'], walSegmentNames: ReadonlySet<string>): BaseBackup[] {
   return backups
     .flatMap(({ label, archive: { start, stop }, lsn, timestamp }) => {
-      if (start === null || stop === null || !names.has(start) || !names.has(stop)) return [];
+      if (start === null || stop === null || !walSegmentNames.has(start) || !walSegmentNames.has(stop)) return [];
       return [{ label, from: (timestamp.stop + 1) * 1000, stop, stopLsn: parseLsn(lsn?.stop ?? '0/0') }];
     })
     .toSorted((a, b) => a.from - b.from);
 }
 
 async function* readSegmentTimesNewestFirst(
-  newestFirst: readonly string[],
+  segmentNamesNewestFirst: readonly string[],
   readSegmentByName: (name: string) => Promise<Buffer>,
 ): AsyncGenerator<SegmentTimes, void> {
   let next: Buffer | undefined;
-  for (const name of newestFirst) {
+  for (const name of segmentNamesNewestFirst) {
     const segment = await readSegmentByName(name);
     yield findLastCommitAndLatestTime(segment, next);
     next = segment;
@@ -176,9 +184,9 @@ async function findLatestRecoverableTime(
 }
 
 /** A target time works only if the WAL has a later commit. Without one, the target is the last commit's LSN. */
-async function planRecovery(span: RepositorySpan, at: number): Promise<Recovery> {
-  const backup = span.backups.findLast(({ from }) => from <= at);
-  if (backup === undefined) throw new RangeError(`${at} is before the first base backup`);
+async function planRecovery(span: RepositorySpan, targetEpochMs: number): Promise<Recovery> {
+  const backup = span.backups.findLast(({ from }) => from <= targetEpochMs);
+  if (backup === undefined) throw new RangeError(`${targetEpochMs} is before the first base backup`);
   const start = {
     repo: span.repo,
     backup: backup.label,
@@ -186,7 +194,7 @@ async function planRecovery(span: RepositorySpan, at: number): Promise<Recovery>
   };
   for await (const { commit } of span.readBackwards(backup.stop)) {
     if (commit === undefined) continue;
-    if (commit.time > at) return { ...start, stop: 'time' };
+    if (commit.time > targetEpochMs) return { ...start, stop: 'time' };
     if (commit.lsn >= backup.stopLsn) return { ...start, stop: { lsn: formatLsn(commit.lsn) } };
     break;
   }

@@ -14,7 +14,7 @@ export interface SegmentTimes {
 const PAGE_HEADER = { short: 24, long: 40 };
 const RECORD_HEADER = 24;
 /** Bytes to read of each WAL record: enough for its headers and the timestamp of a commit or restore point. */
-const RECORD_START = 48;
+const RECORD_PREFIX_BYTES = 48;
 const POSTGRES_EPOCH = Date.UTC(2000, 0, 1);
 
 /** Whether the bytes are a complete WAL segment. */
@@ -22,10 +22,10 @@ export const isWalSegment = (bytes: Buffer): boolean =>
   bytes.length > PAGE_HEADER.long && bytes.readUInt16LE(0) >> 12 === 0xd && bytes.readUInt32LE(32) === bytes.length;
 
 /** Scans a WAL segment for timestamps. A record that continues in the next segment needs that segment too. */
-export function findLastCommitAndLatestTime(segment: Buffer, next?: Buffer): SegmentTimes {
+export function findLastCommitAndLatestTime(segment: Buffer, nextSegment?: Buffer): SegmentTimes {
   let commit: SegmentTimes['commit'];
   let latest: number | undefined;
-  for (const { lsn, start } of listRecords(segment, next)) {
+  for (const { lsn, start } of listRecords(segment, nextSegment)) {
     const manager = start.readUInt8(17);
     const operation = start.readUInt8(16) & 0xf0;
     const isCommit = manager === 1 && [0x00, 0x20, 0x30, 0x40].includes(operation & 0x70);
@@ -41,32 +41,36 @@ export function findLastCommitAndLatestTime(segment: Buffer, next?: Buffer): Seg
 const SUBHEADERS: Readonly<Record<number, number>> = { 253: 3, 252: 5, 254: 5, 255: 2 };
 
 /** Returns the time of a WAL commit, abort or restore point in epoch milliseconds, or 0 if it has none. */
-function parseRecordTimestamp(start: Buffer): number {
+function parseRecordTimestamp(recordFirstBytes: Buffer): number {
   let at = RECORD_HEADER;
-  for (let id = 0; id < 254 && at < start.length; ) {
-    id = start.readUInt8(at);
-    at += SUBHEADERS[id] ?? start.length;
+  for (let id = 0; id < 254 && at < recordFirstBytes.length; ) {
+    id = recordFirstBytes.readUInt8(at);
+    at += SUBHEADERS[id] ?? recordFirstBytes.length;
   }
-  return at + 8 > start.length ? 0 : POSTGRES_EPOCH + Number(start.readBigInt64LE(at)) / 1000;
+  return at + 8 > recordFirstBytes.length ? 0 : POSTGRES_EPOCH + Number(recordFirstBytes.readBigInt64LE(at)) / 1000;
 }
 
 /** The complete records that begin in `segment`, each with its first bytes. */
-function* listRecords(segment: Buffer, next: Buffer | undefined): Generator<{ lsn: number; start: Buffer }, void> {
+function* listRecords(
+  segment: Buffer,
+  nextSegment: Buffer | undefined,
+): Generator<{ lsn: number; start: Buffer }, void> {
   const firstLsn = Number(segment.readBigUInt64LE(8));
   const body = Buffer.concat([
     ...listValidPageBodies(segment),
-    ...(next === undefined ? [] : listValidPageBodies(next)),
+    ...(nextSegment === undefined ? [] : listValidPageBodies(nextSegment)),
   ]);
   const pageBytes = segment.readUInt32LE(36);
   const firstPage = pageBytes - PAGE_HEADER.long;
-  const countPageHeaderBytesBeforeOffset = (at: number): number =>
-    PAGE_HEADER.long + PAGE_HEADER.short * Math.floor(1 + (at - firstPage) / (pageBytes - PAGE_HEADER.short));
+  const countPageHeaderBytesBeforeOffset = (offsetWithoutPageHeaders: number): number =>
+    PAGE_HEADER.long +
+    PAGE_HEADER.short * Math.floor(1 + (offsetWithoutPageHeaders - firstPage) / (pageBytes - PAGE_HEADER.short));
   // Skip the remainder of the previous segment's last record, whose length is in the first page header.
   for (let at = alignTo8Bytes(segment.readUInt32LE(16)); at + RECORD_HEADER <= body.length; ) {
     const offset = at + countPageHeaderBytesBeforeOffset(at);
     const length = body.readUInt32LE(at);
     if (offset >= segment.length || length < RECORD_HEADER || at + length > body.length) return;
-    yield { lsn: firstLsn + offset, start: body.subarray(at, at + Math.min(length, RECORD_START)) };
+    yield { lsn: firstLsn + offset, start: body.subarray(at, at + Math.min(length, RECORD_PREFIX_BYTES)) };
     at += alignTo8Bytes(length);
   }
 }

@@ -10,7 +10,7 @@ export type RecoveryStatus =
 /** Checks a recovery. Its target time must be in `recovery_target_time`, or else in the `RESTORED_TO` setting. */
 export async function readRecoveryStatus(
   source: PostgresSource,
-  to: string,
+  expectedTargetTime: string,
   environment: NodeJS.ProcessEnv,
 ): Promise<RecoveryStatus> {
   const session = await openSession(parseConnection(source), { environment });
@@ -22,7 +22,8 @@ export async function readRecoveryStatus(
          )::timestamptz),
          extract(epoch FROM pg_postmaster_start_time())`,
     );
-    if (target === null || Number(target) * 1000 !== Date.parse(to)) return { why: `is not restored to ${to} yet` };
+    if (target === null || Number(target) * 1000 !== Date.parse(expectedTargetTime))
+      return { why: `is not restored to ${expectedTargetTime} yet` };
     return isReading === 't' ? { why: 'still reads its log' } : { since: Math.trunc(Number(since) * 1000) };
   } finally {
     await session.close();

@@ -16,7 +16,7 @@ export interface Run {
 const HIGH = 2 ** 32;
 const toHex = (value: number, digits: number): string => value.toString(16).toUpperCase().padStart(digits, '0');
 
-export const parseTimelineId = (name: string): number => Number.parseInt(name.slice(0, 8), 16);
+export const parseTimelineId = (walFileName: string): number => Number.parseInt(walFileName.slice(0, 8), 16);
 
 export const formatLsn = (lsn: number): string => `${toHex(Math.floor(lsn / HIGH), 1)}/${toHex(lsn % HIGH, 1)}`;
 
@@ -26,29 +26,33 @@ export function parseLsn(text: string): number {
 }
 
 /** Returns timeline `id` and its ancestors, oldest first. Each history line has an ancestor and its branch LSN. */
-export function parseTimelineHistory(id: number, history: string): Timeline[] {
-  const lines = [...history.matchAll(/^(\d+)\s+([\dA-F]+\/[\dA-F]+)/gm)];
+export function parseTimelineHistory(id: number, historyFileText: string): Timeline[] {
+  const lines = [...historyFileText.matchAll(/^(\d+)\s+([\dA-F]+\/[\dA-F]+)/gm)];
   const starts = [0, ...lines.map(([, , lsn = '']) => parseLsn(lsn))];
   return [...lines.map(([, parent]) => Number(parent)), id].map((each, at) => ({ id: each, lsn: starts[at] ?? 0 }));
 }
 
 /** The files that a recovery along `timelines` reads, oldest first. Those of abandoned branches are left out. */
 export function findContiguousSegmentRuns(
-  names: Iterable<string>,
+  walSegmentNames: Iterable<string>,
   timelines: readonly Timeline[],
   segmentBytes: number,
 ): Run[] {
   const perFolder = HIGH / segmentBytes;
   const parseSegmentNumber = (name: string): number =>
     Number.parseInt(name.slice(8, 16), 16) * perFolder + Number.parseInt(name.slice(16), 16);
-  const formatSegmentName = (number: number): string => {
+  const formatSegmentName = (segmentNumber: number): string => {
     // A timeline's first segment also contains what its parent wrote before the branch.
-    const { id = 0 } = timelines.findLast(({ lsn }) => Math.floor(lsn / segmentBytes) <= number) ?? {};
-    return [id, Math.floor(number / perFolder), number % perFolder].map((part) => toHex(part, 8)).join('');
+    const { id = 0 } = timelines.findLast(({ lsn }) => Math.floor(lsn / segmentBytes) <= segmentNumber) ?? {};
+    return [id, Math.floor(segmentNumber / perFolder), segmentNumber % perFolder]
+      .map((part) => toHex(part, 8))
+      .join('');
   };
   const runs: { names: string[]; missing?: string }[] = [];
   let expected: string | undefined;
-  for (const name of [...names].filter((each) => formatSegmentName(parseSegmentNumber(each)) === each).toSorted()) {
+  for (const name of [...walSegmentNames]
+    .filter((each) => formatSegmentName(parseSegmentNumber(each)) === each)
+    .toSorted()) {
     const last = runs.at(-1);
     if (last !== undefined && name === expected) last.names.push(name);
     else {

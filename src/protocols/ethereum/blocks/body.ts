@@ -25,10 +25,10 @@ export function createBodyAgainstHeaderChecker(keccak: Keccak): CheckBody {
   const scratch: number[] = [];
   return (bytes, layout) => {
     const { items } = layout;
-    const getItemEnd = (item: number) => items[item + 1] ?? 0;
-    const assertListRootAndCountItems = (item: number, field: number, what: string) => {
-      const count = readItemOffsets(bytes, items[item] ?? 0, getItemEnd(item), scratch);
-      assertHeaderFieldEqualsHash(bytes, layout, field, computeRoot(bytes, scratch, count), what);
+    const getItemEnd = (itemIndex: number) => items[itemIndex + 1] ?? 0;
+    const assertListRootAndCountItems = (itemIndex: number, headerFieldIndex: number, fieldLabel: string) => {
+      const count = readItemOffsets(bytes, items[itemIndex] ?? 0, getItemEnd(itemIndex), scratch);
+      assertHeaderFieldEqualsHash(bytes, layout, headerFieldIndex, computeRoot(bytes, scratch, count), fieldLabel);
       return count;
     };
     const transactions = assertListRootAndCountItems(TRANSACTIONS, FIELD.transactionsRoot, 'transactions root');
@@ -45,7 +45,7 @@ export function createBodyAgainstHeaderChecker(keccak: Keccak): CheckBody {
 function checkWithdrawalsAndCountCheckedItems(
   bytes: Uint8Array,
   { items, itemCount, fieldCount }: BlockLayout,
-  assertListRootAndCountItems: (item: number, field: number, what: string) => number,
+  assertListRootAndCountItems: (itemIndex: number, headerFieldIndex: number, fieldLabel: string) => number,
 ): number {
   if (fieldCount <= FIELD.withdrawalsRoot) return WITHDRAWALS;
   const start = items[WITHDRAWALS];
@@ -58,12 +58,12 @@ function checkWithdrawalsAndCountCheckedItems(
 function assertHeaderFieldEqualsHash(
   bytes: Uint8Array,
   layout: BlockLayout,
-  field: number,
-  computed: Uint8Array,
-  what: string,
+  headerFieldIndex: number,
+  computedHash: Uint8Array,
+  fieldLabel: string,
 ): void {
-  const at = getFieldPayloadStart(bytes, layout, field);
-  if (isSameHash(bytes, at, computed)) return;
+  const at = getFieldPayloadStart(bytes, layout, headerFieldIndex);
+  if (isSameHash(bytes, at, computedHash)) return;
   const declared = toHex(bytes.subarray(at, at + 32));
-  throw new BlockDamaged(`its ${what} is ${toHex(computed)}, but its header says ${declared}`);
+  throw new BlockDamaged(`its ${fieldLabel} is ${toHex(computedHash)}, but its header says ${declared}`);
 }

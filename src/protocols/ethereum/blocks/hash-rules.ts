@@ -72,21 +72,21 @@ const FIVE_ITEM_SHAPE = [false, true, undefined, false, true] as const;
 /** Returns an RLP list's item offsets, if each item is as expected: list (true), string (false), any (undefined). */
 function parseListOffsetsIfShapeMatches(
   bytes: Uint8Array,
-  at: number,
+  listStart: number,
   end: number,
-  kinds: readonly (boolean | undefined)[],
+  expectedIsListByItem: readonly (boolean | undefined)[],
 ): ExtraDataLayout | undefined {
-  if (at >= end || !isList(bytes, at)) return undefined;
+  if (listStart >= end || !isList(bytes, listStart)) return undefined;
   try {
-    if (findItemEnd(bytes, at, end) !== end) return undefined;
+    if (findItemEnd(bytes, listStart, end) !== end) return undefined;
     const items: number[] = [];
-    for (let next = getPayloadStart(bytes, at); next < end; next = findItemEnd(bytes, next, end)) {
-      if (items.length === kinds.length) return undefined;
-      const kind = kinds[items.length];
+    for (let next = getPayloadStart(bytes, listStart); next < end; next = findItemEnd(bytes, next, end)) {
+      if (items.length === expectedIsListByItem.length) return undefined;
+      const kind = expectedIsListByItem[items.length];
       if (kind !== undefined && isList(bytes, next) !== kind) return undefined;
       items.push(next);
     }
-    return items.length === kinds.length ? { items: [...items, end] } : undefined;
+    return items.length === expectedIsListByItem.length ? { items: [...items, end] } : undefined;
   } catch (error) {
     if (error instanceof RlpInvalid) return undefined;
     throw error;

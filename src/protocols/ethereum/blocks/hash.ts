@@ -26,19 +26,19 @@ export function replaceHeaderExtraData(
   const length = extraStart - start + getRlpPrefixLength(extra) + extra + layout.headerEnd - extraEnd;
   const header = new Uint8Array(getRlpPrefixLength(length) + length);
   let at = writeRlpPrefix(header, 0, 0xc0, length);
-  const copy = (from: number, to: number) => {
+  const appendByteRangeToHeader = (from: number, to: number) => {
     header.set(bytes.subarray(from, to), at);
     at += to - from;
   };
-  copy(start, extraStart);
+  appendByteRangeToHeader(start, extraStart);
   at = writeRlpPrefix(header, at, 0x80, extra);
-  copy(...before);
+  appendByteRangeToHeader(...before);
   if (kept !== undefined) {
     at = writeRlpPrefix(header, at, 0xc0, listed);
-    copy(...kept);
+    appendByteRangeToHeader(...kept);
     header.set(added, at);
     at += added.length;
   }
-  copy(extraEnd, layout.headerEnd);
+  appendByteRangeToHeader(extraEnd, layout.headerEnd);
   return header;
 }

@@ -39,7 +39,7 @@ const emitLocalSet = (local: number): Code => [0x21, local];
 const emitLoad = (offset: number): Code => [0x29, 3, ...encodeUnsignedLeb128(offset)];
 const emitStore = (offset: number): Code => [0x37, 3, ...encodeUnsignedLeb128(offset)];
 const emitI32Const = (value: number): Code => [0x41, ...encodeSignedLeb128(value)];
-const emitRotateLeft = (by: number): Code => (by === 0 ? [] : [0x42, by, 0x89]);
+const emitRotateLeft = (bitCount: number): Code => (bitCount === 0 ? [] : [0x42, bitCount, 0x89]);
 const NOT: Code = [0x42, 0x7f, 0x85];
 const XOR = 0x85;
 const AND = 0x83;
@@ -51,7 +51,7 @@ const REPEAT_IF = [0x0d, 0];
 const END = 0x0b;
 
 /** Indexes of the WebAssembly locals: `absorb`'s two parameters, a pointer to the round constants, and the lanes. */
-const AT = 0;
+const INPUT_ADDRESS_LOCAL = 0;
 const BLOCKS = 1;
 const CONSTANT = 2;
 const A = 3;
@@ -64,10 +64,10 @@ const LANE_LOCALS = 2 * LANES + 15;
 const FIVE = [0, 1, 2, 3, 4] as const;
 
 /** Emits one Keccak round, which reads the state from one run of 25 locals and writes it to another. */
-function emitRound(from: number, to: number, constant: number): Code {
+function emitRound(inputStateLocal: number, outputStateLocal: number, roundConstantAddress: number): Code {
   const parity = FIVE.flatMap((x) => [
-    ...emitLocalGet(from + x),
-    ...[5, 10, 15, 20].flatMap((row) => [...emitLocalGet(from + x + row), XOR]),
+    ...emitLocalGet(inputStateLocal + x),
+    ...[5, 10, 15, 20].flatMap((row) => [...emitLocalGet(inputStateLocal + x + row), XOR]),
     ...emitLocalSet(C + x),
   ]);
   const effect = FIVE.flatMap((x) => [
@@ -77,16 +77,21 @@ function emitRound(from: number, to: number, constant: number): Code {
     XOR,
     ...emitLocalSet(D + x),
   ]);
-  return [...parity, ...effect, ...FIVE.flatMap((row) => emitRhoPiChiRow(from, to, row)), ...emitIota(to, constant)];
+  return [
+    ...parity,
+    ...effect,
+    ...FIVE.flatMap((row) => emitRhoPiChiRow(inputStateLocal, outputStateLocal, row)),
+    ...emitIota(outputStateLocal, roundConstantAddress),
+  ];
 }
 
 /** Emits the rho, pi and chi steps for one row: five rotated lanes, combined. */
-function emitRhoPiChiRow(from: number, to: number, row: number): Code {
+function emitRhoPiChiRow(inputStateLocal: number, outputStateLocal: number, row: number): Code {
   const rotated = FIVE.flatMap((column) => {
     const x = (3 * (row + 2 * column)) % 5;
     const lane = x + 5 * column;
     return [
-      ...emitLocalGet(from + lane),
+      ...emitLocalGet(inputStateLocal + lane),
       ...emitLocalGet(D + x),
       XOR,
       ...emitRotateLeft(ROTATIONS[lane] ?? 0),
@@ -100,24 +105,24 @@ function emitRhoPiChiRow(from: number, to: number, row: number): Code {
     ...emitLocalGet(B + ((x + 2) % 5)),
     AND,
     XOR,
-    ...emitLocalSet(to + 5 * row + x),
+    ...emitLocalSet(outputStateLocal + 5 * row + x),
   ]);
   return [...rotated, ...combined];
 }
 
-const emitIota = (to: number, offset: number): Code => [
-  ...emitLocalGet(to),
+const emitIota = (outputStateLocal: number, roundConstantAddress: number): Code => [
+  ...emitLocalGet(outputStateLocal),
   ...emitLocalGet(CONSTANT),
-  ...emitLoad(offset),
+  ...emitLoad(roundConstantAddress),
   XOR,
-  ...emitLocalSet(to),
+  ...emitLocalSet(outputStateLocal),
 ];
 
 function emitAbsorb(): Code {
   const lanes = Array.from({ length: LANES }, (_, lane) => lane);
-  const emitIncrement = (local: number, by: number): Code => [
+  const emitIncrement = (local: number, amount: number): Code => [
     ...emitLocalGet(local),
-    ...emitI32Const(by),
+    ...emitI32Const(amount),
     ADD,
     ...emitLocalSet(local),
   ];
@@ -133,7 +138,7 @@ function emitAbsorb(): Code {
       .slice(0, ABSORBED_LANES)
       .flatMap((lane) => [
         ...emitLocalGet(A + lane),
-        ...emitLocalGet(AT),
+        ...emitLocalGet(INPUT_ADDRESS_LOCAL),
         ...emitLoad(8 * lane),
         XOR,
         ...emitLocalSet(A + lane),
@@ -147,7 +152,7 @@ function emitAbsorb(): Code {
     NOT_EQUAL,
     ...REPEAT_IF,
     END,
-    ...emitIncrement(AT, BLOCK_BYTES),
+    ...emitIncrement(INPUT_ADDRESS_LOCAL, BLOCK_BYTES),
     ...emitLocalGet(BLOCKS),
     ...emitI32Const(1),
     SUBTRACT,

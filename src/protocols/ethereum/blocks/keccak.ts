@@ -56,7 +56,7 @@ export async function createKeccak256(): Promise<Keccak> {
 export const toHex = (bytes: Uint8Array): string => `0x${Buffer.from(bytes).toString('hex')}`;
 
 /** Compares the 32 bytes at an offset in a buffer with a hash, without copying them. */
-export function isSameHash(a: Uint8Array, at: number, b: Uint8Array): boolean {
-  for (let i = 0; i < 32; i++) if (a[at + i] !== b[i]) return false;
+export function isSameHash(source: Uint8Array, hashOffset: number, expectedHash: Uint8Array): boolean {
+  for (let i = 0; i < 32; i++) if (source[hashOffset + i] !== expectedHash[i]) return false;
   return true;
 }

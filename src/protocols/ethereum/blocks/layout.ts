@@ -66,31 +66,45 @@ export const createEmptyBlockLayout = (): BlockLayout => ({
 });
 
 /** Writes the byte offsets of an RLP block's parts into the given layout. Throws `RlpInvalid`. */
-export function parseBlockOffsetsIntoLayout(bytes: Uint8Array, at: number, end: number, into: BlockLayout): void {
-  into.number = -1;
-  into.itemCount = readItemOffsets(bytes, at, end, into.items);
-  if (into.itemCount < 3) throw new RlpInvalid(at, 'a block must have at least header, transactions and ommers');
-  parseHeaderOffsetsIntoLayout(bytes, into.items[0] ?? at, into.items[1] ?? end, into);
+export function parseBlockOffsetsIntoLayout(
+  bytes: Uint8Array,
+  startOffset: number,
+  end: number,
+  layout: BlockLayout,
+): void {
+  layout.number = -1;
+  layout.itemCount = readItemOffsets(bytes, startOffset, end, layout.items);
+  if (layout.itemCount < 3)
+    throw new RlpInvalid(startOffset, 'a block must have at least header, transactions and ommers');
+  parseHeaderOffsetsIntoLayout(bytes, layout.items[0] ?? startOffset, layout.items[1] ?? end, layout);
   for (let item = 1; item < 3; item++) {
-    const start = into.items[item] ?? end;
+    const start = layout.items[item] ?? end;
     if (!isList(bytes, start)) throw new RlpInvalid(start, 'there is a string instead of a list');
   }
 }
 
-export function parseHeaderOffsetsIntoLayout(bytes: Uint8Array, at: number, end: number, into: BlockLayout): void {
-  const { fields } = into;
-  into.header = at;
-  into.headerEnd = end;
-  into.fieldCount = readItemOffsets(bytes, at, end, fields);
-  if (into.fieldCount < MIN_HEADER_FIELDS) {
-    throw new RlpInvalid(at, `a header must have at least ${MIN_HEADER_FIELDS} fields, not ${into.fieldCount}`);
+export function parseHeaderOffsetsIntoLayout(
+  bytes: Uint8Array,
+  startOffset: number,
+  end: number,
+  layout: BlockLayout,
+): void {
+  const { fields } = layout;
+  layout.header = startOffset;
+  layout.headerEnd = end;
+  layout.fieldCount = readItemOffsets(bytes, startOffset, end, fields);
+  if (layout.fieldCount < MIN_HEADER_FIELDS) {
+    throw new RlpInvalid(
+      startOffset,
+      `a header must have at least ${MIN_HEADER_FIELDS} fields, not ${layout.fieldCount}`,
+    );
   }
-  into.number = readRlpInteger(bytes, fields[FIELD.number] ?? end, fields[FIELD.number + 1] ?? end);
-  for (let field = 0; field < Math.min(into.fieldCount, WIDTHS.length); field++) {
+  layout.number = readRlpInteger(bytes, fields[FIELD.number] ?? end, fields[FIELD.number + 1] ?? end);
+  for (let field = 0; field < Math.min(layout.fieldCount, WIDTHS.length); field++) {
     const start = fields[field] ?? end;
     const width = WIDTHS[field];
     if (isList(bytes, start)) throw new RlpInvalid(start, `field ${field + 1} of its header is a list`);
-    if (width === undefined || getFieldEnd(into, field) - getPayloadStart(bytes, start) === width) continue;
+    if (width === undefined || getFieldEnd(layout, field) - getPayloadStart(bytes, start) === width) continue;
     throw new RlpInvalid(start, `field ${field + 1} of its header does not have ${width} bytes`);
   }
 }

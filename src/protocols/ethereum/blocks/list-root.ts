@@ -45,7 +45,7 @@ interface Trie {
   readonly nodes: readonly Uint8Array[];
 }
 
-const getItemIndex = ({ count }: Trie, position: number): number => toItemIndexFromKeyOrder(position, count);
+const getItemIndex = ({ count }: Trie, keyPosition: number): number => toItemIndexFromKeyOrder(keyPosition, count);
 
 const getScratchBufferAtDepth = ({ nodes }: Trie, depth: number): Uint8Array =>
   nodes[depth] ?? new Uint8Array(LEAF_BYTES + 64);
@@ -53,33 +53,33 @@ const getScratchBufferAtDepth = ({ nodes }: Trie, depth: number): Uint8Array =>
 /** Writes the hash or inline node for a range of sorted keys that are equal before `depth`. Returns the end offset. */
 function writeSubtrieReference(
   trie: Trie,
-  from: number,
-  to: number,
+  firstKeyPosition: number,
+  endKeyPosition: number,
   depth: number,
   out: Uint8Array,
-  at: number,
+  outOffset: number,
 ): number {
-  if (to - from === 1) return writeLeafReference(trie, from, depth, out, at);
-  const shared = countSharedNibbles(trie, from, to - 1, depth);
-  if (shared > 0) return writeExtensionReference(trie, from, to, depth, shared, out, at);
+  if (endKeyPosition - firstKeyPosition === 1) return writeLeafReference(trie, firstKeyPosition, depth, out, outOffset);
+  const shared = countSharedNibbles(trie, firstKeyPosition, endKeyPosition - 1, depth);
+  if (shared > 0) return writeExtensionReference(trie, firstKeyPosition, endKeyPosition, depth, shared, out, outOffset);
   const node = getScratchBufferAtDepth(trie, depth);
   let end = 3;
-  let first = from;
+  let first = firstKeyPosition;
   for (let nibble = 0; nibble < 16; nibble++) {
     let next = first;
-    while (next < to && getKeyNibble(getItemIndex(trie, next), depth) === nibble) next += 1;
+    while (next < endKeyPosition && getKeyNibble(getItemIndex(trie, next), depth) === nibble) next += 1;
     if (next === first) node[end++] = 0x80;
     else end = writeSubtrieReference(trie, first, next, depth + 1, node, end);
     first = next;
   }
   node[end++] = 0x80;
-  return wrapNodeAndWriteReference(trie, node, end, out, at);
+  return wrapNodeAndWriteReference(trie, node, end, out, outOffset);
 }
 
 /** Counts the nibbles that two trie keys share from `depth` on. All keys sorted between them share these too. */
-function countSharedNibbles(trie: Trie, first: number, last: number, depth: number): number {
-  const a = getItemIndex(trie, first);
-  const b = getItemIndex(trie, last);
+function countSharedNibbles(trie: Trie, firstKeyPosition: number, lastKeyPosition: number, depth: number): number {
+  const a = getItemIndex(trie, firstKeyPosition);
+  const b = getItemIndex(trie, lastKeyPosition);
   let shared = 0;
   while (getKeyNibble(a, depth + shared) === getKeyNibble(b, depth + shared)) shared += 1;
   return shared;
@@ -87,21 +87,28 @@ function countSharedNibbles(trie: Trie, first: number, last: number, depth: numb
 
 function writeExtensionReference(
   trie: Trie,
-  from: number,
-  to: number,
+  firstKeyPosition: number,
+  endKeyPosition: number,
   depth: number,
-  shared: number,
+  sharedNibbleCount: number,
   out: Uint8Array,
-  at: number,
+  outOffset: number,
 ): number {
   const node = getScratchBufferAtDepth(trie, depth);
-  const pathEnd = writeHexPrefixPath(getItemIndex(trie, from), depth, depth + shared, 0x00, node, 3);
+  const pathEnd = writeHexPrefixPath(
+    getItemIndex(trie, firstKeyPosition),
+    depth,
+    depth + sharedNibbleCount,
+    0x00,
+    node,
+    3,
+  );
   return wrapNodeAndWriteReference(
     trie,
     node,
-    writeSubtrieReference(trie, from, to, depth + shared, node, pathEnd),
+    writeSubtrieReference(trie, firstKeyPosition, endKeyPosition, depth + sharedNibbleCount, node, pathEnd),
     out,
-    at,
+    outOffset,
   );
 }
 
@@ -109,36 +116,42 @@ function writeExtensionReference(
 function wrapNodeAndWriteReference(
   { keccak }: Trie,
   node: Uint8Array,
-  end: number,
+  nodeEnd: number,
   out: Uint8Array,
-  at: number,
+  outOffset: number,
 ): number {
-  const length = end - 3;
+  const length = nodeEnd - 3;
   const start = 3 - getRlpPrefixLength(length);
   writeRlpPrefix(node, start, 0xc0, length);
-  return writeNodeInlineOrHash(keccak, node.subarray(start, end), undefined, out, at);
+  return writeNodeInlineOrHash(keccak, node.subarray(start, nodeEnd), undefined, out, outOffset);
 }
 
 /** A node shorter than 32 bytes is embedded inline; a longer node is referenced by its hash. */
 function writeNodeInlineOrHash(
   keccak: Keccak,
   node: Uint8Array,
-  rest: Uint8Array | undefined,
+  nodeTail: Uint8Array | undefined,
   out: Uint8Array,
-  at: number,
+  outOffset: number,
 ) {
-  if (rest === undefined && node.length < 32) {
-    out.set(node, at);
-    return at + node.length;
+  if (nodeTail === undefined && node.length < 32) {
+    out.set(node, outOffset);
+    return outOffset + node.length;
   }
-  out[at] = 0xa0;
-  out.set(keccak(node, rest), at + 1);
-  return at + 33;
+  out[outOffset] = 0xa0;
+  out.set(keccak(node, nodeTail), outOffset + 1);
+  return outOffset + 33;
 }
 
-function writeLeafReference(trie: Trie, position: number, depth: number, out: Uint8Array, at: number): number {
+function writeLeafReference(
+  trie: Trie,
+  keyPosition: number,
+  depth: number,
+  out: Uint8Array,
+  outOffset: number,
+): number {
   const { bytes, items, keccak } = trie;
-  const index = getItemIndex(trie, position);
+  const index = getItemIndex(trie, keyPosition);
   const start = items[index] ?? 0;
   const end = items[index + 1] ?? 0;
   // A typed transaction is already an RLP string and is used as is. A list must be wrapped in a string.
@@ -152,7 +165,7 @@ function writeLeafReference(trie: Trie, position: number, depth: number, out: Ui
   from = writeHexPrefixPath(index, depth, nibbles, 0x20, node, from);
   if (!typed) from = writeRlpPrefix(node, from, 0x80, size);
   if (size > LEAF_BYTES)
-    return writeNodeInlineOrHash(keccak, node.subarray(0, from), bytes.subarray(start, end), out, at);
+    return writeNodeInlineOrHash(keccak, node.subarray(0, from), bytes.subarray(start, end), out, outOffset);
   node.set(bytes.subarray(start, end), from);
-  return writeNodeInlineOrHash(keccak, node.subarray(0, from + size), undefined, out, at);
+  return writeNodeInlineOrHash(keccak, node.subarray(0, from + size), undefined, out, outOffset);
 }

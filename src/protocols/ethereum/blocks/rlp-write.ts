@@ -24,14 +24,14 @@ function getEncodedLength(item: RlpItem): number {
   return getRlpPrefixLength(length) + length;
 }
 
-function writeItem(item: RlpItem, into: Uint8Array, at: number): number {
+function writeItem(item: RlpItem, output: Uint8Array, outputOffset: number): number {
   if (isBytes(item)) {
-    const from = isSingleByteItem(item) ? at : writeRlpPrefix(into, at, 0x80, item.length);
-    into.set(item, from);
+    const from = isSingleByteItem(item) ? outputOffset : writeRlpPrefix(output, outputOffset, 0x80, item.length);
+    output.set(item, from);
     return from + item.length;
   }
   return item.reduce<number>(
-    (next, one) => writeItem(one, into, next),
-    writeRlpPrefix(into, at, 0xc0, getPayloadLength(item)),
+    (next, one) => writeItem(one, output, next),
+    writeRlpPrefix(output, outputOffset, 0xc0, getPayloadLength(item)),
   );
 }

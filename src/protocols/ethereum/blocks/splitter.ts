@@ -76,23 +76,32 @@ export function createBlockSplitter(onBlock: OnBlock, maxBytes = MAX_BLOCK_BYTES
 /** Reads a block's byte length from its RLP prefix. Undefined if the prefix has not fully arrived. */
 function readBlockLength(
   bytes: Uint8Array,
-  at: number,
+  blockStart: number,
   end: number,
-  offset: number,
+  streamOffset: number,
   maxBytes: number,
 ): number | undefined {
-  if (!isList(bytes, at))
-    throw new ChainFileDamaged(`byte ${offset}: no block begins here; the file is not RLP from here on`);
-  const length = readItemLengthOrThrow(bytes, at, end, offset);
+  if (!isList(bytes, blockStart))
+    throw new ChainFileDamaged(`byte ${streamOffset}: no block begins here; the file is not RLP from here on`);
+  const length = readItemLengthOrThrow(bytes, blockStart, end, streamOffset);
   if (length === undefined || length <= maxBytes) return length;
-  throw new ChainFileDamaged(`byte ${offset}: a block claims to have ${length} bytes, but the limit is ${maxBytes}`);
+  throw new ChainFileDamaged(
+    `byte ${streamOffset}: a block claims to have ${length} bytes, but the limit is ${maxBytes}`,
+  );
 }
 
-function readItemLengthOrThrow(bytes: Uint8Array, at: number, end: number, offset: number): number | undefined {
+function readItemLengthOrThrow(
+  bytes: Uint8Array,
+  itemStart: number,
+  end: number,
+  streamOffset: number,
+): number | undefined {
   try {
-    return readItemLength(bytes, at, end);
+    return readItemLength(bytes, itemStart, end);
   } catch (error) {
     if (!(error instanceof RlpInvalid)) throw error;
-    throw new ChainFileDamaged(`byte ${offset}: ${error.what}; the file is not RLP from here on`, { cause: error });
+    throw new ChainFileDamaged(`byte ${streamOffset}: ${error.what}; the file is not RLP from here on`, {
+      cause: error,
+    });
   }
 }

@@ -120,15 +120,18 @@ export function createBlockVerifier(keccak: Keccak, choice: RuleChoice, onHeader
   }
 
   /** Runs a check, and returns whether it passed. Records block damage as a problem; rethrows other errors. */
-  function runCheckAndRecordDamage(offset: number, at: number, work: () => void): boolean {
+  function runCheckAndRecordDamage(blockOffsetInStream: number, blockStartInBuffer: number, work: () => void): boolean {
     try {
       work();
       return true;
     } catch (error) {
       const block = layout.number < 0 ? {} : { block: layout.number };
       if (error instanceof RlpInvalid) {
-        problem(new BlockDamaged(error.what), { ...block, offset: offset + error.offset - at });
-      } else if (isBlockProblem(error)) problem(error, { ...block, offset });
+        problem(new BlockDamaged(error.what), {
+          ...block,
+          offset: blockOffsetInStream + error.offset - blockStartInBuffer,
+        });
+      } else if (isBlockProblem(error)) problem(error, { ...block, offset: blockOffsetInStream });
       else throw error;
       return false;
     }
@@ -175,8 +178,8 @@ const isBlockProblem = (error: unknown): error is LedgerholdError =>
 function buildLastBlock(
   { number, hash, rules, unclear }: BlockSummary,
   parentHash: string,
-  others: LastBlock['hashes'],
+  otherCandidateHashes: LastBlock['hashes'],
 ): LastBlock {
   const likeliest = { rule: rules[0] ?? 'keccak', hash: toHex(hash) };
-  return { number, hash: likeliest.hash, parentHash, hashes: [likeliest, ...others], unclear };
+  return { number, hash: likeliest.hash, parentHash, hashes: [likeliest, ...otherCandidateHashes], unclear };
 }

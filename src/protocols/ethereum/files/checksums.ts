@@ -55,14 +55,14 @@ export function withSha256(source: AsyncIterable<Uint8Array>): {
 } {
   const hash = createHash('sha256');
   let sum: string | undefined;
-  async function* bytes(): AsyncGenerator<Uint8Array> {
+  async function* streamAndHashChunks(): AsyncGenerator<Uint8Array> {
     for await (const chunk of source) {
       hash.update(chunk);
       yield chunk;
     }
     sum = hash.digest('hex');
   }
-  return { bytes: bytes(), sha256: () => sum };
+  return { bytes: streamAndHashChunks(), sha256: () => sum };
 }
 
 /**
@@ -78,12 +78,13 @@ export function findChecksumProblems(lists: readonly Checksums[], files: readonl
   );
 }
 
-const isInsideFolder = (folder: string, name: string): boolean => !relative(folder, resolve(name)).startsWith('..');
+const isInsideFolder = (folder: string, filePath: string): boolean =>
+  !relative(folder, resolve(filePath)).startsWith('..');
 
 function findUnlistedOrMissingFiles(
   lists: readonly Checksums[],
   files: readonly HashedFile[],
-  last = files.at(-1),
+  fileToBlameForMissing = files.at(-1),
 ): HistoryProblem[] {
   const names = lists.map(({ name }) => name).join(', ');
   const listed = new Set(lists.flatMap(({ sums }) => sums));
@@ -97,13 +98,18 @@ function findUnlistedOrMissingFiles(
     ...unlisted.flatMap(({ name, sums: [sum] }) =>
       sum === undefined ? [] : [createChecksumProblem(name, `its SHA-256 is ${sum}, which ${names} does not have`)],
     ),
-    ...(last !== undefined && missing > 0
-      ? [createChecksumProblem(last.name, `files are missing: ${names} has ${missing} more than there are`)]
+    ...(fileToBlameForMissing !== undefined && missing > 0
+      ? [
+          createChecksumProblem(
+            fileToBlameForMissing.name,
+            `files are missing: ${names} has ${missing} more than there are`,
+          ),
+        ]
       : []),
   ];
 }
 
-function createChecksumProblem(file: string, what: string): HistoryProblem {
-  const { name, message } = new ChecksumsWrong(what);
+function createChecksumProblem(file: string, description: string): HistoryProblem {
+  const { name, message } = new ChecksumsWrong(description);
   return { file, error: name, text: message };
 }

@@ -37,8 +37,8 @@ export async function* readEraBlocks(
   keccak: Keccak,
   name: string,
 ): AsyncGenerator<Uint8Array> {
-  const createTruncationError = (offset: number, within: string) =>
-    new ChainFileDamaged(`the archive ends after ${offset} bytes, inside ${within}`);
+  const createTruncationError = (offset: number, truncatedPartLabel: string) =>
+    new ChainFileDamaged(`the archive ends after ${offset} bytes, inside ${truncatedPartLabel}`);
   const input = createByteReader(source, createTruncationError);
   const records = createEraRecordReader(input, name);
   try {
@@ -64,10 +64,10 @@ export async function* readEraBlocks(
 const ERA_NAME = /-([0-9a-f]{8})(?:-[a-z-]+)?\.(?:era1|erae?|ere)$/;
 
 /** The id is eight hex digits: the start of the accumulator (era1) or of the last block's hash (ere). */
-function assertNameMatchesContent(name: string, found: string | undefined): void {
-  const id = ERA_NAME.exec(basename(name))?.[1];
-  if (id === undefined || id === found) return;
-  throw new ChainFileDamaged(`by its name the archive is ${id}, but its content gives ${found}`);
+function assertNameMatchesContent(fileName: string, archiveIdFromContent: string | undefined): void {
+  const id = ERA_NAME.exec(basename(fileName))?.[1];
+  if (id === undefined || id === archiveIdFromContent) return;
+  throw new ChainFileDamaged(`by its name the archive is ${id}, but its content gives ${archiveIdFromContent}`);
 }
 
 function createEraRecordVerifier(keccak: Keccak) {
@@ -88,13 +88,14 @@ function createEraRecordVerifier(keccak: Keccak) {
   /** The archive's eight-digit id. Set once the index, which is the last record, has been read. */
   let id: string | undefined;
 
-  const createDamageError = ({ at }: StoreRecord, what: string) => new ChainFileDamaged(`byte ${at}: ${what}`);
+  const createDamageError = ({ at }: StoreRecord, description: string) =>
+    new ChainFileDamaged(`byte ${at}: ${description}`);
 
   /** Assigns the record to the first header that has no record of this kind yet, and returns that header. */
-  function assignRecordToNextHeader(record: StoreRecord, kind: number[], what: string): Header {
-    const header = headers[kind.length];
-    if (header === undefined) throw createDamageError(record, `${what} without a header`);
-    kind.push(record.at);
+  function assignRecordToNextHeader(record: StoreRecord, positionsOfSameType: number[], recordLabel: string): Header {
+    const header = headers[positionsOfSameType.length];
+    if (header === undefined) throw createDamageError(record, `${recordLabel} without a header`);
+    positionsOfSameType.push(record.at);
     return header;
   }
 

@@ -27,18 +27,18 @@ const TYPES: ReadonlySet<number> = new Set(Object.values(TYPE));
  */
 export function createEraRecordReader(input: ByteReader, file: string) {
   const counts = new Map<number, number>();
-  const count = (type: number): number => counts.get(type) ?? 0;
+  const getRecordCountForType = (type: number): number => counts.get(type) ?? 0;
   /** The first record of a type that era1 and ere do not define. */
-  let foreign: RecordHead | undefined;
+  let firstUnknownRecord: RecordHead | undefined;
 
   /** Returns undefined for a record of unknown type. */
   async function readAndCountRecordIfKnownType(): Promise<StoreRecord | undefined> {
     const head = await readRecordHead(input);
     const known = TYPES.has(head.type) && head.reserved === 0;
-    if (!known) foreign ??= head;
+    if (!known) firstUnknownRecord ??= head;
     const record = await readRecordData(input, head);
     if (!known) return undefined;
-    counts.set(head.type, count(head.type) + 1);
+    counts.set(head.type, getRecordCountForType(head.type) + 1);
     return record;
   }
 
@@ -50,11 +50,15 @@ export function createEraRecordReader(input: ByteReader, file: string) {
       if (error instanceof ChainFileDamaged) return false;
       throw error;
     }
-    const parts = [count(TYPE.body), count(TYPE.receipts) + count(TYPE.shortReceipts), count(TYPE.difficulty)];
+    const parts = [
+      getRecordCountForType(TYPE.body),
+      getRecordCountForType(TYPE.receipts) + getRecordCountForType(TYPE.shortReceipts),
+      getRecordCountForType(TYPE.difficulty),
+    ];
     return (
-      count(TYPE.index) + count(TYPE.partsIndex) === 1 &&
-      count(TYPE.accumulator) === Math.min(1, count(TYPE.difficulty)) &&
-      parts.every((number) => number === 0 || number === count(TYPE.header))
+      getRecordCountForType(TYPE.index) + getRecordCountForType(TYPE.partsIndex) === 1 &&
+      getRecordCountForType(TYPE.accumulator) === Math.min(1, getRecordCountForType(TYPE.difficulty)) &&
+      parts.every((number) => number === 0 || number === getRecordCountForType(TYPE.header))
     );
   }
 
@@ -67,11 +71,11 @@ export function createEraRecordReader(input: ByteReader, file: string) {
     },
     /** Reads to the end, and returns the error for records of unknown type. Undefined if there were none. */
     async explain(): Promise<Error | undefined> {
-      if (foreign === undefined) return undefined;
-      const { at, type, reserved } = foreign;
+      if (firstUnknownRecord === undefined) return undefined;
+      const { at, type, reserved } = firstUnknownRecord;
       const what = `a record of type ${formatRecordType(type)}${reserved === 0 ? '' : ` with ${formatRecordType(reserved)} in its unused part`}`;
       const complete = await readToEndAndCheckCompleteness();
-      if (!complete && count(TYPE.header) > 0 && count(TYPE.body) > 0) {
+      if (!complete && getRecordCountForType(TYPE.header) > 0 && getRecordCountForType(TYPE.body) > 0) {
         return new ChainFileDamaged(`byte ${at}: ${what}, which era1 and ere do not have`);
       }
       return new OtherForm(file, {

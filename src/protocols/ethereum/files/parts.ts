@@ -62,7 +62,7 @@ export async function* readBlockStreamsAndChecksumLists(
 async function* readTarBlockStreamsAndChecksumLists(
   archive: ByteReader,
   name: string,
-  outer: Compression,
+  archiveCompression: Compression,
   keccak: Keccak,
 ): AsyncGenerator<Part | Checksums> {
   let count = 0;
@@ -77,7 +77,7 @@ async function* readTarBlockStreamsAndChecksumLists(
     });
     if ('sums' in found) yield found;
     else {
-      yield { name: part, compression: compression === 'none' ? outer : compression, ...found, sha256 };
+      yield { name: part, compression: compression === 'none' ? archiveCompression : compression, ...found, sha256 };
       count += 1;
     }
     await content.close();
@@ -124,8 +124,8 @@ async function* rejectEmptyBzip2Streams(source: AsyncIterable<Uint8Array>): Asyn
   }
 }
 
-const createTruncationError = (offset: number, within: string): Error =>
-  new ArchiveDamaged(`the tar archive ends after ${offset} bytes, inside ${within}`);
+const createTruncationError = (offset: number, truncatedPartLabel: string): Error =>
+  new ArchiveDamaged(`the tar archive ends after ${offset} bytes, inside ${truncatedPartLabel}`);
 
 const detectBlockFileCompression = (head: Buffer): Compression =>
   /^BZh[1-9]/.test(head.toString('latin1')) ? 'bzip2' : detectCompression(head);

@@ -16,9 +16,10 @@ export function addBloomsToShortReceipts(bytes: Uint8Array, keccak: Keccak): Uin
   );
 }
 
-function addBloomToShortReceipt(bytes: Uint8Array, at: number, end: number, keccak: Keccak): Uint8Array {
+function addBloomToShortReceipt(bytes: Uint8Array, receiptStart: number, end: number, keccak: Keccak): Uint8Array {
   const parts: number[] = [];
-  if (readItemOffsets(bytes, at, end, parts) !== 4) throw new RlpInvalid(at, 'a receipt must have four parts');
+  if (readItemOffsets(bytes, receiptStart, end, parts) !== 4)
+    throw new RlpInvalid(receiptStart, 'a receipt must have four parts');
   const [type = 0, status = 0, gas = 0, logs = 0] = parts;
   const bloom = prependRlpPrefix(0x80, [computeLogsBloom(bytes, logs, end, keccak)]);
   const receipt = wrapRlpList([
@@ -32,10 +33,10 @@ function addBloomToShortReceipt(bytes: Uint8Array, at: number, end: number, kecc
 }
 
 /** Computes a receipt's bloom filter (yellow paper, section 4.4.1): each log address and topic sets three bits. */
-function computeLogsBloom(bytes: Uint8Array, at: number, end: number, keccak: Keccak): Uint8Array {
+function computeLogsBloom(bytes: Uint8Array, logsStart: number, end: number, keccak: Keccak): Uint8Array {
   const bloom = new Uint8Array(BLOOM_BYTES);
-  const addToBloom = (from: number, to: number) => {
-    const hash = keccak(bytes.subarray(getPayloadStart(bytes, from), to));
+  const addToBloom = (itemStart: number, itemEnd: number) => {
+    const hash = keccak(bytes.subarray(getPayloadStart(bytes, itemStart), itemEnd));
     for (const pair of [0, 2, 4]) {
       const bit = (((hash[pair] ?? 0) << 8) | (hash[pair + 1] ?? 0)) & 0x7ff;
       const byte = BLOOM_BYTES - 1 - (bit >> 3);
@@ -45,7 +46,7 @@ function computeLogsBloom(bytes: Uint8Array, at: number, end: number, keccak: Ke
   const logs: number[] = [];
   const log: number[] = [];
   const topics: number[] = [];
-  const count = readItemOffsets(bytes, at, end, logs);
+  const count = readItemOffsets(bytes, logsStart, end, logs);
   for (let n = 0; n < count; n++) {
     readItemOffsets(bytes, logs[n] ?? 0, logs[n + 1] ?? 0, log);
     const [address = 0, list = 0, data = 0] = log;

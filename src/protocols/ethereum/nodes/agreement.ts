@@ -49,10 +49,10 @@ export async function findHighestAgreedBlock(
     throw new NodeBehind(`${monitor.name} is at block ${head}, but the history ends with block ${lowest}`, remedy);
   }
   const top = Math.max(lowest, Math.min(height, highest));
-  const bottom = Math.max(lowest, top - maxLookback);
-  const poll = await createValidatorPoll(props, bottom);
-  let good = await findAgreedBlockInDoublingSteps(top, bottom, poll);
-  if (good === undefined) throw createStalledError(poll, bottom);
+  const lowestBlockNumber = Math.max(lowest, top - maxLookback);
+  const poll = await createValidatorPoll(props, lowestBlockNumber);
+  let good = await findAgreedBlockInDoublingSteps(top, lowestBlockNumber, poll);
+  if (good === undefined) throw createStalledError(poll, lowestBlockNumber);
   // Binary search until the block after the agreed one is known to be rejected.
   for (let low = good.end.number, high = Math.min(top + 1, poll.getLowestRejected()); high - low > 1; ) {
     const middle = low + Math.floor((high - low) / 2);
@@ -86,17 +86,21 @@ interface Poll {
   countRounds(): number;
 }
 
-async function findAgreedBlockInDoublingSteps(top: number, bottom: number, poll: Poll): Promise<Vote | undefined> {
-  for (let number = top, stride = 1; ; stride *= 2) {
+async function findAgreedBlockInDoublingSteps(
+  highestBlockNumber: number,
+  lowestBlockNumber: number,
+  poll: Poll,
+): Promise<Vote | undefined> {
+  for (let number = highestBlockNumber, stride = 1; ; stride *= 2) {
     const vote = await poll.queryBlock(number);
     if (vote.agreed) return vote;
-    if (number === bottom) return undefined;
-    number = Math.max(bottom, number - stride);
+    if (number === lowestBlockNumber) return undefined;
+    number = Math.max(lowestBlockNumber, number - stride);
   }
 }
 
 /** The poll excludes validators that are unreachable or on another chain, to save time in later rounds. */
-async function createValidatorPoll(props: AgreementProps, bottom: number): Promise<Poll> {
+async function createValidatorPoll(props: AgreementProps, lowestBlockNumber: number): Promise<Poll> {
   const { validators, rule, monitor } = props;
   const needed = rule === 'all' ? validators.length : rule;
   const excluded = new Map<string, Answer>(await findSilentOrOtherChainValidators(props));
@@ -109,7 +113,7 @@ async function createValidatorPoll(props: AgreementProps, bottom: number): Promi
       const left = validators.length - excluded.size;
       if (validators.length < needed) throw createTooFewValidatorsError(validators.length, needed);
       if (rounds > MAX_ROUNDS || left < needed)
-        throw createStalledError({ getLastAnswers: () => [...last.values()] }, bottom);
+        throw createStalledError({ getLastAnswers: () => [...last.values()] }, lowestBlockNumber);
       const [hash] = await monitor.fetchHashes([number], props.signal);
       if (hash === undefined) throw new NodeBehind(`${monitor.name} no longer has block ${number}`, 'Run again.');
       const included = validators.filter(({ name }) => !excluded.has(name));
@@ -177,8 +181,8 @@ async function callWithTimeout<T>(
   // Not `AbortSignal.any` with a timeout signal: if that is garbage-collected, it never fires.
   const timeout = new AbortController();
   const timer = setTimeout(() => timeout.abort(new Error('silent')), patienceMs);
-  const forward = () => timeout.abort(signal?.reason);
-  signal?.addEventListener('abort', forward, { once: true });
+  const forwardAbortReason = () => timeout.abort(signal?.reason);
+  signal?.addEventListener('abort', forwardAbortReason, { once: true });
   try {
     return { value: await raceWithAbortSignal(call(timeout.signal), timeout.signal) };
   } catch (error) {
@@ -189,16 +193,16 @@ async function callWithTimeout<T>(
     return { failure: error.name };
   } finally {
     clearTimeout(timer);
-    signal?.removeEventListener('abort', forward);
+    signal?.removeEventListener('abort', forwardAbortReason);
   }
 }
 
 /** A node that ignores the signal must not delay the others. */
 function raceWithAbortSignal<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
-    const stop = () => reject(signal.reason);
-    signal.addEventListener('abort', stop, { once: true });
-    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', stop));
+    const rejectWithAbortReason = () => reject(signal.reason);
+    signal.addEventListener('abort', rejectWithAbortReason, { once: true });
+    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', rejectWithAbortReason));
   });
 }
 
@@ -218,9 +222,12 @@ const createTooFewValidatorsError = (available: number, needed: number): Consens
     'Give a different node for each validator, or set `agreement` to the number that must agree.',
   );
 
-function createStalledError({ getLastAnswers }: Pick<Poll, 'getLastAnswers'>, bottom: number): ConsensusStalled {
+function createStalledError(
+  { getLastAnswers }: Pick<Poll, 'getLastAnswers'>,
+  lowestBlockNumber: number,
+): ConsensusStalled {
   return new ConsensusStalled(
-    `the validators do not agree on any block from ${bottom} on: ${getLastAnswers().map(describeValidatorAnswer).join('; ')}`,
+    `the validators do not agree on any block from ${lowestBlockNumber} on: ${getLastAnswers().map(describeValidatorAnswer).join('; ')}`,
     'Check the validators that differ, lack the block or do not answer. Stop at once those that commit blocks on top of an older one. If one no longer exists, remove it from the config, or set `agreement` to the number that must agree.',
   );
 }

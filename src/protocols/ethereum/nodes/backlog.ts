@@ -70,12 +70,13 @@ async function queryAndDescribeDisagreeingValidators(
 
 /** Returns the time of the first block after the agreed end block, or the end block's own if that cannot be read. */
 async function fetchTimeOfBlockAfterAgreedEnd(
-  holder: ChainNode | undefined,
+  nodeWithNextBlock: ChainNode | undefined,
   monitor: ChainNode,
   { end }: Evidence,
   signal: AbortSignal,
 ): Promise<Instant> {
-  const next = await (holder && readBlockTimestamp(holder, end.number + 1, signal).catch(ignoreNodeFailure));
+  const next = await (nodeWithNextBlock &&
+    readBlockTimestamp(nodeWithNextBlock, end.number + 1, signal).catch(ignoreNodeFailure));
   const timestamp = next ?? (await readBlockTimestamp(monitor, end.number, signal));
   return toInstant(new Date(Math.min(toMilliseconds(timestamp), LATEST_MS)));
 }

@@ -13,27 +13,28 @@ export const MAX_BATCH_ITEMS = 100;
 /** With two responses of this size in flight, memory stays far below 200 MB. */
 export const TARGET_RESPONSE_BYTES = 1 << 20;
 
-export function createBatchSizer(budget = TARGET_RESPONSE_BYTES): BatchSizer {
+export function createBatchSizer(targetResponseBytes = TARGET_RESPONSE_BYTES): BatchSizer {
   let limit = INITIAL_ITEMS;
-  let perItem = 0;
+  let bytesPerBlock = 0;
   let everRefused = false;
   /** The last batch size that the node rejected. It is tried again only after `retryAfter` successful responses. */
-  let refusedAt = Number.POSITIVE_INFINITY;
+  let lastRejectedBatchSize = Number.POSITIVE_INFINITY;
   let retryAfter = 1;
   let responses = 0;
   return {
-    getNextSize: () => Math.max(1, Math.min(limit, perItem === 0 ? limit : Math.floor(budget / perItem))),
+    getNextSize: () =>
+      Math.max(1, Math.min(limit, bytesPerBlock === 0 ? limit : Math.floor(targetResponseBytes / bytesPerBlock))),
     recordSuccess(items, bytes) {
       // The size estimate rises immediately but falls gradually, because the next blocks may be large again.
-      perItem = Math.max(bytes / items, perItem * 0.75);
+      bytesPerBlock = Math.max(bytes / items, bytesPerBlock * 0.75);
       responses += 1;
-      if (items >= refusedAt) [refusedAt, retryAfter] = [Number.POSITIVE_INFINITY, 1];
-      if (items < limit || (limit + 1 >= refusedAt && responses < retryAfter)) return;
+      if (items >= lastRejectedBatchSize) [lastRejectedBatchSize, retryAfter] = [Number.POSITIVE_INFINITY, 1];
+      if (items < limit || (limit + 1 >= lastRejectedBatchSize && responses < retryAfter)) return;
       limit = Math.min(MAX_BATCH_ITEMS, everRefused ? limit + 1 : limit * 2);
     },
     recordRejection(items) {
       everRefused = true;
-      if (items > 1) [refusedAt, retryAfter, responses] = [items, retryAfter * 2, 0];
+      if (items > 1) [lastRejectedBatchSize, retryAfter, responses] = [items, retryAfter * 2, 0];
       limit = Math.max(1, Math.min(limit, items >> 1));
     },
   };

@@ -74,7 +74,7 @@ const createNeverAbortedSignal = (): AbortSignal => new AbortController().signal
 async function detectClientAndOpenBlockSource(
   node: NodeConnection,
   settings: ChainNodeSettings,
-  first: number,
+  firstBlockNumber: number,
   signal: AbortSignal,
 ): Promise<BlockSource> {
   const version = await callIgnoringNonExternalErrors(() =>
@@ -85,7 +85,12 @@ async function detectClientAndOpenBlockSource(
   const reported = detectClientFromVersionText(versionText);
   const { client, name, warn } = settings;
   if (reported !== undefined && reported !== client) warn?.(`${name} is ${reported}, but the config says ${client}`);
-  const way = await detectBlockMethod(node, getBlockRpcMethodsInPreferenceOrder(reported, client), first, signal);
+  const way = await detectBlockMethod(
+    node,
+    getBlockRpcMethodsInPreferenceOrder(reported, client),
+    firstBlockNumber,
+    signal,
+  );
   return { node, way, read: createBlockResponseDecoder(node, way, await createKeccak256()) };
 }
 
@@ -96,11 +101,11 @@ async function detectClientAndOpenBlockSource(
 async function detectBlockMethod(
   node: NodeConnection,
   methods: readonly [BlockMethod, ...BlockMethod[]],
-  first: number,
+  firstBlockNumber: number,
   signal: AbortSignal,
 ): Promise<BlockMethod> {
   for (const way of methods.slice(0, -1)) {
-    const outcome = await callIgnoringNonExternalErrors(() => callOne(node, way.call(first), signal));
+    const outcome = await callIgnoringNonExternalErrors(() => callOne(node, way.call(firstBlockNumber), signal));
     if (outcome !== undefined && isMethodSupported(outcome)) return way;
   }
   return methods.at(-1) ?? methods[0];

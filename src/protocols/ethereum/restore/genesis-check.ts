@@ -53,8 +53,10 @@ export function findGenesisDifferences(genesis: object, block: Uint8Array, kecca
   parseBlockOffsetsIntoLayout(block, 0, block.length, layout);
   // Ethereum clients treat genesis field names as case-insensitive.
   const genesisFields = new Map(Object.entries(genesis).map(([name, value]) => [name.toLowerCase(), value as unknown]));
-  const readFieldHex = (at: number) =>
-    Buffer.from(block.subarray(getFieldPayloadStart(block, layout, at), getFieldEnd(layout, at))).toString('hex');
+  const readFieldHex = (fieldIndex: number) =>
+    Buffer.from(
+      block.subarray(getFieldPayloadStart(block, layout, fieldIndex), getFieldEnd(layout, fieldIndex)),
+    ).toString('hex');
   const differing = FIELDS.flatMap(([name, at, form]) => {
     const value = genesisFields.get(name.toLowerCase());
     if (value === undefined || value === null || at >= layout.fieldCount) return [];

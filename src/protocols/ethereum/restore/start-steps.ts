@@ -15,7 +15,7 @@ export interface StartInput extends ClientShell {
 
 type StartSteps = NonNullable<ChainRestorePlan['start']>;
 
-const createCommentOnlyStep = (what: string, why: string): Command => ({ run: `# ${what}`, why });
+const createCommentOnlyStep = (commentText: string, why: string): Command => ({ run: `# ${commentText}`, why });
 
 /** How restored nodes are started so that no committed block is lost. */
 export function listStartSteps(input: StartInput): StartSteps {
@@ -144,10 +144,10 @@ function buildReloadValidatorsStep({ paths }: StartInput): Command {
 
 function listRaftStartSteps(input: StartInput): StartSteps {
   const { binary, args } = input.paths;
-  const attach = (script: string): string =>
+  const formatAttachExecCommand = (script: string): string =>
     `${formatShellLine([binary, 'attach', '--exec'])} "${script}" "\${MEMBER:?}"`;
-  const formatDatadirCommand = (variable: string, rest: string): string =>
-    `${formatShellLine([binary, ...args, '--datadir'], input)} "\${${variable}:?}" ${rest}`;
+  const formatDatadirCommand = (datadirShellVariable: string, remainingArgs: string): string =>
+    `${formatShellLine([binary, ...args, '--datadir'], input)} "\${${datadirShellVariable}:?}" ${remainingArgs}`;
   const highest = findHighestNodeAheadOfBackup(input);
   const range = highest?.shown === undefined ? '' : ` 1 ${highest.head}`;
   const { title } = CLIENT_COMMANDS[input.client];
@@ -157,13 +157,13 @@ function listRaftStartSteps(input: StartInput): StartSteps {
         'Raft: do not start the node under its old id',
         `without its Raft log ${title} exits with a panic. Set MEMBER to the IPC path or URL of a running member. Most members must be running`,
       ),
-      { run: attach('raft.cluster'), why: 'find the lost node, and set OLD_ID to its raftId' },
+      { run: formatAttachExecCommand('raft.cluster'), why: 'find the lost node, and set OLD_ID to its raftId' },
       {
-        run: attach(`raft.removePeer(\${OLD_ID:?})`),
+        run: formatAttachExecCommand(`raft.removePeer(\${OLD_ID:?})`),
         why: 'remove it from the cluster, and wait until raft.cluster no longer lists it',
       },
       {
-        run: attach(`raft.addPeer('\${ENODE:?}')`),
+        run: formatAttachExecCommand(`raft.addPeer('\${ENODE:?}')`),
         why: 'set ENODE to the node’s line in static-nodes.json, with its raftport; this prints the new id',
       },
       createCommentOnlyStep(

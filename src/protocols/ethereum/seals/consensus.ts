@@ -140,12 +140,14 @@ const compareByBlock = (one: { readonly block: number }, other: { readonly block
   one.block - other.block;
 
 /** Besu has one transition list per engine. Each applies only while its engine is active, and cannot set the epoch. */
-function listTransitions({ transitions, ibft2, qbft }: z.infer<typeof Config>, qbftFrom: number) {
+function listTransitions({ transitions, ibft2, qbft }: z.infer<typeof Config>, qbftStartBlock: number) {
   if (Array.isArray(transitions)) return transitions.toSorted(compareByBlock);
-  const readEngineTransitions = (name: string) => Transitions.safeParse(transitions?.[name]).data ?? [];
+  const readEngineTransitions = (engineName: string) => Transitions.safeParse(transitions?.[engineName]).data ?? [];
   return [
-    ...(ibft2 ? readEngineTransitions('ibft2').filter(({ block }) => qbftFrom === 0 || block < qbftFrom) : []),
-    ...(qbft ? readEngineTransitions('qbft').filter(({ block }) => block >= qbftFrom) : []),
+    ...(ibft2
+      ? readEngineTransitions('ibft2').filter(({ block }) => qbftStartBlock === 0 || block < qbftStartBlock)
+      : []),
+    ...(qbft ? readEngineTransitions('qbft').filter(({ block }) => block >= qbftStartBlock) : []),
   ]
     .map((transition) => ({ ...transition, epochlength: undefined }))
     .toSorted(compareByBlock);
@@ -186,8 +188,8 @@ const FIRST_TIMESTAMP = 1_000_000_000;
 
 /** Whether the genesis lets a contract name the validators of a block. GoQuorum switches one block later than Besu. */
 export function allowsContractSelectedValidators({ contracts }: Consensus, number: number, timestamp: number): boolean {
-  const isContractActive = (at: number) =>
-    contracts.findLast(({ block }) => block <= (block < FIRST_TIMESTAMP ? at : timestamp))?.on;
+  const isContractActive = (blockNumber: number) =>
+    contracts.findLast(({ block }) => block <= (block < FIRST_TIMESTAMP ? blockNumber : timestamp))?.on;
   return isContractActive(number) === true || isContractActive(number - 1) === true;
 }
 
@@ -205,7 +207,11 @@ export const isVoteCountedAtBlock = (consensus: Consensus, number: number): bool
   findEpochRuleAtBlock(consensus, number)?.countsFirstVote === true || !startsEpoch(consensus, number);
 
 /** How many validators must commit a block. */
-export function computeQuorum({ newQuorumFrom, oldQuorum }: Consensus, number: number, validators: number): number {
-  const old = number < newQuorumFrom || oldQuorum.findLast(({ block }) => block <= number)?.on === true;
-  return old ? 2 * (Math.ceil(validators / 3) - 1) + 1 : Math.ceil((2 * validators) / 3);
+export function computeQuorum(
+  { newQuorumFrom, oldQuorum }: Consensus,
+  blockNumber: number,
+  validatorCount: number,
+): number {
+  const old = blockNumber < newQuorumFrom || oldQuorum.findLast(({ block }) => block <= blockNumber)?.on === true;
+  return old ? 2 * (Math.ceil(validatorCount / 3) - 1) + 1 : Math.ceil((2 * validatorCount) / 3);
 }

@@ -43,10 +43,10 @@ const NONE: BlockSeals = { protocol: 'none', listed: [], proposer: '', signers: 
 export function readSealsAndRecoverSigners(
   bytes: Uint8Array,
   layout: BlockLayout,
-  clique: boolean,
+  isClique: boolean,
   tools: SealTools,
 ): BlockSeals {
-  if (clique) return readCliqueSeals(bytes, layout, tools);
+  if (isClique) return readCliqueSeals(bytes, layout, tools);
   const form = hasIstanbulMixHash(bytes, layout) ? parseBftExtraDataOffsets(bytes, layout) : undefined;
   if (form === undefined) return NONE;
   return form.items.length === 4
@@ -83,8 +83,14 @@ function readLegacyIbftSeals(
   const listed = readAddressList(bytes, first, sealAt);
   if (layout.number === 0) return { ...NONE, protocol: 'ibft', listed };
   const start = getFieldPayloadStart(bytes, layout, FIELD.extraData);
-  const hashHeaderPrefix = (to: number, added: Uint8Array) =>
-    keccak(replaceHeaderExtraData(bytes, layout, { before: [start, start + VANITY_BYTES], kept: [first, to], added }));
+  const hashHeaderPrefix = (keptExtraDataEnd: number, appendedBytes: Uint8Array) =>
+    keccak(
+      replaceHeaderExtraData(bytes, layout, {
+        before: [start, start + VANITY_BYTES],
+        kept: [first, keptExtraDataEnd],
+        added: appendedBytes,
+      }),
+    );
   // The proposer signs the Keccak hash of the header's hash.
   const proposer = recoverSigner(keccak(hashHeaderPrefix(sealAt, NO_SEALS)), getPayload(bytes, sealAt, sealsAt)) ?? '';
   const committed = keccak(hashHeaderPrefix(sealsAt, EMPTY_LIST), COMMIT);
@@ -110,8 +116,14 @@ function readBftSeals(
   if (layout.number === 0) return { ...NONE, protocol, listed };
   const start = getFieldPayloadStart(bytes, layout, FIELD.extraData);
   const after = protocol === 'qbft' ? EMPTY_LIST : EMPTY_BYTES;
-  const hashHeader = (kept: ExtraDataParts['kept'], added: Uint8Array) =>
-    keccak(replaceHeaderExtraData(bytes, layout, { before: [start, start], ...(kept && { kept }), added }));
+  const hashHeader = (keptExtraDataRange: ExtraDataParts['kept'], appendedBytes: Uint8Array) =>
+    keccak(
+      replaceHeaderExtraData(bytes, layout, {
+        before: [start, start],
+        ...(keptExtraDataRange && { kept: keptExtraDataRange }),
+        added: appendedBytes,
+      }),
+    );
   const seals = readSealList(bytes, sealsAt, end);
   const committed = hashHeader([first, sealsAt], after);
   const signers = seals.map((seal) => recoverSigner(committed, seal) ?? '');
@@ -162,15 +174,15 @@ const readHeaderFieldAsHex = (bytes: Uint8Array, layout: BlockLayout, field: num
   toHex(bytes.subarray(getFieldPayloadStart(bytes, layout, field), getFieldEnd(layout, field)));
 
 /** Clique and legacy IBFT store a vote in the header: the candidate in coinbase, and add or remove in the nonce. */
-function readHeaderVote(bytes: Uint8Array, layout: BlockLayout, by: string): { readonly vote?: Vote } {
+function readHeaderVote(bytes: Uint8Array, layout: BlockLayout, voterAddress: string): { readonly vote?: Vote } {
   const on = readHeaderFieldAsHex(bytes, layout, FIELD.coinbase);
   if (on === ZERO_ADDRESS) return {};
-  return { vote: { by, on, add: bytes[getFieldPayloadStart(bytes, layout, FIELD.nonce)] === 0xff } };
+  return { vote: { by: voterAddress, on, add: bytes[getFieldPayloadStart(bytes, layout, FIELD.nonce)] === 0xff } };
 }
 
 /** QBFT and IBFT 2.0 store a vote as a separate item of extraData. */
-function readVoteItem(bytes: Uint8Array, at: number, end: number, by: string): Vote | undefined {
-  if (!isList(bytes, at)) return undefined;
-  const [on, how] = readStringList(bytes, at, end);
-  return on === undefined ? undefined : { by, on: toHex(on), add: how?.[0] === 0xff };
+function readVoteItem(bytes: Uint8Array, itemStart: number, end: number, voterAddress: string): Vote | undefined {
+  if (!isList(bytes, itemStart)) return undefined;
+  const [on, how] = readStringList(bytes, itemStart, end);
+  return on === undefined ? undefined : { by: voterAddress, on: toHex(on), add: how?.[0] === 0xff };
 }

@@ -36,14 +36,18 @@ function createSealReader(tools: SealTools, consensus: Consensus): SealReader {
   /** Maps "voter candidate" addresses to the newest vote (true: add), since the validators or the epoch changed. */
   const votes = new Map<string, boolean>();
   /** Clique only: maps each signer's address to the number of the last block that it signed. */
-  const signed = new Map<string, number>();
+  const lastBlockBySigner = new Map<string, number>();
 
-  function continueOrStartSpan({ protocol, listed }: BlockSeals, number: number, byContract: boolean): SealSpan {
+  function continueOrStartSpan(
+    { protocol, listed }: BlockSeals,
+    number: number,
+    isContractSelected: boolean,
+  ): SealSpan {
     const last = spans.at(-1);
     const same =
       last?.last === number - 1 &&
       last.protocol === protocol &&
-      last.byContract === byContract &&
+      last.byContract === isContractSelected &&
       isSameList(last.listed, listed) &&
       !resetsVotesAtBlock(consensus, number);
     // Forget the recorded votes if the validators may have changed. In Clique that is always possible, because ordinary
@@ -57,7 +61,7 @@ function createSealReader(tools: SealTools, consensus: Consensus): SealReader {
       last: number,
       protocol,
       listed,
-      byContract,
+      byContract: isContractSelected,
       startsEpoch: false,
       sealed: {},
       groups: [],
@@ -78,8 +82,8 @@ function createSealReader(tools: SealTools, consensus: Consensus): SealReader {
   function addBlockToSealGroup(span: SealSpan, seals: BlockSeals, number: number): void {
     const { proposer, otherRound } = seals;
     const signers = seals.signers.toSorted();
-    const before = clique ? signed.get(proposer) : undefined;
-    if (clique) signed.set(proposer, number);
+    const before = clique ? lastBlockBySigner.get(proposer) : undefined;
+    if (clique) lastBlockBySigner.set(proposer, number);
     const since = before === undefined ? undefined : number - before;
     const isRegular = clique || hasOnlyDistinctListedSigners(seals);
     const kind = clique ? `${proposer} ${since === undefined}` : `${signers.length}`;
@@ -132,8 +136,8 @@ function createSealReader(tools: SealTools, consensus: Consensus): SealReader {
 }
 
 /** Whether an address could be a validator, going by the header's validator list alone. */
-const isPossibleValidator = ({ protocol, listed }: BlockSeals, key: string): boolean =>
-  key !== '' && (protocol === 'clique' || listed.length === 0 || listed.includes(key));
+const isPossibleValidator = ({ protocol, listed }: BlockSeals, signerAddress: string): boolean =>
+  signerAddress !== '' && (protocol === 'clique' || listed.length === 0 || listed.includes(signerAddress));
 
 /**
  * Whether the proposer and all signers are listed in the header, with no signer twice, so that only the seal count

@@ -8,8 +8,8 @@ export interface ValidatorSet {
   startEpoch(): void;
 }
 
-export function createValidatorSet(first: readonly string[]): ValidatorSet {
-  const inForce = new Set(first);
+export function createValidatorSet(initialValidators: readonly string[]): ValidatorSet {
+  const inForce = new Set(initialValidators);
   /**
    * For each address, the validators who voted to change its status: to remove it if it is a validator, else to add it.
    */

@@ -40,9 +40,9 @@ const MAX_PROBLEMS = 16;
 export function verifySeals<Report extends SealReport>(
   reports: readonly Report[],
   consensus: Consensus,
-  trusted: boolean,
+  isLastHashTrusted: boolean,
 ): SealVerification<Report> {
-  const verifier = createSpanVerifier(consensus, trusted);
+  const verifier = createSpanVerifier(consensus, isLastHashTrusted);
   const verified = reports.map((report) => {
     const found = (report.seals ?? []).flatMap((span) => verifier.span(span));
     return {
@@ -54,7 +54,7 @@ export function verifySeals<Report extends SealReport>(
   return { ranges: verifier.ranges, reports: verified };
 }
 
-function createSpanVerifier(consensus: Consensus, trusted: boolean) {
+function createSpanVerifier(consensus: Consensus, isLastHashTrusted: boolean) {
   const ranges: CommittedRange[] = [];
   let validators: ValidatorSet | undefined;
   /** True if verification began mid-chain, so that earlier, unseen votes may still change the validators. */
@@ -62,27 +62,27 @@ function createSpanVerifier(consensus: Consensus, trusted: boolean) {
   /** Reports unknown validators only once, not for each span. */
   let reportedUnknown = false;
   /** Block numbers of the validator lists set in the genesis file that the headers were seen to switch to. */
-  const appliedSets = new Set<number>();
+  const appliedOverrideBlocks = new Set<number>();
   /** Maps each former validator's address to the number of the first block at which it is not a validator. */
-  const removedAt = new Map<string, number>();
+  const removalBlockByAddress = new Map<string, number>();
   /** Clique only: maps each signer's address to the number of the last block that it signed. */
-  const signed = new Map<string, number>();
+  const lastBlockBySigner = new Map<string, number>();
 
   function replaceValidators(next: readonly string[], number: number): void {
-    for (const one of validators?.inForce ?? []) if (!next.includes(one)) removedAt.set(one, number);
+    for (const one of validators?.inForce ?? []) if (!next.includes(one)) removalBlockByAddress.set(one, number);
     validators = createValidatorSet(next);
   }
 
-  function forgetValidatorsAndReportOnce(number: number, text: string): ChainProblem[] {
+  function forgetValidatorsAndReportOnce(number: number, reason: string): ChainProblem[] {
     validators = undefined;
     if (reportedUnknown) return [];
     reportedUnknown = true;
-    return [toBlockProblem(number, new ValidatorsUnknown(text))];
+    return [toBlockProblem(number, new ValidatorsUnknown(reason))];
   }
 
   /** Finds the validators of a span, and compares them with those that its headers list. */
   function updateValidatorsAndReportMismatch({ first, protocol, listed, byContract }: SealSpan): ChainProblem[] {
-    const isTrusted = first === 0 || trusted || ranges.at(-1)?.byContract === true;
+    const isTrusted = first === 0 || isLastHashTrusted || ranges.at(-1)?.byContract === true;
     if (byContract) {
       validators = undefined;
       return [];
@@ -91,10 +91,10 @@ function createSpanVerifier(consensus: Consensus, trusted: boolean) {
       // The override takes effect at this block in Besu, and at the next block in GoQuorum.
       ({ block, validators: genesisValidators }) =>
         (block === first || block === first - 1) &&
-        !appliedSets.has(block) &&
+        !appliedOverrideBlocks.has(block) &&
         isSameSet(listed, new Set(genesisValidators)),
     );
-    if (set !== undefined) appliedSets.add(set.block);
+    if (set !== undefined) appliedOverrideBlocks.add(set.block);
     if (validators === undefined && first === 1 && consensus.validators.length > 0) {
       validators = createValidatorSet(consensus.validators);
     }
@@ -137,7 +137,7 @@ function createSpanVerifier(consensus: Consensus, trusted: boolean) {
       if (
         block + 1 < first ||
         block + 1 > last ||
-        appliedSets.has(block) ||
+        appliedOverrideBlocks.has(block) ||
         isSameSet(listed, new Set(genesisValidators))
       )
         return [];
@@ -173,7 +173,8 @@ function createSpanVerifier(consensus: Consensus, trusted: boolean) {
         };
     if (!same) ranges.push(range);
     range.to = last;
-    const isCountableSigner = (key: string) => key !== '' && (inForce?.includes(key) ?? true);
+    const isCountableSigner = (signerAddress: string) =>
+      signerAddress !== '' && (inForce?.includes(signerAddress) ?? true);
     for (const { signers } of groups) {
       const { size } = new Set(signers.filter(isCountableSigner));
       range.least = Math.min(range.least, size);
@@ -187,11 +188,17 @@ function createSpanVerifier(consensus: Consensus, trusted: boolean) {
   function findSealGroupProblem(group: SealGroup, { protocol, byContract }: SealSpan): string | undefined {
     // The contract's validators are unknown, so only require at least one seal, each a valid signature by a different
     // key.
-    if (byContract) return findBftSealProblem(group, new Set([group.proposer, ...group.signers]), removedAt, 1);
+    if (byContract)
+      return findBftSealProblem(group, new Set([group.proposer, ...group.signers]), removalBlockByAddress, 1);
     if (validators === undefined) return undefined;
     const { inForce } = validators;
-    if (protocol === 'clique') return findCliqueSealProblem(group, inForce, removedAt, signed);
-    return findBftSealProblem(group, inForce, removedAt, computeQuorum(consensus, group.first, inForce.size));
+    if (protocol === 'clique') return findCliqueSealProblem(group, inForce, removalBlockByAddress, lastBlockBySigner);
+    return findBftSealProblem(
+      group,
+      inForce,
+      removalBlockByAddress,
+      computeQuorum(consensus, group.first, inForce.size),
+    );
   }
 
   return {
@@ -207,7 +214,8 @@ function createSpanVerifier(consensus: Consensus, trusted: boolean) {
         if (text !== undefined)
           problems.push(toBlockProblem(group.first, new SealsWrong(`${text}${describeFurtherAffectedBlocks(group)}`)));
       }
-      for (const { proposer, last: at } of groups) signed.set(proposer, Math.max(at, signed.get(proposer) ?? 0));
+      for (const { proposer, last: at } of groups)
+        lastBlockBySigner.set(proposer, Math.max(at, lastBlockBySigner.get(proposer) ?? 0));
       // Only a span's last block has a vote, so the epoch reset comes before that vote.
       if (span.startsEpoch) {
         validators?.startEpoch();
@@ -216,7 +224,7 @@ function createSpanVerifier(consensus: Consensus, trusted: boolean) {
       if (vote === undefined || validators === undefined) return problems;
       const before = [...validators.inForce];
       validators.applyVote(vote);
-      for (const one of before) if (!validators.inForce.has(one)) removedAt.set(one, last + 1);
+      for (const one of before) if (!validators.inForce.has(one)) removalBlockByAddress.set(one, last + 1);
       return problems;
     },
   };
@@ -245,40 +253,44 @@ function findUnsealedProblems(number: number, { engine, merges }: Consensus): Ch
 /** Describes the most informative problem with a block's BFT seals. Undefined if the seals are valid. */
 function findBftSealProblem(
   { proposer, signers, otherRound }: SealGroup,
-  inForce: ReadonlySet<string>,
-  removedAt: ReadonlyMap<string, number>,
+  activeValidators: ReadonlySet<string>,
+  removalBlockByAddress: ReadonlyMap<string, number>,
   quorum: number,
 ): string | undefined {
-  const known = new Set(signers.filter((signer) => inForce.has(signer)));
+  const known = new Set(signers.filter((signer) => activeValidators.has(signer)));
   if (signers.length === 0) return 'it has no committed seals';
   if (otherRound !== undefined) return `its seals are for round ${otherRound}, not for the round in its header`;
   if (signers.includes('')) return 'one of its seals is not a valid signature';
-  const outsider = signers.find((signer) => !inForce.has(signer));
-  if (outsider !== undefined) return `it has a seal by ${describeNonValidator(outsider, removedAt)}`;
+  const outsider = signers.find((signer) => !activeValidators.has(signer));
+  if (outsider !== undefined) return `it has a seal by ${describeNonValidator(outsider, removalBlockByAddress)}`;
   const twice = signers.find((signer, at) => signer === signers[at + 1]);
   if (twice !== undefined) return `${twice} has sealed it twice`;
-  if (known.size < quorum) return `${known.size} of ${inForce.size} validators have committed it, and ${quorum} must`;
-  return inForce.has(proposer) ? undefined : `it was proposed by ${describeNonValidator(proposer, removedAt)}`;
+  if (known.size < quorum)
+    return `${known.size} of ${activeValidators.size} validators have committed it, and ${quorum} must`;
+  return activeValidators.has(proposer)
+    ? undefined
+    : `it was proposed by ${describeNonValidator(proposer, removalBlockByAddress)}`;
 }
 
 /** In Clique, a signer may seal only one of any floor(N / 2) + 1 consecutive blocks. */
 function findCliqueSealProblem(
   { proposer, since, first }: SealGroup,
-  inForce: ReadonlySet<string>,
-  removedAt: ReadonlyMap<string, number>,
-  signed: ReadonlyMap<string, number>,
+  activeValidators: ReadonlySet<string>,
+  removalBlockByAddress: ReadonlyMap<string, number>,
+  lastBlockBySigner: ReadonlyMap<string, number>,
 ): string | undefined {
   if (proposer === '') return 'its seal is not a valid signature';
-  if (!inForce.has(proposer)) return `it is sealed by ${describeNonValidator(proposer, removedAt)}`;
-  const pause = Math.floor(inForce.size / 2) + 1;
-  const waited = since ?? first - (signed.get(proposer) ?? -Infinity);
+  if (!activeValidators.has(proposer))
+    return `it is sealed by ${describeNonValidator(proposer, removalBlockByAddress)}`;
+  const pause = Math.floor(activeValidators.size / 2) + 1;
+  const waited = since ?? first - (lastBlockBySigner.get(proposer) ?? -Infinity);
   return waited < pause
     ? `${proposer} sealed block ${first - waited} and may seal again ${formatCount(pause, 'block')} later`
     : undefined;
 }
 
-function describeNonValidator(address: string, removedAt: ReadonlyMap<string, number>): string {
-  const since = removedAt.get(address);
+function describeNonValidator(address: string, removalBlockByAddress: ReadonlyMap<string, number>): string {
+  const since = removalBlockByAddress.get(address);
   if (address === '') return 'nobody: the seal is not a valid signature';
   return since === undefined
     ? `${address}, which is not a validator`
@@ -288,9 +300,9 @@ function describeNonValidator(address: string, removedAt: ReadonlyMap<string, nu
 const isSameSet = (one: readonly string[], other: ReadonlySet<string>): boolean =>
   one.length === other.size && new Set(one).size === other.size && one.every((each) => other.has(each));
 
-function describeValidatorDifference(listed: readonly string[], inForce: ReadonlySet<string>): string {
-  const added = listed.filter((one) => !inForce.has(one));
-  const missing = [...inForce].filter((one) => !listed.includes(one));
+function describeValidatorDifference(listed: readonly string[], activeValidators: ReadonlySet<string>): string {
+  const added = listed.filter((one) => !activeValidators.has(one));
+  const missing = [...activeValidators].filter((one) => !listed.includes(one));
   if (added.length + missing.length === 0) return 'it lists a validator twice';
   return [
     ...(added.length === 0 ? [] : [`it lists ${added.join(', ')}, not voted in`]),

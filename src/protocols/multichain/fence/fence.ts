@@ -110,7 +110,7 @@ async function checkStandbyIsPaused(node: MultiChainNode, ports: NodePorts): Pro
 async function queryPeersAboutOldNode(
   node: MultiChainNode,
   old: OldNode,
-  own: Handshakes,
+  newNodeHandshakes: Handshakes,
   ports: NodePorts,
 ): Promise<FenceObservation[]> {
   if (node.peers === undefined) {
@@ -124,7 +124,9 @@ async function queryPeersAboutOldNode(
           await createWalletRpc(copyNodeConfigWithEndpoint(node, name, peer), ports, RPC_TIMEOUT_MS),
         );
         const newNodeConnectionCount =
-          own.identity === old.identity ? own.peers.filter((each) => each === handshakes.identity).length : 0;
+          newNodeHandshakes.identity === old.identity
+            ? newNodeHandshakes.peers.filter((each) => each === handshakes.identity).length
+            : 0;
         return checkPeerListForOldNode(old, name, newNodeConnectionCount, handshakes);
       } catch (error) {
         if (isUnreachableError(error)) return { state: 'unknown', text: `${name} does not answer` };
@@ -137,22 +139,22 @@ async function queryPeersAboutOldNode(
 /** The old node is connected if a peer has more connections from its address than the new node accounts for. */
 function checkPeerListForOldNode(
   { identity }: OldNode,
-  who: string,
+  peerLabel: string,
   newNodeConnectionCount: number,
   { peers }: Handshakes,
 ): FenceObservation {
   if (peers.filter((each) => each === identity).length > newNodeConnectionCount) {
-    return { state: 'active', text: `${who} is connected to the old node, ${identity}` };
+    return { state: 'active', text: `${peerLabel} is connected to the old node, ${identity}` };
   }
   return peers.includes(undefined)
-    ? { state: 'unknown', text: `${who} cannot say who is connected to it: anyone can connect to this chain` }
-    : { state: 'gone', text: `${who} is not connected to the old node, ${identity}` };
+    ? { state: 'unknown', text: `${peerLabel} cannot say who is connected to it: anyone can connect to this chain` }
+    : { state: 'gone', text: `${peerLabel} is not connected to the old node, ${identity}` };
 }
 
 /** Applies when, for example, a node of another chain has taken over the old node's port. */
-const buildGoneObservationForOtherChain = (at: string): FenceObservation => ({
+const buildGoneObservationForOtherChain = (rpcUrl: string): FenceObservation => ({
   state: 'gone',
-  text: `the node at ${at} runs another chain`,
+  text: `the node at ${rpcUrl} runs another chain`,
 });
 
 const isUnreachableError = (error: unknown): boolean =>
@@ -214,27 +216,27 @@ interface NewNode {
 }
 
 /** Finds the node in the config that has this RPC URL, which comes from a backup set or a takeover record. */
-const findConfiguredNode = ({ replaces, standby, peers = [] }: MultiChainNode, at: string): OtherNode | undefined =>
-  [replaces, standby, ...peers].find((each) => each?.rpc === at);
+const findConfiguredNode = ({ replaces, standby, peers = [] }: MultiChainNode, rpcUrl: string): OtherNode | undefined =>
+  [replaces, standby, ...peers].find((each) => each?.rpc === rpcUrl);
 
 /**
  * Probes a URL that is not in the config. Sends no password, because anyone who can write to the vault could have
  * planted the URL. A 401 response shows that a MultiChain node runs there; otherwise the result is `unknown`, with
  * `unknownText` as its text.
  */
-async function probeUnconfiguredNode(at: string, unknownText: string, ports: NodePorts): Promise<FenceObservation> {
-  return (await isPasswordRequired(at, ports))
+async function probeUnconfiguredNode(rpcUrl: string, unknownText: string, ports: NodePorts): Promise<FenceObservation> {
+  return (await isPasswordRequired(rpcUrl, ports))
     ? {
         state: 'active',
-        text: `a node runs at ${at}; name it in \`replaces\` to check whether it may send`,
+        text: `a node runs at ${rpcUrl}; name it in \`replaces\` to check whether it may send`,
       }
     : { state: 'unknown', text: unknownText };
 }
 
-async function isPasswordRequired(at: string, { http, signal }: NodePorts): Promise<boolean> {
+async function isPasswordRequired(rpcUrl: string, { http, signal }: NodePorts): Promise<boolean> {
   try {
-    const call = http([at], { totalMs: RPC_TIMEOUT_MS });
-    return (await call(at, { method: 'POST', body: '{}', signal })).status === 401;
+    const call = http([rpcUrl], { totalMs: RPC_TIMEOUT_MS });
+    return (await call(rpcUrl, { method: 'POST', body: '{}', signal })).status === 401;
   } catch (error) {
     signal.throwIfAborted();
     if (error instanceof LedgerholdError) return false;
@@ -265,10 +267,10 @@ async function checkOldNodeIsFenced(
  * A rejected password also shows that a node is running. The refusal may come from something else, such as a web
  * server.
  */
-const checkRefusingEndpointIsNode = async (at: string, ports: NodePorts): Promise<FenceObservation> =>
-  (await isPasswordRequired(at, ports))
-    ? { state: 'active', text: `a node runs at ${at}, and refuses the password of the config` }
-    : { state: 'unknown', text: `${at} answers, but not as a node` };
+const checkRefusingEndpointIsNode = async (rpcUrl: string, ports: NodePorts): Promise<FenceObservation> =>
+  (await isPasswordRequired(rpcUrl, ports))
+    ? { state: 'active', text: `a node runs at ${rpcUrl}, and refuses the password of the config` }
+    : { state: 'unknown', text: `${rpcUrl} answers, but not as a node` };
 
 /** Returns undefined if the replaced node is unreachable. */
 async function checkReplacedNodeCanSend(

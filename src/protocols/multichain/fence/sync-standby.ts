@@ -185,11 +185,11 @@ async function copyMissingAddressesToStandby(
 
 /** Finds the addresses whose entry, private key or script the standby is missing. `all` counts the source's. */
 export async function findMissingAddresses(
-  from: WalletRpc,
-  to: WalletRpc,
+  sourceRpc: WalletRpc,
+  standbyRpc: WalletRpc,
 ): Promise<{ readonly all: number; readonly missing: readonly ListedAddress[] }> {
-  const master = await listOwnedAndWatchedAddresses(from);
-  const onStandby = await listOwnedAndWatchedAddresses(to);
+  const master = await listOwnedAndWatchedAddresses(sourceRpc);
+  const onStandby = await listOwnedAndWatchedAddresses(standbyRpc);
   const missing = [...master.values()].filter(({ address, ismine, hex }) => {
     const known = onStandby.get(address);
     return known === undefined || (ismine && !known.ismine) || (hex !== undefined && known.hex === undefined);

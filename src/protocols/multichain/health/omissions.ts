@@ -15,7 +15,7 @@ export async function omitUncapturable(node: MultiChainNode, ports: NodePorts): 
   const { state, walletFolder, ...rest } = node;
   if (state === undefined && walletFolder === undefined) return { node, omitted: [] };
   const omitted: string[] = [];
-  const isCapturable = async (what: string, check: () => Promise<void>): Promise<boolean> => {
+  const isCapturable = async (componentLabel: string, check: () => Promise<void>): Promise<boolean> => {
     try {
       await check();
       return true;
@@ -23,7 +23,7 @@ export async function omitUncapturable(node: MultiChainNode, ports: NodePorts): 
       if (!(error instanceof LedgerholdError)) throw error;
       // Leave other errors to the run, which hits them too and reports them.
       if (![WalletDamaged, WalletNotWritten, RestartLocksWallet].some((kind) => error instanceof kind)) return true;
-      omitted.push(`the set has no ${what}: ${error.message}. ${error.remedy}`);
+      omitted.push(`the set has no ${componentLabel}: ${error.message}. ${error.remedy}`);
       return false;
     }
   };

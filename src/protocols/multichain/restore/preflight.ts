@@ -78,8 +78,12 @@ async function assertNodeHasSetBlockUnlessLost(
   { signal }: NodePorts,
 ): Promise<string[]> {
   const isGivenUp = node.lostBlock === lastBlock.hash;
-  const locate = () => checkBlockOnActiveChain(rpc, lastBlock);
-  const blockStatus = await pollUntilAcceptedOrReturnLast(signal, locate, (found) => found === 'present' || isGivenUp);
+  const checkSetBlockOnChain = () => checkBlockOnActiveChain(rpc, lastBlock);
+  const blockStatus = await pollUntilAcceptedOrReturnLast(
+    signal,
+    checkSetBlockOnChain,
+    (found) => found === 'present' || isGivenUp,
+  );
   if (blockStatus === 'present') return [];
   if (isGivenUp) return [`it lacks block ${lastBlock.height} of the set`];
   const found = blockStatus === 'forked' ? blockStatus : (await readTip(rpc)).height;

@@ -58,10 +58,10 @@ export async function restoreKeys(
   };
 }
 
-const describeHeightRelativeToCapture = (now: number, then: number): string =>
-  now < then
-    ? `at block ${now}, ${then - now} before the capture: the transactions of those blocks are missing`
-    : `at block ${now}, ${now - then} after the capture`;
+const describeHeightRelativeToCapture = (currentHeight: number, capturedHeight: number): string =>
+  currentHeight < capturedHeight
+    ? `at block ${currentHeight}, ${capturedHeight - currentHeight} before the capture: the transactions of those blocks are missing`
+    : `at block ${currentHeight}, ${currentHeight - capturedHeight} after the capture`;
 
 const describeUnknownSubscriptions = (unknown: readonly Subscription[]): string =>
   `subscriptions to what the node does not know yet (${unknown.length}): ${joinFirstTenNames(unknown)}. Run this again when it has caught up, and before its first backup`;

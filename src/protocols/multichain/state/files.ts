@@ -89,12 +89,12 @@ async function listEntriesRecursively(folder: string, path: string): Promise<Fol
 async function* streamRecordAndSmallFilesAsTar(
   folder: string,
   { path, bytes }: { readonly path: string; readonly bytes: Uint8Array },
-  found: readonly FolderEntry[],
+  entries: readonly FolderEntry[],
 ): AsyncGenerator<Uint8Array, void> {
   yield encodeTarHeader({ path, size: bytes.length, mode: 0o600, modifiedAt: new Date(0) });
   yield bytes;
   yield createTarPadding(bytes.length);
-  for (const each of found) yield* streamTarEntry(folder, each);
+  for (const each of entries) yield* streamTarEntry(folder, each);
   yield TAR_END;
 }
 
@@ -112,9 +112,12 @@ const BLOCK = 256 * 1024;
 async function* streamFileBytes(path: string, size: number): AsyncGenerator<Uint8Array, void> {
   const file = await withStateReadError(path, open(path));
   const spare = [0, 1].map(() => Buffer.allocUnsafeSlow(Math.min(BLOCK, size)));
-  const readNextFileBlock = async (at: number): Promise<Buffer> => {
+  const readNextFileBlock = async (fileOffset: number): Promise<Buffer> => {
     const buffer = spare.shift() ?? Buffer.allocUnsafeSlow(BLOCK);
-    const { bytesRead } = await withStateReadError(path, file.read(buffer, 0, Math.min(buffer.length, size - at), at));
+    const { bytesRead } = await withStateReadError(
+      path,
+      file.read(buffer, 0, Math.min(buffer.length, size - fileOffset), fileOffset),
+    );
     if (bytesRead === 0) throw new StateNotReadable(path, 'it has become shorter');
     spare.push(buffer);
     return buffer.subarray(0, bytesRead);

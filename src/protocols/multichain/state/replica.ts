@@ -47,12 +47,15 @@ export async function assertWalletUsableAfterRestart(
 async function unlockWalletUntilPreviousExpiry(
   node: MultiChainNode,
   ports: NodePorts,
-  until: number | undefined,
+  previousExpirySeconds: number | undefined,
 ): Promise<void> {
-  if (node.walletPassphrase === undefined || until === 0) return;
+  if (node.walletPassphrase === undefined || previousExpirySeconds === 0) return;
   const rpc = await createWalletRpc(node, ports);
   if (!isEncrypted(await readWalletInfoUnlessDamaged(rpc))) return;
-  const seconds = until === undefined ? LONG_UNLOCK_SECONDS : Math.ceil(until - ports.now().getTime() / 1000);
+  const seconds =
+    previousExpirySeconds === undefined
+      ? LONG_UNLOCK_SECONDS
+      : Math.ceil(previousExpirySeconds - ports.now().getTime() / 1000);
   if (seconds > 0) await rpc.callOnce('walletpassphrase', [await ports.secret(node.walletPassphrase), seconds]);
 }
 

@@ -62,12 +62,13 @@ export const isTarPathSupported = (path: string): boolean => splitUstarPrefixAnd
 
 /** Splits a long path at a slash into ustar's prefix and name fields. Undefined if no split fits both. */
 function splitUstarPrefixAndName(path: string): { readonly prefix: string; readonly name: string } | undefined {
-  const bytes = (text: string) => Buffer.byteLength(text);
-  if (bytes(path) <= TAR_FIELDS.name[1]) return { prefix: '', name: path };
+  const countUtf8Bytes = (text: string) => Buffer.byteLength(text);
+  if (countUtf8Bytes(path) <= TAR_FIELDS.name[1]) return { prefix: '', name: path };
   for (let at = path.indexOf('/'); at > 0 && at < path.length - 1; at = path.indexOf('/', at + 1)) {
     const prefix = path.slice(0, at);
     const name = path.slice(at + 1);
-    if (bytes(prefix) <= TAR_FIELDS.prefix[1] && bytes(name) <= TAR_FIELDS.name[1]) return { prefix, name };
+    if (countUtf8Bytes(prefix) <= TAR_FIELDS.prefix[1] && countUtf8Bytes(name) <= TAR_FIELDS.name[1])
+      return { prefix, name };
   }
   return undefined;
 }

@@ -49,12 +49,12 @@ interface WalletRecord {
 }
 
 /** Record layout: flags, key length, value length, key, value. The flags give the width of each length field. */
-function parseWalletRecord(bytes: Buffer, at: number): WalletRecord | undefined {
-  if (at + 4 > bytes.length) return undefined;
-  const flags = bytes.readUInt32LE(at);
+function parseWalletRecord(bytes: Buffer, recordStart: number): WalletRecord | undefined {
+  if (recordStart + 4 > bytes.length) return undefined;
+  const flags = bytes.readUInt32LE(recordStart);
   const keyBytes = 1 + ((flags >> 8) & 3);
   const valueBytes = 1 + ((flags >> 10) & 3);
-  const lengths = at + 4;
+  const lengths = recordStart + 4;
   const start = lengths + keyBytes + valueBytes;
   if (start > bytes.length) return undefined;
   const middle = start + bytes.readUIntLE(lengths, keyBytes);

@@ -40,7 +40,7 @@ export const dataSnapshot: LedgerCommand<SpliceNode> = {
     await records.prepare();
     ports.note(`asking ${api.url} for its state of ${confirmed}; that can take many minutes`);
     const request = { at: confirmed, isForced: options['force'] === true, migrationId };
-    const store = (dump: AsyncIterable<Uint8Array>) =>
+    const storeMigrationDump = (dump: AsyncIterable<Uint8Array>) =>
       records.store(`${name}.dump`, withProgressNotes(dump, ports), 'splice-migration-dump-json');
     const assertExpectedParticipant = ({ participant }: DumpFacts) => {
       if (registered !== undefined && participant !== registered)
@@ -49,7 +49,7 @@ export const dataSnapshot: LedgerCommand<SpliceNode> = {
     const { stored, facts } = await downloadAndStoreSnapshot(
       api,
       request,
-      { store, check: assertExpectedParticipant },
+      { store: storeMigrationDump, check: assertExpectedParticipant },
       ports,
     );
     const { participant, stateOf, migrationId: next, synchronizer, version } = facts;
@@ -112,13 +112,13 @@ function parseMigrationId(optionValue: LedgerCommandOptions[string]): string | u
 }
 
 /** A participant that has received later events has also seen everything up to the confirmed time. */
-async function checkParticipantReachedConfirmedTime(confirmed: string, ports: LedgerCommandPorts): Promise<Health> {
+async function checkParticipantReachedConfirmedTime(confirmedTime: string, ports: LedgerCommandPorts): Promise<Health> {
   const newest = await queryNewestEventTime(ports);
   if ('unknown' in newest) return { status: 'unknown', seen: newest.unknown };
   const until = newest.at.toISOString();
-  return newest.at.getTime() >= Date.parse(confirmed)
+  return newest.at.getTime() >= Date.parse(confirmedTime)
     ? { status: 'caught-up', seen: `the participant has received events up to ${until}` }
-    : { status: 'behind', seen: `the participant has received events only up to ${until}, before ${confirmed}` };
+    : { status: 'behind', seen: `the participant has received events only up to ${until}, before ${confirmedTime}` };
 }
 
 const findParticipantId = (set: Awaited<ReturnType<LedgerCommandPorts['findNewestSet']>>): string | undefined =>

@@ -41,23 +41,24 @@ type StartOptions = Readonly<Record<string, string | null>>;
  * Builds the `start.sh` command line from the one in the config. Each option in `defaults` is added only if missing.
  * `extraArgs` come last and so override the rest: if an option occurs twice, the script uses the last.
  */
-export function buildStartCommand(compose: Compose, defaults: StartOptions, more: readonly string[]): string {
+export function buildStartCommand(compose: Compose, defaults: StartOptions, extraArgs: readonly string[]): string {
   const added = Object.entries(defaults).filter(([option]) => !hasOption(compose.start, option));
-  const argv = [...added.flat().filter((word) => word !== null), ...more];
+  const argv = [...added.flat().filter((word) => word !== null), ...extraArgs];
   return wrapInComposeDir(compose, [compose.start, ...argv.map((word) => quoteShellArg(word))].join(' '));
 }
 
 /** Whether the config's start command includes its arguments, judged by the presence of `-s`. */
 export const hasSponsorOptionInStartCommand = ({ start }: Compose): boolean => hasOption(start, '-s');
 
-export const hasOption = (start: string, option: string): boolean =>
-  new RegExp(`(?:^|\\s)${option}(?:\\s|$)`).test(start);
+export const hasOption = (startCommand: string, option: string): boolean =>
+  new RegExp(`(?:^|\\s)${option}(?:\\s|$)`).test(startCommand);
 
-export const wrapInComposeDir = ({ dir }: Compose, run: string): string => `(cd ${quoteShellPath(dir)} && ${run})`;
+export const wrapInComposeDir = ({ dir }: Compose, shellCommand: string): string =>
+  `(cd ${quoteShellPath(dir)} && ${shellCommand})`;
 
 /** Extracts the value of `-p` from a start command. Undefined if it is absent or contains a variable. */
-export const parsePartyHint = (start: string): string | undefined =>
-  /(?:^|\s)-p\s+(["']?)([\w-]+)\1(?:\s|$)/.exec(start)?.[2];
+export const parsePartyHint = (startCommand: string): string | undefined =>
+  /(?:^|\s)-p\s+(["']?)([\w-]+)\1(?:\s|$)/.exec(startCommand)?.[2];
 
 export const buildKubectlPrefix = ({ namespace, context }: Kubernetes): string =>
   `kubectl${context === undefined ? '' : ` --context ${quoteShellArg(context)}`} -n ${quoteShellArg(namespace)}`;

@@ -34,18 +34,18 @@ export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
     // Fail early if the file exists, before a large dump is read.
     if (typeof to === 'string') await ports.resolveNewFilePath(to);
     const { rows, title } = await openIdentityRows(node, ports);
-    const fail: Fail = (why, remedy) => {
+    const throwNoIdentitiesInDump: Fail = (why, remedy) => {
       throw new NoIdentitiesInDump(`${title}: ${why}`, remedy);
     };
-    const identities = await buildIdentitiesFromRows(rows, fail).catch((error: unknown) => {
+    const identities = await buildIdentitiesFromRows(rows, throwNoIdentitiesInDump).catch((error: unknown) => {
       if (typeof from === 'string' || !(error instanceof NotADump)) throw error;
-      return fail('it has a snapshot of RDS instead', FROM_SNAPSHOT);
+      return throwNoIdentitiesInDump('it has a snapshot of RDS instead', FROM_SNAPSHOT);
     });
     const body = Buffer.from(`${JSON.stringify(identities, undefined, 2)}\n`);
     try {
-      const facts = parseIdentitiesFacts(body, sha256, fail);
+      const facts = parseIdentitiesFacts(body, sha256, throwNoIdentitiesInDump);
       if (node.participant !== undefined && facts.id !== node.participant) {
-        fail(`it belongs to ${facts.id}, and the config names ${node.participant}`);
+        throwNoIdentitiesInDump(`it belongs to ${facts.id}, and the config names ${node.participant}`);
       }
       const file = await ports.resolveNewFilePath(
         typeof to === 'string' ? to : `identities-${parseParticipantId(facts.id).name}.json`,
@@ -110,13 +110,13 @@ function formatRecoverCommand(
 }
 
 function formatIdentitiesWrittenMessage(
-  title: string,
+  sourceDescription: string,
   file: string,
   { id, kmsKeys }: IdentitiesFacts,
-  recover: string,
+  recoverCommand: string,
 ): string[] {
   return [
-    `Wrote the identities of ${id}, from ${title}:`,
+    `Wrote the identities of ${id}, from ${sourceDescription}:`,
     '',
     `  ${file}`,
     kmsKeys.length === 0
@@ -124,7 +124,7 @@ function formatIdentitiesWrittenMessage(
       : `  The keys are in KMS, and only their ids are in the file: ${kmsKeys.join(', ')}`,
     '',
     'If no database can be restored, onboard the validator again with them:',
-    `     ${recover}`,
+    `     ${recoverCommand}`,
     'Else keep them where you keep secrets, and remove the file:',
     `     rm ${quoteShellPath(file)}`,
   ];

@@ -51,7 +51,7 @@ export async function downloadAndStoreSnapshot<T>(
   const endpoint = `${api.url}/v0/admin/domain/data-snapshot`;
   const http = ports.http(api.origins, LIMITS);
   let transientError: Error | undefined;
-  const download = async () => {
+  const attemptSnapshotDownload = async () => {
     let result: { readonly stored: T; readonly facts: DumpFacts } | undefined;
     const response = await http(`${endpoint}?${buildSnapshotQuery(request).toString()}`, {
       headers: { authorization: `Bearer ${await fetchAccessToken(api, http, ports)}` },
@@ -66,7 +66,11 @@ export async function downloadAndStoreSnapshot<T>(
     throw error;
   };
   const pause = createJitteredPause(timing, ports.signal);
-  return withRetry(download, { delays: RETRY_DELAYS_SECONDS, pause, isRetryable: (error) => error === transientError });
+  return withRetry(attemptSnapshotDownload, {
+    delays: RETRY_DELAYS_SECONDS,
+    pause,
+    isRetryable: (error) => error === transientError,
+  });
 }
 
 function buildSnapshotQuery({ at, isForced, migrationId }: SnapshotRequest): URLSearchParams {
@@ -83,11 +87,11 @@ async function extractAndStoreMigrationDump<T>(
   { store, check }: DumpHandlers<T>,
 ): Promise<{ readonly stored: T; readonly facts: DumpFacts }> {
   let facts: DumpFacts | undefined;
-  const fail = (why: string): never => {
+  const throwInvalidDump = (why: string): never => {
     throw new NotASnapshot(endpoint, why);
   };
   const stored = await store(
-    extractMigrationDump(body, fail, (found) => {
+    extractMigrationDump(body, throwInvalidDump, (found) => {
       check(found);
       facts = found;
     }),

@@ -12,8 +12,8 @@ const isOpeningBracket = (byte: number): boolean => byte === 0x7b || byte === 0x
 const isClosingBracket = (byte: number): boolean => byte === 0x7d || byte === 0x5d;
 
 /** Fast path through a string's contents, because most of a dump is a few long strings. */
-function findQuoteOrBackslash(bytes: Uint8Array, from: number): number {
-  let at = from;
+function findQuoteOrBackslash(bytes: Uint8Array, startOffset: number): number {
+  let at = startOffset;
   while (at < bytes.length && bytes[at] !== QUOTE && bytes[at] !== BACKSLASH) at += 1;
   return at;
 }
@@ -120,9 +120,9 @@ export class Outline {
     if (!/^[A-Za-z0-9+/=]*$/.test(text)) this.#fail('a long field of it is not Base64');
   }
 
-  #growOutlineBuffer(by: number): void {
-    if (this.#size + by > MAX_OUTLINE_BYTES) this.#fail('it has far more fields than a dump');
-    const larger = Buffer.alloc(2 * (this.#size + by));
+  #growOutlineBuffer(additionalBytes: number): void {
+    if (this.#size + additionalBytes > MAX_OUTLINE_BYTES) this.#fail('it has far more fields than a dump');
+    const larger = Buffer.alloc(2 * (this.#size + additionalBytes));
     larger.set(this.#kept.subarray(0, this.#size));
     // Zero the old buffer, because it may contain keys.
     this.#kept.fill(0);

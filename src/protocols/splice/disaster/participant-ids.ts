@@ -58,28 +58,28 @@ export async function reserveParticipantId(
   { name, about, isKnown, assertUsable }: ReserveOptions,
 ): Promise<ReservedId> {
   const { namespace } = parseParticipantId(about.from);
-  const tryReserve = async (wanted: string): Promise<ReservedId | undefined> => {
-    if (isKnown(wanted)) return undefined;
-    const record = `${getNamespacePrefix(namespace)}${wanted}.json`;
+  const tryReserveParticipantName = async (candidateName: string): Promise<ReservedId | undefined> => {
+    if (isKnown(candidateName)) return undefined;
+    const record = `${getNamespacePrefix(namespace)}${candidateName}.json`;
     try {
-      await assertUsable(wanted);
+      await assertUsable(candidateName);
     } catch (error) {
       // If the name is already reserved, that earlier recovery may be why the name is unusable.
       if ((await records.read(record, ReservedId)) === undefined) throw error;
       return undefined;
     }
-    const id = `PAR::${wanted}::${namespace}`;
+    const id = `PAR::${candidateName}::${namespace}`;
     const reserved: ReservedId = { format: 'ledgerhold/splice-participant-id/1', id, ...about };
     return (await records.put(record, reserved)) ? reserved : undefined;
   };
   if (name !== undefined) {
-    const reserved = await tryReserve(name);
+    const reserved = await tryReserveParticipantName(name);
     if (reserved === undefined) throw new ParticipantIdTaken(name);
     return reserved;
   }
   const dated = `${about.partyHint}-${about.at.slice(0, 10).replaceAll('-', '')}`;
   for (let n = 1; ; n += 1) {
-    const reserved = await tryReserve(n === 1 ? dated : `${dated}-${n}`);
+    const reserved = await tryReserveParticipantName(n === 1 ? dated : `${dated}-${n}`);
     if (reserved !== undefined) return reserved;
   }
 }

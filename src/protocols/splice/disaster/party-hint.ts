@@ -84,9 +84,12 @@ interface PartyHintSearchResult {
   readonly found: string;
 }
 
-async function readPartyHints(namespace: string, open: () => Promise<StoreRowSource>): Promise<PartyHintSearchResult> {
+async function readPartyHints(
+  namespace: string,
+  openRowSource: () => Promise<StoreRowSource>,
+): Promise<PartyHintSearchResult> {
   try {
-    const { where, rows } = await open();
+    const { where, rows } = await openRowSource();
     const hints = new Set<string>();
     for await (const { row } of rows) {
       const party = ValidatorStore.safeParse(JSON.parse(row['descriptor'] ?? 'null')).data?.party;

@@ -79,11 +79,11 @@ function buildMigrationSteps(
   { formatCommand }: LedgerCommandPorts,
 ): Step[] {
   const { compose, kubernetes } = deployment ?? {};
-  const remove = formatCommand(`splice remove-snapshot --node ${record.node} --at ${record.confirmed}`);
+  const removeSnapshotCommand = formatCommand(`splice remove-snapshot --node ${record.node} --at ${record.confirmed}`);
   const steps =
     kubernetes === undefined
-      ? buildComposeMigrationSteps(compose ?? SPLICE_FOLDER, record, file, remove)
-      : buildKubernetesMigrationSteps(kubernetes, record, file, remove);
+      ? buildComposeMigrationSteps(compose ?? SPLICE_FOLDER, record, file, removeSnapshotCommand)
+      : buildKubernetesMigrationSteps(kubernetes, record, file, removeSnapshotCommand);
   return [
     ...steps,
     {
@@ -94,12 +94,18 @@ function buildMigrationSteps(
 }
 
 /** The digests are compared because `kubectl exec` may silently truncate a large file. */
-const PUT = 'While the validator still runs, put the file where it looks for it. Both digests must be the same:';
+const COPY_DUMP_STEP_TITLE =
+  'While the validator still runs, put the file where it looks for it. Both digests must be the same:';
 
 /** Writes the file as the app's own user, so that only the app can read it. */
-const RECEIVE = `sh -c ${quoteShellArg(`umask 077 && cat > ${DUMP_PATH}`)}`;
+const WRITE_DUMP_FROM_STDIN_COMMAND = `sh -c ${quoteShellArg(`umask 077 && cat > ${DUMP_PATH}`)}`;
 
-function buildComposeMigrationSteps(compose: Compose, record: SnapshotRecord, file: string, remove: string): Step[] {
+function buildComposeMigrationSteps(
+  compose: Compose,
+  record: SnapshotRecord,
+  file: string,
+  removeSnapshotCommand: string,
+): Step[] {
   const { migrationId } = record;
   const validator = 'docker compose exec -T validator';
   const usual = hasSponsorOptionInStartCommand(compose)
@@ -108,9 +114,9 @@ function buildComposeMigrationSteps(compose: Compose, record: SnapshotRecord, fi
   const start = buildStartCommand(usual, {}, ['-o', '', '-m', String(migrationId), '-M']);
   return [
     {
-      title: PUT,
+      title: COPY_DUMP_STEP_TITLE,
       lines: [
-        wrapInComposeDir(compose, `${validator} ${RECEIVE} < ${quoteShellPath(file)}`),
+        wrapInComposeDir(compose, `${validator} ${WRITE_DUMP_FROM_STDIN_COMMAND} < ${quoteShellPath(file)}`),
         `sha256sum ${quoteShellPath(file)} && ${wrapInComposeDir(compose, `${validator} sha256sum ${DUMP_PATH}`)}`,
       ],
     },
@@ -121,7 +127,11 @@ function buildComposeMigrationSteps(compose: Compose, record: SnapshotRecord, fi
     },
     {
       title: `When the wallet shows its balance, remove all copies. At later starts keep -m ${migrationId} and leave out -M:`,
-      lines: [`rm ${quoteShellPath(file)}`, wrapInComposeDir(compose, `${validator} rm ${DUMP_PATH}`), remove],
+      lines: [
+        `rm ${quoteShellPath(file)}`,
+        wrapInComposeDir(compose, `${validator} rm ${DUMP_PATH}`),
+        removeSnapshotCommand,
+      ],
     },
   ];
 }
@@ -130,7 +140,7 @@ function buildKubernetesMigrationSteps(
   kubernetes: Kubernetes,
   record: SnapshotRecord,
   file: string,
-  remove: string,
+  removeSnapshotCommand: string,
 ): Step[] {
   const { migrationId } = record;
   const name = kubernetes.deployments.find((each) => each.includes('validator')) ?? 'validator-app';
@@ -138,9 +148,9 @@ function buildKubernetesMigrationSteps(
   const control = buildKubectlPrefix(kubernetes);
   return [
     {
-      title: PUT,
+      title: COPY_DUMP_STEP_TITLE,
       lines: [
-        `${control} exec -i ${app} -- ${RECEIVE} < ${quoteShellPath(file)}`,
+        `${control} exec -i ${app} -- ${WRITE_DUMP_FROM_STDIN_COMMAND} < ${quoteShellPath(file)}`,
         `sha256sum ${quoteShellPath(file)} && ${control} exec ${app} -- sha256sum ${DUMP_PATH}`,
       ],
     },
@@ -155,7 +165,7 @@ function buildKubernetesMigrationSteps(
     { title: 'Install the participant’s chart, and upgrade the validator’s. Both start again.', lines: [] },
     {
       title: 'When the wallet shows its balance, set migrating: false, upgrade again, and remove all copies:',
-      lines: [`rm ${quoteShellPath(file)}`, `${control} exec ${app} -- rm ${DUMP_PATH}`, remove],
+      lines: [`rm ${quoteShellPath(file)}`, `${control} exec ${app} -- rm ${DUMP_PATH}`, removeSnapshotCommand],
     },
   ];
 }

@@ -7,13 +7,13 @@ import { PositionUnclear } from '../../tables.ts';
 type OrUnknown<T> = T | { readonly unknown: string };
 
 /** Queries the time of the newest event that the participant received. Every Canton version has this column. */
-const RECEIVED: FactQuery = { table: 'common_sequenced_events', as: 'received', columns: [], max: 'ts' };
+const NEWEST_EVENT_TIME_QUERY: FactQuery = { table: 'common_sequenced_events', as: 'received', columns: [], max: 'ts' };
 
 /** The newest event that the participant has received from the network, or why it is unknown. */
 export async function queryNewestEventTime({
   queryFacts,
 }: LedgerCommandPorts): Promise<OrUnknown<{ readonly at: Date }>> {
-  const result = await queryFacts('participant', [RECEIVED]);
+  const result = await queryFacts('participant', [NEWEST_EVENT_TIME_QUERY]);
   if ('unknown' in result) return result;
   const at = findNewestEventTime(result.facts);
   return at === undefined ? { unknown: 'the participant’s database does not show what it has received' } : { at };
@@ -50,14 +50,15 @@ export interface ActiveSynchronizer {
  */
 export async function queryActiveSynchronizer(
   { queryFacts }: LedgerCommandPorts,
-  successor?: string,
+  successorSynchronizerId?: string,
 ): Promise<OrUnknown<ActiveSynchronizer>> {
   const result = await queryFacts('participant', BY_SYNCHRONIZER);
   if ('unknown' in result) return result;
   try {
     const events = readSequencedTimestamps(result.facts).toSorted((a, b) => Number(b.value) - Number(a.value));
     const isSameNetwork = ({ scope = '' }) =>
-      successor !== undefined && toLogicalSynchronizerId(scope) === toLogicalSynchronizerId(successor);
+      successorSynchronizerId !== undefined &&
+      toLogicalSynchronizerId(scope) === toLogicalSynchronizerId(successorSynchronizerId);
     const newest = events.find(isSameNetwork) ?? events[0];
     if (newest?.scope === undefined) return { unknown: 'the participant has not received any event yet' };
     return {

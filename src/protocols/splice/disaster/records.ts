@@ -45,28 +45,28 @@ export const getSnapshotName = ({ node, takenAt }: Pick<SnapshotRecord, 'node' |
 const getSnapshotPrefix = (node: string): string => `data-snapshots/${node}/`;
 
 /** Removes trailing zeros from the fraction of a second: `12:02.000Z` becomes `12:02Z`. */
-const trimFractionalZeros = (text: string): string => text.replace(/(\.\d*?)0+Z$/, '$1Z').replace('.Z', 'Z');
+const trimFractionalZeros = (timestamp: string): string => timestamp.replace(/(\.\d*?)0+Z$/, '$1Z').replace('.Z', 'Z');
 
 const passesTimeFilter = ({ confirmed }: SnapshotRecord, wantedTime: string | undefined): boolean =>
   wantedTime === undefined || trimFractionalZeros(confirmed) === trimFractionalZeros(wantedTime);
 
-const selectAndStripExtension = (names: readonly string[], ending: string): string[] =>
-  names.filter((name) => name.endsWith(ending)).map((name) => name.slice(0, -ending.length));
+const selectAndStripExtension = (names: readonly string[], extension: string): string[] =>
+  names.filter((name) => name.endsWith(extension)).map((name) => name.slice(0, -extension.length));
 
 /** The newest snapshot of a node, for `confirmed` if that is given. Rejects with `NoSnapshot`. */
 export async function findNewestSnapshot(
   records: LedgerRecords,
   node: string,
-  confirmed: string | undefined,
+  confirmedTime: string | undefined,
 ): Promise<SnapshotRecord> {
   const others: string[] = [];
   for (const name of selectAndStripExtension(await records.listNames(getSnapshotPrefix(node)), '.json').toReversed()) {
     const record = await records.readSigned(`${name}.json`, SnapshotRecord);
     if (record === undefined) continue;
-    if (passesTimeFilter(record, confirmed)) return record;
+    if (passesTimeFilter(record, confirmedTime)) return record;
     others.push(record.confirmed);
   }
-  throw new NoSnapshot(node, confirmed, others);
+  throw new NoSnapshot(node, confirmedTime, others);
 }
 
 const DAY = 24 * 3600 * 1000;

@@ -104,9 +104,9 @@ interface LoadedIdentities {
   readonly from: string;
   readonly set?: Manifest;
   /** Resolves to the path that `prepareFile` would return, without writing. Rejects if a new file's path is taken. */
-  chooseFile(newName: string): Promise<string>;
+  chooseFile(newParticipantName: string): Promise<string>;
   /** Writes the identities to a file unless they came from one, and resolves to its path. */
-  prepareFile(newName: string): Promise<string>;
+  prepareFile(newParticipantName: string): Promise<string>;
 }
 
 /** Rejects with `NoIdentities`, or if the `--to` file already exists. */
@@ -129,9 +129,10 @@ async function loadIdentitiesFromFileOrSet({ name }: SpliceNode, ports: LedgerCo
   }
   const { set, bytes } = await ports.openComponent('identities');
   const dump = await readAllBytes(bytes);
-  const resolveIdentitiesFilePath = (newName: string) => ports.resolveNewFilePath(to ?? `identities-${newName}.json`);
-  const writeIdentitiesFile = async (newName: string): Promise<string> => {
-    const file = await resolveIdentitiesFilePath(newName);
+  const resolveIdentitiesFilePath = (newParticipantName: string) =>
+    ports.resolveNewFilePath(to ?? `identities-${newParticipantName}.json`);
+  const writeIdentitiesFile = async (newParticipantName: string): Promise<string> => {
+    const file = await resolveIdentitiesFilePath(newParticipantName);
     await ports.writeSecret(file, toSingleChunkStream(dump));
     return file;
   };
@@ -322,10 +323,12 @@ function buildKubernetesRecoverySteps(
 }
 
 /** Returns a test for names in the old participant's topology. Those were used, even if the vault has no record. */
-function createUsedNameCheck(dump: Buffer, id: string): (name: string) => boolean {
-  const { authorizedStoreSnapshot = '' } = JSON.parse(dump.toString()) as { readonly authorizedStoreSnapshot?: string };
+function createUsedNameCheck(identitiesDump: Buffer, oldParticipantId: string): (name: string) => boolean {
+  const { authorizedStoreSnapshot = '' } = JSON.parse(identitiesDump.toString()) as {
+    readonly authorizedStoreSnapshot?: string;
+  };
   const topology = Buffer.from(authorizedStoreSnapshot, 'base64');
-  const { name: old, namespace } = parseParticipantId(id);
+  const { name: old, namespace } = parseParticipantId(oldParticipantId);
   return (name) => name === old || topology.includes(`${name}::${namespace}`);
 }
 

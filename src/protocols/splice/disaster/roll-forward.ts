@@ -55,9 +55,9 @@ interface RollForwardStatus {
   readonly successor: string | undefined;
 }
 
-function buildRollForwardResult({ name }: SpliceNode, found: RollForwardStatus): LedgerCommandResult {
-  const { version, announced, caughtUp, successor } = found;
-  const { code, status, message } = computeRollForwardVerdict(found);
+function buildRollForwardResult({ name }: SpliceNode, rollForwardStatus: RollForwardStatus): LedgerCommandResult {
+  const { version, announced, caughtUp, successor } = rollForwardStatus;
+  const { code, status, message } = computeRollForwardVerdict(rollForwardStatus);
   // Hide the steps while catching up: running them too early loses the events that have not arrived yet.
   const shouldPrintSteps = successor !== undefined && code !== 'ROLLED_FORWARD' && code !== 'CATCHING_UP';
   const steps = shouldPrintSteps ? buildRollForwardSteps(caughtUp.now, successor) : [];
@@ -110,7 +110,7 @@ function computeRollForwardVerdict({ announced, caughtUp, successor }: RollForwa
       };
 }
 
-function buildRollForwardSteps(now: string | undefined, successor: string) {
+function buildRollForwardSteps(currentSynchronizerId: string | undefined, successorSynchronizerId: string) {
   const id = 'com.digitalasset.canton.topology.PhysicalSynchronizerId';
   return [
     // First have the operator confirm that the participant runs: a stopped one gets no events, so it looks caught up.
@@ -128,8 +128,8 @@ function buildRollForwardSteps(now: string | undefined, successor: string) {
       title:
         'If not, in a Canton console of the participant, with sequencerSuccessors as the super validators have written it:',
       lines: [
-        `val now = ${id}.tryFromString("${now ?? 'ID_OF_THE_OLD_SYNCHRONIZER'}")`,
-        `val next = ${id}.tryFromString("${successor}")`,
+        `val now = ${id}.tryFromString("${currentSynchronizerId ?? 'ID_OF_THE_OLD_SYNCHRONIZER'}")`,
+        `val next = ${id}.tryFromString("${successorSynchronizerId}")`,
         'participant.synchronizers.perform_manual_lsu(now, next, upgradeTime = None, sequencerSuccessors)',
       ],
     },
@@ -157,10 +157,12 @@ interface SuccessorAnnouncement {
 }
 
 /** Strict, because the id is inserted into a command for the Canton console. */
-const PHYSICAL = /^[\w-]+::1220[0-9a-f]{64}::\d+-\d+$/;
+const PHYSICAL_SYNCHRONIZER_ID_PATTERN = /^[\w-]+::1220[0-9a-f]{64}::\d+-\d+$/;
 
 const RollForward = z.object({
-  rollForwardLsu: z.object({ successorPhysicalSynchronizerId: z.string().regex(PHYSICAL) }).nullish(),
+  rollForwardLsu: z
+    .object({ successorPhysicalSynchronizerId: z.string().regex(PHYSICAL_SYNCHRONIZER_ID_PATTERN) })
+    .nullish(),
 });
 
 async function fetchAnnouncedSuccessor(
@@ -202,13 +204,13 @@ interface CatchUpStatus {
 async function waitAndCheckNoNewEvents(
   ports: LedgerCommandPorts,
   seconds: number,
-  successor: string | undefined,
+  successorSynchronizerId: string | undefined,
 ): Promise<CatchUpStatus> {
-  const before = await queryActiveSynchronizer(ports, successor);
+  const before = await queryActiveSynchronizer(ports, successorSynchronizerId);
   if ('unknown' in before) return { state: 'unknown', message: `unknown: ${before.unknown}` };
   ports.note(`watching the participant for ${formatCount(seconds, 'second')}`);
   await systemRetryTiming.pause(seconds, ports.signal);
-  const after = await queryActiveSynchronizer(ports, successor);
+  const after = await queryActiveSynchronizer(ports, successorSynchronizerId);
   return 'unknown' in after
     ? { state: 'unknown', message: `unknown: ${after.unknown}` }
     : deriveCatchUpStatusFromSamples(before, after, seconds);
@@ -235,6 +237,7 @@ function parseWatchSeconds(optionValue: LedgerCommandOptions[string]): number {
 
 function parseSuccessorId(optionValue: LedgerCommandOptions[string]): string | undefined {
   if (optionValue === undefined) return undefined;
-  if (!PHYSICAL.test(String(optionValue))) throw new SuccessorRefused(String(optionValue), undefined);
+  if (!PHYSICAL_SYNCHRONIZER_ID_PATTERN.test(String(optionValue)))
+    throw new SuccessorRefused(String(optionValue), undefined);
   return String(optionValue);
 }

@@ -68,9 +68,11 @@ const isOwnTopologyTransaction = (row: FactRow, stored: RowsByTable): boolean =>
   isAuthorizedStore(row['store_id'], stored[STRINGS] ?? []);
 
 /** Canton's authorized store holds what the node signed itself. Rows give its name up to 3.4, and later its number. */
-const isAuthorizedStore = (store: string | null | undefined, strings: readonly FactRow[]): boolean =>
-  store === AUTHORIZED ||
-  strings.some(({ id, string, source }) => id === store && string === AUTHORIZED && source === TOPOLOGY_STORES);
+const isAuthorizedStore = (storeNameOrId: string | null | undefined, stringTableRows: readonly FactRow[]): boolean =>
+  storeNameOrId === AUTHORIZED ||
+  stringTableRows.some(
+    ({ id, string, source }) => id === storeNameOrId && string === AUTHORIZED && source === TOPOLOGY_STORES,
+  );
 
 const AUTHORIZED = 'Authorized';
 const TOPOLOGY_STORES = '3';

@@ -9,7 +9,7 @@ import { PlanOutdated } from '../errors.ts';
 import { requireCompatibleClientBinary } from './compatible-client.ts';
 import { ClientFailed, DatadirNotEmpty } from './errors.ts';
 import {
-  assertTesseraLink,
+  assertTesseraConfiguredOrWaived,
   type ChainRestore,
   type RestoredChain,
   type RestoreStepRunner,
@@ -41,7 +41,8 @@ export interface CheckedPlan {
 export async function checkChainPlan(plan: ChainRestorePlan, options: ChainApplyOptions): Promise<CheckedPlan> {
   const binary = await requireCompatibleClientBinary(plan.client, options.places, options.environment);
   if ((await listFolderEntries(options.places.datadir)).length > 0) throw new DatadirNotEmpty(options.places.datadir);
-  if (options.hasTessera) assertTesseraLink({ ...options, client: plan.client }, `${plan.node} has a Tessera`);
+  if (options.hasTessera)
+    assertTesseraConfiguredOrWaived({ ...options, client: plan.client }, `${plan.node} has a Tessera`);
   return { binary, ...(await readPlannedRecords(plan, options)) };
 }
 
@@ -91,13 +92,13 @@ async function listFolderEntries(folder: string): Promise<string[]> {
 }
 
 /** Creating the work folder acts as a lock: if several restores start at the same time, only one continues. */
-async function createDatadirAndClaimWorkFolder(datadir: string, work: string): Promise<void> {
+async function createDatadirAndClaimWorkFolder(datadir: string, workFolder: string): Promise<void> {
   try {
     // Not recursive: on a file system that allows no new folders, Node would try for ever.
     await mkdir(datadir, { mode: 0o700 }).catch((error) => {
       if (getErrorCode(error) !== 'EEXIST') throw error;
     });
-    await mkdir(work, { mode: 0o700 });
+    await mkdir(workFolder, { mode: 0o700 });
   } catch (error) {
     if (getErrorCode(error) === 'EEXIST') throw new DatadirNotEmpty(datadir);
     throw new ClientFailed(`${datadir} cannot be created`, getErrorCode(error) ?? String(error));

@@ -19,9 +19,9 @@ const NAMES = { number: 'number', hash: 'hash', stateRoot: 'state root' } as con
 export function startClientAndVerifyHead(
   chain: ChainClient,
   expected: Omit<RestoredHead, 'client'>,
-  raft: boolean,
+  usesRaftConsensus: boolean,
 ): Promise<RestoredHead> {
-  return withRunningClient(chain, raft ? 'raft' : 'query', async (call) => {
+  return withRunningClient(chain, usesRaftConsensus ? 'raft' : 'query', async (call) => {
     const head = await readHead(call);
     for (const key of ['number', 'hash', 'stateRoot'] as const) {
       if (head[key] === expected[key]) continue;

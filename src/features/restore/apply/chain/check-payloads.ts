@@ -12,11 +12,11 @@ import { withRunningClient } from './running-client.ts';
 export async function isTesseraMissingAllPayloads(
   chain: ChainClient,
   genesis: unknown,
-  hashes: readonly string[],
+  payloadHashes: readonly string[],
 ): Promise<boolean> {
   const rules = getLowercasedGenesisConfig(genesis);
   // Skips chains with multiple private states (`isMPS`): Tessera would answer for one tenant only.
-  if (chain.client !== 'quorum' || hashes.length === 0 || rules['ismps'] === true) return false;
+  if (chain.client !== 'quorum' || payloadHashes.length === 0 || rules['ismps'] === true) return false;
   // Queries through a throwaway Istanbul chain: a Raft node cannot both reach Tessera and keep Raft's port closed.
   const config = isQuorumWithoutConsensusEngine(chain.client, genesis) ? { ...rules, istanbul: {} } : rules;
   const places = { ...chain.places, datadir: join(chain.work, 'payloads'), genesis: join(chain.work, 'payloads.json') };
@@ -24,7 +24,7 @@ export async function isTesseraMissingAllPayloads(
   try {
     await initChain({ ...chain, places });
     return await withRunningClient({ ...chain, places }, 'query', async (call) => {
-      for (const hash of hashes) {
+      for (const hash of payloadHashes) {
         const outcome = await call('eth_getQuorumPayload', hash);
         if ('error' in outcome || outcome.result !== '0x') return false;
       }

@@ -57,14 +57,14 @@ async function runClientUntilExit(argv: readonly string[], chain: ChainClient): 
   const { signal } = chain;
   signal?.throwIfAborted();
   const program = startSupervisedProgram(argv, buildClientEnvironment(chain));
-  const stop = () => void program.stop();
-  signal?.addEventListener('abort', stop, { once: true });
+  const terminateClientProcess = () => void program.stop();
+  signal?.addEventListener('abort', terminateClientProcess, { once: true });
   try {
     const end = await program.ended;
     signal?.throwIfAborted();
     return end;
   } finally {
-    signal?.removeEventListener('abort', stop);
+    signal?.removeEventListener('abort', terminateClientProcess);
   }
 }
 

@@ -20,7 +20,7 @@ const CALL_BYTES = 64 * 1024;
 /** Imports the files of a chain, in order. */
 export interface RunningImport {
   /** `first` is the number of the file's first block. Rejects with `ImportRefused` or `ClientFailed`. */
-  importFile(file: string, first: number): Promise<void>;
+  importFile(file: string, firstBlockNumber: number): Promise<void>;
   /** Stops the client, if it runs. */
   close(): Promise<void>;
 }
@@ -30,9 +30,13 @@ export interface RunningImport {
  * forgets the validators. From the last checkpoint on it keeps every state, so that it can read them again when it is
  * started as a node.
  */
-export function createRunningClientImporter(chain: ChainClient, last: number, oneByOne: boolean): RunningImport {
+export function createRunningClientImporter(
+  chain: ChainClient,
+  lastBlockNumber: number,
+  importsOneBlockPerCall: boolean,
+): RunningImport {
   const part = join(chain.work, 'call.rlp');
-  const checkpoint = last - (last % CHECKPOINT_BLOCKS);
+  const checkpoint = lastBlockNumber - (lastBlockNumber % CHECKPOINT_BLOCKS);
   const archive = { ...chain, places: { ...chain.places, args: [...chain.places.args, '--gcmode', 'archive'] } };
   let client: RunningClient | undefined;
   async function close(): Promise<void> {
@@ -40,17 +44,20 @@ export function createRunningClientImporter(chain: ChainClient, last: number, on
     client = undefined;
   }
   /** Imports consecutive blocks in one RPC call, given the number of the last of them. */
-  async function importBlocksInOneCall(blocks: readonly Uint8Array[], number: number): Promise<void> {
-    client ??= await startIsolatedClient(number > checkpoint ? archive : chain, 'import');
+  async function importBlocksInOneCall(blocks: readonly Uint8Array[], endBlockNumber: number): Promise<void> {
+    client ??= await startIsolatedClient(endBlockNumber > checkpoint ? archive : chain, 'import');
     await writeFile(part, Buffer.concat(blocks), { mode: 0o600 });
-    const name = blocks.length === 1 ? `block ${number}` : `blocks ${number - blocks.length + 1} to ${number}`;
+    const name =
+      blocks.length === 1
+        ? `block ${endBlockNumber}`
+        : `blocks ${endBlockNumber - blocks.length + 1} to ${endBlockNumber}`;
     await importWithRetry(client.call, part, name);
     // Asking for the validators at a checkpoint block makes GoQuorum save its validator set to disk.
-    if (number === checkpoint) await client.call('istanbul_getValidators', toHexQuantity(number));
-    if (number === checkpoint || number === last) await close();
+    if (endBlockNumber === checkpoint) await client.call('istanbul_getValidators', toHexQuantity(endBlockNumber));
+    if (endBlockNumber === checkpoint || endBlockNumber === lastBlockNumber) await close();
   }
-  async function importFile(file: string, first: number): Promise<void> {
-    let number = first - 1;
+  async function importFile(file: string, firstBlockNumber: number): Promise<void> {
+    let number = firstBlockNumber - 1;
     let blocks: Uint8Array[] = [];
     let bytes = 0;
     for await (const block of splitBlocks(createReadStream(file))) {
@@ -59,7 +66,7 @@ export function createRunningClientImporter(chain: ChainClient, last: number, on
       if (number === 0) continue;
       blocks.push(block);
       bytes += block.length;
-      if (!oneByOne && bytes < CALL_BYTES && number !== checkpoint) continue;
+      if (!importsOneBlockPerCall && bytes < CALL_BYTES && number !== checkpoint) continue;
       await importBlocksInOneCall(blocks, number);
       blocks = [];
       bytes = 0;
@@ -69,14 +76,14 @@ export function createRunningClientImporter(chain: ChainClient, last: number, on
   return { importFile, close };
 }
 
-async function importWithRetry(call: CallClient, file: string, blocks: string): Promise<void> {
+async function importWithRetry(call: CallClient, file: string, blockRangeLabel: string): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     const outcome = await call('admin_importChain', file);
     if ('result' in outcome) return;
     const { message } = outcome.error;
     if (isMethodUnavailable(outcome.error) || MACHINE_ERROR.test(message)) {
-      throw new ClientFailed(`the import of ${blocks} failed`, message);
+      throw new ClientFailed(`the import of ${blockRangeLabel} failed`, message);
     }
-    if (attempt === MAX_ATTEMPTS) throw new ImportRefused(blocks, message);
+    if (attempt === MAX_ATTEMPTS) throw new ImportRefused(blockRangeLabel, message);
   }
 }

@@ -144,18 +144,18 @@ async function prepareImportMethodAndGenesis(job: ChainRestore): Promise<Prepare
 }
 
 /** Throws `PrivateStateMissing` unless the client is set up for Tessera, or the operator waives private state. */
-export function assertTesseraLink(
+export function assertTesseraConfiguredOrWaived(
   {
     client,
     places,
     environment,
     acceptsNoPrivateState,
   }: Pick<ChainRestore, 'client' | 'places' | 'environment' | 'acceptsNoPrivateState'>,
-  why: string,
+  privateStateEvidence: string,
 ): void {
   if (acceptsNoPrivateState || detectTesseraLinkSetting(client, places.args, environment) !== 'unset') return;
   const missing = client === 'besu' ? '--privacy-enabled is not among the options' : 'PRIVATE_CONFIG is not set';
-  throw new PrivateStateMissing(`${why}, and ${missing}`, client);
+  throw new PrivateStateMissing(`${privateStateEvidence}, and ${missing}`, client);
 }
 
 async function determinePrivateStateOutcome(job: PreparedImport, runStep: RestoreStepRunner): Promise<PrivateState> {
@@ -218,7 +218,8 @@ async function verifyAndImportBatch(
       await target.close();
     }
     const firstPrivate = job.scanner.getFirstBlock();
-    if (firstPrivate !== undefined) assertTesseraLink(job, `block ${firstPrivate} has a private transaction`);
+    if (firstPrivate !== undefined)
+      assertTesseraConfiguredOrWaived(job, `block ${firstPrivate} has a private transaction`);
     await importBlocks(path);
   } finally {
     await rm(path, { force: true });

@@ -25,7 +25,7 @@ const MAX_STEP = 2 ** 32;
  * keep the later blocks, and return them by number.
  */
 async function findHighestStoredBlockNumber(branch: Branch): Promise<number> {
-  const hasBlock = async (number: number) => (await branch.readHash(number)) !== undefined;
+  const hasBlock = async (blockNumber: number) => (await branch.readHash(blockNumber)) !== undefined;
   let last = await branch.readHead();
   let step = 1;
   for (; step < MAX_STEP && (await hasBlock(last + step)); step *= 2) last += step;
@@ -36,24 +36,24 @@ async function findHighestStoredBlockNumber(branch: Branch): Promise<number> {
 /** Compares a node or a copy with the blocks to restore. If it cannot be read, its state is `unknown`. */
 export async function compareSurvivorWithBackup(
   { name, kind }: Pick<Survivor, 'name' | 'kind'>,
-  open: () => Promise<Branch>,
-  restored: Branch,
+  openSurvivorBranch: () => Promise<Branch>,
+  backupBranch: Branch,
 ): Promise<Survivor> {
   try {
-    const other = await open();
+    const other = await openSurvivorBranch();
     const head = await findHighestStoredBlockNumber(other);
     // Reads the head that the node reports only after the search, because a running chain may have grown meanwhile.
     const shown = await other.readHead();
-    const end = await restored.readHead();
+    const end = await backupBranch.readHead();
     const hidden = shown < head ? `; as after a crash, it shows only the blocks up to ${shown}` : '';
-    const buildSurvivor = (state: Survivor['state'], text: string): Survivor => {
-      return { name, kind, state, head, ...(shown < head && { shown }), text: `${name} ${text}${hidden}` };
+    const buildSurvivor = (state: Survivor['state'], description: string): Survivor => {
+      return { name, kind, state, head, ...(shown < head && { shown }), text: `${name} ${description}${hidden}` };
     };
     const shared = Math.min(head, end);
     for (const number of [0, shared]) {
       const hash = await other.readHash(number);
       if (hash === undefined) return buildSurvivor('unknown', `is at block ${head}, but does not show block ${number}`);
-      if (hash === (await restored.readHash(number))) continue;
+      if (hash === (await backupBranch.readHash(number))) continue;
       return number === 0
         ? buildSurvivor('other-chain', 'is on another chain: its block 0 differs')
         : buildSurvivor('other-branch', `is at block ${head} of another branch: its block ${number} differs`);
@@ -79,14 +79,14 @@ export async function compareSurvivorWithBackup(
  */
 export async function markSurvivorsOffHighestBranch(
   survivors: readonly Survivor[],
-  open: (index: number) => Promise<Branch> | undefined,
+  openSurvivorBranch: (index: number) => Promise<Branch> | undefined,
 ): Promise<Survivor[]> {
   const [highest] = survivors
     .filter(({ state }) => state === 'ahead')
     .toSorted((a, b) => (b.head ?? 0) - (a.head ?? 0));
-  const tryReadBlockHash = async (survivor: Survivor, number: number) => {
+  const tryReadBlockHash = async (survivor: Survivor, blockNumber: number) => {
     try {
-      return await (await open(survivors.indexOf(survivor)))?.readHash(number);
+      return await (await openSurvivorBranch(survivors.indexOf(survivor)))?.readHash(blockNumber);
     } catch (error) {
       if (!(error instanceof LedgerholdError)) throw error;
       return undefined;

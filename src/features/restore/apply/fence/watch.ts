@@ -47,7 +47,7 @@ export async function watchWriters(
 ): Promise<WriterWatch> {
   const servers: DatabaseServer[] = [];
   const ended = new AbortController();
-  const close = async () => void (await Promise.all(servers.map((server) => server.close())));
+  const closeServerConnections = async () => void (await Promise.all(servers.map((server) => server.close())));
   try {
     const watched: Watched[] = [];
     for (const onServer of Map.groupBy(destinations, ({ server }) => server).values()) {
@@ -92,11 +92,11 @@ export async function watchWriters(
       end: async () => {
         ended.abort();
         await polling;
-        await close();
+        await closeServerConnections();
       },
     };
   } catch (error) {
-    await close();
+    await closeServerConnections();
     throw error;
   }
 }

@@ -140,11 +140,11 @@ function mergePlannedAndCurrentSurvey(
   hasOtherGenesis: boolean,
 ): Survey {
   const planned = plan.survivors ?? [];
-  const isReachable = (name: string) =>
-    currentSurvey.survivors.some((each) => each.name === name && each.state !== 'unknown');
+  const isSurvivorReachableNow = (survivorName: string) =>
+    currentSurvey.survivors.some((each) => each.name === survivorName && each.state !== 'unknown');
   // Two nodes that forked after the backup each look merely ahead of it. The fork shows only if both answer.
   const isRivalUnreachable = planned.some(
-    ({ kind, name, state }) => kind === 'node' && state === 'ahead' && !isReachable(name),
+    ({ kind, name, state }) => kind === 'node' && state === 'ahead' && !isSurvivorReachableNow(name),
   );
   const current = currentSurvey.survivors.filter(({ name, state }) => {
     const before = planned.find((each) => each.name === name)?.state;

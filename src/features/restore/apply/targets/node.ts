@@ -55,7 +55,7 @@ async function applyNode(job: SetJob): Promise<NodeRestored> {
     const halted = { node: node.name, component: GATE };
     return (await withServiceStopped(halted, gate, createHaltPorts(ctx, ctx.clock), ctx.signal, work)).value;
   };
-  const importComponent = async (component: string, bytes: Uint8Array) => {
+  const importComponentIntoRunningNode = async (component: string, bytes: Uint8Array) => {
     const restore = findFetchedComponent(node, component)?.restoreIntoNode;
     if (restore !== undefined) return await withGateServiceStopped(() => restore(bytes, ports));
     throw new UsageError(
@@ -63,9 +63,14 @@ async function applyNode(job: SetJob): Promise<NodeRestored> {
       'Make a new plan.',
     );
   };
-  const record = (takeover: Omit<Takeover, 'format' | 'n'>) => tryRecordTakeover(job, takeover);
+  const recordTakeoverInVault = (takeover: Omit<Takeover, 'format' | 'n'>) => tryRecordTakeover(job, takeover);
   const { imports: components, fence } = await withSetProtectedFromRetention(ctx, options.vault, plan, 'restore', () =>
-    restoreIntoNode(plan, { ...options, importComponent, record, ...(statement && { statement }) }),
+    restoreIntoNode(plan, {
+      ...options,
+      importComponent: importComponentIntoRunningNode,
+      record: recordTakeoverInVault,
+      ...(statement && { statement }),
+    }),
   );
   const status = hasImportWithMissingItems(components) ? 'incomplete' : 'restored';
   return { kind: 'node-restored', status, plan, components, fence, statement, warnings };
@@ -76,15 +81,21 @@ function buildPreflightAndFenceOptions({ ctx, plan, prepared: { node }, options 
   assertNodeAddressMatchesPlan(plan, node);
   const ports = createNodePorts(ctx, () => ctx.clock.now(), ctx.signal);
   const warnings: string[] = [];
-  const warn = (message: string) => {
+  const collectAndReportWarning = (message: string) => {
     warnings.push(message);
     ctx.report({ type: 'warning', message });
   };
-  const preflight = async (component: string, bytes: Uint8Array) => {
-    for (const message of (await findFetchedComponent(node, component)?.preflight?.(bytes, ports)) ?? []) warn(message);
+  const reportImportPreflightWarnings = async (component: string, bytes: Uint8Array) => {
+    for (const message of (await findFetchedComponent(node, component)?.preflight?.(bytes, ports)) ?? [])
+      collectAndReportWarning(message);
   };
   const fence = createFenceCallbacks(node, ports, (message) => ctx.report({ type: 'warning', message }));
-  return { options: { ...options, preflight, ...(fence && { fence }) }, ports, warnings, warn };
+  return {
+    options: { ...options, preflight: reportImportPreflightWarnings, ...(fence && { fence }) },
+    ports,
+    warnings,
+    warn: collectAndReportWarning,
+  };
 }
 
 const findFetchedComponent = (node: SetNode, component: string) =>

@@ -54,8 +54,11 @@ export async function recordRdsUndoAndUndoDumps({ ctx, plan, request, options, g
 }
 
 /** Pairs each restored RDS instance with the one in use before, which may differ from the snapshot's source. */
-function listNewAndReplacedInstances(plan: RestorePlan, ownEntries: readonly RestoreEntry[]): RdsUndone['copies'] {
-  const moves = ownEntries.findLast(({ act }) => act === 'moved')?.sources ?? [];
+function listNewAndReplacedInstances(
+  plan: RestorePlan,
+  logEntriesOfPlan: readonly RestoreEntry[],
+): RdsUndone['copies'] {
+  const moves = logEntriesOfPlan.findLast(({ act }) => act === 'moved')?.sources ?? [];
   return listRdsTargets(plan).map(([component, { snapshot, log, beside }]) => {
     const inUse = moves.find((move) => move.component === component)?.replaces[0];
     const old = /^rds:\w+:(.+)$/.exec(inUse ?? '')?.[1] ?? log?.source ?? snapshot.source;
@@ -64,14 +67,14 @@ function listNewAndReplacedInstances(plan: RestorePlan, ownEntries: readonly Res
 }
 
 /** Throws `PlanOutdated` if an RDS component of the plan was restored after `appliedEntry`, and not undone since. */
-function assertNoLaterRestore(plan: RestorePlan, log: readonly RestoreEntry[], applied: RestoreEntry): void {
+function assertNoLaterRestore(plan: RestorePlan, log: readonly RestoreEntry[], appliedEntry: RestoreEntry): void {
   const components = new Set(listRdsTargets(plan).map(([component]) => component));
   const restores = log.filter(
     ({ databases }) => databases?.some(({ component }) => components.has(component)) === true,
   );
   const later = restores.findLast(({ act, n, plan: other }) => {
     const isUndone = restores.some((each) => each.act === 'undone' && each.plan === other && each.n > n);
-    return act === 'restored' && n > applied.n && !isUndone;
+    return act === 'restored' && n > appliedEntry.n && !isUndone;
   });
   if (later === undefined) return;
   throw new PlanOutdated(`another plan restored ${plan.node} after it, at ${later.at}`, 'Undo that plan first.');

@@ -50,10 +50,10 @@ const hasOnlyVolumeOrFileTargets = ({ components }: RestorePlan): boolean =>
 function reportVolumesAndContinueWithDumps(
   job: SetJob,
   volumes: readonly VolumeDatabase[],
-  next: (job: SetJob) => Promise<ApplyResult>,
+  processDumps: (job: SetJob) => Promise<ApplyResult>,
 ): Promise<ApplyResult> {
   for (const volume of volumes)
     job.ctx.report({ type: 'progress', message: `  ${describeVolumePositionMatch(volume)}` });
   const readings = new Map(volumes.map(({ component, reading }) => [component, reading]));
-  return next({ ...job, options: { ...job.options, readings } });
+  return processDumps({ ...job, options: { ...job.options, readings } });
 }

@@ -117,8 +117,13 @@ export async function compareNetworkPositions(
 }
 
 /** Keeps the planned `upTo` if it is earlier: a restarted source has newer events than it was restored with. */
-export const withEarlierPlannedCutoff = (now: OutsideMembers, planned: OutsideMembers | undefined): OutsideMembers =>
-  planned !== undefined && Date.parse(planned.upTo) < Date.parse(now.upTo) ? { ...now, upTo: planned.upTo } : now;
+export const withEarlierPlannedCutoff = (
+  currentMembers: OutsideMembers,
+  plannedMembers: OutsideMembers | undefined,
+): OutsideMembers =>
+  plannedMembers !== undefined && Date.parse(plannedMembers.upTo) < Date.parse(currentMembers.upTo)
+    ? { ...currentMembers, upTo: plannedMembers.upTo }
+    : currentMembers;
 
 /**
  * Detects a reader whose newest event was undone by its source's restore. A source that was started too early has
@@ -127,16 +132,16 @@ export const withEarlierPlannedCutoff = (now: OutsideMembers, planned: OutsideMe
 function findUndoneEventConflict(
   reader: Part | undefined,
   source: InspectedPart | undefined,
-  upTo: string | undefined,
+  sourceRestoredUpToTime: string | undefined,
 ): StateConflict | undefined {
   const { part, since } = source ?? {};
-  if (since === undefined || upTo === undefined) return undefined;
-  const listTimeCounters = (from: Part | undefined) =>
-    (getReadingIfKnown(from?.states[0]?.reading)?.counters ?? []).filter(({ unit }) => unit === 'microseconds');
+  if (since === undefined || sourceRestoredUpToTime === undefined) return undefined;
+  const listTimeCounters = (databasePart: Part | undefined) =>
+    (getReadingIfKnown(databasePart?.states[0]?.reading)?.counters ?? []).filter(({ unit }) => unit === 'microseconds');
   const passed = listTimeCounters(part).filter(({ value }) => Number(value) / 1000 > since);
   const hasUndone = listTimeCounters(reader).some(({ scope, value }) => {
     const at = Math.floor(Number(value) / 1000);
-    return passed.some((each) => each.scope === scope) && at > Date.parse(upTo) && at < since;
+    return passed.some((each) => each.scope === scope) && at > Date.parse(sourceRestoredUpToTime) && at < since;
   });
   return hasUndone ? { kind: 'undone' } : undefined;
 }

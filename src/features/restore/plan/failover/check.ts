@@ -142,12 +142,12 @@ async function readPromotedPositionAndWaits(
 async function findSourceByAddress(
   ctx: LoadedConfig,
   part: ConfiguredPart,
-  to: string,
+  address: string,
 ): Promise<PostgresSource | undefined> {
   const { postgres, replication } = getComponentConfig(part) ?? {};
   for (const each of [replication?.standby, postgres]) {
-    const source = each && (await resolvePostgresSource(ctx, each, parseDatabaseNameFromAddress(to)));
-    if (source !== undefined && formatSourceWithoutCredentials(source) === to) return source;
+    const source = each && (await resolvePostgresSource(ctx, each, parseDatabaseNameFromAddress(address)));
+    if (source !== undefined && formatSourceWithoutCredentials(source) === address) return source;
   }
   return undefined;
 }

@@ -30,14 +30,14 @@ export function listManualStepsForLostCommits(
 /** Finds the synchronizer members that read from a failed-over database, but whose positions are not compared. */
 export const findMembersOutsideFailover = (
   successors: readonly PostFailoverComponent[],
-  moved: readonly string[],
+  movedComponentIds: readonly string[],
   invariants: readonly Invariant[],
 ): OutsideMembers[] =>
   findUncomparedMembersOfRestoredSources(
     successors.map((each) => ({
       ...each,
       readings: [each.reading],
-      backTo: moved.includes(each.id) ? each : undefined,
+      backTo: movedComponentIds.includes(each.id) ? each : undefined,
     })),
     invariants,
   );

@@ -105,9 +105,9 @@ async function readConfiguredSuperuserName(
 }
 
 /** Says why the configured standby is not a standby of the old primary. Undefined if it is or was one. */
-function describeWrongStandby(old: string, standby: string): string | undefined {
-  if (old === standby) return 'the old server itself:';
-  return old.split(' ')[0] === standby.split(' ')[0] ? undefined : 'no copy of the old server';
+function describeWrongStandby(oldPrimaryIdentity: string, standbyIdentity: string): string | undefined {
+  if (oldPrimaryIdentity === standbyIdentity) return 'the old server itself:';
+  return oldPrimaryIdentity.split(' ')[0] === standbyIdentity.split(' ')[0] ? undefined : 'no copy of the old server';
 }
 
 async function resolvePrimaryAndStandbySources(

@@ -29,13 +29,13 @@ export async function appendSignedBackupGuardEntry(
  * Runs `work`. If it fails, warns with `warningPrefix` and resolves to false. A restore must continue without its
  * record, because the signing key or write permission may be lost too.
  */
-export async function warnOnFailure(ctx: Context, effect: string, work: () => Promise<void>): Promise<boolean> {
+export async function warnOnFailure(ctx: Context, warningPrefix: string, work: () => Promise<void>): Promise<boolean> {
   try {
     await work();
     return true;
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
-    ctx.report({ type: 'warning', message: `${effect}: ${error.message}. ${error.remedy}` });
+    ctx.report({ type: 'warning', message: `${warningPrefix}: ${error.message}. ${error.remedy}` });
     return false;
   }
 }

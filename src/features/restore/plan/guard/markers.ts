@@ -26,7 +26,7 @@ const listRolledBackParts = ({ parts }: NetworkPlan): PlannedPart[] =>
 export async function blockBackupsForNetworkRestore(
   context: GuardContext,
   plan: RestorePlan,
-  file: string,
+  nodePlanFile: string,
 ): Promise<void> {
   const { ctx, vault } = context;
   if (plan.partOf === undefined) return;
@@ -36,11 +36,11 @@ export async function blockBackupsForNetworkRestore(
       (entry) => entry.plan === digest && (entry.act === 'restored' || entry.act === 'undone'),
     );
     if (last?.act === 'restored') return;
-    const network = await readAdjacentNetworkPlan(ctx, plan, file);
+    const network = await readAdjacentNetworkPlan(ctx, plan, nodePlanFile);
     if (network === undefined) {
       ctx.report({
         type: 'warning',
-        message: `its ${plan.partOf} is not beside ${file}, so only the backups of ${plan.node} are refused from now on`,
+        message: `its ${plan.partOf} is not beside ${nodePlanFile}, so only the backups of ${plan.node} are refused from now on`,
       });
     }
     const nodes = network === undefined ? [plan.node] : listRolledBackParts(network).map(({ node }) => node);
@@ -78,17 +78,22 @@ export async function unblockBackupsIfRestoreComplete(
       ...listAffectedPartsReadersFirst(configured, listInvariants(configured), moved),
     ]);
     const nodes = plan.parts.filter(({ node, component }) => compared.has(`${node}/${component}`));
-    const shouldEnd = (planned: string) => Date.parse(planned) <= Date.parse(plan.createdAt);
-    await recordRestoreEndedForNodes({ ctx, vault }, nodes, shouldEnd);
+    const isPlannedNoLaterThanThisPlan = (planCreatedAt: string) =>
+      Date.parse(planCreatedAt) <= Date.parse(plan.createdAt);
+    await recordRestoreEndedForNodes({ ctx, vault }, nodes, isPlannedNoLaterThanThisPlan);
   });
 }
 
 /** Unblocks backups once every restore of the network plan is undone. */
-export async function unblockBackupsIfAllUndone(context: GuardContext, plan: RestorePlan, file: string): Promise<void> {
+export async function unblockBackupsIfAllUndone(
+  context: GuardContext,
+  plan: RestorePlan,
+  nodePlanFile: string,
+): Promise<void> {
   const { ctx, vault } = context;
   if (plan.partOf === undefined) return;
   await warnOnFailure(ctx, 'backups of the nodes in this restore may still be refused', async () => {
-    const network = await readAdjacentNetworkPlan(ctx, plan, file);
+    const network = await readAdjacentNetworkPlan(ctx, plan, nodePlanFile);
     // Keep backups blocked if the plan restores whole servers: no record shows whether the operator has undone that.
     if (network === undefined || network.servers !== undefined || (await countPartsRestoredByPlan(vault, network)) > 0)
       return;
@@ -99,12 +104,12 @@ export async function unblockBackupsIfAllUndone(context: GuardContext, plan: Res
 async function recordRestoreEndedForNodes(
   context: GuardContext,
   parts: readonly PlannedPart[],
-  shouldEnd: (planned: string) => boolean,
+  shouldEndRestore: (planCreatedAt: string) => boolean,
 ): Promise<void> {
   const { ctx, vault } = context;
   for (const node of new Set(parts.map((part) => part.node))) {
     const { unfinished } = await buildBackupGuardFromRestoreLog(vault, node);
-    if (unfinished === undefined || !shouldEnd(unfinished.planned ?? unfinished.at)) continue;
+    if (unfinished === undefined || !shouldEndRestore(unfinished.planned ?? unfinished.at)) continue;
     await appendSignedBackupGuardEntry(context, { node, act: 'ended', plan: unfinished.plan });
     ctx.report({ type: 'progress', message: `${node}: the restore has ended, and no longer refuses its backups` });
   }
@@ -127,10 +132,10 @@ async function countPartsRestoredByPlan(vault: Vault, plan: NetworkPlan): Promis
 async function readAdjacentNetworkPlan(
   ctx: BaseContext,
   plan: RestorePlan,
-  file: string,
+  nodePlanFile: string,
 ): Promise<NetworkPlan | undefined> {
   try {
-    const found = await readNetworkOrFailoverPlan(ctx, join(dirname(file), plan.partOf ?? ''));
+    const found = await readNetworkOrFailoverPlan(ctx, join(dirname(nodePlanFile), plan.partOf ?? ''));
     const isOwn = found.format === 'ledgerhold/network-restore-plan/1' && found.createdAt === plan.createdAt;
     return isOwn ? found : undefined;
   } catch (error) {

@@ -7,8 +7,11 @@ import type { NetworkChoice } from './choose.ts';
 
 /** Lists what the operator must check by hand: parts not restored by log, newer sets, outside readers, and upgrades. */
 export function listCautions({ configured, decisions, surveyed, logs }: NetworkChoice): NetworkPlan['cautions'] {
-  const listScopes = (state: State | undefined) => listCounters(state).flatMap(({ scope }) => scope ?? []);
-  const known = decisions.flatMap(({ part }) => listScopes(part.states.find(({ reading }) => reading !== undefined)));
+  const listPositionCounterScopes = (state: State | undefined) =>
+    listPositionCounters(state).flatMap(({ scope }) => scope ?? []);
+  const known = decisions.flatMap(({ part }) =>
+    listPositionCounterScopes(part.states.find(({ reading }) => reading !== undefined)),
+  );
   const selectPartIdsByChoiceKind = (kind: Decision['choice']['kind']) => {
     return new Set(decisions.flatMap(({ part, choice }) => (choice.kind === kind ? [part.id] : [])));
   };
@@ -27,8 +30,8 @@ export function listCautions({ configured, decisions, surveyed, logs }: NetworkC
     if (choice.kind !== 'set' || config === undefined) return [];
     const { outsideReader, upgraded } = getProtocol(config.protocol).restore;
     const state = part.states.find((each) => each.choice === choice);
-    const upgrade = upgraded?.(listScopes(state), known);
-    const limits = listCounters(state).filter(
+    const upgrade = upgraded?.(listPositionCounterScopes(state), known);
+    const limits = listPositionCounters(state).filter(
       ({ name }) => part.role === outsideReader?.role && name === outsideReader.counter,
     );
     return [
@@ -43,4 +46,5 @@ export function listCautions({ configured, decisions, surveyed, logs }: NetworkC
   return [...aboutLogs.map(([about, text]) => ({ kind: 'set' as const, about, text })), ...aboutSets];
 }
 
-const listCounters = (state: State | undefined) => (state?.reading?.status === 'known' ? state.reading.counters : []);
+const listPositionCounters = (state: State | undefined) =>
+  state?.reading?.status === 'known' ? state.reading.counters : [];

@@ -109,13 +109,13 @@ export interface AssessedParts {
 
 /** Adds one state per set of its node to each part, newest first, with any objections to restoring it. */
 export function addCandidateStatesFromSets(
-  bare: readonly PartWithoutSetStates[],
-  stored: ReadonlyMap<string, readonly StoredSet[]>,
+  partsWithoutStates: readonly PartWithoutSetStates[],
+  setsByNode: ReadonlyMap<string, readonly StoredSet[]>,
   options: SurveyOptions & { readonly laws: readonly Invariant[]; readonly lost: ReadonlySet<string> },
 ): AssessedParts {
   const { accept, now, to, laws: invariants, lost } = options;
-  const listNodeSetsNewestFirst = ({ node }: Part) => (stored.get(node) ?? []).toReversed();
-  const unassessed = bare.map((part) => ({
+  const listNodeSetsNewestFirst = ({ node }: Part) => (setsByNode.get(node) ?? []).toReversed();
+  const unassessed = partsWithoutStates.map((part) => ({
     ...part,
     states: listNodeSetsNewestFirst(part).map((set) => toCandidateState(set, part)),
   }));
@@ -144,7 +144,7 @@ export function addCandidateStatesFromSets(
       acceptable.set(part.id, [...new Set([...(acceptable.get(part.id) ?? []), ...hazards])]);
     return { ...state, against: against.map(({ why }) => why).join('; ') };
   };
-  const parts = bare.map((part): Part => {
+  const parts = partsWithoutStates.map((part): Part => {
     const { component: _component, policy: _policy, isOwnLimit: _isOwnLimit, ...rest } = part;
     const states = [...part.states, ...listNodeSetsNewestFirst(part).map((set) => toStateAndRecordHazards(part, set))];
     return { ...rest, states, acceptsUnconfirmed: accept.includes('unproven') };

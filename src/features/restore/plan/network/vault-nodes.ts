@@ -101,7 +101,7 @@ export async function readSetsOfAffectedNodes(
   lost: readonly string[],
   ctx: LoadedConfig | undefined,
   options: SurveyOptions,
-  chosen: readonly string[] = [],
+  alreadyPlannedSets: readonly string[] = [],
 ): Promise<VaultNetwork | undefined> {
   const { vault, publicKeys } = options;
   const names = [...new Set(lost.map((name) => name.split('/')[0] ?? ''))];
@@ -138,7 +138,7 @@ export async function readSetsOfAffectedNodes(
     return [{ ...part, ...history, ...(config && getSetAgeLimit(config)) }];
   });
   const stored = await readStoredSets(nodes, options, ctx?.config.aws);
-  const findChosenSetOfNode = ({ node }: Part) => chosen.find((set) => set.startsWith(`${node}/`));
+  const findChosenSetOfNode = ({ node }: Part) => alreadyPlannedSets.find((set) => set.startsWith(`${node}/`));
   const alsoLost = bare.filter((part) => findChosenSetOfNode(part) !== undefined).map(({ id }) => id);
   const assessed = addCandidateStatesFromSets(bare, stored, {
     ...options,
@@ -157,10 +157,10 @@ export async function readSetsOfAffectedNodes(
 async function omitRenamedDatabases(
   vault: Vault,
   parts: readonly VaultPart[],
-  known: readonly PlannedPart[],
+  currentParts: readonly PlannedPart[],
 ): Promise<VaultPart[]> {
   if (parts.length === 0) return [];
-  const newest = await mapConcurrent([...parts, ...known], async (part) => {
+  const newest = await mapConcurrent([...parts, ...currentParts], async (part) => {
     const end = await tryReadNewestEndReceipt(vault, part);
     return { identity: getReadingIfKnown(end?.reading)?.identity, at: Date.parse(end?.endedAt ?? '') };
   });
@@ -171,11 +171,11 @@ async function omitRenamedDatabases(
 }
 
 /** Makes the chosen set the part's only usable state. The other states stay listed, because they show its history. */
-function rejectStatesOfOtherSets(part: Part, set: string | undefined): Part {
-  if (set === undefined) return part;
+function rejectStatesOfOtherSets(part: Part, chosenSetId: string | undefined): Part {
+  if (chosenSetId === undefined) return part;
   const states = part.states.map((state) => {
-    const isKept = state.choice.kind === 'set' && state.choice.set === set;
-    return { ...state, against: isKept ? undefined : `${set} is planned` };
+    const isKept = state.choice.kind === 'set' && state.choice.set === chosenSetId;
+    return { ...state, against: isKept ? undefined : `${chosenSetId} is planned` };
   });
   return { ...part, states };
 }
@@ -189,11 +189,11 @@ function chooseSetsOfEarlierStartingNodes({ sets, others }: VaultNetwork, node: 
 export function mapCrossNodeConflictsBySet(
   network: VaultNetwork,
   node: string,
-  only: string | undefined,
+  onlyComponent: string | undefined,
 ): Map<string, Pick<Candidate, 'conflicts' | 'isAgeless'>> {
   const sources = chooseSetsOfEarlierStartingNodes(network, node);
   const parts = network.parts.filter(
-    (part) => part.node === node && (only === undefined || part.id === `${node}/${only}`),
+    (part) => part.node === node && (onlyComponent === undefined || part.id === `${node}/${onlyComponent}`),
   );
   const sets = (parts[0]?.states ?? []).flatMap(({ choice }) => (choice.kind === 'set' ? [choice.set] : []));
   return new Map(

@@ -90,9 +90,9 @@ async function chooseNodePointsInTime(
 /** The time by which the set must be sealed. A set that supplies the settings must be older than every point. */
 function computeLatestAllowedSealTime(
   points: ReadonlyMap<string, Point> | undefined,
-  to: string | undefined,
+  requestedLatestTime: string | undefined,
   timeZone = 'UTC',
 ): Date | undefined {
   if (points !== undefined) return new Date(Math.min(...[...points.values()].map(({ at }) => at)));
-  return to === undefined ? undefined : parseRequestTime(to, timeZone);
+  return requestedLatestTime === undefined ? undefined : parseRequestTime(requestedLatestTime, timeZone);
 }

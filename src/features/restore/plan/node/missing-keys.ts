@@ -64,8 +64,8 @@ async function queryKeysOfReachableDatabases(
   await mapConcurrent(components, async (component) => {
     const source = databases.get(component);
     if (source === undefined) return;
-    const query = () => withDatabaseSnapshot(source, environment, (each) => each(KEY_QUERIES));
-    const { answer: facts } = await queryWithFallback<Facts | undefined>(query, undefined);
+    const queryKeyFacts = () => withDatabaseSnapshot(source, environment, (each) => each(KEY_QUERIES));
+    const { answer: facts } = await queryWithFallback<Facts | undefined>(queryKeyFacts, undefined);
     const keys = facts && readPrivateAndKmsKeyIds(facts);
     if (keys !== undefined) found.set(component, keys.keys);
   });

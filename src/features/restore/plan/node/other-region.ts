@@ -32,8 +32,8 @@ export async function findCrossRegionSnapshotCopies(
     (await findSnapshotsRestorableInLocation(vault, set, aws)).snapshots.filter(({ isCopy }) => isCopy);
   const { snapshots } = await findSnapshotsRestorableInLocation(vault, manifest, aws);
   const copies = snapshots.filter(({ isCopy }) => isCopy);
-  const listUnmappedResourceNames = (all: readonly UsableSnapshot[]) =>
-    all.flatMap(({ snapshot }) => mapSettingsToRegion(snapshot.settings, names).unnamed);
+  const listUnmappedResourceNames = (snapshotCopies: readonly UsableSnapshot[]) =>
+    snapshotCopies.flatMap(({ snapshot }) => mapSettingsToRegion(snapshot.settings, names).unnamed);
   if (listUnmappedResourceNames(copies).length > 0) {
     const all = [...copies];
     for (const { name } of config.nodes) {

@@ -35,12 +35,12 @@ export interface NodePlanResult extends PlannedNode {
 /** Plans the restore of one node or chain. `alreadyPlannedSets`: the sets that were just planned for other nodes. */
 export async function planNodeRestore(
   ctx: VaultContext,
-  original: RestorePlanRequest,
+  originalRequest: RestorePlanRequest,
   alreadyPlannedSets: readonly string[] = [],
 ): Promise<NodePlanResult | ChainPlanResult> {
   const now = ctx.clock.now();
   const vault = withReadCache(await ctx.openVault());
-  const request = await applyDefaultNode(ctx, original, await listRestorableNodes(vault, original.set));
+  const request = await applyDefaultNode(ctx, originalRequest, await listRestorableNodes(vault, originalRequest.set));
   if (request.at !== undefined) assertSupportedRequest(ctx, request, 'point-in-time');
   const chainSet =
     request.set === undefined ? undefined : await resolveChainManifestSelector(vault, request.set, request.node);

@@ -68,15 +68,15 @@ function listFixesForUnreachableServer(
 }
 
 /** PostgreSQL has no `CREATE ROLE IF NOT EXISTS`. */
-const makeCreateRoleIdempotent = (make: string): string =>
-  parseCreatedRole(make) === undefined
-    ? make
-    : `DO $role$ BEGIN ${make} EXCEPTION WHEN duplicate_object THEN NULL; END $role$;`;
+const makeCreateRoleIdempotent = (sqlStatement: string): string =>
+  parseCreatedRole(sqlStatement) === undefined
+    ? sqlStatement
+    : `DO $role$ BEGIN ${sqlStatement} EXCEPTION WHEN duplicate_object THEN NULL; END $role$;`;
 
 /** Removes repeated statements: on one server the second one would fail. */
-function dedupeStatementsPerServer({ components }: RestorePlan, all: PreflightItems): PreflightItems {
+function dedupeStatementsPerServer({ components }: RestorePlan, preflightItems: PreflightItems): PreflightItems {
   const seen = new Set<string>();
-  return all.filter(({ component, make, when }) => {
+  return preflightItems.filter(({ component, make, when }) => {
     const target = components.find((each) => each.component === component)?.target;
     const key = JSON.stringify([target?.kind === 'database' ? target.server : '', when === 'after' && component, make]);
     return !seen.has(key) && seen.add(key);
@@ -107,11 +107,12 @@ function listRoleStatementsForFileTargets(
   return components.flatMap(({ component, target }) => {
     const { roles } = receipts.get(component)?.end?.value.notes ?? {};
     if (target.kind !== 'file' || roles === undefined) return [];
-    const formatRoleReason = (make: string) => `unless the server has it${formatPasswordHintIfLoginRole(make)}`;
+    const describeWhenToCreateRole = (createRoleSql: string) =>
+      `unless the server has it${formatPasswordHintIfLoginRole(createRoleSql)}`;
     return listManualRestoreSteps({ roles }, undefined, '').map((each) => ({
       ...each,
       component,
-      why: formatRoleReason(each.make),
+      why: describeWhenToCreateRole(each.make),
       make: makeCreateRoleIdempotent(each.make),
     }));
   });

@@ -115,16 +115,16 @@ export async function buildSetPlan(
       names: new Map(),
     };
   }
-  const loadOptions = () => resolveDestinationOptions(configured, found.node);
+  const loadDestinationOptions = () => resolveDestinationOptions(configured, found.node);
   const plan = addVolumeReplacementSteps(
-    await buildPlanOrContinueEarlierRestore(input, request, loadOptions),
+    await buildPlanOrContinueEarlierRestore(input, request, loadDestinationOptions),
     set.manifest.value,
     found.node.node,
     formatVolumeClaimExtractCommand,
   );
   return {
     plan,
-    names: await readNamesIfReachable(async () => queryStagingAndKeptNames(plan, set, await loadOptions())),
+    names: await readNamesIfReachable(async () => queryStagingAndKeptNames(plan, set, await loadDestinationOptions())),
   };
 }
 
@@ -137,7 +137,7 @@ const pickComponentSelection = ({ only, fitting }: SetPlanOptions): Pick<PlanInp
 async function buildPlanOrContinueEarlierRestore(
   input: PlanInput,
   request: SetPlanOptions,
-  loadOptions: () => Promise<DestinationOptions>,
+  loadDestinationOptions: () => Promise<DestinationOptions>,
 ): Promise<RestorePlan> {
   try {
     return planRestore({ ...input, ...pickComponentSelection(request) });
@@ -147,7 +147,8 @@ async function buildPlanOrContinueEarlierRestore(
     const complete = planRestore(input);
     const components = complete.components.filter(({ target }) => target.kind === 'database');
     const { answer: rest } = await queryWithFallback(
-      async () => findEarlierPlanMissingOnlyComponent({ ...complete, components }, only, await loadOptions()),
+      async () =>
+        findEarlierPlanMissingOnlyComponent({ ...complete, components }, only, await loadDestinationOptions()),
       undefined,
     );
     if (rest === undefined) throw error;
@@ -157,12 +158,12 @@ async function buildPlanOrContinueEarlierRestore(
 
 async function resolveDestinationOptions(ctx: Context, node: PreparedNode): Promise<DestinationOptions> {
   const sources = await resolveSourcesWithSuperuserLogin(ctx, node);
-  const source = (component: string): PostgresSource => {
+  const requireComponentSource = (component: string): PostgresSource => {
     const found = sources.get(component);
     if (found === undefined) throw new NoTarget(component);
     return found;
   };
-  return { source, environment: ctx.childEnv };
+  return { source: requireComponentSource, environment: ctx.childEnv };
 }
 
 /** Resolves to an empty map if the databases are unreachable. */
@@ -193,8 +194,8 @@ function listIdentityNotes({ proof: { protocol, receipts } }: VerifiedSet): Reco
 }
 
 /** Merges notes by component. */
-function mergeNotes(...all: readonly Readonly<Record<string, string[]>>[]): Record<string, string[]> {
-  const entries = Map.groupBy(all.flatMap(Object.entries<string[]>), ([component]) => component);
+function mergeNotes(...notesByComponentList: readonly Readonly<Record<string, string[]>>[]): Record<string, string[]> {
+  const entries = Map.groupBy(notesByComponentList.flatMap(Object.entries<string[]>), ([component]) => component);
   return Object.fromEntries([...entries].map(([component, notes]) => [component, notes.flatMap(([, each]) => each)]));
 }
 

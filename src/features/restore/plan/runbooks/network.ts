@@ -83,9 +83,9 @@ export const formatPartsSection = ({ parts }: NetworkPlan): string[] =>
   ]);
 
 /** Formats the SQL that a superuser must run. */
-function formatPreflightSql({ foreseen = [] }: NetworkPlan, when: 'before' | 'after'): string[] {
+function formatPreflightSql({ foreseen = [] }: NetworkPlan, timingRelativeToRestore: 'before' | 'after'): string[] {
   const lines = foreseen
-    .filter((each) => each.when === when)
+    .filter((each) => each.when === timingRelativeToRestore)
     .flatMap(({ component, what, why, make }) => [`- ${component}: ${what}: ${why}:`, ...formatCodeBlock(make, 'sql')]);
-  return lines.length === 0 ? [] : [PREFLIGHT_TITLES[when], '', ...lines];
+  return lines.length === 0 ? [] : [PREFLIGHT_TITLES[timingRelativeToRestore], '', ...lines];
 }

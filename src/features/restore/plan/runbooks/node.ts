@@ -94,9 +94,12 @@ const listDoNotWarnings = (isIntoRunningNode: boolean, replacesDatabases: boolea
 ];
 
 /** Formats the SQL that only a superuser can run. */
-const formatPreflightSql = ({ plan: { foreseen = [] } }: PlannedNode, when: 'before' | 'after'): string[] =>
+const formatPreflightSql = (
+  { plan: { foreseen = [] } }: PlannedNode,
+  timingRelativeToRestore: 'before' | 'after',
+): string[] =>
   foreseen
-    .filter((each) => each.when === when)
+    .filter((each) => each.when === timingRelativeToRestore)
     .flatMap(({ component, why, make }) => [`- ${component}: ${why}:`, ...formatCodeBlock(make)]);
 
 /** The steps around `restore apply`. */

@@ -19,7 +19,7 @@ export const PREFLIGHT_TITLES = {
     'Left out unless the configuration has `superuser` beside `url`. A superuser can also run it in the restored database:',
 };
 
-export function describeTarget(target: Target, now: CurrentNames | undefined): string {
+export function describeTarget(target: Target, currentDatabaseNames: CurrentNames | undefined): string {
   switch (target.kind) {
     case 'file':
       return `as a file, by \`${target.how}\``;
@@ -33,7 +33,7 @@ export function describeTarget(target: Target, now: CurrentNames | undefined): s
       }
       return `snapshot ${target.snapshot.id} as ${target.beside}; ${target.snapshot.source} does not change`;
     case 'database': {
-      const { beside, keptAs } = now ?? target;
+      const { beside, keptAs } = currentDatabaseNames ?? target;
       const old = keptAs === null ? 'there is no old one' : `the old one is kept as ${keptAs}`;
       return `database ${target.database} on ${target.server}; restored as ${beside}, ${old}`;
     }

@@ -76,10 +76,10 @@ async function findNewestAndPreSetUserCaptures(
   vault: Vault,
   nodes: readonly AnyNode[],
   { identity, at }: ParticipantState,
-  until: string,
+  latestCaptureTime: string,
 ): Promise<Captures | undefined> {
   for (const { name } of nodes) {
-    const newest = await findLastUnexpiredCaptureUpToTime(vault, name, until);
+    const newest = await findLastUnexpiredCaptureUpToTime(vault, name, latestCaptureTime);
     if (newest === undefined || (await readCapturedParticipantId(vault, newest)) !== identity) continue;
     return { newest, before: await findLastUnexpiredCaptureUpToTime(vault, name, at) };
   }

@@ -148,19 +148,21 @@ async function listCautionsForSetsNewerThanWalGap(
  * The ids of the lost parts: those of `lost`, of `node`, or of the only node. Undefined if that node has no databases.
  */
 function selectLostParts(
-  all: readonly ConfiguredPart[],
+  configuredParts: readonly ConfiguredPart[],
   { lost, node }: RestorePlanRequest,
 ): ReadonlySet<string> | undefined {
-  const named = lost ?? (node === undefined ? [...new Set(all.map((part) => part.node))] : [node]);
+  const named = lost ?? (node === undefined ? [...new Set(configuredParts.map((part) => part.node))] : [node]);
   if (lost === undefined && named.length > 1) {
     throw new UsageError('the config has several nodes', `Name one with --node, or what is lost with --lost.`);
   }
   // A chain, for example, has no databases.
-  return lost === undefined && !all.some((part) => named.includes(part.node)) ? undefined : resolvePartIds(all, named);
+  return lost === undefined && !configuredParts.some((part) => named.includes(part.node))
+    ? undefined
+    : resolvePartIds(configuredParts, named);
 }
 
-const createNoArchiveError = (ids: readonly string[]): UsageError =>
+const createNoArchiveError = (partIds: readonly string[]): UsageError =>
   new UsageError(
-    `${ids.join(', ')} must go back too, but the config names no pgBackRest archive`,
+    `${partIds.join(', ')} must go back too, but the config names no pgBackRest archive`,
     'Write postgres.pgbackrest into the component. Or name the node with --lost: then this component comes from a set.',
   );
