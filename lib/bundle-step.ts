@@ -26,7 +26,7 @@ export function ensureStepBundleFolder(stepName: string, outdir: string = join(R
   return join(outdir, stepName);
 }
 
-/** Copies a step's bundle to `folder` and adds `list` as canonical JSON, so that key order does not affect the asset. */
+/** Copies a step's bundle to `targetFolder` and adds `listFileContent` as canonical JSON, so that key order does not affect the asset. */
 export function copyBundleAndAddListFile(stepName: string, listFileContent: object, targetFolder: string): string {
   rmSync(targetFolder, { recursive: true, force: true });
   cpSync(ensureStepBundleFolder(stepName), targetFolder, { recursive: true });

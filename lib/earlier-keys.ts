@@ -20,7 +20,7 @@ export function loadEarlierKeyFingerprints({ signing }: Pick<Config, 'signing'>)
   return { fingerprints, remarks };
 }
 
-/** `entry` is a fingerprint, a PEM public key, or the path of a PEM file. */
+/** `fingerprintOrPemOrPath` is a fingerprint, a PEM public key, or the path of a PEM file. */
 function resolveFingerprint(fingerprintOrPemOrPath: string): Sha256 {
   const parsed = Sha256.safeParse(fingerprintOrPemOrPath);
   if (parsed.success) return parsed.data;

@@ -91,8 +91,7 @@ async function runRestoreChecks(
 ) {
   const { vault, clock, place, copies, reader } = ports;
   if (requireDecidingStep(steps.all).outcome !== 'passed') return;
-  if (failure.Error !== '')
-    return steps.run(RESTORE_STEP, new Date(began), async () => toRestoreFailureResult(failure));
+  if (failure.Error !== '') return steps.run(RESTORE_STEP, new Date(began), async () => classifyRestoreError(failure));
   const protocol = ports.lookupProtocol(set.manifest.value.protocol);
   const targets = await loadDrillTargets(vault, node, seq, place);
   const read: RestoredDatabaseReading[] = [];
@@ -136,7 +135,7 @@ const buildPassedResult = (names: readonly string[]): DrillStepResult => ({
 /** Restore errors that show the set is bad. Any other error gives the outcome `unknown`. */
 const SET_DAMAGE_ERRORS = ['ArtifactDamaged', 'DrillSnapshotGone', 'NotADocument'];
 
-const toRestoreFailureResult = ({ Error: name, Cause: cause }: DrillCheckInput['failure']): DrillStepResult => ({
+const classifyRestoreError = ({ Error: name, Cause: cause }: DrillCheckInput['failure']): DrillStepResult => ({
   outcome: SET_DAMAGE_ERRORS.includes(name) ? 'failed' : 'unknown',
   text: `${name}: ${extractLambdaErrorMessage(cause)}`,
 });

@@ -113,7 +113,7 @@ async function findReusableFileOfEarlierSlot(
 const matchesRange = ({ start, end }: ChainRecord, expected: ExpectedRange): boolean =>
   start.number === expected.start && end.number === expected.end && end.hash === expected.endHash;
 
-/** Exports the blocks under `name`. Returns undefined if another writer took that name first. */
+/** Exports the blocks under `fileName`. Returns undefined if another writer took that name first. */
 async function exportBlocksUnlessNameTaken(
   fileName: string,
   expected: ExpectedRange,

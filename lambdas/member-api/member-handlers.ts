@@ -8,7 +8,7 @@ import {
 import { wantsChainFiles } from '../../src/core/members/delivery.ts';
 import type { BucketDestination } from '../../src/core/members/destination.ts';
 import {
-  isDestinationCheckPending,
+  isDestinationUncheckedOrCheckRequested,
   MANUAL_SUSPENSION_FAULT,
   type Member,
   type MemberAction,
@@ -122,7 +122,7 @@ function toMemberView(member: Member): MemberView {
     ...baseView,
     chainFiles: wantsChainFiles(member),
     check,
-    checkWanted: isDestinationCheckPending(member),
+    checkWanted: isDestinationUncheckedOrCheckRequested(member),
     fault,
     retry,
   };

@@ -1,4 +1,4 @@
-/** Like `Promise.all`, but the first failure aborts `failed` and is thrown only after every task has settled. */
+/** Like `Promise.all`, but the first failure aborts `failureController` and is thrown only after every task has settled. */
 export async function awaitAllAndAbortOnFailure<const Tasks extends readonly Promise<unknown>[]>(
   tasks: Tasks,
   failureController: AbortController,

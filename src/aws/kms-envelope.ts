@@ -46,7 +46,7 @@ export function createKmsEncryption(client: KMSClient, keyArn: string): Encrypti
 }
 
 /**
- * Decrypts a file, and yields only authenticated bytes. `expected`: values that its context must have, such as the
+ * Decrypts a file, and yields only authenticated bytes. `expectedContext`: values that its context must have, such as the
  * node. Rejects with `EnvelopeDamaged`, or like `unwrap`.
  */
 export function createEnvelopeDecryption(unwrap: UnwrapKey, expectedContext: KmsEncryptionContext = {}): ByteFilter {

@@ -26,7 +26,7 @@ interface Chunk {
   readonly last: boolean;
 }
 
-/** Splits a stream into chunks of `size` bytes. The last one has 1 to `size` bytes, or 0 if the stream is empty. */
+/** Splits a stream into chunks of `chunkBytes` bytes. The last one has 1 to `chunkBytes` bytes, or 0 if the stream is empty. */
 export async function* splitIntoFixedChunks(
   source: AsyncIterable<Uint8Array>,
   chunkBytes: number,

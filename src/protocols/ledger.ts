@@ -42,7 +42,7 @@ export interface SetLedger<Node extends SetNode = SetNode> extends LedgerBase {
   gate?(node: Node): StoppableService | undefined;
   /** Warnings about the config, one sentence each. */
   warnings?(node: Node): readonly string[];
-  /** The folder with the settings of `ledgerhold lightning`, if that replicates the node's database. `serve` watches it. */
+  /** The folder with the settings of `ledgerhold lightning`, if that replicates the node. `serve` checks its replicas. */
   getReplicationFolder?(node: Node): string;
   /** Ledger-specific `doctor` checks, which run in addition to the database checks. */
   readonly checks?: readonly NodeCheck<Node>[];

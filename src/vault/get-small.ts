@@ -21,7 +21,7 @@ export async function readSmallObject(
   return chunks.length === 1 ? chunks[0] : Buffer.concat(chunks);
 }
 
-/** Limits a range to an object of `size` bytes. `from` is included, `to` is not. They are equal if nothing is left. */
+/** Limits a range to an object of `objectSize` bytes. `from` is included, `to` is not. They are equal if nothing is left. */
 export function clampToHalfOpenRange(
   objectSize: number,
   inclusiveRange: { readonly start: number; readonly end: number } | undefined,

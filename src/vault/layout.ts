@@ -58,7 +58,7 @@ export const getTombstonesPrefix = (node: string): string => `sets/${node}/tombs
 /** A chain's history. It is separate from the sets, because members get it. */
 export const getChainPrefix = (node: string): string => `chain/${node}/`;
 export const getChainFileKey = (node: string, name: string): string => `${getChainPrefix(node)}${name}`;
-/** `name` is the name of the record's chain file. A shorter name is a prefix for listings. */
+/** `fileNamePrefix` is the name of the record's chain file. A shorter name is a prefix for listings. */
 export const getRecordsPrefix = (node: string, fileNamePrefix = ''): string =>
   `${getChainPrefix(node)}records/${fileNamePrefix}`;
 export const getRecordKey = (node: string, chainFileName: string): string =>
@@ -93,7 +93,7 @@ export const getRestoreKey = (node: string, entryNumber: number): string =>
   `${getRestoresPrefix(node)}${padToEightDigits(entryNumber)}.json`;
 
 export const getSettingsPrefix = (node: string): string => `settings/${node}/`;
-/** Version `n` of a chain's settings. */
+/** Version `settingsVersion` of a chain's settings. */
 export const getSettingsKey = (node: string, settingsVersion: number): string =>
   `${getSettingsPrefix(node)}${padToEightDigits(settingsVersion)}.json`;
 

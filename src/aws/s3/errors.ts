@@ -73,7 +73,7 @@ export async function awaitS3AndTranslateErrors<T>(
   }
 }
 
-/** Like `awaitS3AndTranslateErrors`, but resolves to undefined if the error has the given `name`. */
+/** Like `awaitS3AndTranslateErrors`, but resolves to undefined if the error has the given `ignoredErrorName`. */
 export async function callS3IgnoringError<T>(
   bucket: S3Bucket,
   ignoredErrorName: string,

@@ -216,7 +216,7 @@ function estimateWavesAndPolls({ waves, snapshotGibibytes: databases }: NodeLoad
   return { waves, polls: databases.length === 0 ? 1 : countPolls(COST_ASSUMPTIONS.snapshotSeconds) };
 }
 
-/** Counts how often a run polls a capture that takes `seconds`. */
+/** Counts how often a run polls a capture that takes `captureSeconds`. */
 export function countPolls(captureSeconds: number): number {
   let pollCount = 1;
   for (let elapsed = 0; elapsed < captureSeconds; pollCount++) elapsed += getPollIntervalSeconds(elapsed);

@@ -168,7 +168,7 @@ export function applyMemberAction(
       return {
         ...current,
         retry: scheduleImmediateRetry(current.retry, now),
-        ...(!isDestinationCheckPending(current) && { checkAsked: at }),
+        ...(!isDestinationUncheckedOrCheckRequested(current) && { checkAsked: at }),
       };
     case 'check':
       return applyCheckReport(current, action.report);
@@ -176,7 +176,10 @@ export function applyMemberAction(
       return applyMemberOptions(current, action, at);
     case 'degrade':
       // Nothing is delivered to an invited or checked member yet, so only record why its check could not run.
-      if ((current.state === 'invited' || current.state === 'checked') && isDestinationCheckPending(current))
+      if (
+        (current.state === 'invited' || current.state === 'checked') &&
+        isDestinationUncheckedOrCheckRequested(current)
+      )
         return { ...current, fault: action.fault };
       if (current.state !== 'active' && current.state !== 'degraded')
         throw createActionRefusedError(previousVersion, action);
@@ -269,7 +272,7 @@ function pickMemberFields(member: Member): MemberFields {
 }
 
 /** Whether the next delivery must check the destination: it is new, or somebody asked for a check. */
-export const isDestinationCheckPending = (
+export const isDestinationUncheckedOrCheckRequested = (
   member: Pick<MemberFields, 'state' | 'destination' | 'check' | 'checkAsked'>,
 ): boolean =>
   member.destination !== null && member.state !== 'left' && (member.check === null || member.checkAsked !== undefined);
@@ -294,5 +297,5 @@ const WEEK_MS = 7 * 86_400_000;
 
 /** Whether to check now: the destination is new, a check was requested, or the last one is a week old. */
 export const isDestinationCheckDue = (member: Member, now: Date): boolean =>
-  isDestinationCheckPending(member) ||
+  isDestinationUncheckedOrCheckRequested(member) ||
   (isDeliveryDue(member, now) && now.getTime() - Date.parse(member.check?.at ?? '') >= WEEK_MS);

@@ -94,7 +94,7 @@ async function warnIfKeyMayNotBeNew(
 }
 
 /**
- * Says why a key may not be new. Undefined if the previous set lists its keys, and `key` is not among them. Sets of
+ * Says why a key may not be new. Undefined if the previous set lists its keys, and `fingerprint` is not among them. Sets of
  * snapshots list no keys, so the record of the previous rotation is used for them.
  */
 async function findReasonKeyMayNotBeNew(ctx: Context, vault: Vault, { value }: StoredManifest, fingerprint: string) {

@@ -1,5 +1,5 @@
 import { EMPTIED } from '../../core/members/check-reports.ts';
-import { isDestinationCheckPending, type Member } from '../../core/members/members.ts';
+import { isDestinationUncheckedOrCheckRequested, type Member } from '../../core/members/members.ts';
 import { checkDestinationAndRecordResult } from '../../vault/members/check.ts';
 import type { Context } from '../shared/context.ts';
 import { type DeployedDelivery, openAwsDeliveryIfDeployed } from './deployed-delivery.ts';
@@ -31,7 +31,7 @@ async function resumeOrStartCheckOnAws(
   if (member.state === 'suspended' && member.check?.faults.some(({ name }) => name === EMPTIED) === true) {
     return { ...toMemberResult(registry, member), status: 'MEMBER_SUSPENDED', isRefused: true };
   }
-  if (member.state === 'suspended' && (!hasPassedCheck(member) || isDestinationCheckPending(member))) {
+  if (member.state === 'suspended' && (!hasPassedCheck(member) || isDestinationUncheckedOrCheckRequested(member))) {
     const pending = await storeMemberAction(registry, member, { what: 'ask' });
     const remedy =
       `When \`ledgerhold members list\` shows a check without errors, run \`ledgerhold members resume ` +

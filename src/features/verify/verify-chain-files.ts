@@ -106,7 +106,7 @@ async function verifyAgainstGenesis(
   return verifySeals(reports, consensus, leadsToExpectedHead);
 }
 
-/** `expectedHash` selects among the possible hashes of the file's last block. */
+/** `expectedLastBlockHash` selects among the possible hashes of the file's last block. */
 function toVerifiedFile(
   report: ChainFileReport,
   historyProblems: readonly HistoryProblem[],

@@ -30,7 +30,7 @@ export function decompressLz4(frame: Buffer): Buffer {
   throw new CompressionDamaged(`lz4: the frame ends after ${frame.length} bytes, before its last block`);
 }
 
-/** Appends to `output` at `start`, and returns the new end. A match may reach back into earlier blocks. */
+/** Appends to `output` at `outputOffset`, and returns the new end. A match may reach back into earlier blocks. */
 function decompressBlock(block: Buffer, output: Buffer, outputOffset: number): number {
   let at = 0;
   let end = outputOffset;

@@ -90,7 +90,7 @@ export async function readBackObjectsOfDay(
         const fault = error instanceof MemberRefused ? { name: error.fault.name, key: each.key } : null;
         return { read: buildResult(false, fault), error, shouldRecord: fault !== null || read.objects > 0 };
       }
-      addObjectToReadBackCounts(read, each, maxObjectBytes);
+      countObjectAndAdvanceCursor(read, each, maxObjectBytes);
     }
     at += batch.length;
   }
@@ -99,7 +99,7 @@ export async function readBackObjectsOfDay(
 
 type Counts = Pick<ReadBackResult, 'objects' | 'bytes' | 'unread' | 'newlyProven' | 'after'>;
 
-function addObjectToReadBackCounts(
+function countObjectAndAdvanceCursor(
   counts: { -readonly [Key in keyof Counts]: Counts[Key] },
   { key, size, unproven }: DueObject,
   maxObjectBytes: number,

@@ -4,7 +4,7 @@ import type { Vault } from '../../core/vault.ts';
 import { NotADocument, putDocumentIfAbsent, readDocument } from '../documents.ts';
 import { getHeartbeatKey, getTaskPrefix, getTaskResultKey, parseKeyNumber } from '../layout.ts';
 
-/** Writes heartbeat `n`. Rejects with `DumpTaskRivalled` if another task has written it. */
+/** Writes heartbeat `heartbeatNumber`. Rejects with `DumpTaskRivalled` if another task has written it. */
 export async function writeHeartbeat(
   vault: Vault,
   dump: DumpRef,

@@ -36,7 +36,7 @@ export class ToyNode implements ChainNode {
   }
 }
 
-/** Blocks that differ from those of any other `branch`. */
+/** Blocks that differ from those of any other `buildBranch`. */
 export const buildBranch = (count: number, name: number): ToyBlock[] =>
   Array.from({ length: count }, () => ({ transactions: buildToyTransactions(2, name) }));
 

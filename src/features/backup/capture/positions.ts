@@ -10,7 +10,7 @@ export const ForeignDatabase = defineCaptureFailure('ForeignDatabase', 'violatio
 
 /**
  * Creates a function that reads a database's positions, and rejects if the database cannot be the component's. For
- * roles that have an identity in the protocol, that identity must equal `registered`.
+ * roles that have an identity in the protocol, that identity must equal `registeredIdentity`.
  */
 export function createValidatingPositionReader(
   protocol: Protocol,

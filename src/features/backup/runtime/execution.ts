@@ -164,7 +164,7 @@ async function runMapItemsConcurrently(
   const signal = AbortSignal.any([stop, sibling.signal]);
   const engineDefinition = buildMapItemStateMachine(state);
   const waiting = items.entries();
-  const runTask = async () => {
+  const runWaitingMapItems = async () => {
     for (const [Index, Value] of waiting) {
       signal.throwIfAborted();
       const context = { Map: { Item: { Index, Value } } };
@@ -180,7 +180,7 @@ async function runMapItemsConcurrently(
   };
   const failures: unknown[] = [];
   const runMapItemsAndAbortOthersOnFailure = () =>
-    runTask().catch((error: unknown) => {
+    runWaitingMapItems().catch((error: unknown) => {
       failures.push(error);
       sibling.abort(createGivenUpError(unwrapEngineError(error, execution)));
     });

@@ -38,5 +38,5 @@ export function classifyWrite(newest: LogHead | undefined, incoming: IncomingWri
   return incoming.digest === write ? 'repeat' : 'replace';
 }
 
-/** How many versions `to` is ahead of `from`, negative if behind. Versions have 32 bits and start again at 0. */
+/** How many versions `toVersion` is ahead of `fromVersion`, negative if behind. Versions have 32 bits and start again at 0. */
 export const getVersionDelta = (fromVersion: number, toVersion: number): number => (toVersion - fromVersion) | 0;

@@ -145,7 +145,7 @@ export class Journal {
   }
 }
 
-/** Opens a file and fills it with zeros up to `size`, so that it has no holes. Returns the descriptor. */
+/** Opens a file and fills it with zeros up to `sizeBytes`, so that it has no holes. Returns the descriptor. */
 function openPreallocated(path: string, sizeBytes: number): number {
   const isNew = !existsSync(path);
   const fd = openSync(path, isNew ? 'w+' : 'r+', 0o600);

@@ -123,7 +123,7 @@ export class ReplicatedNode {
   }
 
   /**
-   * Raises the lease, and resolves to it once no write with an older lease is in progress. `knowsSpool`: the restoring
+   * Raises the lease, and resolves to it once no write with an older lease is in progress. `clientHandlesSpool`: the restoring
    * client takes the node's spool into account.
    */
   async raiseLeaseForRestore(clientHandlesSpool: boolean): Promise<number> {

@@ -20,7 +20,7 @@ export type RestoreDecision =
   | { readonly kind: 'gone'; readonly why: string; readonly newer?: number };
 
 /**
- * Decides whether the replica's state may be restored. `lost` lists the sources that the operator has declared lost. A
+ * Decides whether the replica's state may be restored. `sourcesDeclaredLost` lists the sources that the operator has declared lost. A
  * spool is reported only if the node may have used it, so a lost spool means that the newest state is unknown.
  */
 export function decideIfNewestStateRestorable(

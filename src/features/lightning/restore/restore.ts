@@ -162,7 +162,7 @@ async function querySourceNewestVersion({ place, newest }: RestoreSource): Promi
   }
 }
 
-/** The file appears at `to` only when it is complete and on stable storage. */
+/** The file appears at `targetFile` only when it is complete and on stable storage. */
 async function downloadDatabase(
   replica: Pick<Replica, 'download'>,
   targetFile: string,

@@ -6,7 +6,7 @@ import type { VaultCheck } from '../ports.ts';
 /** The file in the node's folder with the last vault check. `ship` writes it, and the replica reports its content. */
 const VAULT_CHECK_FILE = 'vault.json';
 
-/** Undefined if the file is missing, corrupt, or about another vault than `url`. The next check starts over. */
+/** Undefined if the file is missing, corrupt, or about another vault than `expectedVaultUrl`. The next check starts over. */
 export function readLastVaultCheckResult(folder: string, expectedVaultUrl?: string): VaultCheck | undefined {
   const file = join(folder, VAULT_CHECK_FILE);
   if (!existsSync(file)) return undefined;

@@ -9,7 +9,7 @@ import { OtherShipper } from './ship.ts';
 
 /**
  * Finds the newest entry in the vault, where `shipWritesAndVerifyVault` continues. If it is damaged, records that, so that the
- * entire state is shipped again. With `signedBy`, rejects with `OtherShipper` if another key has signed the entry.
+ * entire state is shipped again. With `expectedSignerFingerprint`, rejects with `OtherShipper` if another key has signed the entry.
  */
 export async function findShippingResumePoint(
   options: VaultMaintenanceOptions,

@@ -158,7 +158,7 @@ async function readFileUnlessUnlinkedMeanwhile<Result>(
   throw new TargetAway('the replica has just replaced a file by a snapshot', 'Run this again.');
 }
 
-/** Reads at least one complete record from `start` on, and returns the bytes and the version of the last write. */
+/** Reads at least one complete record from `startOffset` on, and returns the bytes and the version of the last write. */
 async function readCompleteRecords(file: FileHandle, pathForErrors: string, startOffset: number, endOffset: number) {
   const header = await readBytes(file, startOffset, RECORD_HEADER_BYTES);
   const length = Math.min(endOffset - startOffset, Math.max(ENTRY_PAYLOAD_BYTES, readRecordLength(header) ?? 0));

@@ -46,7 +46,7 @@ export interface RowReader {
 /** Values up to this length are scanned faster by a plain loop than by `indexOf`. */
 const SHORT_SCAN_BYTES = 24;
 
-/** Returns a function that finds the end of the value at `from`: a tab or a newline, or else the end of the chunk. */
+/** Returns a function that finds the end of the value at `startOffset`: a tab or a newline, or else the end of the chunk. */
 function createValueEndFinder(chunk: Buffer): (startOffset: number) => number {
   const findByteOrChunkEnd = (byte: number, startOffset: number) => {
     const found = chunk.indexOf(byte, startOffset);
@@ -73,7 +73,7 @@ const BACKSLASH = 92;
 const DOT = 46;
 
 /**
- * Finds the values of some columns in a stream of rows. `wanted` has column numbers from 0. `onRow` gets the values by
+ * Finds the values of some columns in a stream of rows. `wantedColumnIndexes` has column numbers from 0. `onRow` gets the values by
  * column number. They are valid only during the call.
  */
 export function createCopyRowReader(

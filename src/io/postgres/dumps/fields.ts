@@ -30,7 +30,7 @@ export function* parseFieldsWhenBuffered<T>(
   }
 }
 
-/** Appends at least `count` more bytes of the stream to the unread input. */
+/** Appends at least `minExtraBytes` more bytes of the stream to the unread input. */
 function* extendInput(input: Input, minExtraBytes: number, structureName: string): Parser<void> {
   // Copy the unread bytes, because they are valid only until the next chunk arrives.
   const chunks = [Buffer.from(input.bytes.subarray(input.at))];

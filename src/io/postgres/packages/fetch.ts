@@ -115,7 +115,7 @@ async function extractPackageTar(condaPackageBytes: Buffer): Promise<Buffer> {
 const BUILD_PREFIX = /\/home\/conda\/[\w/.-]*?_placehold[_acdehlop]*/g;
 
 /**
- * Replaces the build prefix in all files with the final `folder`: the server looks there for its time zones, and
+ * Replaces the build prefix in all files with the final `finalInstallFolder`: the server looks there for its time zones, and
  * OpenSSL for its CA certificates. Strings are padded to their old length, as conda does.
  */
 async function replaceBuildPrefix(unpackedFolder: string, finalInstallFolder: string): Promise<void> {

@@ -122,7 +122,7 @@ async function readRepositoryRecoverableSpans(
     name === newest ? newestBytes : backrest.readSegment(folder, paths.get(name) ?? '');
   const spans: RepositorySpan[] = [];
   for (const { names, missing } of findContiguousSegmentRuns(paths.keys(), timelines, newestBytes.length)) {
-    const backups = filterBackupsWithCompleteWal(made, new Set(names));
+    const backups = filterBackupsWithStartAndStopWal(made, new Set(names));
     const [first] = backups;
     if (first === undefined) continue;
     const readBackwards = (oldestSegmentName: string) =>
@@ -150,8 +150,8 @@ function findNewestActiveTimeline(
   return newer.reduce((newest, [path]) => Math.max(newest, parseTimelineId(path)), backupTimeline);
 }
 
-/** Returns the base backups whose WAL segments are all in `names`, oldest first. */
-function filterBackupsWithCompleteWal(backups: Info['backup'], walSegmentNames: ReadonlySet<string>): BaseBackup[] {
+/** Returns the base backups whose first and last WAL segments are in `walSegmentNames`, oldest first. */
+function filterBackupsWithStartAndStopWal(backups: Info['backup'], walSegmentNames: ReadonlySet<string>): BaseBackup[] {
   return backups
     .flatMap(({ label, archive: { start, stop }, lsn, timestamp }) => {
       if (start === null || stop === null || !walSegmentNames.has(start) || !walSegmentNames.has(stop)) return [];

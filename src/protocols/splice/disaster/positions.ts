@@ -46,7 +46,7 @@ export interface ActiveSynchronizer {
 
 /**
  * Returns the synchronizer with the participant's newest event. A participant can be on several networks; the network
- * of `successor` is preferred.
+ * of `successorSynchronizerId` is preferred.
  */
 export async function queryActiveSynchronizer(
   { queryFacts }: LedgerCommandPorts,

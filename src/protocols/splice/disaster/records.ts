@@ -53,7 +53,7 @@ const passesTimeFilter = ({ confirmed }: SnapshotRecord, wantedTime: string | un
 const selectAndStripExtension = (names: readonly string[], extension: string): string[] =>
   names.filter((name) => name.endsWith(extension)).map((name) => name.slice(0, -extension.length));
 
-/** The newest snapshot of a node, for `confirmed` if that is given. Rejects with `NoSnapshot`. */
+/** The newest snapshot of a node, for `confirmedTime` if that is given. Rejects with `NoSnapshot`. */
 export async function findNewestSnapshot(
   records: LedgerRecords,
   node: string,

@@ -26,7 +26,7 @@ export interface RunningImport {
 }
 
 /**
- * Imports into a running GoQuorum, up to block `last`. The client is restarted only at a checkpoint, because elsewhere it
+ * Imports into a running GoQuorum, up to block `lastBlockNumber`. The client is restarted only at a checkpoint, because elsewhere it
  * forgets the validators. From the last checkpoint on it keeps every state, so that it can read them again when it is
  * started as a node.
  */
