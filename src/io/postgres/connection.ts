@@ -102,7 +102,7 @@ export const URL_PARAMETERS: readonly string[] = ['host', 'sslmode', 'sslrootcer
 const SECRET_NAME = '[\\w-]*(?:pass|pwd|secret|token|credential)[\\w-]*';
 const SECRET_ARGUMENT = new RegExp(`^(?:${SECRET_NAME}=.|-{1,2}${SECRET_NAME}(?:=.|$))`, 'i');
 
-/** Every user of the machine can read command lines, and `wrapperArgv` is also stored in receipts. */
+/** Every user of the machine can read command lines, and `via` is also stored in receipts. */
 function assertNoSecretArguments(wrapperArgv: readonly string[]): void {
   const word = wrapperArgv.find((each) => SECRET_ARGUMENT.test(each));
   if (word === undefined) return;

@@ -36,7 +36,7 @@ export class ToyNode implements ChainNode {
   }
 }
 
-/** Blocks that differ from those of any other `buildBranch`. */
+/** Blocks that differ from those of any other `branch`. */
 export const buildBranch = (count: number, name: number): ToyBlock[] =>
   Array.from({ length: count }, () => ({ transactions: buildToyTransactions(2, name) }));
 
