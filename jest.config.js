@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
+import { listSkippedRehearsals, REHEARSAL_GROUPS } from './test/runner/rehearsals.js';
 
 // Workers and the programs that tests start inherit these.
 // CDK's own validation of templates takes seconds in each file and fails no test. `npx cdk synth` runs it.
@@ -23,6 +24,8 @@ const shared = {
   clearMocks: true,
 };
 
+const skippedRehearsals = listSkippedRehearsals(process.env.LEDGERHOLD_REHEARSAL_GROUP);
+
 export default {
   projects: [
     // In one process: no child process, server, CDK, AWS SDK or whole command line.
@@ -35,9 +38,21 @@ export default {
     // With any of those, against mocks. Also a file that computes for more than about four seconds.
     { ...shared, displayName: 'integration', testMatch: ['<rootDir>/test/**/*.integration.test.ts'] },
     // Against real PostgreSQL, S3, geth and AWS emulators, or with the built CLI. The tests of a file run in order.
-    { ...shared, displayName: 'slow', testMatch: ['<rootDir>/test/**/*.slow.test.ts'] },
+    {
+      ...shared,
+      displayName: 'slow',
+      testMatch: ['<rootDir>/test/**/*.slow.test.ts'],
+      testPathIgnorePatterns: skippedRehearsals,
+    },
     // Seeded runs, by the thousand in virtual time and some dozens over real stores: they compute for the most part.
-    { ...shared, displayName: 'model', testMatch: ['<rootDir>/test/**/*.model.test.ts'] },
+    {
+      ...shared,
+      displayName: 'model',
+      testMatch: ['<rootDir>/test/**/*.model.test.ts'],
+      testPathIgnorePatterns: skippedRehearsals,
+    },
+    // The longest files of those two projects.
+    { ...shared, displayName: 'rehearsals', testMatch: REHEARSAL_GROUPS.flat().map((file) => `<rootDir>/${file}`) },
     // The stories of test/stories on real nodes, which the user names in the environment. Not part of the gate.
     { ...shared, displayName: 'live', testMatch: ['<rootDir>/test/**/*.live.test.ts'] },
   ],

@@ -1,0 +1,20 @@
+/**
+ * The longest suites, in three groups of about equal length. `.ci/run` runs one group, chosen by the commit, and
+ * `npm run test:rehearsals` runs them all.
+ */
+export const REHEARSAL_GROUPS = [
+  ['aws/members/deliver.model', 'io/postgres/every-version.slow'],
+  [
+    'emulators/runbooks.slow',
+    'emulators/region-lost.slow',
+    'emulators/second-again.slow',
+    'acceptance/postgres-versions.slow',
+  ],
+  ['acceptance/own-cdk-app.slow', 'emulators/deploy-again.slow', 'emulators/nodes-again.slow'],
+].map((names) => names.map((name) => `test/${name}.test.ts`));
+
+/** Lists the rehearsals outside group number `group`. Without a number, none is left out. */
+export const listSkippedRehearsals = (group) =>
+  group === undefined
+    ? []
+    : REHEARSAL_GROUPS.filter((_, index) => index !== Number(group) % REHEARSAL_GROUPS.length).flat();
