@@ -10,8 +10,8 @@ import { startToySynchronizer, type ToySynchronizer } from '../support/restore/t
 import { type BackupFixture, runBackupInProcess } from '../support/sets/splice-backups.ts';
 import { generateKeys } from '../support/sets/toy-sets.ts';
 
-/** `LEDGERHOLD_TIMES=10` gives 40 ordered runs. */
-const TIMES = Number(process.env['LEDGERHOLD_TIMES'] ?? 1);
+/** `LEDGERHOLD_TIMES=10` gives 40 ordered runs. A fraction, which shortens the model tests, gives the usual 4. */
+const TIMES = Math.ceil(Number(process.env['LEDGERHOLD_TIMES'] ?? 1));
 const PATIENCE = 120_000 * TIMES;
 const ROLES = ['app', 'participant', 'mediator', 'sequencer'] as const;
 

@@ -93,7 +93,7 @@ const hasPostgres = () =>
 
   async function showsTheValidator(said: ProgramResult): Promise<void> {
     expect(said).toMatchObject({ status: 0, json: SHOWN });
-    expect(said.stderr).toContain('stand-in');
+    expect(said.stderr).toContain('a mock of');
     // Nothing is left running, and nothing but what one can look at: a vault of this run and what opens it.
     expect(await running()).toEqual([]);
     expect(await leftovers()).toEqual([]);
