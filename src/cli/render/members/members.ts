@@ -17,12 +17,6 @@ const formatDestination = ({ destination }: Member): string => {
     : `s3://${destination.bucket}, ${destination.region}, account ${destination.account}`;
 };
 
-// LEGACY: until `status` imports these from the feature.
-export {
-  toMemberStatusJson as memberStatusNouns,
-  toUnreadableMemberJson as unreadableNouns,
-} from '../../../features/members/json.ts';
-
 export const formatMemberList = (list: MemberList, now: Date): string[] => [
   ...list.members.flatMap(({ status, isDisabled }) => [...formatMemberStatus(status, now, isDisabled), '']),
   ...list.unreadable.flatMap((each) => [...formatUnreadableMember(each), '']),
