@@ -7,11 +7,16 @@ import { describeWithRecordings, getRecordingPath } from '../../support/chain/fi
 
 describeWithRecordings('a wallet.dat that MultiChain wrote', () => {
   const file = (name: string) => readFileSync(getRecordingPath(`multichain/${name}`));
-  const { keys, pubkeyhash_version, checksum_value } = JSON.parse(file('derivation.json').toString());
-  const form = { 'address-pubkeyhash-version': pubkeyhash_version, 'address-checksum-value': checksum_value };
-  const wallet = file('files/backupwallet.wallet.dat');
+  // Called in the tests, because Jest runs the body of a skipped suite too.
+  const readRecording = () => {
+    const { keys, pubkeyhash_version, checksum_value } = JSON.parse(file('derivation.json').toString());
+    const form = { 'address-pubkeyhash-version': pubkeyhash_version, 'address-checksum-value': checksum_value };
+    const wallet = file('files/backupwallet.wallet.dat');
+    return { keys, form, wallet };
+  };
 
   test('has every own address that the node gave a key for, and no reserve key', () => {
+    const { keys, form, wallet } = readRecording();
     const addresses = extractOwnedAddresses(wallet, form);
     expect(addresses).toHaveLength(200);
     expect(addresses?.toSorted()).toEqual(keys.map(({ address }: { address: string }) => address).toSorted());
@@ -21,6 +26,7 @@ describeWithRecordings('a wallet.dat that MultiChain wrote', () => {
   });
 
   test('is not read where it is cut, or is something else', () => {
+    const { form, wallet } = readRecording();
     expect(extractOwnedAddresses(wallet.subarray(0, -1), form)).toBeUndefined();
     expect(extractOwnedAddresses(file('files/dumpwallet.txt'), form)).toBeUndefined();
     const wrongLength = Buffer.from(wallet);
