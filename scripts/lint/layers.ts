@@ -23,7 +23,9 @@ export const FEATURES = [
   'setup',
   'status',
   'doctor',
+  'report',
   'serve',
+  'console',
 ] as const;
 
 const isSdk = (name: string): boolean => /^@(aws-sdk|smithy)\//.test(name);
@@ -70,6 +72,19 @@ const LAYERS: readonly Layer[] = [
     imports: listFeatureImports(feature),
     allowsPackage: isOrdinary,
   })),
+  // The page runs in a browser, so it takes only types and pure rules from the rest.
+  {
+    files: 'src/web/page/**',
+    imports: [...CORE, 'src/web/page/**'],
+    types: ['src/**'],
+    allowsPackage: (name) => /^@?preact(\/|$)/.test(name),
+  },
+  {
+    files: 'src/web/**',
+    imports: selectFolders('web', 'features', 'core', 'config'),
+    types: ['src/**'],
+    allowsPackage: isOrdinary,
+  },
   { files: 'src/cli/demo/network/**', imports: [...IO, 'src/cli/demo/network/**'], allowsPackage: isOrdinary },
   {
     files: '{src/cli/demo/**,bin/{ledgerhold,dump-task}.ts}',
@@ -78,7 +93,10 @@ const LAYERS: readonly Layer[] = [
   },
   {
     files: 'src/cli/**',
-    imports: [...selectFolders('cli', 'features', 'core', 'config', 'protocols'), 'src/io/{new-space,system/user}.ts'],
+    imports: [
+      ...selectFolders('cli', 'web', 'features', 'core', 'config', 'protocols'),
+      'src/io/{new-space,system/user}.ts',
+    ],
     types: ['src/**'],
     allowsPackage: isOrdinaryOrCommander,
   },

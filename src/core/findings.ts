@@ -1,0 +1,51 @@
+import * as z from 'zod';
+
+/** `unknown`: the check could not run, or could not decide. */
+export const Severity = z.enum(['ok', 'warn', 'fail', 'unknown']);
+export type Severity = z.infer<typeof Severity>;
+
+/** What one check found about one subject. Commands, alarms, metrics and the console all report this type. */
+export const Finding = z.object({
+  /** The check's id. */
+  id: z.string(),
+  /** The name of a node or a member, or of the network for everything else. */
+  subject: z.string(),
+  severity: Severity,
+  message: z.string(),
+  remedy: z.string().optional(),
+  /** The alarm that the finding raises. */
+  alarm: z.string().optional(),
+  /** The path of the runbook, from the package's root. */
+  runbook: z.string().optional(),
+  checkedAt: z.string(),
+});
+export type Finding = z.infer<typeof Finding>;
+
+/** Whether a node can be restored now, and how much would be lost. */
+export const Recovery = z.object({
+  node: z.string(),
+  restorable: z.enum(['yes', 'no', 'unknown']),
+  /** The id of the backup that a restore would take. */
+  backup: z.string().optional(),
+  /** The age of that backup's oldest capture. Absent if it is not known, as for a date in the future. */
+  lossSeconds: z.number().optional(),
+  /** The loss above which a person is needed. Absent for a node without a schedule. */
+  maxLossSeconds: z.number().optional(),
+  /** Why the node cannot be restored, or why not from its newest backup. */
+  reason: z.string().optional(),
+  nextRunAt: z.string().optional(),
+});
+export type Recovery = z.infer<typeof Recovery>;
+
+/** The result of all checks at one time. */
+export const Assessment = z.object({
+  checkedAt: z.string(),
+  /** Whether a person must act. */
+  needsAttention: z.boolean(),
+  recovery: z.array(Recovery),
+  /** The problems, worst first. */
+  findings: z.array(Finding),
+  /** The checks that did not run, and what each lacked. */
+  notChecked: z.array(z.object({ id: z.string(), title: z.string(), reason: z.string() })),
+});
+export type Assessment = z.infer<typeof Assessment>;
