@@ -101,6 +101,6 @@ function createCliContext(
   flags: GlobalFlags,
   signal: AbortSignal,
 ): CliContext {
-  const { note, warn, redraw, progress } = createScreen({ stdout, stderr }, flags);
+  const { note, warn, redraw, progress } = createScreen({ stdout, stderr, env }, flags);
   return { flags, cwd, env, clock, signal, note, warn, redraw, progress };
 }

@@ -5,6 +5,7 @@ type Done = (error?: Error | null) => void;
 /** Standard output or error of this process. Await `flush` before exiting, so that no output is lost. */
 export interface Output {
   readonly isTTY: boolean;
+  readonly columns: number;
   write(text: string, done?: Done): void;
   /**
    * Resolves when everything was written, or the reader has gone, as with `| head`. Resolves to an error if output was
@@ -27,6 +28,10 @@ export function createFlushableOutput(stream: NodeJS.WriteStream & { readonly fd
   };
   return {
     isTTY: stream.isTTY === true,
+    // A terminal can be resized.
+    get columns() {
+      return stream.columns;
+    },
     write,
     flush: async () => {
       await new Promise<void>((resolve) => write('', () => resolve()));

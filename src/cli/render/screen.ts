@@ -1,23 +1,28 @@
 import { escapeAndTruncateLine, escapeInvisible } from '../../core/printable.ts';
-import type { CommandResult, GlobalFlags } from '../command.ts';
+import type { CliContext, CommandResult, GlobalFlags } from '../command.ts';
+import { colorStateWords, paint, shouldUseColor } from './color.ts';
 import { formatFailure, toFailureJson } from './failure.ts';
 import { createLineBasedProgressView, type ProgressView } from './progress.ts';
+import { wrapLines } from './wrap.ts';
 
 /** The part of a process stream that the screen needs. */
 export interface Sink {
   /** Calls `done` when the text is written, or with an error. */
   write(text: string, done?: (error?: Error | null) => void): unknown;
   readonly isTTY?: boolean;
+  /** The width of a terminal. */
+  readonly columns?: number;
 }
 
 export interface Streams {
   readonly stdout: Sink;
   readonly stderr: Sink;
+  readonly env?: CliContext['env'];
 }
 
 /**
  * All output goes through the screen: results to stdout, everything else to stderr. Control characters are escaped, so
- * that a message cannot span several lines.
+ * that a message cannot span several lines. On a terminal, lines are wrapped and the words for a state are colored.
  */
 export interface Screen {
   note(line: string): void;
@@ -29,15 +34,24 @@ export interface Screen {
   failure(error: unknown, exit: number): void;
 }
 
-export function createScreen({ stdout, stderr }: Streams, flags: GlobalFlags): Screen {
-  const writeStderr = (line: string) => void stderr.write(`${escapeAndTruncateLine(line)}\n`);
+/** A terminal without a size, as in some containers, reports 0 columns. */
+export const getTerminalWidth = ({ columns = 0 }: Sink): number => (columns > 0 ? columns : 80);
+
+export function createScreen({ stdout, stderr, env = {} }: Streams, flags: GlobalFlags): Screen {
+  const layOut = (sink: Sink, lines: readonly string[], color: typeof colorErrorName = colorStateWords): string => {
+    const escaped = lines.map(escapeAndTruncateLine);
+    const wrapped = sink.isTTY === true ? wrapLines(escaped, getTerminalWidth(sink)) : escaped;
+    const hasColor = shouldUseColor(sink.isTTY === true, env);
+    return wrapped.map((line, index) => `${hasColor ? color(line, index) : line}\n`).join('');
+  };
+  const writeStderr = (line: string) => void stderr.write(layOut(stderr, [line]));
   const note = (line: string) => (flags.quiet ? undefined : writeStderr(line));
   const writeJson = (value: object) => void stdout.write(`${escapeInvisible(JSON.stringify(value, replaceBigint))}\n`);
   return {
     note,
     warn: (line) => writeStderr(`warning: ${line}`),
     redraw: (lines) => {
-      const text = `${stdout.isTTY === true ? CLEAR : ''}${lines.map(escapeAndTruncateLine).join('\n')}\n`;
+      const text = `${stdout.isTTY === true ? CLEAR : ''}${layOut(stdout, lines)}`;
       return new Promise((resolve) => stdout.write(text, (error) => resolve(error === undefined || error === null)));
     },
     progress: async (names) => {
@@ -48,16 +62,18 @@ export function createScreen({ stdout, stderr }: Streams, flags: GlobalFlags): S
     },
     result: ({ exit, code, data, text, isDocument }) => {
       if (flags.json) writeJson({ ok: exit === 0, code, ...data });
-      else
-        for (const line of text)
-          stdout.write(`${isDocument === true ? escapeInvisible(line) : escapeAndTruncateLine(line)}\n`);
+      else if (isDocument === true) for (const line of text) stdout.write(`${escapeInvisible(line)}\n`);
+      else stdout.write(layOut(stdout, text));
     },
     failure: (error, exit) => {
-      for (const line of formatFailure(error, exit)) writeStderr(line);
+      stderr.write(layOut(stderr, formatFailure(error, exit), colorErrorName));
       if (flags.json) writeJson({ ok: false, ...toFailureJson(error) });
     },
   };
 }
+
+const colorErrorName = (line: string, index: number): string =>
+  index === 0 ? line.replace(/^\w+/, (name) => paint('red', name)) : line;
 
 /** Clears a terminal. */
 const CLEAR = '\u001b[2J\u001b[H';

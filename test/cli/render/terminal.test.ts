@@ -1,0 +1,71 @@
+import { stripVTControlCharacters } from 'node:util';
+import { describe, expect, test } from '@jest/globals';
+import * as z from 'zod';
+import { createScreen } from '../../../src/cli/render/screen.ts';
+import { wrapLines } from '../../../src/cli/render/wrap.ts';
+
+function print(text: string[], { isTTY = true, columns = 80, env = {}, isDocument = false } = {}): string {
+  let written = '';
+  const stdout = { isTTY, columns, write: (part: string) => (written += part) };
+  const screen = createScreen({ stdout, stderr: stdout, env }, { config: '', json: false, quiet: false });
+  screen.result({ exit: 0, code: 'DONE', data: {}, schema: z.object({}), text, isDocument });
+  return written;
+}
+
+const ROW = `fail    vault  ${'the folder cannot be read '.repeat(6).trim()}`;
+
+describe('wrapping', () => {
+  test.each([
+    ['a sentence', 'One two three four five six seven.', ['One two three four five', 'six seven.']],
+    ['a list item', '  - one two three four five six', ['  - one two three four', '    five six']],
+    ['a last column', 'ok  vault  one two three four', ['ok  vault  one two three', '           four']],
+    ['a comment', '  # one two three four five six', ['  # one two three four', '  # five six']],
+    ['backticks', 'Then run `ledgerhold verify --deep` again.', ['Then run', '`ledgerhold verify --deep`', 'again.']],
+    ['options in prose', 'Name it with --config FILE, or not.', ['Name it with --config', 'FILE, or not.']],
+  ])('of %s', (_, line, expected) => {
+    expect(wrapLines([line], 24)).toEqual(expected);
+  });
+
+  test.each([
+    'ledgerhold restore apply restore-plan.json',
+    'docker compose stop validator participant',
+    'pg_restore --dbname "the new one" app.dump',
+    'PRIVATE_CONFIG=ignore geth import blocks.rlp',
+    'openssl ec -in signing-key.pem -pubout',
+  ])('never breaks %s', (command) => {
+    for (const line of [`  ${command}`, `To go on, run: ${command}`, `old_app  tomorrow  ${command}`]) {
+      expect(wrapLines([line], 24).at(-1)).toContain(command);
+    }
+  });
+
+  test('leaves what follows a comment whole, up to the next empty line', () => {
+    const line = '  mv the-old-folder the-new-folder';
+    expect(wrapLines(['  # why', line, '', line], 24)).toEqual([
+      '  # why',
+      line,
+      '',
+      '  mv the-old-folder',
+      '  the-new-folder',
+    ]);
+  });
+});
+
+describe('the screen', () => {
+  test.each([60, 80, 0])('fits a terminal that reports %d columns, and loses no word', (columns) => {
+    const shown = stripVTControlCharacters(print([ROW], { columns }));
+    expect(Math.max(...shown.split('\n').map((line) => line.length))).toBeLessThanOrEqual(columns || 80);
+    expect(shown.trim().split(/\s+/)).toEqual(ROW.split(/\s+/));
+  });
+
+  test('colors a state, but not the same word in a sentence', () => {
+    expect(print(['fail    it may fail again'])).toBe('\u001b[31mfail\u001b[39m    it may fail again\n');
+  });
+
+  test.each([{ NO_COLOR: '1' }, { TERM: 'dumb' }])('has no color with %j', (env) => {
+    expect(print(['fail    vault'], { env })).toBe('fail    vault\n');
+  });
+
+  test.each([{ isTTY: false }, { isDocument: true }])('changes nothing with %j', (options) => {
+    expect(print([ROW], options)).toBe(`${ROW}\n`);
+  });
+});
