@@ -21,6 +21,8 @@ export interface ApiPorts {
   readonly deliveries: Pick<Executions, 'start'>;
   readonly members: MemberAccounts;
   readonly chains: ChainDefaults;
+  /** The Region in the name of the delivery role, if it has one. */
+  readonly namedRegion?: string | undefined;
   readonly downloads: Downloads;
 }
 

@@ -8,7 +8,11 @@ export const ChainDefaults = z.record(z.string(), ChainSettings);
 export type ChainDefaults = z.infer<typeof ChainDefaults>;
 
 /** Schema of the `list.json` bundled with this Lambda: each member's AWS account and each chain's default settings. */
-export const ApiList = z.strictObject({ members: MemberAccounts, chains: ChainDefaults });
+export const ApiList = z.strictObject({
+  members: MemberAccounts,
+  chains: ChainDefaults,
+  namedRegion: z.string().optional(),
+});
 export type ApiList = z.infer<typeof ApiList>;
 
 /** The fields of API Gateway's event that the member API uses. */

@@ -1,9 +1,9 @@
 import {
   ApiRefused,
   type DestinationRequest,
+  type MemberRouteId,
   type MemberView,
   type ReadBackView,
-  type RouteId,
 } from '../../src/core/members/api.ts';
 import { wantsChainFiles } from '../../src/core/members/delivery.ts';
 import type { BucketDestination } from '../../src/core/members/destination.ts';
@@ -28,7 +28,7 @@ import { type ChainHeads, readChainHeads, readMemberStatusWithEstimate } from '.
 import type { ApiPorts, Call, Handler } from './call.ts';
 import { createMemberRemovedError, isBarredFromRejoining } from './removed-members.ts';
 
-type MemberRoute = Extract<RouteId, 'getMember' | 'putDestination' | 'deleteDestination' | 'patchMember' | 'postCheck'>;
+type MemberRoute = Exclude<MemberRouteId, 'getReceipts' | 'getProofs' | 'getHistory'>;
 
 /** The routes for a member's own entry in the registry. */
 export const memberHandlers: { readonly [Id in MemberRoute]: Handler<Id> } = {
@@ -43,6 +43,13 @@ export const memberHandlers: { readonly [Id in MemberRoute]: Handler<Id> } = {
     const readBack = status.readBack === null ? null : toReadBackView(status.readBack);
     return { ...toMemberView(member), totals, lastReceiptAt, behind: [...chains], progress, estimateSeconds, readBack };
   },
+  getSetup: async ({ account, by }, { network, operator, namedRegion }) => ({
+    network,
+    account,
+    partition: parseArnPartition(by),
+    operatorAccount: operator,
+    operatorRegion: namedRegion ?? null,
+  }),
   putDestination: async (call, ports) => {
     const destination = validateCallerOwnsDestination(call, ports);
     const registry = await checkRateLimitAndGetRegistry(call, ports);
@@ -85,7 +92,7 @@ async function requireRegisteredMember(vault: ApiPorts['vault'], memberId: strin
   throw new ApiRefused(
     'NotRegistered',
     `${memberId} is not registered yet`,
-    `PUT /members/${memberId}/destination registers it.`,
+    `\`ledgerhold member register\` or PUT /members/${memberId}/destination registers it.`,
   );
 }
 

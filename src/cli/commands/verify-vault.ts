@@ -1,7 +1,12 @@
 import type { VaultAccess } from '../../features/shared/context.ts';
 import { UsageError } from '../../features/shared/usage-error.ts';
 import { toVerifyJson, VerifyJson } from '../../features/verify/backups-json.ts';
-import { type VerifyMode, type VerifyRequest, verifyBackups } from '../../features/verify/verify-backups.ts';
+import {
+  type VerifyMode,
+  type VerifyRequest,
+  type VerifyResult,
+  verifyBackups,
+} from '../../features/verify/verify-backups.ts';
 import type { CliContext, CommandResult } from '../command.ts';
 import { loadVaultContext } from '../context.ts';
 import { createFileProgressTracker } from '../render/chain/verify-progress.ts';
@@ -30,6 +35,10 @@ export async function runVerify(cli: CliContext, flags: VerifyFlags, sets: reado
     ...toVerifyRequest(flags, sets),
     trackFiles: createFileProgressTracker(cli),
   });
+  return toVerifyCommandResult(result);
+}
+
+export function toVerifyCommandResult(result: VerifyResult): CommandResult {
   const { status } = result.report;
   return {
     ...STATUS_CODES[status],

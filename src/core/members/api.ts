@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { ChainSettings } from '../chain/settings.ts';
 import { LedgerholdError } from '../errors.ts';
-import { MAX_SEQ, NodeName } from '../names.ts';
+import { MAX_SEQ, NetworkName, NodeName } from '../names.ts';
 import { REGION_NAME } from '../partitions.ts';
 import { CheckReport, Member, MemberFault } from './members.ts';
 import { ReadBack } from './read-back.ts';
@@ -60,7 +60,7 @@ export const ReadBackView = z.strictObject({
 export type ReadBackView = z.infer<typeof ReadBackView>;
 
 const count = z.int().min(0);
-const StatusView = z.strictObject({
+export const StatusView = z.strictObject({
   ...MemberView.shape,
   totals: z.strictObject({ objects: count, files: count, bytes: count, unproven: count }),
   lastReceiptAt: z.string().nullable(),
@@ -81,6 +81,20 @@ const StatusView = z.strictObject({
   /** The newest read-back result. Null if there is none, or the member does not allow reading. */
   readBack: ReadBackView.nullable(),
 });
+
+export type StatusView = z.infer<typeof StatusView>;
+
+/** What a member needs for its bucket's template, and to find its copy. */
+export const SetupView = z.strictObject({
+  network: NetworkName,
+  /** The member's account, in which its bucket must be. */
+  account: z.string(),
+  partition: z.string(),
+  operatorAccount: z.string(),
+  /** The operator's Region, if the delivery role's name includes it. */
+  operatorRegion: z.string().nullable(),
+});
+export type SetupView = z.infer<typeof SetupView>;
 
 /** `?after=` for the next page; null if this is the last one. */
 const next = z.int().nullable();
@@ -182,6 +196,14 @@ export const ROUTES = {
     status: 200,
     answer: StatusView,
     summary: 'The status of a member: state, destination, last check, what it has and what it lacks',
+  },
+  getSetup: {
+    method: 'GET',
+    path: `${MEMBER}/setup`,
+    who: 'member',
+    status: 200,
+    answer: SetupView,
+    summary: 'The network and the accounts that the policy of the member’s bucket names. Works before registering',
   },
   putDestination: {
     method: 'PUT',
@@ -293,6 +315,9 @@ export const ROUTES = {
   },
 } as const satisfies Readonly<Record<string, Route>>;
 export type RouteId = keyof typeof ROUTES;
+
+/** The routes that a member may call. */
+export type MemberRouteId = { [Id in RouteId]: (typeof ROUTES)[Id]['who'] extends 'member' ? Id : never }[RouteId];
 
 /** The API's own error names and their HTTP status. The member registry and the vault define further errors. */
 export const API_ERROR_STATUSES = {

@@ -28,8 +28,9 @@ import { definePolicy } from './policy.ts';
 type Args = readonly string[];
 type AddFlags = Omit<AddMemberRequest, 'member'>;
 
-interface SetFlags {
-  readonly target?: boolean;
+type SetFlags = SubscriptionFlags & { readonly target?: boolean };
+
+export interface SubscriptionFlags {
   readonly chains?: string[];
   readonly allChains?: boolean;
   readonly chainFiles?: boolean;
@@ -62,21 +63,13 @@ export function define(command: Command, act: HandlerFactory): void {
     .description('test destinations: write a canary, and try to overwrite and delete it, which must be refused')
     .argument('[id]', 'default: all registered members')
     .action(act(runCheckMemberDestinations));
-  command
+  const set = command
     .command('set')
     .description('change what a member receives from now on; its other settings and files stay')
     .argument(...ID)
     .option('--target', 'deliver all missing files, also those from a pause, and then new ones')
-    .option('--no-target', 'pause deliveries until --target; the member itself may also end the pause')
-    .addOption(
-      new Option('--chains <names>', 'only these chains, separated by commas')
-        .argParser(parseChainNameList)
-        .conflicts('allChains'),
-    )
-    .option('--all-chains', 'every chain, also future ones')
-    .option(...WITH_FILES)
-    .option(...WITHOUT_FILES)
-    .action(act(runChangeMemberSettings));
+    .option('--no-target', 'pause deliveries until --target; the member itself may also end the pause');
+  addSubscriptionOptions(set).action(act(runChangeMemberSettings));
   command
     .command('suspend')
     .description('stop deliveries to a member; its files stay')
@@ -104,6 +97,17 @@ export function define(command: Command, act: HandlerFactory): void {
     .action(act(runExportReceipts));
   definePolicy(command, act);
 }
+
+export const addSubscriptionOptions = (command: Command): Command =>
+  command
+    .addOption(
+      new Option('--chains <names>', 'only these chains, separated by commas')
+        .argParser(parseChainNameList)
+        .conflicts('allChains'),
+    )
+    .option('--all-chains', 'every chain, also future ones')
+    .option(...WITH_FILES)
+    .option(...WITHOUT_FILES);
 
 function parseChainNameList(text: string): readonly string[] {
   const parsed = MemberChange.shape.chains.safeParse([...new Set(text.split(','))]);

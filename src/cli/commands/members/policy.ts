@@ -1,6 +1,10 @@
 import { type Command, Option } from 'commander';
 import { MemberPolicyJson, toMemberPolicyJson } from '../../../features/members/policy/json.ts';
-import { buildMemberBucketTemplateOrPolicy, type PolicyRequest } from '../../../features/members/policy/policy.ts';
+import {
+  buildMemberBucketTemplateOrPolicy,
+  type MemberPolicy,
+  type PolicyRequest,
+} from '../../../features/members/policy/policy.ts';
 import { TEMPLATES, type TemplateKind } from '../../../features/members/policy/templates.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
@@ -8,25 +12,32 @@ import { loadContext } from '../../context.ts';
 type Flags = Omit<PolicyRequest, 'kind'> & { readonly for: TemplateKind };
 
 export function definePolicy(command: Command, act: HandlerFactory): void {
-  command
+  const policy = command
     .command('policy')
     .description('print a template for the member’s account: a bucket that only allows us to add files')
+    .option('--member <id>', 'default: the only one in the configuration');
+  addTemplateOptions(policy, 'its bucket; default: from the configuration, or an account-regional name')
+    .option('--endpoint <url>', 'the address of an S3 server other than AWS: prints a policy for it')
+    .action(act(runPrintPolicyTemplate));
+}
+
+export const addTemplateOptions = (command: Command, bucketHelp: string): Command =>
+  command
     .addOption(
       new Option('--for <tool>', 'the tool for the template; json: only the policy, for an existing bucket')
         .choices(TEMPLATES)
         .makeOptionMandatory(),
     )
-    .option('--member <id>', 'default: the only one in the configuration')
-    .option('--bucket <name>', 'its bucket; default: from the configuration, or an account-regional name')
+    .option('--bucket <name>', bucketHelp)
     .option('--kms [arn]', 'encrypt with a key of the member: this one, or a new one')
     .option('--object-lock-days <days>', 'lock delivered files for this many days, in governance mode', Number)
-    .option('--grant-reads', 'allow us to read delivered files, to verify that they have not changed')
-    .option('--endpoint <url>', 'the address of an S3 server other than AWS: prints a policy for it')
-    .action(act(runPrintPolicyTemplate));
-}
+    .option('--grant-reads', 'allow the operator to read delivered files, to verify that they have not changed');
 
 async function runPrintPolicyTemplate(cli: CliContext, { for: kind, ...flags }: Flags): Promise<CommandResult> {
-  const policy = await buildMemberBucketTemplateOrPolicy(await loadContext(cli), { ...flags, kind });
+  return toPolicyCommandResult(await buildMemberBucketTemplateOrPolicy(await loadContext(cli), { ...flags, kind }));
+}
+
+export function toPolicyCommandResult(policy: MemberPolicy): CommandResult {
   const data = toMemberPolicyJson(policy);
   return { exit: 0, code: 'POLICY', data, schema: MemberPolicyJson, text: policy.template, isDocument: true };
 }

@@ -1,5 +1,6 @@
 import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
+import type { ReadBackView } from '../../../core/members/api.ts';
 import { wantsChainFiles } from '../../../core/members/delivery.ts';
 import { MANUAL_SUSPENSION_FAULT, type Member } from '../../../core/members/members.ts';
 import type { MemberChecks } from '../../../features/members/check.ts';
@@ -10,7 +11,7 @@ import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/sha
 import type { UnreadableMember } from '../../../vault/members/members.ts';
 import type { MemberStatus } from '../../../vault/members/status.ts';
 
-const formatDestination = ({ destination }: Member): string => {
+export const formatDestination = ({ destination }: Pick<Member, 'destination'>): string => {
   if (destination === null) return 'no destination yet';
   return destination.kind === 'folder'
     ? destination.path
@@ -63,7 +64,7 @@ function formatMemberStateHeading(member: Member, isDisabled: boolean): string {
   return `${member.member}  ${member.state}${wantsChainFiles(member) ? '' : ', takes no chain files'}${target}`;
 }
 
-const formatIndentedLabelTable = (rows: readonly string[][]): string[] =>
+export const formatIndentedLabelTable = (rows: readonly string[][]): string[] =>
   formatTable(rows.map(([a = '', b = '']) => [`  ${a}`, b]));
 
 function buildErrorAndRetryRows({ member, state, check, fault, retry }: Member): string[][] {
@@ -106,7 +107,10 @@ function formatMemberStatus(status: MemberStatus, now: Date, isDisabled: boolean
   return [...formatMemberDestinationAndChecks(member, now, isDisabled), ...formatIndentedLabelTable(rows)];
 }
 
-function buildDeliveredRow({ totals, lastReceiptAt }: MemberStatus, now: Date): string[] {
+export function buildDeliveredRow(
+  { totals, lastReceiptAt }: Pick<MemberStatus, 'totals' | 'lastReceiptAt'>,
+  now: Date,
+): string[] {
   const delivered = `${formatCount(totals.files, 'file')}, ${formatCount(totals.objects, 'object')}, ${formatBytes(totals.bytes)}`;
   return [
     'delivered',
@@ -114,7 +118,10 @@ function buildDeliveredRow({ totals, lastReceiptAt }: MemberStatus, now: Date): 
   ];
 }
 
-function buildLagRows({ chains, progress, estimateSeconds }: MemberStatus, now: Date): string[][] {
+export function buildLagRows(
+  { chains, progress, estimateSeconds }: Pick<MemberStatus, 'chains' | 'progress' | 'estimateSeconds'>,
+  now: Date,
+): string[][] {
   const behind = chains.filter(({ manifests }) => manifests > 0);
   if (behind.length === 0) return [];
   const left = estimateSeconds === null ? '' : `, about ${formatSeconds(estimateSeconds)} left`;
@@ -127,7 +134,7 @@ function buildLagRows({ chains, progress, estimateSeconds }: MemberStatus, now: 
   ];
 }
 
-function buildReadBackRows({ readBack }: MemberStatus, now: Date): string[][] {
+export function buildReadBackRows({ readBack }: { readonly readBack: ReadBackView | null }, now: Date): string[][] {
   if (readBack === null) return [];
   const { day, whole, at, fault, unread } = readBack;
   const date = new Date(day * 86_400_000).toISOString().slice(0, 10);

@@ -30,12 +30,19 @@ export function buildBucketSpec(
     const remedy = 'Write it as `account` under `aws`, or under `vault.s3` if the vault is a bucket on AWS.';
     throw new UsageError('the configuration does not have your AWS account', remedy);
   }
+  const parties = { network: config.network, member, operatorAccount, operatorRegion: getRegionIfUsedInNames(config) };
+  return parseBucketSpec(parties, bucket, options);
+}
+
+/** `bucket` applies if the options name none. Throws `UsageError` if an option is invalid. */
+export function parseBucketSpec(
+  parties: { network: string; member: string; operatorAccount: string; operatorRegion: string | undefined },
+  bucket: string | undefined,
+  options: BucketOptions,
+): MemberBucketSpec {
   const days = options.objectLockDays;
   const parsed = MemberBucketSpec.safeParse({
-    network: config.network,
-    member,
-    operatorAccount,
-    operatorRegion: getRegionIfUsedInNames(config),
+    ...parties,
     bucket: options.bucket ?? bucket,
     key: options.kms === true ? 'new' : options.kms,
     lock: days === undefined ? undefined : { mode: 'GOVERNANCE', days },
@@ -45,7 +52,7 @@ export function buildBucketSpec(
   const [issue] = parsed.error.issues;
   throw new UsageError(
     `${OPTION_BY_FIELD[String(issue?.path[0])] ?? 'the member'}: ${issue?.message}`,
-    'See `ledgerhold members policy --help`.',
+    'See `--help` of the command.',
   );
 }
 

@@ -16,7 +16,7 @@ import {
 } from '../../../core/members/template.ts';
 import { getMemberPrefix } from '../../../core/names.ts';
 import { readMember } from '../../../vault/members/members.ts';
-import type { Context } from '../../shared/context.ts';
+import type { BaseContext, Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { getOperatorPartition } from '../open-destination.ts';
 import { assertSpecFitsLocationAndTemplate, type BucketOptions, buildBucketSpec } from './bucket-spec.ts';
@@ -55,12 +55,21 @@ export async function buildMemberBucketTemplateOrPolicy(ctx: Context, request: P
   if (nonAws !== undefined) return buildNonAwsPolicy(ctx, id, nonAws.bucket, request);
   if (config.members?.some((each) => each.id === id) !== true) warn(ctx, `the configuration has no member ${id} yet`);
   const spec = buildBucketSpec(config, id, bucket, request);
+  return buildAwsPolicy(ctx, request.kind, spec, { account, region, partition: getOperatorPartition(config) });
+}
+
+/** Builds the template for a bucket on AWS. `account` and `region` are the member's, as far as they are known. */
+export function buildAwsPolicy(
+  ctx: Pick<BaseContext, 'report'>,
+  kind: TemplateKind,
+  spec: MemberBucketSpec,
+  { account, region, partition }: { account: string | undefined; region: string | undefined; partition: string },
+): MemberPolicy {
   const location = account === undefined ? undefined : findMemberAccountAndRegion(account, region, spec);
-  assertSpecFitsLocationAndTemplate(spec, location, request.kind);
-  const partition = getOperatorPartition(config);
+  assertSpecFitsLocationAndTemplate(spec, location, kind);
   // If the member's AWS account and Region are unknown, takes them from a bucket name that includes both.
   const stackLocation = location ?? parseAccountRegionalName(spec.bucket ?? '');
-  const template = formatMemberTemplate(request.kind, spec, stackLocation, partition);
+  const template = formatMemberTemplate(kind, spec, stackLocation, partition);
   const keyStatement = buildExistingKeyStatement(spec, location, partition);
   if (keyStatement)
     warn(ctx, `the policy of the key ${spec.key} needs this statement: ${JSON.stringify(keyStatement)}`);
@@ -71,13 +80,13 @@ export async function buildMemberBucketTemplateOrPolicy(ctx: Context, request: P
     bucket: spec.bucket,
     prefix: getMemberPrefix(network, member),
     role: buildDeliveryRoleArn({ ...spec, partition }),
-    kind: request.kind,
+    kind,
     template,
     ...(keyStatement && { keyStatement }),
   };
 }
 
-const warn = (ctx: Context, message: string): void => ctx.report({ type: 'warning', message });
+const warn = (ctx: Pick<BaseContext, 'report'>, message: string): void => ctx.report({ type: 'warning', message });
 
 /** The member's bucket on an S3 server other than AWS, from the request or the registry. */
 async function findNonAwsBucket(

@@ -1,0 +1,84 @@
+import * as z from 'zod';
+import { defineError } from '../errors.ts';
+import { Failure, type MemberRouteId, ROUTES, type Route } from './api.ts';
+
+/** Sends one signed request. `json` is undefined if the response is not JSON. */
+export type SendApiRequest = (request: {
+  readonly method: Route['method'];
+  readonly path: string;
+  readonly query: Readonly<Record<string, string>>;
+  readonly body: object | undefined;
+}) => Promise<{ readonly status: number; readonly json: unknown }>;
+
+/** The credentials are missing or not allowed, or the URL or the request is wrong. */
+export const MemberApiDenied = defineError('MemberApiDenied', 'usage');
+/** The request does not fit the member's state, or there were too many changes today. */
+export const MemberApiRefused = defineError('MemberApiRefused', 'refused');
+export const MemberApiUnreachable = defineError('MemberApiUnreachable', 'external');
+export const MemberNotRegistered = defineError('MemberNotRegistered', 'usage');
+
+export type ApiAnswer<Id extends MemberRouteId> = z.infer<(typeof ROUTES)[Id]['answer']>;
+
+export interface ApiInput {
+  readonly query?: Readonly<Record<string, string>>;
+  readonly body?: object;
+}
+
+/** Calls one of a member's routes, and validates the response. */
+export async function callMemberRoute<Id extends MemberRouteId>(
+  send: SendApiRequest,
+  member: string,
+  id: Id,
+  { query = {}, body }: ApiInput = {},
+): Promise<ApiAnswer<Id>> {
+  const route: Route = ROUTES[id];
+  const path = route.path.replace('{id}', member);
+  const { status, json } = await send({ method: route.method, path, query, body });
+  if (status !== route.status) throw toApiError(`${route.method} ${path}`, status, json);
+  const answer = parseIgnoringNewFields(route.answer, json);
+  if (answer.success) return answer.data as ApiAnswer<Id>;
+  throw new MemberApiUnreachable(
+    `the response to ${route.method} ${path} is not one of the members’ API`,
+    'Check the URL with the operator, and use the same version of Ledgerhold.',
+  );
+}
+
+/** The operator may run a newer release, whose responses have more fields. */
+function parseIgnoringNewFields(schema: z.ZodType, json: unknown): z.ZodSafeParseResult<unknown> {
+  const result = schema.safeParse(json);
+  if (result.success) return result;
+  for (const issue of result.error.issues) {
+    if (issue.code !== 'unrecognized_keys') continue;
+    const holder = issue.path.reduce((value, key) => Reflect.get(value as object, key), json);
+    for (const key of issue.keys) Reflect.deleteProperty(holder as object, key);
+  }
+  return schema.safeParse(json);
+}
+
+/** API Gateway's own errors have only this field. */
+const GatewayFailure = z.object({ message: z.string().optional(), Message: z.string().optional() });
+
+function toApiError(call: string, status: number, json: unknown): Error {
+  const failure = parseIgnoringNewFields(Failure, json);
+  if (failure.success) {
+    const { name, message, remedy } = (failure.data as z.infer<typeof Failure>).error;
+    if (name === 'NotRegistered') return new MemberNotRegistered(message, 'Run `ledgerhold member register`.');
+    if (status >= 500) return new MemberApiUnreachable(`${message} (${name})`, remedy);
+    if (status !== 409 && status !== 429) return new MemberApiDenied(`${message} (${name})`, remedy);
+    // The registry's own remedy names commands that only the operator can run.
+    const ownRemedy = name === 'MemberActRefused' ? '`ledgerhold member status` shows what to do next.' : remedy;
+    return new MemberApiRefused(`${message} (${name})`, ownRemedy);
+  }
+  const { message, Message } = GatewayFailure.safeParse(json).data ?? {};
+  // After a wrong signature, the further lines repeat the request, with its session token.
+  const [reason = ''] = (message ?? Message ?? 'no reason given').split('\n');
+  const text = `${call} was answered with ${status}: ${reason}`;
+  if (status >= 500 || status === 429) return new MemberApiUnreachable(text, 'Run again in a minute.');
+  const isUnknownRoute = (status !== 401 && status !== 403) || reason === 'Missing Authentication Token';
+  return new MemberApiDenied(
+    text,
+    isUnknownRoute
+      ? 'Check the URL: it ends in /v1. If it is right, ask the operator to deploy this version of Ledgerhold.'
+      : 'Check that your credentials are valid, and that your own account’s policy allows execute-api:Invoke: see docs/member-api.md.',
+  );
+}

@@ -1,0 +1,22 @@
+import { type BucketOptions, parseBucketSpec } from '../policy/bucket-spec.ts';
+import { buildAwsPolicy, type MemberPolicy } from '../policy/policy.ts';
+import type { TemplateKind } from '../policy/templates.ts';
+import { type MemberClient, readOwnStatus } from './member.ts';
+
+/**
+ * Builds the template for the member's bucket: by default for the registered one, with its key. The API gives only names
+ * and accounts, so the operator cannot add a permission to it.
+ */
+export async function buildOwnTemplate(
+  client: MemberClient,
+  { kind, ...options }: BucketOptions & { readonly kind: TemplateKind },
+): Promise<MemberPolicy> {
+  const { network, account, partition, operatorAccount, operatorRegion } = await client.call('getSetup');
+  const destination = (await readOwnStatus(client)).status?.destination;
+  const isRegistered = destination?.kind === 'bucket' && (options.bucket ?? destination.bucket) === destination.bucket;
+  const { bucket, region, kmsKey } = isRegistered ? destination : {};
+  const parties = { network, member: client.member, operatorAccount, operatorRegion: operatorRegion ?? undefined };
+  const kms = options.kms ?? kmsKey;
+  const spec = parseBucketSpec(parties, bucket, { ...options, ...(kms !== undefined && { kms }) });
+  return buildAwsPolicy(client, kind, spec, { account, region, partition });
+}

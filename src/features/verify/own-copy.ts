@@ -1,0 +1,29 @@
+import { isAwsBucketDestination } from '../../core/members/destination.ts';
+import { getMemberPrefix } from '../../core/names.ts';
+import type { MemberClient } from '../members/client/client.ts';
+import { type BaseContext, createVaultContext } from '../shared/context.ts';
+import { UsageError } from '../shared/usage-error.ts';
+import { type VerifyRequest, type VerifyResult, verifyBackups } from './verify-backups.ts';
+
+export interface OwnCopyRequest extends Pick<VerifyRequest, 'remember' | 'compare' | 'genesis' | 'trackFiles'> {
+  /** The operator's keys. They never come from the API, or the operator would vouch for itself. */
+  readonly publicKey: readonly string[];
+}
+
+/** Verifies everything in a member's bucket, with the member's credentials. The API only says where it is. */
+export async function verifyOwnCopy(
+  base: BaseContext,
+  client: MemberClient,
+  { publicKey, ...request }: OwnCopyRequest,
+): Promise<VerifyResult> {
+  const { destination, chainFiles } = await client.call('getMember');
+  if (!isAwsBucketDestination(destination)) {
+    const remedy = 'Register one. For a folder or another S3 server, run `ledgerhold verify --all --vault URL`.';
+    throw new UsageError(`${client.member} has no bucket on AWS`, remedy);
+  }
+  const { network } = await client.call('getSetup');
+  const { bucket, region } = destination;
+  const vault = `s3://${bucket}/${getMemberPrefix(network, client.member)}?region=${region}`;
+  const ctx = createVaultContext(base, { vault, publicKey }, () => undefined);
+  return verifyBackups(ctx, { ...request, sets: 'all', mode: chainFiles ? 'bytes' : 'without-chain-files' });
+}
