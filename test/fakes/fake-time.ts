@@ -1,7 +1,7 @@
 import type { Clock } from '../../src/core/ports.ts';
 
 interface Sleeper {
-  readonly wakesAt: number;
+  wakesAt: number;
   readonly wake: () => void;
 }
 
@@ -28,6 +28,13 @@ export class FakeTime implements Clock {
       signal?.removeEventListener('abort', give);
     });
   };
+
+  /** Sets the clock, as an operator would. Pauses keep their length. */
+  step(to: string): void {
+    const by = Date.parse(to) - this.#now;
+    this.#now += by;
+    for (const sleeper of this.#sleepers) sleeper.wakesAt += by;
+  }
 
   /** Advances the clock to `until`, and wakes every caller whose pause ends by then. */
   async pass(until: string): Promise<void> {

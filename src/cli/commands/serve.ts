@@ -6,7 +6,7 @@ import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
 import { getExitCode, pickWorstExitCode } from '../exit-codes.ts';
 import { toFailureJson } from '../render/failure.ts';
-import { formatServedSlots } from '../render/serve.ts';
+import { formatServedSlots, formatServeFailures } from '../render/serve.ts';
 import { BACKUP_EXITS } from './sets/backup.ts';
 
 interface Options {
@@ -29,7 +29,7 @@ async function runServe(cli: CliContext, { once }: Options): Promise<CommandResu
     code: mainError === undefined ? (shortcomings[0] ?? 'SERVED') : toFailureJson(mainError).code,
     data: toServeJson(result, mainError),
     schema: ServeJson,
-    text: formatServedSlots(result.slots),
+    text: [...formatServedSlots(result.slots), ...formatServeFailures(result.failures)],
   };
 }
 

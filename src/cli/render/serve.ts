@@ -1,9 +1,16 @@
 import { getErrorMessage } from '../../core/errors.ts';
-import type { ServedSlot } from '../../features/serve/serve.ts';
-import type { RunResult, SlotResult } from '../../features/serve/slot-work.ts';
+import type { ServeFailure } from '../../features/serve/failures.ts';
+import type { RunResult, ServedSlot, SlotResult } from '../../features/serve/slot-work.ts';
+import { describeError } from '../../features/shared/describe-error.ts';
 
 export const formatServedSlots = (slots: readonly ServedSlot[]): string[] =>
   slots.map(({ node, slot, end }) => `${node}: slot ${slot} ${describeSlotResult(end)}`);
+
+export const formatServeFailures = (failures: readonly ServeFailure[]): string[] =>
+  failures.flatMap(({ step, subject, error }) => {
+    const { message, remedy } = describeError(error);
+    return [`${subject === undefined ? '' : `${subject}: `}${step} failed: ${message}`, `  ${remedy}`];
+  });
 
 function describeSlotResult(result: SlotResult): string {
   if (result.state === 'running') return 'is running in another process';

@@ -18,15 +18,17 @@ import { openSigner } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import type { AlarmBoard } from './alarm-board.ts';
 import { logProgress } from './context.ts';
+import { type FailureRecorder, MemberFaultError, type ServeFailure } from './failures.ts';
 
 interface RoundPorts {
   /** Opens the current registry. */
   readonly open: () => Promise<OpenRegistry>;
   readonly ctx: Context;
   readonly alarms: AlarmBoard;
+  readonly recordFailure?: FailureRecorder;
 }
 
-interface Round extends Omit<RoundPorts, 'open'> {
+interface Round extends Required<Omit<RoundPorts, 'open'>> {
   readonly registry: OpenRegistry;
   readonly signal: AbortSignal;
   /** Members with a running delivery. The value is true if a later round has skipped the member meanwhile. */
@@ -41,35 +43,41 @@ export function createMemberDeliveryAndCheckJob({
   open,
   ctx,
   alarms,
+  recordFailure = () => {},
 }: RoundPorts): (signal: AbortSignal) => Promise<void> {
   const inFlight = new Map<string, boolean>();
   const serially = pLimit(1);
   let isReading = false;
   return (signal) =>
-    runAndLogFailure({ ctx, signal }, 'the members cannot be served', async () => {
-      const round = { registry: await open(), ctx, alarms, signal, inFlight };
+    runAndLogFailure({ ctx, signal, recordFailure }, 'delivery', 'the members cannot be served', async () => {
+      const round = { registry: await open(), ctx, alarms, signal, inFlight, recordFailure };
       await deliverToDueMembers(round, () => true);
       // Damage to one member or chain must not stop the steps after it.
       await serially(() =>
-        runAndLogFailure(round, 'not every destination was checked', () => checkDueMemberDestinations(round)),
+        runAndLogFailure(round, 'member-check', 'not every destination was checked', () =>
+          checkDueMemberDestinations(round),
+        ),
       );
       if (!isReading) {
         isReading = true;
-        await runAndLogFailure(round, 'what members have was not read back', () =>
+        await runAndLogFailure(round, 'read-back', 'what members have was not read back', () =>
           verifyDeliveredObjectsByReadBack(round),
         ).finally(() => {
           isReading = false;
         });
       }
       await serially(() =>
-        runAndLogFailure(round, 'the progress of the members cannot be read', () => updateMemberAlarms(round)),
+        runAndLogFailure(round, 'member-check', 'the progress of the members cannot be read', () =>
+          updateMemberAlarms(round),
+        ),
       );
     });
 }
 
 /** Runs `work`, and logs a `LedgerholdError` instead of throwing it: the next hour retries. Any other error is a bug. */
 async function runAndLogFailure(
-  { ctx, signal }: Pick<Round, 'ctx' | 'signal'>,
+  { ctx, signal, recordFailure }: Pick<Round, 'ctx' | 'signal' | 'recordFailure'>,
+  step: ServeFailure['step'],
   failureMessage: string,
   work: () => Promise<void>,
 ) {
@@ -80,6 +88,7 @@ async function runAndLogFailure(
     signal.throwIfAborted();
     if (!(error instanceof LedgerholdError)) throw error;
     logProgress(ctx, `${failureMessage}: ${error.message}`);
+    recordFailure({ step, error });
   }
 }
 
@@ -116,12 +125,15 @@ async function deliverToDueMembers(round: Round, isSelected: (member: string) =>
     releaseMemberAndRedeliverIfSkipped(member);
   };
   try {
-    await runAndLogFailure(round, 'the delivery to members failed', async () => {
+    await runAndLogFailure(round, 'delivery', 'the delivery to members failed', async () => {
       const { damages } = await deliverLocally({ ...ctx, signal }, registry, {
         takes: tryClaimDueMember,
         onArrived: logDeliveryAndReleaseMember,
       });
-      for (const { message } of damages) logProgress(ctx, `the delivery to members failed: ${message}`);
+      for (const error of damages) {
+        logProgress(ctx, `the delivery to members failed: ${error.message}`);
+        round.recordFailure({ step: 'delivery', error });
+      }
     });
   } finally {
     for (const member of claimed) releaseMemberAndRedeliverIfSkipped(member);
@@ -139,7 +151,7 @@ const checkDueMemberDestinations = async ({ registry }: Round): Promise<void> =>
   checkDueMembers(registry, await readLocallyServedMembers(registry));
 
 /** Reads delivered objects back to verify them. One member at a time, because this is not urgent. */
-async function verifyDeliveredObjectsByReadBack({ registry, ctx, signal }: Round): Promise<void> {
+async function verifyDeliveredObjectsByReadBack({ registry, ctx, signal, recordFailure }: Round): Promise<void> {
   const ports = { ...registry, signer: await openSigner(ctx), signal };
   for (const member of await readLocallyServedMembers(registry)) {
     try {
@@ -153,19 +165,26 @@ async function verifyDeliveredObjectsByReadBack({ registry, ctx, signal }: Round
       // An error of one member must not stop the others.
       if (!(error instanceof LedgerholdError) || error instanceof VaultUnavailable) throw error;
       logProgress(ctx, `${member.member} was not read back: ${error.message}`);
+      recordFailure({ step: 'read-back', subject: member.member, error });
     }
   }
 }
 
-async function updateMemberAlarms({ registry, ctx, alarms, signal }: Round): Promise<void> {
+async function updateMemberAlarms({ registry, ctx, alarms, signal, recordFailure }: Round): Promise<void> {
   const { vault, clock } = registry;
   const { statuses, unreadable, warnings } = await readMembersOverview(vault);
   for (const line of warnings) logProgress(ctx, line);
   for (const { id, fault } of unreadable) {
+    recordFailure({ step: 'delivery', subject: id, error: fault });
     await alarms.raise('MEMBER_SUSPENDED', id, fault.name, { what: fault.message, error: fault }, signal);
   }
   for (const { member, chains, lastReceiptAt } of statuses) {
     if (isMemberDisabled(ctx.config, member)) continue;
+    // The registry has the fault of a delivery, a check or a read-back, also while the member waits for its retry.
+    if (member.environmentBackupTarget && member.fault && ['degraded', 'suspended'].includes(member.state)) {
+      const error = new MemberFaultError(member.fault, member.state === 'suspended');
+      recordFailure({ step: 'delivery', subject: member.member, error });
+    }
     const behindSince = chains.map((chain) => chain.behindSince);
     for (const [alarm, failureMessage] of Object.entries(
       evaluateMemberAlarms({ ...member, lastReceiptAt, behindSince }, clock.now()),

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { ErrorJson, toErrorJson } from '../shared/error-json.ts';
 import type { Json } from '../shared/json.ts';
 import { IdentitiesJson } from '../status/sets/json.ts';
+import { FAILURE_STEPS } from './failures.ts';
 import type { ServeResult } from './serve.ts';
 
 const ServedSlotJson = z.object({
@@ -17,10 +18,20 @@ const ServedSlotJson = z.object({
   errors: z.array(ErrorJson).optional(),
 });
 
-export const ServeJson = z.object({ nodes: z.array(ServedSlotJson), error: ErrorJson.optional() });
+const FailureJson = z.object({ step: z.enum(FAILURE_STEPS), subject: z.string().optional(), error: ErrorJson });
 
-/** `mainError`: the one of the slots' errors that the caller reports as the failure of the whole call. */
-export const toServeJson = ({ slots }: Pick<ServeResult, 'slots'>, mainError?: unknown): Json<typeof ServeJson> => ({
+export const ServeJson = z.object({
+  nodes: z.array(ServedSlotJson),
+  /** What failed besides the slots. Absent if nothing did. */
+  failures: z.array(FailureJson).optional(),
+  error: ErrorJson.optional(),
+});
+
+/** `mainError`: the one of the errors that the caller reports as the failure of the whole call. */
+export const toServeJson = (
+  { slots, failures }: Pick<ServeResult, 'slots' | 'failures'>,
+  mainError?: unknown,
+): Json<typeof ServeJson> => ({
   nodes: slots.map(({ node, slot, end }) => ({
     node,
     slot,
@@ -28,5 +39,6 @@ export const toServeJson = ({ slots }: Pick<ServeResult, 'slots'>, mainError?: u
     ...(end.state !== 'running' && end.run),
     ...(end.state === 'failed' && { errors: end.errors.map(toErrorJson) }),
   })),
+  ...(failures.length > 0 && { failures: failures.map((each) => ({ ...each, error: toErrorJson(each.error) })) }),
   ...(mainError !== undefined && { error: toErrorJson(mainError) }),
 });

@@ -1,6 +1,8 @@
 import type { Replacement } from '../../core/chain/observations.ts';
 import { getErrorMessage } from '../../core/errors.ts';
-import { type Schedule, toSlot } from '../../core/schedule.ts';
+import type { Schedule } from '../../core/schedule.ts';
+import { isInFuture } from '../../core/time/future.ts';
+import type { FailureRecorder } from './failures.ts';
 
 /** The schedule that currently applies to a node. */
 export interface CurrentSchedule {
@@ -29,11 +31,12 @@ export interface ServedNode {
 export async function chooseDueOrContinuationSlot(
   { name, findContinuation }: ServedNode,
   dueSlot: Date,
+  now: Date,
   log: (line: string) => void,
 ): Promise<Date> {
   try {
     const next = await findContinuation?.();
-    return next !== undefined && next > dueSlot ? next : dueSlot;
+    return next !== undefined && next > dueSlot && !isInFuture(next, now) ? next : dueSlot;
   } catch (error) {
     log(`${name}: its newest run cannot be read: ${getErrorMessage(error)}`);
     return dueSlot;
@@ -45,24 +48,14 @@ export async function readCurrentSchedule(
   { name, schedule, readSchedule }: ServedNode,
   now: Date,
   log: (line: string) => void,
+  recordFailure?: FailureRecorder,
 ): Promise<CurrentSchedule> {
   if (readSchedule === undefined) return { enabled: true, schedule, slot: schedule.last(now), since: undefined };
   try {
     return await readSchedule(now);
   } catch (error) {
     log(`${name}: its settings cannot be read: ${getErrorMessage(error)}`);
+    recordFailure?.({ step: 'schedule', subject: name, error });
     return { enabled: true, schedule, slot: undefined, since: undefined };
   }
-}
-
-/** Whether a slot after `slot` is already due, because the chain's settings have changed. */
-export async function isLaterChainSlotDue(
-  node: ServedNode,
-  slot: string,
-  now: Date,
-  log: (line: string) => void,
-): Promise<boolean> {
-  if (node.readSchedule === undefined) return false;
-  const due = (await readCurrentSchedule(node, now, log)).slot;
-  return due !== undefined && toSlot(due) > slot;
 }

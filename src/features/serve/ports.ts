@@ -20,6 +20,7 @@ import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { createDeadMansSwitchPorts, openAlarmBoard } from './alarm-setup.ts';
 import { logProgress, logWarning, type ServeContext } from './context.ts';
 import { createMemberDeliveryAndCheckJob } from './delivery.ts';
+import type { FailureRecorder } from './failures.ts';
 import { createKmsKeyAlarmCheck } from './key-watch.ts';
 import type { ServedNode } from './node-schedule.ts';
 import type { ServePorts } from './scheduler.ts';
@@ -33,7 +34,7 @@ export interface ServeSetup {
 }
 
 /** Builds the scheduler's nodes and ports, after restarting nodes that a killed run left stopped. Rejects for a bad config. */
-export async function prepareServe(base: Context): Promise<ServeSetup> {
+export async function prepareServe(base: Context, recordFailure: FailureRecorder = () => {}): Promise<ServeSetup> {
   const { clock } = base;
   const log = (message: string) => logProgress(base, message);
   const warn = (message: string) => logWarning(base, message);
@@ -48,6 +49,7 @@ export async function prepareServe(base: Context): Promise<ServeSetup> {
     open: () => openOrInitializeMemberRegistry(ctx),
     ctx,
     alarms,
+    recordFailure,
   });
   const watchKeys = createKmsKeyAlarmCheck(ctx, alarms);
   const ports: ServePorts = {
@@ -56,6 +58,7 @@ export async function prepareServe(base: Context): Promise<ServeSetup> {
     clock,
     pause,
     log,
+    recordFailure,
     // The KMS keys are checked as often as members are served: once an hour, and after each sealed set.
     deliver: async (signal) => void (await Promise.all([serveMembers(signal), watchKeys(signal)])),
     replication: () => queryDatabaseReplicationProblems(ctx, nodes),

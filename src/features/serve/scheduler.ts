@@ -1,23 +1,26 @@
 import { setMaxListeners } from 'node:events';
-import pLimit, { type LimitFunction } from 'p-limit';
 import { RPO_FACTOR } from '../../core/alarms/alarms.ts';
 import { getErrorMessage } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
 import { toSlot } from '../../core/schedule.ts';
-import {
-  chooseDueOrContinuationSlot,
-  isLaterChainSlotDue,
-  readCurrentSchedule,
-  type ServedNode,
-} from './node-schedule.ts';
+import { chooseDueOrContinuationSlot, readCurrentSchedule, type ServedNode } from './node-schedule.ts';
 import { updateBlocksReplacedAlarm } from './replaced-blocks.ts';
 import { type ReplicationPorts, startReplicationWatchLoops, updateReplicationAlarms } from './replication.ts';
-import { isSealedWithMoreToExport, runBackupRetentionAndCopy, type SlotPorts, type SlotResult } from './slot-work.ts';
+import {
+  copyToSecondVaultAndUpdateAlarms,
+  getSlotRun,
+  isSealedWithMoreToExport,
+  runBackupAndRetention,
+  type ServedSlot,
+  type SlotPorts,
+  type SlotResult,
+} from './slot-work.ts';
+import { createRunQueue, type Pause, type RunQueue, waitAtMost } from './turns.ts';
 
 /** The ports that `serve` needs. */
 export interface ServePorts extends SlotPorts, Pick<ReplicationPorts, 'replication' | 'replicas'> {
   readonly clock: Clock;
-  readonly pause: (seconds: number, signal: AbortSignal) => Promise<void>;
+  readonly pause: Pause;
   /** When a node's newest verified set was sealed, or a chain's recovery point. Undefined without a seal after `since`. */
   readonly readLastVerifiedTime: (node: string, since: Date) => Promise<Date | undefined>;
   /** Pings the dead man's switch. */
@@ -30,9 +33,6 @@ export interface ServePorts extends SlotPorts, Pick<ReplicationPorts, 'replicati
   readonly pingSeconds?: number;
 }
 
-/** With two runs at a time a slow node does not delay the others. More would only share the same disk. */
-const RUN_CONCURRENCY = 2;
-
 /** The longest single sleep, so that a changed clock or a laptop's wake-up is noticed within this time. */
 const MAX_PAUSE_SECONDS = 30;
 
@@ -44,6 +44,9 @@ const DELIVER_SECONDS = 3600;
 /** Seconds before retrying a slot that another process is working on. */
 const RECHECK_SECONDS = 60;
 
+/** Seconds between the deliveries of `serve --once` while runs are still under way. */
+const EARLY_DELIVERY_SECONDS = 300;
+
 /**
  * Does the due work of each node once. A long chain gets run after run until it is exported. Resolves in the order of the
  * nodes; rejects when `signal` aborts.
@@ -52,31 +55,52 @@ export async function runSchedulerOnce(
   nodes: readonly ServedNode[],
   ports: ServePorts,
   signal: AbortSignal,
-): Promise<readonly { readonly node: string; readonly slot: string; readonly end: SlotResult }[]> {
-  const limit = pLimit(RUN_CONCURRENCY);
-  let isPinging = false;
-  // After a failed ping of the dead man's switch, skip further pings, so that a hanging receiver delays only once.
-  const pingUnlessPendingOrFailed = async () => {
-    if (isPinging) return;
-    isPinging = true;
-    await ports.ping(signal);
-    isPinging = false;
-  };
-  // Replication is checked before the runs, because a ping after a run reports that no alarm is raised.
+): Promise<readonly ServedSlot[]> {
+  const queue = createQueueForNodes(nodes, ports);
   await updateReplicationAlarms(ports, signal);
-  const results = await Promise.all(
-    nodes.map((node) =>
-      limit(() => runDueSlotAndContinuations(node, { ...ports, ping: pingUnlessPendingOrFailed }, signal)),
-    ),
+  const slots: ServedSlot[] = [];
+  const runs = nodes.map((node) =>
+    queue.run(async () => void slots.push(...(await runDueSlotAndContinuations(node, ports, signal)))),
   );
-  const ends = results.flat();
-  await ports.deliver?.(signal);
+  const copyAndDeliver = async () => {
+    const sealed = slots.filter(({ end }) => getSlotRun(end) !== undefined);
+    const [errors] = await Promise.all([
+      copyToSecondVaultAndUpdateAlarms(sealed, ports, signal),
+      ports.deliver?.(signal),
+    ]);
+    return errors;
+  };
+  const ended = Promise.allSettled(runs);
+  try {
+    // The backups of the other nodes do not wait for a slow one.
+    while (!(await waitAtMost(EARLY_DELIVERY_SECONDS, ended, ports.pause))) await copyAndDeliver();
+  } finally {
+    await ended;
+  }
+  await Promise.all(runs);
+  const copyErrors = await copyAndDeliver();
+  const ends = nodes
+    .flatMap(({ name }) => slots.filter(({ node }) => node === name))
+    .map((served) => ({ ...served, end: addErrorsAfterRun(served.end, copyErrors) }));
+  if (ends.some(({ end }) => end.state === 'done')) await pingIfNoAlarmRaised(ports, signal);
   await ports.alarms.flush(signal);
   return ends;
 }
 
+function addErrorsAfterRun(end: SlotResult, errors: readonly unknown[]): SlotResult {
+  const run = getSlotRun(end);
+  if (run === undefined || errors.length === 0) return end;
+  return { state: 'failed', run, errors: [...(end.state === 'failed' ? end.errors : []), ...errors] };
+}
+
+const createQueueForNodes = (nodes: readonly ServedNode[], { pause }: ServePorts): RunQueue =>
+  createRunQueue(
+    nodes.map(({ schedule }) => schedule.everySeconds),
+    pause,
+  );
+
 async function runDueSlotAndContinuations(node: ServedNode, ports: ServePorts, signal: AbortSignal) {
-  const results: NonNullable<Awaited<ReturnType<typeof runNewestDueSlot>>>[] = [];
+  const results: ServedSlot[] = [];
   for (;;) {
     const done = await runNewestDueSlot(node, undefined, ports, signal);
     if (done !== undefined) results.push(done);
@@ -96,11 +120,17 @@ export async function runScheduler(
   const abortAllLoops = () => end.abort(signal.reason);
   if (signal.aborted) abortAllLoops();
   signal.addEventListener('abort', abortAllLoops, { once: true });
-  const limit = pLimit(RUN_CONCURRENCY);
+  const queue = createQueueForNodes(nodes, ports);
   const processStartedAt = ports.clock.now();
   const sealed = createRepeatableEvent();
+  const copies = createCopyLoop(ports, queue, end.signal);
+  const onBackedUp = (served: ServedSlot) => {
+    copies.request(served);
+    if (getSlotRun(served.end)?.outcome === 'sealed') sealed.fire();
+  };
   const loops = [
-    ...nodes.map((node) => runNodeLoop(node, processStartedAt, ports, limit, end.signal, sealed.fire)),
+    ...nodes.map((node) => runNodeLoop(node, processStartedAt, ports, queue, end.signal, onBackedUp)),
+    copies.run(),
     runDeliveryLoop(ports, sealed, end),
     runPeriodicAlarmChecks(nodes, processStartedAt, ports, end.signal),
     ...startReplicationWatchLoops(ports, end.signal),
@@ -117,29 +147,56 @@ async function runNodeLoop(
   node: ServedNode,
   processStartedAt: Date,
   ports: ServePorts,
-  limit: LimitFunction,
+  queue: RunQueue,
   signal: AbortSignal,
-  onSealed: () => void,
+  onBackedUp: (served: ServedSlot) => void,
 ) {
   let failures = 0;
   let current = '';
   for (;;) {
-    const done = await limit(() => runNewestDueSlot(node, processStartedAt, ports, signal));
-    const recheckAt = new Date(ports.clock.now().getTime() + RECHECK_SECONDS * 1000);
+    const done = await queue.run(() => runNewestDueSlot(node, processStartedAt, ports, signal));
     if (done === undefined) {
-      await sleepUntil(recheckAt, ports, signal);
+      await ports.pause(RECHECK_SECONDS, signal);
       continue;
     }
-    const { slot, end, schedule } = done;
-    if (end.state === 'done' && end.run.outcome === 'sealed') onSealed();
+    const { due, slot, end, schedule } = done;
+    if (getSlotRun(end) !== undefined) onBackedUp(done);
+    if (end.state === 'done') await pingIfNoAlarmRaised(ports, signal);
     if (isSealedWithMoreToExport(end)) continue;
     failures = end.state !== 'failed' ? 0 : slot === current ? failures + 1 : 1;
     current = slot;
-    const next = schedule.next(new Date(slot)).getTime();
-    const again = ports.clock.now().getTime() + computeRetryDelaySeconds(end, failures, schedule.everySeconds) * 1000;
-    const shouldWakeEarly = () => isLaterChainSlotDue(node, slot, ports.clock.now(), ports.log);
-    await sleepUntil(new Date(end.state === 'done' ? next : Math.min(next, again)), ports, signal, shouldWakeEarly);
+    const retrySeconds =
+      end.state === 'done' ? Infinity : computeRetryDelaySeconds(end, failures, schedule.everySeconds);
+    await sleepWhileSlotIsDue(node, due, retrySeconds, ports, signal);
   }
+}
+
+/**
+ * Copies to the second vault beside the runs, so that a slow or hanging copy delays no backup. One copy serves all nodes
+ * whose slots end together.
+ */
+function createCopyLoop(ports: ServePorts, queue: RunQueue, signal: AbortSignal) {
+  const waiting = new Map<string, ServedSlot>();
+  const requested = createRepeatableEvent();
+  const request = (served: ServedSlot) => {
+    waiting.set(served.node, served);
+    requested.fire();
+  };
+  const run = async () => {
+    for (let failures = 0; ; ) {
+      signal.throwIfAborted();
+      const next = requested.next();
+      if (waiting.size > 0) {
+        await queue.waitUntilIdle();
+        const served = [...waiting.values()];
+        const errors = await copyToSecondVaultAndUpdateAlarms(served, ports, signal);
+        failures = errors.length === 0 ? 0 : failures + 1;
+        for (const each of served) if (failures === 0 && waiting.get(each.node) === each) waiting.delete(each.node);
+      }
+      await waitAtMost(computeBackoffSeconds(failures), next, ports.pause, signal);
+    }
+  };
+  return { request, run };
 }
 
 /** Creates a repeatable event: `fire` resolves the promise that `next` returned, and starts a new one. */
@@ -170,10 +227,7 @@ async function runDeliveryLoop(
       .catch((error: unknown) => shutdownController.abort(error))
       .finally(() => inFlight.delete(delivery));
     inFlight.add(delivery);
-    const stop = new AbortController();
-    const waited = pause(DELIVER_SECONDS, AbortSignal.any([signal, stop.signal])).catch(() => {});
-    await Promise.race([next, waited]);
-    stop.abort();
+    await waitAtMost(DELIVER_SECONDS, next, pause, signal);
   }
   await Promise.all(inFlight);
 }
@@ -182,8 +236,10 @@ async function runDeliveryLoop(
 function computeRetryDelaySeconds(slotResult: SlotResult, failureCount: number, everySeconds: number): number {
   const longest = everySeconds / 4;
   if (slotResult.state === 'running') return Math.min(RECHECK_SECONDS, longest);
-  return Math.min(60 * 2 ** (failureCount - 1), 1800, longest);
+  return Math.min(computeBackoffSeconds(failureCount), longest);
 }
+
+const computeBackoffSeconds = (failureCount: number): number => Math.min(60 * 2 ** (failureCount - 1), 1800);
 
 /**
  * Works on the newest slot that is due. Older missed slots are skipped, because their state is gone. Undefined: no slot is
@@ -196,17 +252,16 @@ async function runNewestDueSlot(
   signal: AbortSignal,
 ) {
   signal.throwIfAborted();
-  const { slot: due, schedule } = await readCurrentSchedule(node, ports.clock.now(), ports.log);
+  const { slot: due, schedule } = await readCurrentSchedule(node, ports.clock.now(), ports.log, ports.recordFailure);
   if (due === undefined)
     return updateReplacedBlocksAndRpoAlarms(node, processStartedAt, ports, signal).then(() => undefined);
-  const slot = toSlot(await chooseDueOrContinuationSlot(node, due, ports.log));
-  const end = await runBackupRetentionAndCopy(node.name, slot, ports, signal);
+  const slot = toSlot(await chooseDueOrContinuationSlot(node, due, ports.clock.now(), ports.log));
+  const end = await runBackupAndRetention(node.name, slot, ports, signal);
   // If a chain export hit its file limit, the next run follows at once, so skip the backup-age (RPO) alarm for now.
   await (isSealedWithMoreToExport(end)
     ? updateBlocksReplacedAlarm(node, ports, signal)
     : updateReplacedBlocksAndRpoAlarms(node, processStartedAt, ports, signal));
-  if (end.state === 'done') await pingIfNoAlarmRaised(ports, signal);
-  return { node: node.name, slot, end, schedule };
+  return { node: node.name, due, slot, end, schedule };
 }
 
 /** Checks the age of each node's sets independently of the runs, so that a hanging run raises the alarm too. */
@@ -280,25 +335,37 @@ async function runPingLoop(ports: ServePorts, signal: AbortSignal) {
 }
 
 /** Pings the dead man's switch unless an alarm is raised. A failed ping is only logged: its absence is the alarm. */
-async function pingIfNoAlarmRaised({ alarms, ping, log }: ServePorts, signal: AbortSignal): Promise<void> {
+async function pingIfNoAlarmRaised(
+  { alarms, ping, log, recordFailure }: ServePorts,
+  signal: AbortSignal,
+): Promise<void> {
   if (!alarms.isQuiet()) return;
   try {
     await ping(signal);
   } catch (error) {
     signal.throwIfAborted();
     log(`the dead man's switch was not pinged: ${getErrorMessage(error)}`);
+    recordFailure?.({ step: 'notification', error });
   }
 }
 
-async function sleepUntil(
-  instant: Date,
-  { clock, pause }: ServePorts,
+/**
+ * Sleeps until a slot other than `due` is due, or for `maxSeconds`. It waits for no fixed time, because the clock may step in
+ * either direction, and a chain's settings may change.
+ */
+async function sleepWhileSlotIsDue(
+  node: ServedNode,
+  due: Date,
+  maxSeconds: number,
+  { clock, pause, log }: ServePorts,
   signal: AbortSignal,
-  shouldWakeEarly: () => Promise<boolean> = async () => false,
 ): Promise<void> {
-  for (;;) {
-    const remaining = (instant.getTime() - clock.now().getTime()) / 1000;
-    if (remaining <= 0 || (await shouldWakeEarly())) return;
-    await pause(Math.min(remaining, MAX_PAUSE_SECONDS), signal);
+  for (let remaining = maxSeconds; remaining > 0; ) {
+    const now = clock.now();
+    const { slot, schedule } = await readCurrentSchedule(node, now, log);
+    if (slot !== undefined && slot.getTime() !== due.getTime()) return;
+    const seconds = Math.min(remaining, MAX_PAUSE_SECONDS, (schedule.next(now).getTime() - now.getTime()) / 1000);
+    await pause(seconds, signal);
+    remaining -= seconds;
   }
 }

@@ -1,21 +1,18 @@
+import { getErrorMessage } from '../../core/errors.ts';
 import { toSlot } from '../../core/schedule.ts';
 import type { SetBackupStatus } from '../backup/sets/backup.ts';
 import type { Context } from '../shared/context.ts';
 import { logProgress } from './context.ts';
+import type { ServeFailure } from './failures.ts';
 import { prepareServe } from './ports.ts';
 import { runScheduler, runSchedulerOnce } from './scheduler.ts';
-import type { SlotResult } from './slot-work.ts';
-
-/** The result of a node's due slot. */
-export interface ServedSlot {
-  readonly node: string;
-  readonly slot: string;
-  readonly end: SlotResult;
-}
+import type { ServedSlot } from './slot-work.ts';
 
 export interface ServeResult {
   readonly slots: readonly ServedSlot[];
-  /** The errors of all failed slots. */
+  /** What failed besides the slots. */
+  readonly failures: readonly ServeFailure[];
+  /** The errors of all failed slots and of `failures`. */
   readonly errors: readonly unknown[];
   /** What is wrong with the sealed sets of the slots that did not fail, the worst first. */
   readonly shortcomings: readonly SetBackupStatus[];
@@ -23,13 +20,19 @@ export interface ServeResult {
 
 /** Does the work that is due now: runs, retention, the second vault, deliveries and alarms. A failed slot is a result. */
 export async function serveOnce(ctx: Context): Promise<ServeResult> {
-  const { nodes, ports } = await prepareServe(ctx);
+  // Steps are repeated while a run is slow, so the same failure may come twice.
+  const unique = new Map<string, ServeFailure>();
+  const { nodes, ports } = await prepareServe(ctx, (failure) =>
+    unique.set(`${failure.subject} ${getErrorMessage(failure.error)}`, failure),
+  );
   const slots = await runSchedulerOnce(nodes, ports, ctx.signal);
   const sealed = slots.flatMap(({ end }) => (end.state === 'done' && end.run.outcome === 'sealed' ? [end.run] : []));
   const shortcomings: SetBackupStatus[] = [];
   if (sealed.some(({ verdict }) => verdict === 'unknown')) shortcomings.push('SEALED_UNPROVEN');
   if (sealed.some(({ identities }) => identities?.state === 'missing')) shortcomings.push('SEALED_WITHOUT_IDENTITIES');
-  return { slots, errors: slots.flatMap(({ end }) => (end.state === 'failed' ? end.errors : [])), shortcomings };
+  const failures = [...unique.values()];
+  const errors = slots.flatMap(({ end }) => (end.state === 'failed' ? end.errors : []));
+  return { slots, failures, errors: [...errors, ...failures.map(({ error }) => error)], shortcomings };
 }
 
 /** Runs this machine's schedules until the context's signal aborts, and then rejects with the signal's reason. */

@@ -1,6 +1,8 @@
 import type { ServeAlarm } from '../../core/alarms/alarms.ts';
+import { defineError } from '../../core/errors.ts';
 import type { IdentitiesState } from '../../core/sets/absent-identities.ts';
 import type { AlarmBoard } from './alarm-board.ts';
+import type { FailureRecorder } from './failures.ts';
 
 /** The result of a run that did not fail. */
 export type RunResult =
@@ -38,6 +40,8 @@ export interface SlotPorts {
   readonly steps: SlotSteps;
   readonly alarms: AlarmBoard;
   readonly log: (line: string) => void;
+  /** Collects failures outside the slots' results, for `serve --once`. */
+  readonly recordFailure?: FailureRecorder;
 }
 
 export type SlotResult =
@@ -46,11 +50,27 @@ export type SlotResult =
   /** `run` is present if the set was sealed, and only retention or the copy failed. */
   | { readonly state: 'failed'; readonly errors: readonly unknown[]; readonly run?: RunResult };
 
+/** The result of a node's due slot. */
+export interface ServedSlot {
+  readonly node: string;
+  readonly slot: string;
+  readonly end: SlotResult;
+}
+
+/** Undefined unless the slot has its backup. */
+export const getSlotRun = (end: SlotResult): RunResult | undefined => (end.state === 'running' ? undefined : end.run);
+
+/** Retention has found kept backups whose files are missing or incomplete. */
+export const BackupDamaged = defineError('BackupDamaged', 'violation', (damaged: readonly string[]) => [
+  damaged.join('; '),
+  'Run `ledgerhold verify --all`, and put back what it names from another copy.',
+]);
+
 export const isSealedWithMoreToExport = (slotResult: SlotResult): boolean =>
   slotResult.state === 'done' && slotResult.run.outcome === 'sealed' && slotResult.run.unfinished === true;
 
-/** Does a slot's remaining work: the run, retention, the copy to the second vault. Rejects only when `signal` aborts. */
-export async function runBackupRetentionAndCopy(
+/** Does a slot's remaining work: the run, then retention. Rejects only when `signal` aborts. */
+export async function runBackupAndRetention(
   node: string,
   slot: string,
   ports: SlotPorts,
@@ -64,7 +84,7 @@ export async function runBackupRetentionAndCopy(
     return { state: 'running' };
   }
   await updateAlarmsAfterSuccessfulRun(job, run.value);
-  const errors = [...(await runRetentionAndUpdateAlarms(job)), ...(await copyToSecondVaultAndUpdateAlarm(job))];
+  const errors = await runRetentionAndUpdateAlarms(job);
   return errors.length === 0 ? { state: 'done', run: run.value } : { state: 'failed', errors, run: run.value };
 }
 
@@ -136,22 +156,31 @@ async function runRetentionAndUpdateAlarms(job: SlotJob): Promise<unknown[]> {
   const damaged = end.value.damaged.join('; ');
   if (damaged === '') await ports.alarms.clear('SET_DAMAGED', node, 'every kept set is complete', signal);
   else await ports.alarms.raise('SET_DAMAGED', node, damaged, { what: damaged, slot }, signal);
+  if (damaged !== '')
+    ports.recordFailure?.({ step: 'retention', subject: node, error: new BackupDamaged(end.value.damaged) });
   return [];
 }
 
-async function copyToSecondVaultAndUpdateAlarm(job: SlotJob): Promise<unknown[]> {
-  const { node, ports, signal } = job;
-  const { copy } = ports.steps;
-  if (copy === undefined) return [];
-  const end = await runAndRaiseAlarmOnError(
-    job,
-    () => 'SECOND_VAULT_BEHIND',
-    () => copy(signal),
-  );
-  if ('error' in end) return [end.error];
-  await ports.alarms.clear('SECOND_VAULT_BEHIND', node, 'the second vault has everything', signal);
-  for (const line of end.value) ports.log(`second vault: ${line}`);
-  return [];
+/** Makes one copy for all these slots, and resolves to its errors. Rejects only when `signal` aborts. */
+export async function copyToSecondVaultAndUpdateAlarms(
+  slots: readonly ServedSlot[],
+  ports: SlotPorts,
+  signal: AbortSignal,
+): Promise<unknown[]> {
+  const copying = slots.length === 0 ? undefined : ports.steps.copy?.(signal);
+  if (copying === undefined) return [];
+  const errors = new Set<unknown>();
+  for (const [node, slot] of new Map(slots.map((each) => [each.node, each.slot]))) {
+    const end = await runAndRaiseAlarmOnError(
+      { node, slot, ports, signal },
+      () => 'SECOND_VAULT_BEHIND',
+      () => copying,
+    );
+    if ('error' in end) errors.add(end.error);
+    else await ports.alarms.clear('SECOND_VAULT_BEHIND', node, 'the second vault has everything', signal);
+  }
+  if (errors.size === 0) for (const line of await copying) ports.log(`second vault: ${line}`);
+  return [...errors];
 }
 
 /** Runs `work`. If it fails, raises an alarm and returns the error. Rejects if `signal` has aborted. */

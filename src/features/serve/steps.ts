@@ -7,10 +7,10 @@ import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import { assertSpaceForNextSet, DiskTooFull } from '../../local/free-space.ts';
 import { createLeaseHolderId, isHolderProcessCertainlyDead } from '../../local/holder.ts';
 import { isVaultDiskFullError, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
-import { hasChainManifestForSlot } from '../../vault/chain/newest-history.ts';
+import { readChainManifestsNewestFirst } from '../../vault/chain/newest-history.ts';
 import { recordRefusalAsFailedLease } from '../../vault/leases.ts';
 import { SETS } from '../../vault/manifest-log.ts';
-import { hasSetForSlot, readBytesAddedByNewestSet } from '../../vault/sets/newest.ts';
+import { readBytesAddedByNewestSet, readManifestsNewestFirst } from '../../vault/sets/newest.ts';
 import { createChainProgressCallbacks } from '../backup/chain/backup.ts';
 import { runChainBackupLocally } from '../backup/chain/run.ts';
 import { readRunWarnings } from '../backup/chain/run-warnings.ts';
@@ -19,6 +19,7 @@ import { requireNamedOrOnlyNode } from '../shared/config.ts';
 import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
 import { listSigningKeyWarnings } from '../shared/signing-keys.ts';
 import { logProgress, logWarning, type ServeContext } from './context.ts';
+import { backUpInFreeSlot, hasBackupForDueSlot } from './due-slot.ts';
 import { applyNodeRetention, createSecondVaultCopyStep } from './retention.ts';
 import type { RunResult, SlotSteps } from './slot-work.ts';
 
@@ -29,19 +30,24 @@ export async function createSlotSteps(ctx: ServeContext): Promise<SlotSteps> {
     const node = requireNamedOrOnlyNode(ctx.config, name);
     return isChainNode(node) ? node : undefined;
   };
+  const isSealed = async (name: string, slot: string) => {
+    const { vault, clock } = ctx;
+    const hasSet = (node: string) => hasBackupForDueSlot(readManifestsNewestFirst(vault, node), slot, clock.now());
+    const chain = getNodeIfChain(name);
+    if (chain === undefined) return hasSet(name);
+    if (!(await hasBackupForDueSlot(readChainManifestsNewestFirst(vault, name), slot, clock.now()))) return false;
+    const payloads = getChainCompanionNode(chain);
+    return payloads === undefined || hasSet(payloads.name);
+  };
   return {
-    isSealed: async (node, slot) => {
-      const chain = getNodeIfChain(node);
-      if (chain === undefined) return hasSetForSlot(ctx.vault, node, slot);
-      const payloads = getChainCompanionNode(chain);
-      if (!(await hasChainManifestForSlot(ctx.vault, node, slot))) return false;
-      return payloads === undefined || hasSetForSlot(ctx.vault, payloads.name, slot);
-    },
-    backup: (name, slot, signal) => {
+    isSealed,
+    backup: (name, due, signal) => {
       const chain = getNodeIfChain(name);
-      return chain === undefined
-        ? runScheduledSetBackup(ctx, name, slot, signal)
-        : backUpChainAndPayloads(ctx, chain, slot, signal);
+      const backUp = (slot: string) =>
+        chain === undefined
+          ? runScheduledSetBackup(ctx, name, slot, signal)
+          : backUpChainAndPayloads(ctx, chain, slot, signal);
+      return backUpInFreeSlot(due, backUp, () => isSealed(name, due));
     },
     // Files of a chain never expire. Payloads expire like any set.
     retain: async (name, signal) => {

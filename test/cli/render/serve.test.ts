@@ -11,7 +11,9 @@ test('a set that is sealed is called so, also if the retention after it failed',
   } as const;
   const [text] = formatServedSlots([served]);
   expect(text).toMatch(/^bank: slot \S+ is sealed as bank\/3, .* failed: .*no right/);
-  expect(toServeJson({ slots: [served] })).toMatchObject({ nodes: [{ state: 'failed', set: 'bank/3', errors: [{}] }] });
+  expect(toServeJson({ slots: [served], failures: [] })).toMatchObject({
+    nodes: [{ state: 'failed', set: 'bank/3', errors: [{}] }],
+  });
   const failed = { ...served, end: { state: 'failed', errors: [new Error('no room')] } } as const;
   expect(formatServedSlots([failed])[0]).toMatch(/slot \S+ failed: .*no room/);
 });

@@ -92,12 +92,12 @@ describe('serving', () => {
     expect(done).toEqual([
       '11-21T06:30 a 11-21T04:00',
       '11-21T06:30 a retained',
-      '11-21T06:30 copied',
       '11-21T06:30 ping',
+      '11-21T06:30 copied',
       '11-21T08:00 a 11-21T08:00',
       '11-21T08:00 a retained',
-      '11-21T08:00 copied',
       '11-21T08:00 ping',
+      '11-21T08:00 copied',
     ]);
   });
 
@@ -179,32 +179,52 @@ describe('serving', () => {
     expect(await findNewestTrustedSetWithProvenVerdict(vault, 'toy-1', new Map(), new Date(0))).toBeUndefined();
   });
 
-  test('runs a node once at a time, and no more than two nodes side by side', async () => {
-    const running = new Set<string>();
-    let most = 0;
+  test('starts two nodes at a time, and the next when one ends or has had five minutes', async () => {
     const backup = async (name: string): Promise<RunResult> => {
-      expect(running.has(name)).toBe(false);
-      most = Math.max(most, running.add(name).size);
-      await time.pause(5 * HOUR);
-      running.delete(name);
+      await time.pause(name < 'c' ? 48 * HOUR : 60);
       return sealed(`${name}/1`);
     };
-    const { time, ports, runs } = server('2026-11-21T00:00Z', { backup });
+    const { time, ports, runs, done } = server('2026-11-21T00:00Z', { backup });
     start(
-      ['a', 'b', 'c'].map((name) => node(name)),
+      ['a', 'b', 'c', 'd', 'e'].map((name) => node(name)),
       ports,
     );
-    await time.pass('2026-11-21T12:00Z');
-    expect(most).toBe(2);
-    // Each ran past a slot, and then took up the newest that was due; each had its turn.
-    expect(runs()).toEqual([
-      '11-21T00:00 a 11-21T00:00',
-      '11-21T00:00 b 11-21T00:00',
-      '11-21T05:00 c 11-21T04:00',
-      '11-21T05:00 a 11-21T04:00',
-      '11-21T10:00 b 11-21T08:00',
-      '11-21T10:00 c 11-21T08:00',
-    ]);
+    await time.pass('2026-11-21T03:00Z');
+    expect(runs().map((line) => line.slice(6, 13))).toEqual(['00:00 a', '00:00 b', '00:05 c', '00:05 d', '00:06 e']);
+    expect(done.filter((line) => line.endsWith('copied'))).toEqual(['11-21T00:07 copied']);
+  });
+
+  test('goes on with backups and deliveries while the second vault hangs', async () => {
+    let deliveries = 0;
+    const copy = () => new Promise<never>(() => {});
+    const deliver = async () => void deliveries++;
+    const { time, ports, runs } = server('2026-11-21T03:50Z', { copy }, { deliver });
+    start([node('a')], ports);
+    await time.pass('2026-11-21T04:10Z');
+    expect([runs().length, deliveries]).toEqual([2, 3]);
+  });
+
+  test('retries a failed copy without a second run', async () => {
+    let calls = 0;
+    const copy = async () => (++calls < 3 ? Promise.reject(new Error('not mounted')) : []);
+    const { time, ports, runs, told } = server('2026-11-21T00:00Z', { copy });
+    start([node('a')], ports);
+    await time.pass('2026-11-21T01:00Z');
+    expect([runs().length, calls]).toEqual([1, 3]);
+    expect(told()).toEqual(['11-21T00:00 SECOND_VAULT_BEHIND raised', '11-21T00:03 SECOND_VAULT_BEHIND cleared']);
+  });
+
+  test.each(['2026-11-20', '2026-11-22'])('follows the clock when it is set to %s', async (day) => {
+    const { time, ports, runs } = server('2026-11-21T06:30Z');
+    start([node('a')], ports);
+    await time.pass('2026-11-21T06:40Z');
+    time.step(`${day}T06:40Z`);
+    await time.pass(`${day}T08:01Z`);
+    expect(
+      runs()
+        .slice(1)
+        .map((line) => line.slice(-11)),
+    ).toEqual([`${day.slice(5)}T04:00`, `${day.slice(5)}T08:00`]);
   });
 
   test('ends when it is told to: the run is aborted and awaited, and that is no alarm', async () => {
@@ -329,6 +349,29 @@ describe('serving once', () => {
       { node: 'b', slot: '2026-11-21T04:00:00Z', end: { state: 'failed', errors: [{ message: 'down' }] } },
     ]);
     expect(told()).toEqual(['11-21T06:30 RUN_FAILED raised']);
+  });
+
+  test('copies once for thirty nodes, and reports a failed copy with each', async () => {
+    let calls = 0;
+    const copy = () => Promise.reject(new Error(`copy ${++calls}`));
+    const { ports, done } = server('2026-11-21T06:30Z', { copy });
+    const nodes = Array.from({ length: 30 }, (_, n) => node(`n${n}`));
+    const ends = await runSchedulerOnce(nodes, ports, AbortSignal.any([]));
+    const end = { state: 'failed', run: { outcome: 'sealed' }, errors: [{ message: 'copy 1' }] };
+    expect(ends).toMatchObject(nodes.map(({ name }) => ({ node: name, end })));
+    expect(done.filter((line) => line.endsWith('ping'))).toEqual([]);
+  });
+
+  test('copies the backups of the others while one node is stuck', async () => {
+    const backup = async (name: string): Promise<RunResult> => {
+      if (name === 'a') await time.pause(HOUR);
+      return sealed(`${name}/1`);
+    };
+    const { time, ports, done } = server('2026-11-21T06:30Z', { backup });
+    const ends = runSchedulerOnce([node('a'), node('b')], ports, AbortSignal.any([]));
+    await time.pass('2026-11-21T07:31Z');
+    expect(done).toContain('11-21T06:35 copied');
+    expect((await ends).map(({ node }) => node)).toEqual(['a', 'b']);
   });
 
   test('raises RPO_EXCEEDED if runs fail for too long after a set, and ends it, each in a process of its own', async () => {
