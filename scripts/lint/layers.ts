@@ -21,6 +21,7 @@ export const FEATURES = [
   'restore',
   'keys',
   'setup',
+  'checks',
   'status',
   'doctor',
   'report',

@@ -1,4 +1,4 @@
-import type { Finding } from '../../features/doctor/check.ts';
+import type { Finding } from '../../features/checks/check.ts';
 import type { DoctorReport } from '../../features/doctor/doctor.ts';
 
 export function formatDoctorReport({ checks }: DoctorReport): string[] {

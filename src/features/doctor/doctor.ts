@@ -1,21 +1,21 @@
 import { isChainNode, isSetNode } from '../../config/order.ts';
 import type { ErrorKind } from '../../core/errors.ts';
+import {
+  type Check,
+  type CheckContext,
+  type CheckFinding,
+  catchErrorAsFinding,
+  getProblemKind,
+  toOkFinding,
+  toWarnFinding,
+} from '../checks/check.ts';
+import { CHECKS } from '../checks/registry.ts';
 import { selectNamedOrEnabledNodes } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { openDecryption } from '../shared/decryption.ts';
 import { type PreparedNode, prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
-import {
-  type Check,
-  type CheckContext,
-  catchErrorAsFinding,
-  type Finding,
-  getProblemKind,
-  toOkFinding,
-  toWarnFinding,
-} from './check.ts';
 import { catchAccessDeniedAsWarning, type DeployContext } from './deploy/check.ts';
 import { DEPLOY_CHECKS } from './deploy/registry.ts';
-import { CHECKS } from './registry.ts';
 
 export interface DoctorRequest {
   /** The name of the only node to check. Default: all enabled nodes. */
@@ -25,7 +25,7 @@ export interface DoctorRequest {
 }
 
 export interface CheckResult extends Pick<Check, 'id' | 'title'> {
-  readonly findings: readonly Finding[];
+  readonly findings: readonly CheckFinding[];
 }
 
 export interface DoctorReport {
@@ -67,9 +67,9 @@ export async function runPreDeployChecks(
 
 async function runChecks<T extends Pick<Check, 'id' | 'title'>>(
   ctx: Context,
-  configFindings: readonly Finding[],
+  configFindings: readonly CheckFinding[],
   checks: readonly T[],
-  runCheck: (check: T) => Promise<readonly Finding[]>,
+  runCheck: (check: T) => Promise<readonly CheckFinding[]>,
 ): Promise<DoctorReport> {
   const results: CheckResult[] = [
     { id: 'config', title: 'config', findings: [toOkFinding(`${ctx.configFile} is valid`), ...configFindings] },
@@ -96,7 +96,7 @@ function toHealthStatus(errorKinds: readonly ErrorKind[]): DoctorReport['status'
 async function prepareNodes(
   ctx: Context,
   onlyNodeName: string | undefined,
-): Promise<{ nodes: PreparedNode[]; findings: Finding[] }> {
+): Promise<{ nodes: PreparedNode[]; findings: CheckFinding[] }> {
   const disabled = onlyNodeName === undefined ? ctx.config.nodes.filter(({ enabled }) => !enabled) : [];
   const findings = disabled.map((node) =>
     toWarnFinding(

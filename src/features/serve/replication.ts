@@ -1,5 +1,5 @@
 import type { ServeAlarm } from '../../core/alarms/alarms.ts';
-import type { NodeReplication } from '../doctor/replication.ts';
+import type { NodeReplication } from '../checks/replication.ts';
 import type { AlarmBoard } from './alarm-board.ts';
 
 /** Reads the replication of each node. Leaves out nodes whose state is unknown at the moment. */

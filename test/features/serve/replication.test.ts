@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import type { NodeReplication } from '../../../src/features/doctor/replication.ts';
+import type { NodeReplication } from '../../../src/features/checks/replication.ts';
 import { createAlarmBoard, type Notification } from '../../../src/features/serve/alarm-board.ts';
 import { updateReplicationAlarms } from '../../../src/features/serve/replication.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';

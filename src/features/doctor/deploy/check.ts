@@ -1,6 +1,6 @@
 import type { SetNode } from '../../../config/nodes.ts';
+import { type Check, catchErrorAsFinding, type Finding, toWarnFinding } from '../../checks/check.ts';
 import type { Context } from '../../shared/context.ts';
-import { type Check, catchErrorAsFinding, type Finding, toWarnFinding } from '../check.ts';
 
 /** The context of a check before the first deployment. The config need not name a vault yet. */
 export interface DeployContext extends Pick<Context, 'config'> {

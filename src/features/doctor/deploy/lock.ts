@@ -1,5 +1,5 @@
 import type { LockPolicy } from '../../../core/object-lock.ts';
-import { type Finding, toOkFinding, toWarnFinding } from '../check.ts';
+import { type Finding, toOkFinding, toWarnFinding } from '../../checks/check.ts';
 import type { DeployCheck } from './check.ts';
 
 /** The S3 Object Lock modes of a vault bucket that was retained from an earlier deployment. */

@@ -10,7 +10,7 @@ import {
   getSnapshotSharingRoleName,
 } from '../../../core/deployed-names.ts';
 import { getComponentSecretName } from '../../../core/sets/identities-secret.ts';
-import { type Finding, toFailFinding, toOkFinding } from '../check.ts';
+import { type Finding, toFailFinding, toOkFinding } from '../../checks/check.ts';
 import { catchAccessDeniedAsWarning, type DeployCheck } from './check.ts';
 
 /** Looks up names in an AWS account. Each function rejects with a `LedgerholdError` that names AWS's error. */

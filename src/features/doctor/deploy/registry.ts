@@ -1,6 +1,6 @@
-import { drillsCheck } from '../drills.ts';
-import { rdsCheck } from '../rds.ts';
-import { snapshotQuotaCheck } from '../snapshot-quota.ts';
+import { drillsCheck } from '../../checks/drills.ts';
+import { rdsCheck } from '../../checks/rds.ts';
+import { snapshotQuotaCheck } from '../../checks/snapshot-quota.ts';
 import type { DeployCheck } from './check.ts';
 import { createRetainedObjectLockCheck } from './lock.ts';
 import { createNameAvailabilityCheck } from './names.ts';

@@ -3,8 +3,8 @@ import type { Config, Retained } from '../../../config/schema.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { findNewerFormatMarkers, readVaultFormat } from '../../../vault/format.ts';
 import { readMembers } from '../../../vault/members/members.ts';
+import { catchErrorAsFinding, type Finding, toFailFinding, toOkFinding, toWarnFinding } from '../../checks/check.ts';
 import { openVault } from '../../shared/vaults.ts';
-import { catchErrorAsFinding, type Finding, toFailFinding, toOkFinding, toWarnFinding } from '../check.ts';
 import type { DeployCheck } from './check.ts';
 
 interface RetainedQuery {

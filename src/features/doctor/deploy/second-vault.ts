@@ -1,7 +1,7 @@
 import type { BucketProtectionSettings } from '../../../aws/bucket-state.ts';
 import type { Config } from '../../../config/schema.ts';
 import { VaultUnavailable } from '../../../core/vault.ts';
-import { type Finding, toFailFinding, toOkFinding, toWarnFinding } from '../check.ts';
+import { type Finding, toFailFinding, toOkFinding, toWarnFinding } from '../../checks/check.ts';
 import type { DeployCheck } from './check.ts';
 
 type BucketInspector = (address: NonNullable<Config['vault']['s3']>) => Promise<BucketProtectionSettings>;

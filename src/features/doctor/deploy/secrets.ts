@@ -1,6 +1,6 @@
 import type { Config } from '../../../config/schema.ts';
 import { findSecretReferences } from '../../../config/secrets.ts';
-import { type Finding, toFailFinding, toOkFinding } from '../check.ts';
+import { type Finding, toFailFinding, toOkFinding } from '../../checks/check.ts';
 import { catchAccessDeniedAsWarning, type DeployCheck } from './check.ts';
 import type { AccountNames } from './names.ts';
 

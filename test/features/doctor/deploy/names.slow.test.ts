@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createResourceExistenceChecks } from '../../../../src/aws/account-before-deploy.ts';
 import { createDashboardExistsCheck } from '../../../../src/aws/dashboards.ts';
 import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
-import type { Finding } from '../../../../src/features/doctor/check.ts';
+import type { Finding } from '../../../../src/features/checks/check.ts';
 import { catchAccessDeniedAsWarning, type DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
 import { createNameAvailabilityCheck } from '../../../../src/features/doctor/deploy/names.ts';
 import { describeWithEmulator } from '../../../support/emulators/emulator.ts';

@@ -3,7 +3,7 @@ import { access } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { findSecretReferences, readSecret } from '../../config/secrets.ts';
 import type { LoadedConfig } from '../shared/config.ts';
-import { type Check, catchErrorAsFinding, type Finding, toFailFinding, toOkFinding } from './check.ts';
+import { type Check, type CheckFinding, catchErrorAsFinding, toFailFinding, toOkFinding } from './check.ts';
 
 /** Checks that the secrets and the program for notifications exist. Sends no notification. */
 export const notificationsCheck: Check = {
@@ -12,7 +12,7 @@ export const notificationsCheck: Check = {
   run: async (ctx) => {
     const { notify } = ctx.config;
     if (notify === undefined) return [];
-    const findings: Finding[] = [];
+    const findings: CheckFinding[] = [];
     for (const { path, secret } of findSecretReferences(notify, 'notify')) {
       const found = await catchErrorAsFinding(async () => {
         await readSecret(secret, ctx.secrets);

@@ -19,7 +19,7 @@ import { type Session } from '../../io/postgres/sessions/session-port.ts';
 import { listRdsSources, type SnapshotSource } from '../backup/snapshot-sources.ts';
 import type { Context, Environment } from '../shared/context.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
-import { type Check, type Finding, toOkFinding, toUnknownFinding, toWarnFinding } from './check.ts';
+import { type Check, type CheckFinding, toOkFinding, toUnknownFinding, toWarnFinding } from './check.ts';
 
 /** The problems with the replication of a node's databases, one sentence each. */
 export interface NodeReplication {
@@ -36,7 +36,7 @@ export const createReplicationCheck = (loadTopologyReader: (region?: string) => 
   id: 'replication',
   title: 'replication',
   run: async ({ childEnv, config, nodes }) => {
-    const findings: Finding[] = [];
+    const findings: CheckFinding[] = [];
     for (const prepared of nodes.filter(needsReplicationCheck)) {
       const inPostgres = await queryPostgresReplication(childEnv, prepared, true);
       const inRds = await queryRdsReplication(prepared, () => loadTopologyReader(config.aws?.region));
@@ -68,7 +68,7 @@ export async function queryNodeReplicationProblems(
   return { node: prepared.node.name, problems };
 }
 
-function listComponentReplicationFindings(component: Replicated, allComponents: readonly Replicated[]): Finding[] {
+function listComponentReplicationFindings(component: Replicated, allComponents: readonly Replicated[]): CheckFinding[] {
   const concerns = listReplicationConcerns(component, allComponents);
   const { mode, why } = component.found;
   const isSilent = mode === 'unknown' || (mode === 'none' && component.declared === undefined);
@@ -79,7 +79,7 @@ function listComponentReplicationFindings(component: Replicated, allComponents: 
 /** The replication of a node's components, and findings that came up while reading it. */
 interface ReplicationSurvey {
   readonly parts: readonly Replicated[];
-  readonly findings: readonly Finding[];
+  readonly findings: readonly CheckFinding[];
 }
 
 /** Queries the replication of the PostgreSQL servers that this machine can reach, and optionally times a commit. */
@@ -89,7 +89,7 @@ async function queryPostgresReplication(
   shouldMeasureCommits: boolean,
 ): Promise<ReplicationSurvey & { readonly isComplete: boolean }> {
   const parts: Replicated[] = [];
-  const findings: Finding[] = [];
+  const findings: CheckFinding[] = [];
   for (const [component, source] of prepared.databases) {
     try {
       const { primary, cost } = await queryPrimaryAndCommitLatency(source, environment, shouldMeasureCommits);
@@ -111,7 +111,7 @@ async function queryRdsReplication(
 ): Promise<ReplicationSurvey> {
   const sources = listRdsSources(prepared.node);
   const parts: Replicated[] = [];
-  const findings: Finding[] = [];
+  const findings: CheckFinding[] = [];
   const readTopology = sources.length === 0 ? undefined : await loadTopologyReader();
   for (const source of sources) {
     const topology = await readTopology?.(source).catch((error: unknown) => {
@@ -181,12 +181,12 @@ const tryMeasureCommitLatency = (session: Session): Promise<CommitCost | undefin
     throw error;
   });
 
-const toCommitLatencyFinding = (componentId: string, { local, synchronous }: CommitCost): Finding =>
+const toCommitLatencyFinding = (componentId: string, { local, synchronous }: CommitCost): CheckFinding =>
   toOkFinding(
     `${componentId}: a commit takes ${synchronous.toFixed(1)} ms, and ${local.toFixed(1)} ms if it does not wait for the standby`,
   );
 
-const toReplicationNotCheckedFinding = (componentId: string, { engine }: RdsReplicationInfo): Finding =>
+const toReplicationNotCheckedFinding = (componentId: string, { engine }: RdsReplicationInfo): CheckFinding =>
   toWarnFinding(
     `${componentId}: the replication of ${engine} is not checked`,
     'Check yourself that a sequencer’s standby has every commit before it is acknowledged.',

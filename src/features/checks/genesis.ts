@@ -15,8 +15,8 @@ import {
 } from '../restore/chain-survey.ts';
 import {
   type CheckContext,
+  type CheckFinding,
   catchErrorAsFinding,
-  type Finding,
   toFailFinding,
   toOkFinding,
   toWarnFinding,
@@ -30,13 +30,13 @@ export async function checkGenesis(
   ctx: CheckContext,
   node: EthereumNode,
   monitor: ChainNode,
-): Promise<readonly Finding[]> {
+): Promise<readonly CheckFinding[]> {
   const { signal } = ctx;
   const { name, client, restore } = node;
   const file = restore?.genesis;
   if (file === undefined)
     return [toWarnFinding(`${name}: a restore needs the genesis file, and the config names none`, KEEP_GENESIS_REMEDY)];
-  const toGenesisFileFailure = (problemText: string): Finding => ({
+  const toGenesisFileFailure = (problemText: string): CheckFinding => ({
     ...toFailFinding(`${name}: the genesis ${file} ${problemText}`, KEEP_GENESIS_REMEDY),
     kind: 'usage',
   });

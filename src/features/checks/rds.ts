@@ -1,6 +1,6 @@
 import { listRdsSources, type SnapshotSource } from '../backup/snapshot-sources.ts';
-import { catchErrorAsFinding, type Finding, toOkFinding, toWarnFinding } from './check.ts';
-import type { DeployCheck } from './deploy/check.ts';
+import type { DeployCheck } from '../doctor/deploy/check.ts';
+import { type CheckFinding, catchErrorAsFinding, toOkFinding, toWarnFinding } from './check.ts';
 
 /** A database in RDS that is ready for a snapshot. */
 export interface RdsSourceInfo {
@@ -24,7 +24,7 @@ export const createRdsSnapshotReadinessCheck = (
     if (sources.length === 0) return [];
     const copied = config.secondVault !== undefined;
     const inspect = await loadSourceInspector(config.aws?.region);
-    const findings: Finding[] = [];
+    const findings: CheckFinding[] = [];
     // Queries the databases one at a time, because RDS rate-limits API calls per account.
     for (const source of sources) {
       findings.push(
@@ -42,7 +42,10 @@ export const rdsCheck = createRdsSnapshotReadinessCheck(async (region) =>
   (await import('../../aws/snapshots/open.ts')).createRdsSourceValidator(region),
 );
 
-function describeSourceAndCheckEncryption({ component, kind, id }: SnapshotSource, found: RdsSourceInfo): Finding[] {
+function describeSourceAndCheckEncryption(
+  { component, kind, id }: SnapshotSource,
+  found: RdsSourceInfo,
+): CheckFinding[] {
   const about = `${component}: ${kind} ${id}, ${found.engine} ${found.engineVersion}, ${found.status}`;
   if (found.encrypted) return [toOkFinding(about)];
   const remedy = 'Copy a snapshot of it with a KMS key of yours, and restore the database from that copy.';

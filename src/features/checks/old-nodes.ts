@@ -2,13 +2,13 @@ import { assertBackupAllowed, listPossiblyReplacedSources } from '../../core/res
 import { buildBackupGuardFromRestoreLog } from '../../vault/sets/backup-guard.ts';
 import { findReplacedNodeAddressWarning } from '../backup/old-node.ts';
 import { findSourceMismatchError, listLocalAndDeployedSourceAddresses } from '../backup/source-addresses.ts';
-import { type Check, catchErrorAsFinding, type Finding, toWarnFinding } from './check.ts';
+import { type Check, type CheckFinding, catchErrorAsFinding, toWarnFinding } from './check.ts';
 
 export const oldNodesCheck: Check = {
   id: 'old-nodes',
   title: 'nodes that a restore has replaced',
   run: async ({ config, nodes, vault }) => {
-    const findings: Finding[] = [];
+    const findings: CheckFinding[] = [];
     for (const prepared of nodes) {
       const { node } = prepared;
       const checkNodeForReplacedSources = async () => {

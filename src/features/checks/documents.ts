@@ -9,8 +9,8 @@ import { readNodeBackupStatus } from '../backup/node-status.ts';
 import {
   type Check,
   type CheckContext,
+  type CheckFinding,
   catchErrorAsFinding,
-  type Finding,
   toFailFinding,
   toOkFinding,
   toUnknownFinding,
@@ -22,7 +22,7 @@ export const documentsCheck: Check = {
   id: 'documents',
   title: 'sets and leases',
   run: async (ctx) => {
-    const findings: Finding[] = [];
+    const findings: CheckFinding[] = [];
     for (const { node } of ctx.nodes) {
       findings.push(...(await catchErrorAsFinding(() => checkNewestSetManifestAndAge(ctx, node))));
       findings.push(...(await checkDamagedDocuments(ctx, node.name)));
@@ -31,7 +31,7 @@ export const documentsCheck: Check = {
   },
 };
 
-async function checkNewestSetManifestAndAge({ vault, clock }: CheckContext, node: SetNode): Promise<Finding[]> {
+async function checkNewestSetManifestAndAge({ vault, clock }: CheckContext, node: SetNode): Promise<CheckFinding[]> {
   const { name } = node;
   const head = await readHeadManifest(vault, SETS, name);
   if (head === undefined) return [toOkFinding(`${name}: no set yet`)];
@@ -45,7 +45,7 @@ async function checkNewestSetManifestAndAge({ vault, clock }: CheckContext, node
   ];
 }
 
-async function checkDamagedDocuments({ vault, clock }: CheckContext, node: string): Promise<Finding[]> {
+async function checkDamagedDocuments({ vault, clock }: CheckContext, node: string): Promise<CheckFinding[]> {
   const head = getManifestKey(node, await findNewestSetSeq(vault, node));
   const { damaged } = await readNodeBackupStatus(vault, node, clock.now());
   const remedy = 'Run `ledgerhold verify --all`, and compare the files that it names with another copy of the vault.';

@@ -16,8 +16,8 @@ import { formatSeconds } from '../shared/format.ts';
 import {
   type Check,
   type CheckContext,
+  type CheckFinding,
   catchErrorAsFinding,
-  type Finding,
   toFailFinding,
   toOkFinding,
   toWarnFinding,
@@ -28,7 +28,7 @@ export const archivesCheck: Check = {
   id: 'archives',
   title: 'archived logs',
   run: async (ctx) => {
-    const findings: Finding[] = [];
+    const findings: CheckFinding[] = [];
     const seen = new Set<string>();
     for (const { node, databases } of ctx.nodes) {
       for (const [component, source] of databases) {
@@ -48,7 +48,7 @@ async function checkArchive(
   id: string,
   server: ArchivedServer,
   source: PostgresSource,
-): Promise<Finding[]> {
+): Promise<CheckFinding[]> {
   const environment = ctx.childEnv;
   const archiver = await queryWalArchiverStatus(source, environment);
   const versionProblem = explainIfPgBackRestTooOld(
@@ -69,7 +69,7 @@ async function checkArchive(
   return [...archiveProblems, ...checkLeftoverRecoveryTarget(id, archiver)];
 }
 
-function checkLeftoverRecoveryTarget(id: string, { recoveryTarget }: WalArchiverStatus): Finding[] {
+function checkLeftoverRecoveryTarget(id: string, { recoveryTarget }: WalArchiverStatus): CheckFinding[] {
   if (recoveryTarget === undefined) return [];
   return [
     toWarnFinding(
@@ -115,7 +115,7 @@ interface ArchiveState {
   readonly now: number;
 }
 
-export function evaluateArchive(id: string, stanza: string, { archive, archiver, now }: ArchiveState): Finding[] {
+export function evaluateArchive(id: string, stanza: string, { archive, archiver, now }: ArchiveState): CheckFinding[] {
   const check = `Run \`pgbackrest --stanza=${stanza} check\` on the server.`;
   if (!archiver.isOn)
     return [
@@ -173,7 +173,7 @@ function findArchiveContinuityProblem(
     : `the server is on timeline ${serverTimeline}, but another one has archived timeline ${timeline}`;
 }
 
-function checkArchiveLag(componentId: string, lagSeconds: number): Finding {
+function checkArchiveLag(componentId: string, lagSeconds: number): CheckFinding {
   const text = `${componentId}: its archived log is ${formatSeconds(lagSeconds)} behind`;
   if (lagSeconds <= MAX_LAG_SECONDS) return toOkFinding(text);
   const remedy = 'Set archive_timeout, such as 60 s: PostgreSQL then archives a log before it is full.';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { evaluateArchive, explainIfPgBackRestTooOld } from '../../../src/features/doctor/archives.ts';
+import { evaluateArchive, explainIfPgBackRestTooOld } from '../../../src/features/checks/archives.ts';
 
 const NOW = 1_798_070_963_000;
 const FILE = '0000000200000000000000';

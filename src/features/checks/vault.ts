@@ -4,7 +4,14 @@ import { ForeignVault, readVaultFormat } from '../../vault/format.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { readBytesAddedByNewestSet } from '../../vault/sets/newest.ts';
 import { checkVaultLocationSuitability } from '../shared/vaults.ts';
-import { type Check, type CheckContext, type Finding, toFailFinding, toOkFinding, toWarnFinding } from './check.ts';
+import {
+  type Check,
+  type CheckContext,
+  type CheckFinding,
+  toFailFinding,
+  toOkFinding,
+  toWarnFinding,
+} from './check.ts';
 
 /** Checks that the vault is reachable, belongs to this network, and refuses to overwrite objects. */
 export const vaultCheck: Check = {
@@ -28,7 +35,7 @@ export const vaultCheck: Check = {
   },
 };
 
-const toEmptyVaultFinding = (url: string, isWritable: boolean): Finding =>
+const toEmptyVaultFinding = (url: string, isWritable: boolean): CheckFinding =>
   isWritable
     ? toOkFinding(`${url} is empty, and can be written to`)
     : toWarnFinding(`${url} is empty. The first run shows if it can be written to`, 'Run `ledgerhold backup`.');

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import type { CheckContext } from '../../../src/features/doctor/check.ts';
-import { machineCheck } from '../../../src/features/doctor/machine.ts';
+import type { CheckContext } from '../../../src/features/checks/check.ts';
+import { machineCheck } from '../../../src/features/checks/machine.ts';
 
 test('doctor names a risk once, with all nodes that have it', async () => {
   const nodeNamed = (name: string, host: string) => ({

@@ -16,8 +16,8 @@ import { findSigningKeyMismatch } from '../shared/signing-keys.ts';
 import {
   type Check,
   type CheckContext,
+  type CheckFinding,
   catchErrorAsFinding,
-  type Finding,
   toFailFinding,
   toOkFinding,
   toWarnFinding,
@@ -41,7 +41,7 @@ export const signingCheck: Check = {
 };
 
 /** Warns if the key file is in a git repository that does not ignore it, because `git add .` would publish it. */
-async function checkKeyFileIsGitIgnored(file: string): Promise<readonly Finding[]> {
+async function checkKeyFileIsGitIgnored(file: string): Promise<readonly CheckFinding[]> {
   const checkIgnore = promisify(execFile)('git', ['-C', dirname(file), 'check-ignore', '--quiet', '--', file]);
   // Exit status 0: ignored; 1: not ignored; 128: no repository. If git is not installed, there is no risk either.
   const status = await checkIgnore.then(
@@ -53,7 +53,7 @@ async function checkKeyFileIsGitIgnored(file: string): Promise<readonly Finding[
 }
 
 /** Checks the user's copy of the public key. If this machine is lost, no set can be verified without such a copy. */
-function checkPublicKeyCopy(signingKeyFingerprint: string, publicKeyPems: readonly string[] | undefined): Finding {
+function checkPublicKeyCopy(signingKeyFingerprint: string, publicKeyPems: readonly string[] | undefined): CheckFinding {
   if (publicKeyPems === undefined) {
     const remedy = 'Copy it to another place. `ledgerhold doctor --public-key COPY` compares the copy.';
     return toWarnFinding('it is not checked that the public key is also kept elsewhere', remedy);
@@ -99,7 +99,7 @@ async function checkForIdentityFilesNearVault({
   config,
   path,
   resolvePath,
-}: CheckContext): Promise<readonly Finding[]> {
+}: CheckContext): Promise<readonly CheckFinding[]> {
   const { folder } = config.vault;
   const folders = [resolvePath('.'), path('.'), ...(folder === undefined ? [] : [path(folder), dirname(path(folder))])];
   const files = await findAgeIdentityFiles(new Set(folders));
@@ -108,14 +108,14 @@ async function checkForIdentityFilesNearVault({
 }
 
 /** Decrypts the smallest artifact of each node's newest set, to test the identity before a restore needs it. */
-async function testDecryptionOfNewestSets(ctx: CheckContext): Promise<readonly Finding[]> {
+async function testDecryptionOfNewestSets(ctx: CheckContext): Promise<readonly CheckFinding[]> {
   const { decrypt, vault } = ctx;
   if (decrypt === undefined) {
     return [toWarnFinding('it is not checked that the identity opens them', 'Run doctor with --identity FILE.')];
   }
   const manifests = await readNewestManifests(ctx);
   if (manifests.length === 0) return [toDecryptionNotTestedWarning('nothing is stored yet')];
-  const findings: Finding[] = [];
+  const findings: CheckFinding[] = [];
   for (const manifest of manifests) {
     findings.push(
       ...(await catchErrorAsFinding(async () => {
@@ -132,7 +132,7 @@ async function testDecryptionOfNewestSets(ctx: CheckContext): Promise<readonly F
   return findings;
 }
 
-const toDecryptionNotTestedWarning = (why: string): Finding =>
+const toDecryptionNotTestedWarning = (why: string): CheckFinding =>
   toWarnFinding(`it is not checked that the identity opens the backup: ${why}`, 'Run a backup, then doctor again.');
 
 async function findSmallestEncryptedArtifact({ vault }: CheckContext, { value }: StoredManifest) {

@@ -1,8 +1,8 @@
 import { describeSnapshotBudget } from '../../core/snapshots/budget.ts';
 import type { SnapshotQuotas } from '../../core/snapshots/quota.ts';
 import { computeRdsSnapshotBudgets } from '../backup/snapshot-budget.ts';
+import type { DeployCheck } from '../doctor/deploy/check.ts';
 import { toFailFinding, toOkFinding, toWarnFinding } from './check.ts';
-import type { DeployCheck } from './deploy/check.ts';
 
 /** Checks that the account's quota of manual snapshots has room for all sets that retention keeps. */
 export const createSnapshotQuotaCheck = (fetchQuotas: (region?: string) => Promise<SnapshotQuotas>): DeployCheck => ({

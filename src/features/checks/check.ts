@@ -6,7 +6,7 @@ import type { Context } from '../shared/context.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 
 /** A result of a check, in one line. */
-export interface Finding {
+export interface CheckFinding {
   readonly level: 'ok' | 'warn' | 'fail' | 'unknown';
   readonly text: string;
   readonly remedy?: string;
@@ -14,11 +14,13 @@ export interface Finding {
   readonly kind?: ErrorKind;
 }
 
+export type Finding = CheckFinding;
+
 /** A read-only check. A `LedgerholdError` that it throws is reported as its finding. */
 export interface Check {
   readonly id: string;
   readonly title: string;
-  run(ctx: CheckContext): Promise<readonly Finding[]>;
+  run(ctx: CheckContext): Promise<readonly CheckFinding[]>;
 }
 
 export interface CheckContext extends Context {
@@ -33,19 +35,21 @@ export interface CheckContext extends Context {
   readonly decrypt: ByteFilter | undefined;
 }
 
-export const toOkFinding = (text: string): Finding => ({ level: 'ok', text });
-export const toWarnFinding = (text: string, remedy: string): Finding => ({ level: 'warn', text, remedy });
-export const toFailFinding = (text: string, remedy: string): Finding => ({ level: 'fail', text, remedy });
-export const toUnknownFinding = (text: string, remedy: string): Finding => ({ level: 'unknown', text, remedy });
+export const toOkFinding = (text: string): CheckFinding => ({ level: 'ok', text });
+export const toWarnFinding = (text: string, remedy: string): CheckFinding => ({ level: 'warn', text, remedy });
+export const toFailFinding = (text: string, remedy: string): CheckFinding => ({ level: 'fail', text, remedy });
+export const toUnknownFinding = (text: string, remedy: string): CheckFinding => ({ level: 'unknown', text, remedy });
 
 /** The kind of problem that a finding reports. Undefined for the levels `ok` and `warn`. */
-export function getProblemKind({ level, kind }: Finding): ErrorKind | undefined {
+export function getProblemKind({ level, kind }: CheckFinding): ErrorKind | undefined {
   if (level === 'fail') return kind ?? 'violation';
   return level === 'unknown' ? 'unknown' : undefined;
 }
 
 /** Returns the findings of `find`. If it throws a `LedgerholdError`, returns that error as the only finding. */
-export async function catchErrorAsFinding(find: () => Promise<readonly Finding[]>): Promise<readonly Finding[]> {
+export async function catchErrorAsFinding(
+  find: () => Promise<readonly CheckFinding[]>,
+): Promise<readonly CheckFinding[]> {
   try {
     return await find();
   } catch (error) {

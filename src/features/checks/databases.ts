@@ -25,8 +25,8 @@ import type { PreparedNode } from '../shared/nodes.ts';
 import {
   type Check,
   type CheckContext,
+  type CheckFinding,
   catchErrorAsFinding,
-  type Finding,
   toFailFinding,
   toOkFinding,
   toUnknownFinding,
@@ -38,7 +38,7 @@ export const databasesCheck: Check = {
   id: 'databases',
   title: 'databases',
   run: async (ctx) => {
-    const findings: Finding[] = [];
+    const findings: CheckFinding[] = [];
     // One at a time, for servers with few connections.
     for (const prepared of ctx.nodes) {
       const readings: ComponentReading[] = [];
@@ -65,7 +65,7 @@ const sortInCaptureOrder = ({ components, plan }: PreparedNode): PreparedNode['c
 export function checkPositionInvariants(
   { name, protocol: { laws, sameIdentity } }: { readonly name: string; readonly protocol: Protocol },
   readings: readonly ComponentReading[],
-): Finding[] {
+): CheckFinding[] {
   const verdict = evaluateInvariants({ laws, sameIdentity, readings });
   if (verdict.status === 'violated') {
     const remedy =
@@ -87,7 +87,7 @@ async function checkDatabaseAndRecordPosition(
   source: PostgresSource,
   part: { readonly component: string; readonly role: string },
   readings: ComponentReading[],
-): Promise<Finding[]> {
+): Promise<CheckFinding[]> {
   const { node, protocol } = prepared;
   const connection = parseConnection(source);
   const environment = ctx.childEnv;
@@ -120,7 +120,7 @@ async function checkDatabaseAndRecordPosition(
   }
 }
 
-function toPositionFinding(component: string, reading: Reading): Finding {
+function toPositionFinding(component: string, reading: Reading): CheckFinding {
   if (reading.status === 'unknown') {
     const text = `${component}: its position cannot be read: ${reading.reason}`;
     return toUnknownFinding(
@@ -139,7 +139,7 @@ async function checkDumpAndRestorePermissions(
   source: PostgresSource,
   restoreSource: PostgresSource,
   tools: ToolOptions,
-): Promise<Finding[]> {
+): Promise<CheckFinding[]> {
   const { database } = parseConnection(source);
   const unreadable = await listUnreadableObjects(source, tools);
   return withDatabaseServer(restoreSource, tools, async (server) => {
@@ -157,14 +157,14 @@ async function checkDumpAndRestorePermissions(
   });
 }
 
-const toUnreadableTablesFinding = (component: string, tables: readonly string[]): Finding =>
+const toUnreadableTablesFinding = (component: string, tables: readonly string[]): CheckFinding =>
   toFailFinding(
     `${component}: its user cannot read all of ${tables.join(', ')}`,
     'Use the node’s own user, or grant this one pg_read_all_data, and BYPASSRLS if tables have row-level security. Large objects of other users need a superuser.',
   );
 
 /** Warns if a remote server's certificate is not verified: a password and the ledger's keys cross this connection. */
-function checkRemoteTlsVerification(component: string, source: PostgresSource): Finding[] {
+function checkRemoteTlsVerification(component: string, source: PostgresSource): CheckFinding[] {
   const { host, via, sslMode } = parseConnection(source);
   const local = via.length > 0 || host.startsWith('/') || /^(localhost|127\..*|::1)$/.test(host);
   if (local || sslMode.startsWith('verify')) return [];

@@ -1,5 +1,5 @@
 import { listNodeConfigRisks } from '../backup/warnings.ts';
-import { type Check, type CheckContext, type Finding, toOkFinding, toWarnFinding } from './check.ts';
+import { type Check, type CheckContext, type CheckFinding, toOkFinding, toWarnFinding } from './check.ts';
 
 /** Reports the risks of the config, and checks this machine's clock. */
 export const machineCheck: Check = {
@@ -7,7 +7,7 @@ export const machineCheck: Check = {
   title: 'this machine',
   run: async (ctx) => {
     const { clock } = ctx;
-    const findings: Finding[] = await collectConfigRisks(ctx);
+    const findings: CheckFinding[] = await collectConfigRisks(ctx);
     const { timeZone } = ctx.config;
     const local = new Intl.DateTimeFormat('sv-SE', { timeZone, dateStyle: 'short', timeStyle: 'medium' });
     findings.push(toOkFinding(`time zone ${timeZone}: it is ${local.format(clock.now())} there`));
@@ -18,7 +18,7 @@ export const machineCheck: Check = {
 };
 
 /** Lists each distinct warning once, with the names of the nodes that it applies to. */
-async function collectConfigRisks(ctx: CheckContext): Promise<Finding[]> {
+async function collectConfigRisks(ctx: CheckContext): Promise<CheckFinding[]> {
   const nodesByRisk = new Map<string, string[]>();
   for (const prepared of ctx.nodes) {
     const { name } = prepared.node;

@@ -10,8 +10,8 @@ import { openConfiguredChain, openMonitorAndValidatorClients } from '../backup/c
 import {
   type Check,
   type CheckContext,
+  type CheckFinding,
   catchErrorAsFinding,
-  type Finding,
   toFailFinding,
   toOkFinding,
   toWarnFinding,
@@ -23,7 +23,7 @@ export const chainsCheck: Check = {
   id: 'chains',
   title: 'chains',
   run: async (ctx) => {
-    const findings: Finding[] = [];
+    const findings: CheckFinding[] = [];
     for (const node of ctx.chains) findings.push(...(await checkChain(ctx, node)));
     return findings;
   },
@@ -32,13 +32,13 @@ export const chainsCheck: Check = {
 /** After a restart a node reports a height about 13 blocks behind for a while. */
 const MAX_LAG_BLOCKS = 30;
 
-async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<Finding[]> {
+async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<CheckFinding[]> {
   const { vault, signal } = ctx;
   const { name } = node;
   const onWarning = (message: string) => ctx.report({ type: 'warning', message });
   const { monitor, validators } = await openMonitorAndValidatorClients(ctx, node, onWarning);
-  const findings: Finding[] = [];
-  const collectAndAppendFindings = async (find: () => Promise<readonly Finding[]>) => {
+  const findings: CheckFinding[] = [];
+  const collectAndAppendFindings = async (find: () => Promise<readonly CheckFinding[]>) => {
     for (const finding of await catchErrorAsFinding(find)) {
       // An error's message does not name the chain.
       const text = finding.text.startsWith(`${name}: `) ? finding.text : `${finding.text} (chain ${name})`;
@@ -74,7 +74,7 @@ async function checkValidatorGenesisAndLag(
   validator: ChainNode,
   monitor: { readonly genesis: string | undefined; readonly height: number | undefined },
   signal: AbortSignal,
-): Promise<Finding[]> {
+): Promise<CheckFinding[]> {
   const [validatorGenesis] = await validator.fetchHashes([0], signal);
   const head = await validator.fetchHead(signal);
   const { genesis, height = head } = monitor;
@@ -96,7 +96,7 @@ function evaluateValidatorAgreement(
   name: string,
   { evidence, after, observed: { backlog, replaced } }: FoundEnd,
   monitorHead: number,
-): Finding[] {
+): CheckFinding[] {
   const end = evidence.end.number;
   const text = `${name}: the validators agree on block ${end}`;
   const isHeldBack = backlog !== undefined && backlog.causes.length > 0;
@@ -121,7 +121,7 @@ async function checkMonitorHasNeededBlocks(
   nextBlock: number,
   head: number,
   signal: AbortSignal,
-): Promise<Finding> {
+): Promise<CheckFinding> {
   const hasBlock = (blockNumber: number) => hasCompleteBlock(monitor, blockNumber, signal);
   const prefix = `${name}: ${monitor.name} has complete blocks`;
   // Pruning never removes block 0.

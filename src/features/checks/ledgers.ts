@@ -3,7 +3,7 @@ import { ledgers } from '../../protocols/ledgers.ts';
 import { findErrorIfNodeHalted } from '../backup/halted-nodes.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import { readNewestManifest } from '../shared/newest-manifest.ts';
-import { type Check, catchErrorAsFinding, type Finding } from './check.ts';
+import { type Check, type CheckFinding, catchErrorAsFinding } from './check.ts';
 
 /** The ledger-specific checks of all protocols. */
 export const ledgerChecks: readonly Check[] = ledgers.flatMap((ledger) =>
@@ -13,7 +13,7 @@ export const ledgerChecks: readonly Check[] = ledgers.flatMap((ledger) =>
 function createLedgerCheck(ledger: string, { id, title, run }: NodeCheck): Check {
   const runCheckOnLedgerNodes: Check['run'] = async (ctx) => {
     const { nodes, vault, clock, signal } = ctx;
-    const findings: Finding[] = [];
+    const findings: CheckFinding[] = [];
     for (const { node } of nodes.filter((each) => each.node.protocol === ledger)) {
       // `haltedCheck` reports nodes that a backup has stopped.
       if ((await findErrorIfNodeHalted(ctx, node.name)) !== undefined) continue;

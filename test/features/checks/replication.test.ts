@@ -2,8 +2,8 @@ import { expect, test } from '@jest/globals';
 import { parseConfig } from '../../../src/config/parse.ts';
 import type { RdsReplicationInfo } from '../../../src/core/replication/rds-replication.ts';
 import { SourceUnusable } from '../../../src/core/snapshots/rds.ts';
-import type { CheckContext } from '../../../src/features/doctor/check.ts';
-import { createReplicationCheck } from '../../../src/features/doctor/replication.ts';
+import type { CheckContext } from '../../../src/features/checks/check.ts';
+import { createReplicationCheck } from '../../../src/features/checks/replication.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 
 const text = `

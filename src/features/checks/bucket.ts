@@ -1,5 +1,5 @@
 import type { Config } from '../../config/schema.ts';
-import { type Check, type Finding, toFailFinding, toOkFinding, toWarnFinding } from './check.ts';
+import { type Check, type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from './check.ts';
 
 /** Reads the settings of a bucket. Rejects with `VaultUnavailable` if this user may not read them. */
 export type BucketInspector = (
@@ -30,21 +30,21 @@ export const bucketCheck = createBucketCheck(
   async () => (await import('../../aws/open-bucket.ts')).fetchProtectionSettingsByAddress,
 );
 
-const toWrongOwnerFinding = (bucket: string, account: string): Finding =>
+const toWrongOwnerFinding = (bucket: string, account: string): CheckFinding =>
   toFailFinding(
     `${bucket} exists, but does not belong to account ${account}`,
     'Do not write to it. Correct the name of the bucket (the stack’s output `Vault`), or `account`. If both are right, somebody else has taken the name.',
   );
 
 /** Checks that the bucket is versioned. If not, it fails for a deployment on AWS, which needs it, and else warns. */
-function checkVersioning(bucket: string, isVersioned: boolean, isDeployedOnAws: boolean): Finding {
+function checkVersioning(bucket: string, isVersioned: boolean, isDeployedOnAws: boolean): CheckFinding {
   if (isVersioned) return toOkFinding(`${bucket} keeps versions of removed objects`);
   const text = `${bucket} keeps no versions: removed objects are lost`;
   const remedy = `Run \`aws s3api put-bucket-versioning --bucket ${bucket} --versioning-configuration Status=Enabled\`.`;
   return isDeployedOnAws ? toFailFinding(text, remedy) : toWarnFinding(text, remedy);
 }
 
-function checkObjectLock(bucket: string, hasObjectLock: boolean, isDeployedOnAws: boolean): Finding[] {
+function checkObjectLock(bucket: string, hasObjectLock: boolean, isDeployedOnAws: boolean): CheckFinding[] {
   if (hasObjectLock) return [toOkFinding(`${bucket} has Object Lock`)];
   if (!isDeployedOnAws) return [];
   return [
