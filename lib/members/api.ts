@@ -61,7 +61,7 @@ export class MemberApi extends Construct {
       timeout: Duration.seconds(29),
       memoryMiB: 1024,
       environment: { ...storage.environment, DELIVERIES: deliveries },
-      list: { members, chains } satisfies ApiList,
+      list: { members, chains, namedRegion: storage.namedRegion } satisfies ApiList,
       grant: (role) => {
         addRolePermission(role, {
           because: 'It starts a check and a delivery right after a member has registered or changed something.',

@@ -83,6 +83,11 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('./commands/members/members.ts'),
   },
   {
+    name: 'member',
+    summary: 'as a member: register your bucket, pause or leave, and verify your copy',
+    load: () => import('./commands/members/member.ts'),
+  },
+  {
     name: 'nodes',
     summary: 'show or change a chain’s backup schedule',
     load: () => import('./commands/chain/nodes.ts'),
