@@ -118,11 +118,11 @@ async function listFolderEntries(query: ListQuery, folderKey: string): Promise<E
       readdir(join(tree.root, folderKey), { withFileTypes: true }),
     )) ?? [];
   // A folder is sorted with its slash, as its keys are: `a-b` before `a/b` before `a0`.
-  const names = found.map((entry) => (entry.isDirectory() ? `${entry.name}/` : entry.name)).sort();
-  const wanted = names
-    .map((name) => folderKey + name)
+  const wanted = found
+    .map((entry) => folderKey + (entry.isDirectory() ? `${entry.name}/` : entry.name))
+    .filter((key) => key > after || (key.endsWith('/') && after.startsWith(key)))
     .filter((key) => key.startsWith(prefix) && isValidKey(key.endsWith('/') ? `${key}x` : key))
-    .filter((key) => key > after || (key.endsWith('/') && after.startsWith(key)));
+    .sort();
   if (folderKey === '' || wanted.length > MAX_EAGER_ENTRIES) return wanted;
   const expanded = await Promise.all(
     wanted.map(async (key) =>

@@ -2,7 +2,8 @@ import type * as z from 'zod';
 import { ChainDamaged, Manifest } from '../core/sets/manifest.ts';
 import type { Vault } from '../core/vault.ts';
 import { type Document, NotADocument, readDocument } from './documents.ts';
-import { getManifestKey, getManifestsPrefix, getSignatureKey, getSlotRunsPrefix, parseKeyNumber } from './layout.ts';
+import { getManifestKey, getManifestsPrefix, getSignatureKey, getSlotRunsPrefix } from './layout.ts';
+import { findNewestNumber } from './numbered.ts';
 
 /** The fields that manifests of all kinds have. */
 export interface ManifestFields {
@@ -72,15 +73,11 @@ async function readManifestRequiringSignatureFile<M extends ManifestFields, S>(
 }
 
 /** Number of the newest manifest; 0 if there is none. */
-export async function findHeadSeq(
+export const findHeadSeq = (
   vault: Vault,
-  log: { readonly getPrefix: (node: string) => string },
+  log: Pick<ManifestLog<ManifestFields>, 'getPrefix' | 'getKey'>,
   node: string,
-): Promise<number> {
-  let head = 0;
-  for await (const { key } of vault.list(log.getPrefix(node))) head = parseKeyNumber(key) ?? head;
-  return head;
-}
+): Promise<number> => findNewestNumber(vault, { prefix: log.getPrefix(node), keyOf: (seq) => log.getKey(node, seq) });
 
 /** The newest manifest of a log. Undefined if there is none. Rejects with `ChainDamaged`. */
 export async function readHeadManifest<M extends ManifestFields>(

@@ -71,6 +71,21 @@ export async function listManifestSeqs(vault: Vault, node: string): Promise<numb
 /** Number of the newest manifest; 0 if there is none. */
 export const findNewestSetSeq = (vault: Vault, node: string): Promise<number> => findHeadSeq(vault, SETS, node);
 
+/** Lazily yields the numbers of a node's manifests, newest first. */
+export async function* listManifestSeqsNewestFirst(vault: Vault, node: string): AsyncGenerator<number> {
+  const newest = await findNewestSetSeq(vault, node);
+  if (newest > 0) yield newest;
+  for (let last = newest - 1, size = 64; last > 0; last -= size, size *= 4) {
+    const seqs: number[] = [];
+    for await (const { key } of vault.list(getManifestsPrefix(node), getManifestKey(node, Math.max(0, last - size)))) {
+      const seq = parseKeyNumber(key);
+      if (seq !== undefined && seq > last) break;
+      if (seq !== undefined) seqs.push(seq);
+    }
+    yield* seqs.toReversed();
+  }
+}
+
 export const readManifest = (vault: Vault, node: string, seq: number): Promise<StoredManifest | undefined> =>
   readDocument(vault, getManifestKey(node, seq), Manifest);
 
@@ -107,8 +122,11 @@ export async function* readSetsIncludingUnreadable(
 
 /** Like `readSetsIncludingUnreadable`, but rejects with `NotADocument` or `UnknownFormat` if a set cannot be read. */
 export async function* readAllSetsOrThrow(vault: Vault, node: string): AsyncIterable<StoredSet> {
-  yield* mapLazilyInGrowingBatches(await listManifestSeqs(vault, node), (seq) => readSet(vault, node, seq));
+  yield* readSetsOrThrow(vault, node, await listManifestSeqs(vault, node));
 }
+
+export const readSetsOrThrow = (vault: Vault, node: string, seqs: readonly number[]): AsyncIterable<StoredSet> =>
+  mapLazilyInGrowingBatches(seqs, (seq) => readSet(vault, node, seq));
 
 async function readSet(vault: Vault, node: string, seq: number): Promise<StoredSet> {
   const manifest = await readManifest(vault, node, seq);
@@ -130,25 +148,21 @@ export async function requireSetBySelector(vault: Vault, selector: string, node?
         : await listVaultSubfolderNames(vault);
   const rest = second ?? selector;
   const found: StoredSet[] = [];
-  const known: string[] = [];
   for (const each of nodes) {
-    const seqs = await listManifestSeqs(vault, each);
-    known.push(...seqs.map((seq) => formatSetId(each, seq)));
-    const seq = rest === 'latest' ? seqs.at(-1) : /^\d{1,8}$/.test(rest) ? Number(rest) : undefined;
-    if (seq !== undefined && seqs.includes(seq)) found.push(await readSet(vault, each, seq));
-    else if (seq === undefined)
+    const seq =
+      rest === 'latest' ? await findNewestSetSeq(vault, each) : /^\d{1,8}$/.test(rest) ? Number(rest) : undefined;
+    if (seq === undefined) {
       for await (const set of readSetsIncludingUnreadable(vault, each))
         if (isReadable(set) && set.manifest.value.slot === rest) found.push(set);
+    } else if ((await vault.stat(getManifestKey(each, seq))) !== undefined) found.push(await readSet(vault, each, seq));
   }
   const [only, another] = found;
-  if (only === undefined) throw new NoSuchSet(node === undefined ? selector : `${selector} of ${node}`, known);
-  if (another !== undefined)
-    throw new NoSuchSet(
-      selector,
-      known,
-      found.map(({ id }) => id),
-    );
-  return only;
+  if (only !== undefined && another === undefined) return only;
+  const candidates = found.map(({ id }) => id);
+  if (another !== undefined) throw new NoSuchSet(selector, [], candidates);
+  const known: string[] = [];
+  for (const each of nodes) for (const seq of await listManifestSeqs(vault, each)) known.push(formatSetId(each, seq));
+  throw new NoSuchSet(node === undefined ? selector : `${selector} of ${node}`, known);
 }
 
 export interface StoredReceipts {

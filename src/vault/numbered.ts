@@ -27,24 +27,41 @@ export async function listDocumentNumbersAndGapStarts(vault: Vault, prefix: stri
 /** A page of a listing has 1,000 keys: room for this many documents with their signatures. */
 const DOCUMENTS_PER_PAGE = 256;
 
+/** The results of earlier searches, by vault and prefix. They only say where the next search starts. */
+const newestFound = new WeakMap<Vault, Map<string, number>>();
+
 /**
- * The newest document number, or 0 if there is none. Needs few listings, even for long sequences. Given the result of
- * an earlier call as `previousNewest`, one listing is usually enough.
+ * The newest document number, or 0 if there is none. Needs few listings, even for long sequences. After an earlier call
+ * with this vault, or given its result as `previousNewest`, one listing is usually enough.
  */
 export async function findNewestNumber(vault: Vault, numbered: NumberedKeys, previousNewest = 0): Promise<number> {
-  const still = previousNewest > 0 && (await hasLaterDocument(vault, numbered, previousNewest - 1));
-  const low = still ? previousNewest - 1 : await findLastPageStart(vault, numbered);
-  let newest = low;
-  for await (const { key } of vault.list(numbered.prefix, numbered.keyOf(low))) newest = parseKeyNumber(key) ?? newest;
+  const found = newestFound.get(vault) ?? new Map<string, number>();
+  newestFound.set(vault, found);
+  const start = Math.max(0, (found.get(numbered.prefix) ?? previousNewest) - 1);
+  const later = await findNewestAfter(vault, numbered, start);
+  // Nothing after the start: the vault has gone back.
+  const newest = later === start && start > 0 ? await findNewestAfter(vault, numbered, 0) : later;
+  found.set(numbered.prefix, newest);
+  return newest;
+}
+
+/** Resolves to `start` if no document follows it. */
+async function findNewestAfter(vault: Vault, numbered: NumberedKeys, start: number): Promise<number> {
+  let newest = start;
+  for await (const { key } of vault.list(numbered.prefix, numbered.keyOf(start))) {
+    newest = parseKeyNumber(key) ?? newest;
+    if (newest - start > DOCUMENTS_PER_PAGE)
+      return findNewestAfter(vault, numbered, await findLastPageStart(vault, numbered, newest));
+  }
   return newest;
 }
 
 /**
- * Finds a number at most one page before the newest: doubles the step until nothing follows, then halves it. Takes 8
- * listings for 2,000 documents, 12 for 20,000.
+ * Finds a number at most one page before the newest: doubles the step until nothing follows, then halves it. Takes 6
+ * listings for 2,000 documents, 13 for 20,000.
  */
-async function findLastPageStart(vault: Vault, numbered: NumberedKeys): Promise<number> {
-  let low = 0;
+async function findLastPageStart(vault: Vault, numbered: NumberedKeys, existing: number): Promise<number> {
+  let low = existing;
   let step = DOCUMENTS_PER_PAGE;
   // Keys have eight digits. A longer number would sort before them, and the loop would not end.
   while (low + step < MAX_SEQ && (await hasLaterDocument(vault, numbered, low + step))) {

@@ -13,8 +13,10 @@ import { describeBacklog, type Observed } from '../../core/chain/observations.ts
 import type { Vault } from '../../core/vault.ts';
 import { findAgreedEndAndBacklog } from '../../protocols/ethereum/nodes/backlog.ts';
 import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
-import { type HistoryEntry, readHistory } from './history.ts';
+import type { Document } from '../documents.ts';
+import { readHistory } from './history.ts';
 import { findReplacedFinalBlocks, findStoredBlockHash } from './replaced-blocks.ts';
+import { readChainState } from './state.ts';
 
 /** What a run needs to know before it exports blocks. */
 export interface FoundEnd extends Pick<ChainAgreement, 'after' | 'base' | 'orphaned' | 'evidence'> {
@@ -32,15 +34,17 @@ export async function findAgreedEndAndOrphanedRecords(
   source: ChainSource,
   signal?: AbortSignal,
 ): Promise<FoundEnd> {
-  const { entries, head } = await readHistory(vault, node);
-  const canonicalEntries = entries.filter(({ canonical }) => canonical);
-  const records = canonicalEntries.map(({ record }) => record.value);
-  const last = getEndBlock(records.at(-1));
+  const state = await readChainState(vault, node);
+  const after = state.head?.value.seq ?? 0;
+  const last = getEndBlock(state.last?.value);
+  const readCanonicalRecords = async () =>
+    (await readHistory(vault, node, after)).entries.filter(({ canonical }) => canonical).map(({ record }) => record);
   const highest = (last?.number ?? -1) + source.blocksPerFile * FILES_PER_RUN;
-  await assertSameGenesis(canonicalEntries, source, signal);
+  await assertSameGenesis(state.first?.value, source, signal);
   const { evidence, backlog } = await findAgreedEndAndBacklog(source, last?.number ?? 0, highest, signal).catch(
     async (error: unknown) => {
       if (!(error instanceof NodeBehind) || last === null) throw error;
+      const records = (await readCanonicalRecords()).map(({ value }) => value);
       await assertSameBlockOne(vault, records, source, signal);
       throw (await buildErrorIfMonitorStillBehind(vault, records, last, source, signal)) ?? error;
     },
@@ -48,11 +52,16 @@ export async function findAgreedEndAndOrphanedRecords(
   if (backlog !== undefined && backlog.causes.length > 0 && evidence.end.hash === last?.hash) {
     throw new ConsensusStalled(describeBacklog(backlog, last.number), RECONNECT_REMEDY);
   }
-  const orphaned = await findOrphanedRecords(canonicalEntries, source, signal);
+  const [now] = last === null ? [] : await source.monitor.fetchHashes([last.number], signal);
+  if (now === last?.hash)
+    return { after, base: last, orphaned: [], evidence, observed: { ...(backlog && { backlog }) } };
+  const canonicalRecords = await readCanonicalRecords();
+  const records = canonicalRecords.map(({ value }) => value);
+  const orphaned = await findOrphanedRecords(canonicalRecords, source, signal);
   const kept = records.length - orphaned.length;
   const replaced = await findReplacedFinalBlocks(vault, records.slice(kept), source.monitor, signal);
   const observed = { ...(backlog && { backlog }), ...(replaced && { replaced }) };
-  return { after: head?.value.seq ?? 0, base: getEndBlock(records[kept - 1]), orphaned, evidence, observed };
+  return { after, base: getEndBlock(records[kept - 1]), orphaned, evidence, observed };
 }
 
 export const RECONNECT_REMEDY =
@@ -89,8 +98,8 @@ const VALIDATORS_BEHIND_REMEDY =
   'history’s last block and are not fetching it from a peer, then follow docs/runbooks/blocks-replaced.md.';
 
 /** Throws if the node's genesis block differs from the backup's: that is another chain, not a reorganisation. */
-async function assertSameGenesis([first]: readonly HistoryEntry[], { monitor }: ChainSource, signal?: AbortSignal) {
-  const start = first?.record.value.start;
+async function assertSameGenesis(first: ChainRecord | undefined, { monitor }: ChainSource, signal?: AbortSignal) {
+  const start = first?.start;
   if (start === undefined) return;
   const [now] = await monitor.fetchHashes([start.number], signal);
   if (now === start.hash) return;
@@ -127,21 +136,20 @@ const ENDS_PER_PAGE = 64;
  * this: the validators must agree, as for any end.
  */
 async function findOrphanedRecords(
-  canonicalEntries: readonly HistoryEntry[],
+  canonicalRecords: readonly Document<ChainRecord>[],
   source: ChainSource,
   signal: AbortSignal | undefined,
 ): Promise<FoundEnd['orphaned']> {
   const orphaned: FoundEnd['orphaned'] = [];
-  for (let to = canonicalEntries.length; to > 0; to -= ENDS_PER_PAGE) {
-    const page = canonicalEntries.slice(Math.max(0, to - ENDS_PER_PAGE), to);
-    const ends = page.map(({ record }) => record.value.end);
+  for (let to = canonicalRecords.length; to > 0; to -= ENDS_PER_PAGE) {
+    const page = canonicalRecords.slice(Math.max(0, to - ENDS_PER_PAGE), to);
+    const ends = page.map(({ value }) => value.end);
     const now = await source.monitor.fetchHashes(
       ends.map(({ number }) => number),
       signal,
     );
     const kept = ends.findLastIndex(({ hash }, n) => now[n] === hash);
-    for (const { record } of page.slice(kept + 1).toReversed()) {
-      const { key, sha256, value } = record;
+    for (const { key, sha256, value } of page.slice(kept + 1).toReversed()) {
       orphaned.unshift({ key, sha256, now: await fetchAgreedBlockHash(value.end, source, signal) });
     }
     if (kept >= 0) break;

@@ -7,6 +7,7 @@ import {
   HistoryDamaged,
   HistoryMoved,
 } from '../../core/chain/chain.ts';
+import { LedgerholdError } from '../../core/errors.ts';
 import { Seq, toInstant } from '../../core/names.ts';
 import type { Clock, Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -15,6 +16,7 @@ import { getChainFileKey, getChainManifestKey } from '../layout.ts';
 import { readSealedManifest } from '../manifest-log.ts';
 import { storeSignerPublicKey } from '../trust.ts';
 import { HISTORY } from './history.ts';
+import { FIRST_SUMMARIZED_RUN, putChainSummary } from './state.ts';
 
 export interface SealHistoryPorts {
   readonly vault: Vault;
@@ -55,11 +57,19 @@ export async function sealNextChainManifest(
   });
   await putSigned(vault, signer, getChainManifestKey(node, manifest.seq), manifest);
   const stored = await readSealedManifest(vault, HISTORY, node, manifest.seq);
-  if (stored?.value.slot === run.slot && stored.value.fence === fence) return stored;
+  if (stored?.value.slot === run.slot && stored.value.fence === fence) {
+    if (manifest.seq >= FIRST_SUMMARIZED_RUN) await putChainSummary(vault, signer, node).catch(ignoreKnownError);
+    return stored;
+  }
   throw new HistoryMoved(
     `manifest ${manifest.seq} of ${node} is from slot ${stored?.value.slot ?? 'none'}: another run was faster`,
     'Run again: the run continues from there.',
   );
+}
+
+/** The run is sealed, and readers do without its summary. Whatever was wrong, the next of them reports it. */
+function ignoreKnownError(error: unknown): void {
+  if (!(error instanceof LedgerholdError)) throw error;
 }
 
 function assertRecordsReachAgreedEnd({ base, evidence }: ChainAgreement, records: Records): void {

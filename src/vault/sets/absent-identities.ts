@@ -15,7 +15,7 @@ import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type Document, NotADocument, readDocument, UnknownFormat } from '../documents.ts';
-import { listManifestSeqs, readManifest } from '../manifests.ts';
+import { listManifestSeqsNewestFirst, readManifest } from '../manifests.ts';
 
 /** Why a capture has no node identities: an error, or the location where the operator keeps them instead. */
 type AbsenceReason = LedgerholdError | { readonly keptElsewhere: string };
@@ -99,7 +99,7 @@ async function findParticipantAndLastSetWithIdentities(
 ): Promise<{ readonly participant?: string; readonly lastIn?: string }> {
   let participant: string | undefined;
   let remaining = MAX_SETS_SEARCHED;
-  for (const seq of (await listManifestSeqs(vault, node)).toReversed()) {
+  for await (const seq of listManifestSeqsNewestFirst(vault, node)) {
     const value = await readManifestIfValid(vault, node, seq);
     if (value === undefined) continue;
     participant ??= findParticipantId(value);

@@ -5,10 +5,11 @@ import { Tombstone } from '../../core/sets/manifest.ts';
 import type { ManagedVolumeSnapshot, VolumeJanitor } from '../../core/sets/volumes.ts';
 import type { ManagedSnapshot, SnapshotJanitor, SnapshotRemoval } from '../../core/snapshots/janitor.ts';
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
+import { mapConcurrent } from '../concurrency.ts';
 import { putSigned } from '../documents.ts';
 import { getAttemptPrefix, getTombstoneKey } from '../layout.ts';
 import { readLatestLease } from '../leases.ts';
-import { readAllSetsOrThrow, type StoredSet } from '../manifests.ts';
+import type { StoredSet } from '../manifests.ts';
 import { storeSignerPublicKey } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
@@ -104,35 +105,35 @@ export interface AttemptContents extends RunFolder {
   readonly snapshots: readonly ExternalSnapshot[];
 }
 
+/** Whether a key under `runs/` is that of an artifact. The other objects stay when a backup expires. */
+export const isArtifactKey = (key: string): boolean => key.split('/').length === 6;
+
+interface LeftoverSearch {
+  readonly now: Date;
+  /** The prefixes of the attempts that manifests cite. */
+  readonly cited: ReadonlySet<string>;
+  /** The keys under `runs/` that may be leftovers. */
+  readonly keys: readonly string[];
+  readonly snapshots: readonly ExternalSnapshot[];
+}
+
 /** Finds files and snapshots of attempts that never became a set, and decides whether they may be deleted. */
 export async function findLeftoversOfUnsealedAttempts(
   vault: Vault,
   node: string,
-  now: Date,
-  snapshots: readonly ExternalSnapshot[] = [],
+  { now, cited, keys, snapshots }: LeftoverSearch,
 ): Promise<Leftover<AttemptContents>[]> {
-  const cited = new Set<string>();
-  for await (const { manifest } of readAllSetsOrThrow(vault, node)) {
-    cited.add(getAttemptPrefix(node, manifest.value.slot, manifest.value.fence));
-  }
-  const byRun = new Map<string, string[]>();
-  for await (const { key } of vault.list(`sets/${node}/runs/`)) {
-    const [, , , slot, fence] = key.split('/');
-    const prefix = `sets/${node}/runs/${slot}/${fence}/`;
-    byRun.set(prefix, [...(byRun.get(prefix) ?? []), key]);
-  }
-  // Usually an attempt has a receipt before its first snapshot. If the receipt is lost, the snapshot is still found
-  // here.
+  const removable = keys.filter((key) => !key.includes('/receipts/'));
+  const keysByRun = Map.groupBy(removable, (key) => `${key.split('/', 5).join('/')}/`);
   const snapshotsByRun = Map.groupBy(snapshots, ({ slot, fence }) => getAttemptPrefix(node, slot, fence));
-  for (const prefix of snapshotsByRun.keys()) byRun.set(prefix, byRun.get(prefix) ?? []);
-  const runs: AttemptContents[] = [];
-  for (const [prefix, keys] of byRun) {
+  const uncited = [...new Set([...keysByRun.keys(), ...snapshotsByRun.keys()])].filter((run) => !cited.has(run));
+  const runs = await mapConcurrent(uncited, async (prefix): Promise<AttemptContents> => {
     const [, , , slot = '', fence = ''] = prefix.split('/');
     // An unreadable lease counts as none, so the files stay. `verify` reports it.
     const lease = await readOrAddFinding([], prefix, () => readLatestLease(vault, node, slot));
-    const own = { keys, snapshots: snapshotsByRun.get(prefix) ?? [] };
-    runs.push({ slot, fence: Number(fence), cited: cited.has(prefix), lease: lease?.value, ...own });
-  }
+    const own = { keys: keysByRun.get(prefix) ?? [], snapshots: snapshotsByRun.get(prefix) ?? [] };
+    return { slot, fence: Number(fence), cited: false, lease: lease?.value, ...own };
+  });
   return classifyLeftoverRuns(runs, now);
 }
 
@@ -152,7 +153,7 @@ export async function sweepLeftovers(
   const gone: string[] = [];
   for (const { run } of found.filter(({ sweep }) => sweep)) {
     for (const each of run.snapshots) if ((await removeSnapshot(each, ports)) === 'removed') gone.push(each.id);
-    for (const key of run.keys) if (!key.includes('/receipts/') && (await ports.janitor.remove(key))) objects++;
+    for (const key of run.keys) if (await ports.janitor.remove(key)) objects++;
   }
   return { objects, snapshots: gone };
 }

@@ -1,7 +1,9 @@
 import { NodeName, Seq, toInstant } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
 import { Hold } from '../../core/sets/hold.ts';
+import type { RetentionSummary } from '../../core/sets/summary.ts';
 import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../concurrency.ts';
 import { NotADocument, putDocumentIfAbsent, readDocument } from '../documents.ts';
 import { getHoldKey, getHoldsPrefix } from '../layout.ts';
 import { findNewestNumber } from '../numbered.ts';
@@ -27,17 +29,41 @@ export async function placeRetentionHold(
   }
 }
 
-/** Who holds which set now, by the set's number. Rejects with `NotADocument` if any hold is unreadable. */
-export async function readActiveHolds(vault: Vault, node: string, now: Date): Promise<ReadonlyMap<number, string>> {
+/**
+ * Who holds which set now, by the set's number. Skips the holds that had ended when the summary was written. Rejects
+ * with `NotADocument` if any other hold is unreadable.
+ */
+export async function readActiveHolds(
+  vault: Vault,
+  node: string,
+  now: Date,
+  summary?: RetentionSummary,
+): Promise<ReadonlyMap<number, string>> {
+  const { active } = await readHolds(vault, node, now, summary);
+  return new Map(active.map(({ seq, by, until }) => [seq, `${by}, until ${until}`]));
+}
+
+/** What the next summary says about holds. */
+export async function readHoldsToCarry(vault: Vault, node: string, now: Date, summary: RetentionSummary | undefined) {
+  const { n, active } = await readHolds(vault, node, now, summary);
+  return { n, active: active.map((hold) => hold.n) };
+}
+
+async function readHolds(vault: Vault, node: string, now: Date, summary: RetentionSummary | undefined) {
+  // After the clock was set back, a hold that seemed to have ended may be active again.
+  const known = summary !== undefined && Date.parse(summary.at) <= now.getTime() ? summary.holds : undefined;
+  const keys = (known?.active ?? []).map((n) => getHoldKey(node, n));
+  for await (const { key } of vault.list(getHoldsPrefix(node), known && getHoldKey(node, known.n))) keys.push(key);
   const newest = new Map<string, Hold>();
-  for await (const { key } of vault.list(getHoldsPrefix(node))) {
-    const hold = (await readDocument(vault, key, Hold))?.value;
-    if (hold === undefined) continue;
+  let n = known?.n ?? 0;
+  for (const found of await mapConcurrent(keys, (key) => readDocument(vault, key, Hold))) {
+    if (found === undefined) continue;
+    const { key, value: hold } = found;
     if (getHoldKey(hold.node, hold.n) !== key) {
       throw new NotADocument(`${key} is hold ${hold.n} of ${hold.node}`, 'Compare it with another copy of the vault.');
     }
     newest.set(`${hold.seq} ${hold.by}`, hold);
+    n = Math.max(n, hold.n);
   }
-  const live = [...newest.values()].filter(({ until }) => Date.parse(until) > now.getTime());
-  return new Map(live.map(({ seq, by, until }) => [seq, `${by}, until ${until}`]));
+  return { n, active: [...newest.values()].filter(({ until }) => Date.parse(until) > now.getTime()) };
 }

@@ -2,13 +2,13 @@ import { getSetBytes } from '../../core/sets/chunks.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Document } from '../documents.ts';
 import { getManifestKey, getSignatureKey } from '../layout.ts';
-import { listManifestSeqs, readManifest, type StoredManifest } from '../manifests.ts';
+import { listManifestSeqsNewestFirst, readManifest, type StoredManifest } from '../manifests.ts';
 import { checkTrustedSignature, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 /** Lazily yields a node's manifests, newest first. Skips damaged ones, and does not verify signatures or links. */
 export async function* readManifestsNewestFirst(vault: Vault, node: string): AsyncIterable<StoredManifest> {
-  for (const seq of (await listManifestSeqs(vault, node)).toReversed()) {
+  for await (const seq of listManifestSeqsNewestFirst(vault, node)) {
     const manifest = await readOrAddFinding([], getManifestKey(node, seq), () => readManifest(vault, node, seq));
     if (manifest !== undefined) yield manifest;
   }

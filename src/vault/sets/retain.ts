@@ -6,6 +6,7 @@ import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import { type Leftover, SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
 import { decideRetention, type RetainableSet, type Retained, type RetentionPolicy } from '../../core/sets/retention.ts';
+import type { RetentionSummary } from '../../core/sets/summary.ts';
 import {
   getVolumeSnapshotId,
   type ManagedVolumeSnapshot,
@@ -17,11 +18,11 @@ import { createCalendar } from '../../core/time/calendar.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { readVaultFormat } from '../format.ts';
-import { getChunksPrefix } from '../layout.ts';
-import type { StoredSet } from '../manifests.ts';
-import { loadPinnedAndEndorsedKeys } from '../trust.ts';
+import { getAttemptPrefix, getChunksPrefix } from '../layout.ts';
+import type { StoredManifest, StoredSet } from '../manifests.ts';
+import { loadPinnedAndEndorsedKeys, type Trust } from '../trust.ts';
 import { readChunksOrAddFinding } from '../verify-chunks.ts';
-import { SIGNER_UNTRUSTED, verifyManifestLog } from '../verify-log.ts';
+import { SIGNER_UNTRUSTED } from '../verify-log.ts';
 
 import {
   type AttemptContents,
@@ -29,11 +30,16 @@ import {
   type ExternalSnapshot,
   expireSet,
   findLeftoversOfUnsealedAttempts,
+  isArtifactKey,
   type SetWithSnapshots,
   sweepLeftovers,
 } from './expire.ts';
 import { readActiveHolds } from './holds.ts';
-import { deleteUnreferencedChunks } from './sweep-chunks.ts';
+import { listSetObjectSizes, verifyOpenLog } from './open-log.ts';
+import { isSummaryDue, putRetentionSummary } from './put-summary.ts';
+import { DAY_MS, listSlotObjectsSince } from './slots.ts';
+import { readRetentionSummary } from './summary.ts';
+import { deleteUnreferencedChunks, getChunkRunPrefix } from './sweep-chunks.ts';
 
 /** How many sets to keep of each node, from the config. Without any count, all are kept. */
 export type KeepCounts = Pick<RetentionPolicy, 'keepLast' | 'daily' | 'weekly'>;
@@ -73,6 +79,14 @@ export interface RetentionPlan {
   /** Sets that expired in an interrupted run, and still have artifacts. */
   readonly unfinished: readonly SetWithSnapshots[];
   readonly leftovers: readonly Leftover<AttemptContents>[];
+  /** The summary whose expired sets were not read. */
+  readonly summary: RetentionSummary | undefined;
+  /** What the next summary is made of, if one is due. */
+  readonly nextSummary?: {
+    readonly manifests: readonly StoredManifest[];
+    /** The sets that will have nothing left to delete, once the plan is carried out. */
+    readonly finishing: readonly number[];
+  };
 }
 
 /** The node's manifests are damaged, so they cannot decide what to delete. */
@@ -83,13 +97,27 @@ export const RetentionRefused = defineError('RetentionRefused', 'violation');
  * others. Rejects with `RetentionRefused` if the manifests have any other problem.
  */
 export async function planRetention(request: RetentionRequest): Promise<RetentionPlan> {
+  const { vault, node, publicKeys } = request;
+  const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
+  const summary = await readRetentionSummary(vault, node, { trust, isOwnOnly: true });
+  const plan = await planRetentionSinceSummary(request, trust, summary);
+  const isStale = summary !== undefined && plan.leftovers.some(mayBelongToExpiredSet);
+  return isStale ? planRetentionSinceSummary(request, trust, undefined) : plan;
+}
+
+/** Files or snapshots of a sealed attempt that no kept set cites: they may have come back after their set expired. */
+const mayBelongToExpiredSet = ({ run: { lease, fence, keys, snapshots } }: Leftover<AttemptContents>): boolean =>
+  lease?.state === 'sealed' && lease.fence === fence && (snapshots.length > 0 || keys.some(isArtifactKey));
+
+async function planRetentionSinceSummary(
+  request: RetentionRequest,
+  trust: Trust,
+  summary: RetentionSummary | undefined,
+): Promise<RetentionPlan> {
   const { vault, node, keep, timeZone, now, snapshots = [] } = request;
   const volumes = request.volumes?.snapshots ?? [];
-  const { proven, foreign } = await verifyLogAndPartitionSetsByTrust(request);
-  const sizes = new Map<string, number>();
-  for (const prefix of [`sets/${node}/runs/`, getChunksPrefix(node)]) {
-    for await (const { key, size } of vault.list(prefix)) sizes.set(key, size);
-  }
+  const { proven, foreign, entries } = await verifyLogAndPartitionSetsByTrust(request, trust, summary);
+  const sizes = await listSetObjectSizes(vault, node, entries);
 
   const all = proven.map((set) => attachSnapshots(set, snapshots, volumes));
   const live = all.filter(({ stored }) => stored.tombstone === undefined).map(toLiveSet);
@@ -107,7 +135,7 @@ export async function planRetention(request: RetentionRequest): Promise<Retentio
   }
   const intact = live.filter((set) => !damaged.some((one) => one.set === set));
   const guards = {
-    inUse: await findReasonsBlockingSetDeletion(request, intact),
+    inUse: await findReasonsBlockingSetDeletion(request, intact, summary),
     maxGapHours: getMaxGapHoursOfNewestProtocol(request, intact),
   };
   const decided = decideRetention(intact, { ...keep, ...createCalendar(timeZone) }, now, guards);
@@ -128,8 +156,25 @@ export async function planRetention(request: RetentionRequest): Promise<Retentio
         reasons: [`signed by ${set.manifest.value.signer}, an unknown key`],
       })),
   ];
+  const manifests = entries.flatMap(({ manifest }) => manifest ?? []);
+  // Later sets may share a set's chunks, and only its manifest shows that they are no leftovers of a running attempt.
+  const chunkKeys = [...sizes.keys()].filter((key) => key.startsWith(getChunksPrefix(node)));
+  const runsWithChunks = new Set(chunkKeys.map((key) => getChunkRunPrefix(node, key)));
+  const finishing = [
+    ...proven.filter(({ tombstone }) => tombstone !== undefined),
+    ...decided.filter((each) => !each.keep).map(({ set }) => set.stored),
+  ].flatMap(({ manifest }) => (runsWithChunks.has(getRunPrefix(manifest)) ? [] : manifest.value.seq));
+  const isDue = isSummaryDue(summary, { head: entries.at(-1)?.seq ?? 0, expired: finishing.length }, now);
+  const search = {
+    now,
+    cited: new Set(manifests.map(getRunPrefix)),
+    keys: await listPossibleLeftoverKeys(request, summary, isDue),
+    snapshots: [...snapshots, ...volumes],
+  };
   return {
     node,
+    summary,
+    ...(isDue && { nextSummary: { manifests, finishing } }),
     sets: [...decided, ...kept].sort((a, b) => b.set.seq - a.set.seq),
     damaged,
     unfinished: all.filter(
@@ -137,8 +182,26 @@ export async function planRetention(request: RetentionRequest): Promise<Retentio
         set.stored.tombstone !== undefined &&
         (set.snapshots.size > 0 || set.stored.tombstone.value.removed.some(({ key }) => sizes.has(key))),
     ),
-    leftovers: await findLeftoversOfUnsealedAttempts(vault, node, now, [...snapshots, ...volumes]),
+    leftovers: await findLeftoversOfUnsealedAttempts(vault, node, search),
   };
+}
+
+const getRunPrefix = ({ value }: StoredManifest): string => getAttemptPrefix(value.node, value.slot, value.fence);
+
+/** Lists `runs/`. Slots from well before the summary were searched then, and are searched again before the next one. */
+async function listPossibleLeftoverKeys(
+  { vault, node, now }: RetentionRequest,
+  summary: RetentionSummary | undefined,
+  isSearchComplete: boolean,
+): Promise<string[]> {
+  const prefix = `sets/${node}/runs/`;
+  const listAll = () => Array.fromAsync(vault.list(prefix), ({ key }) => key);
+  if (summary === undefined) return listAll();
+  const since = new Date(Math.min(now.getTime(), Date.parse(summary.at)) - 2 * DAY_MS);
+  const { objects, start } = await listSlotObjectsSince(vault, prefix, since);
+  const skipped = isSearchComplete && start !== undefined ? (await listAll()).filter(isArtifactKey) : [];
+  // Expired sets keep the records of their snapshots' copies.
+  return [...new Set([...objects.map(({ key }) => key), ...skipped])].filter((key) => !key.includes('/copies/'));
 }
 
 export interface RetentionResult {
@@ -177,16 +240,23 @@ export async function applyRetention(
   const snapshots: string[] = [];
   const busy: string[] = [];
   const expired: string[] = [];
+  const remaining = new Set<number>(work.map(({ set }) => set.stored.manifest.value.seq));
   for (const { set, reasons } of work) {
     signal?.throwIfAborted();
-    if (await hasActiveRetentionHold(set, ports)) continue;
+    if (await hasActiveRetentionHold(set, ports, plan.summary)) continue;
     const gone = await expireSet(set, reasons, ports);
-    if (dropped.some((each) => each.set === set)) expired.push(set.stored.id);
+    if (gone.busy.length === 0) remaining.delete(set.stored.manifest.value.seq);
+    if (set.stored.tombstone === undefined) expired.push(set.stored.id);
     bytes += gone.bytes;
     snapshots.push(...gone.snapshots);
     busy.push(...gone.busy);
   }
-  bytes += await deleteUnreferencedChunks(ports.vault, ports.janitor, plan.node, ports.clock.now());
+  bytes += await deleteUnreferencedChunks(ports.vault, ports.janitor, plan.node, ports.clock.now(), plan.summary);
+  if (plan.nextSummary !== undefined) {
+    const { manifests, finishing } = plan.nextSummary;
+    const content = { previous: plan.summary, manifests, finished: new Set(finishing).difference(remaining) };
+    await putRetentionSummary(ports.vault, ports.signer, content, ports.clock.now());
+  }
   return {
     expired,
     bytes,
@@ -199,20 +269,23 @@ export async function applyRetention(
 /**
  * Checks for a hold that a drill or restore placed since the plan was made. Holds on expired sets are ignored.
  */
-async function hasActiveRetentionHold({ stored }: SetWithSnapshots, { vault, clock }: ExpirePorts): Promise<boolean> {
+async function hasActiveRetentionHold(
+  { stored }: SetWithSnapshots,
+  { vault, clock }: ExpirePorts,
+  summary: RetentionSummary | undefined,
+): Promise<boolean> {
   const { node, seq } = stored.manifest.value;
-  return stored.tombstone === undefined && (await readActiveHolds(vault, node, clock.now())).has(seq);
+  return stored.tombstone === undefined && (await readActiveHolds(vault, node, clock.now(), summary)).has(seq);
 }
 
 /** `foreign` has the sets signed by an unknown key. Rejects with `RetentionRefused` for any other problem. */
-async function verifyLogAndPartitionSetsByTrust({ vault, node, publicKeys }: RetentionRequest) {
-  const format = await readVaultFormat(vault);
-  const { entries, findings } = await verifyManifestLog(
-    vault,
-    node,
-    format?.network,
-    await loadPinnedAndEndorsedKeys(vault, publicKeys),
-  );
+async function verifyLogAndPartitionSetsByTrust(
+  { vault, node }: RetentionRequest,
+  trust: Trust,
+  summary: RetentionSummary | undefined,
+) {
+  const network = (await readVaultFormat(vault))?.network;
+  const { entries, findings } = await verifyOpenLog({ vault, node, network, trust }, summary);
   const isUntrustedSignerFinding = ({ code }: Finding): boolean => code === SIGNER_UNTRUSTED;
   const [problem] = [...findings, ...entries.flatMap((entry) => entry.findings)].filter(
     (finding) => !isUntrustedSignerFinding(finding),
@@ -234,7 +307,7 @@ async function verifyLogAndPartitionSetsByTrust({ vault, node, publicKeys }: Ret
       tombstone,
     });
   }
-  return { proven, foreign };
+  return { proven, foreign, entries };
 }
 
 type KeyAndSize = Pick<Artifact, 'key' | 'size'>;
@@ -306,8 +379,9 @@ function attachSnapshots(
 async function findReasonsBlockingSetDeletion(
   { vault, node, now, snapshots, volumes }: RetentionRequest,
   sets: readonly LiveSet[],
+  summary: RetentionSummary | undefined,
 ) {
-  const users = new Map(await readActiveHolds(vault, node, now));
+  const users = new Map(await readActiveHolds(vault, node, now, summary));
   for (const { seq, stored } of sets) {
     if (snapshots === undefined && getSetArtifacts(stored).some(isSnapshotReferenceKey))
       users.set(seq, 'it has snapshots in RDS, which only retention on AWS can delete');

@@ -1,10 +1,12 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import { classifyLeftoverRuns } from '../../core/sets/leftovers.ts';
+import type { RetentionSummary } from '../../core/sets/summary.ts';
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import { readChunkList } from '../artifact.ts';
 import { getAttemptPrefix, getChunksPrefix } from '../layout.ts';
 import { readLatestLease } from '../leases.ts';
-import { readAllSetsOrThrow } from '../manifests.ts';
+import { readSetsOrThrow } from '../manifests.ts';
+import { listOpenSeqs } from './kept.ts';
 
 /**
  * Removes chunks that no set needs. Call it after sets have expired. Keeps all chunks if any chunk list cannot be read,
@@ -15,10 +17,11 @@ export async function deleteUnreferencedChunks(
   janitor: Pick<VaultJanitor, 'remove'>,
   node: string,
   now: Date,
+  summary?: RetentionSummary,
 ): Promise<number> {
   const stored = await Array.fromAsync(vault.list(getChunksPrefix(node)));
   if (stored.length === 0) return 0;
-  const cited = await listCitedChunksAndRuns(vault, node);
+  const cited = await listCitedChunksAndRuns(vault, node, summary);
   if (cited === undefined) return 0;
   let bytes = 0;
   for (const [attempt, pieces] of Map.groupBy(stored, ({ key }) => getChunkRunPrefix(node, key))) {
@@ -28,12 +31,16 @@ export async function deleteUnreferencedChunks(
   return bytes;
 }
 
-/** Chunks of sets that have not expired, and the runs of all sets. Undefined if one of them cannot be read. */
-async function listCitedChunksAndRuns(vault: Vault, node: string) {
+/** Chunks of sets that have not expired, and the runs of all that may have chunks. Undefined if one of them cannot be read. */
+async function listCitedChunksAndRuns(vault: Vault, node: string, summary: RetentionSummary | undefined) {
   const pieces = new Set<string>();
   const runs = new Set<string>();
   try {
-    for await (const { manifest, tombstone } of readAllSetsOrThrow(vault, node)) {
+    for await (const { manifest, tombstone } of readSetsOrThrow(
+      vault,
+      node,
+      await listOpenSeqs(vault, node, summary),
+    )) {
       const { slot, fence, components } = manifest.value;
       runs.add(getAttemptPrefix(node, slot, fence));
       if (tombstone !== undefined) continue;
@@ -49,7 +56,7 @@ async function listCitedChunksAndRuns(vault: Vault, node: string) {
 }
 
 /** The prefix of the run that has stored a chunk. */
-function getChunkRunPrefix(node: string, chunkKey: string): string {
+export function getChunkRunPrefix(node: string, chunkKey: string): string {
   const [slot = '', fence = ''] = chunkKey.slice(getChunksPrefix(node).length).split('/');
   return getAttemptPrefix(node, slot, Number(fence));
 }

@@ -2,7 +2,9 @@ import type { EthereumNode } from '../../../config/nodes.ts';
 import type { BlockRange, ChainRecord } from '../../../core/chain/chain.ts';
 import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
-import { getCanonicalRecords, readHistory } from '../../../vault/chain/history.ts';
+import { readCitedRecord } from '../../../vault/chain/history.ts';
+import { readChainState } from '../../../vault/chain/state.ts';
+import { mapConcurrent } from '../../../vault/concurrency.ts';
 import type { Context } from '../../shared/context.ts';
 import { listSigningKeyWarnings } from '../../shared/signing-keys.ts';
 import { restartStoppedNodesOrWarn } from '../halted-nodes.ts';
@@ -47,14 +49,14 @@ async function readBackupSummaryAndReportWarnings(
   earlierWarnings: readonly string[],
 ): Promise<ChainBackup> {
   const { vault, manifest } = result;
-  const history = await readHistory(vault, manifest.value.node);
+  const state = await readChainState(vault, manifest.value.node);
   const { warnings, backlog, replaced } = await readRunWarnings(vault, manifest.value);
   for (const message of warnings) ctx.report({ type: 'warning', message });
-  const added = new Set<string>(manifest.value.records.map(({ sha256 }) => sha256));
+  const added = await mapConcurrent(manifest.value.records, ({ key, sha256 }) => readCitedRecord(vault, key, sha256));
   return {
     ...result,
-    files: history.entries.flatMap(({ record }) => (added.has(record.sha256) ? [record.value] : [])),
-    historyFiles: getCanonicalRecords(history).length,
+    files: added.map(({ value }) => value),
+    historyFiles: state.files,
     warnings: [...earlierWarnings, ...warnings],
     backlog,
     replaced,

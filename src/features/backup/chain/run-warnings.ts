@@ -9,6 +9,7 @@ import {
 import type { Vault } from '../../../core/vault.ts';
 import { getCanonicalRecords, readAgreement, readHistory } from '../../../vault/chain/history.ts';
 import { readObservations } from '../../../vault/chain/observations.ts';
+import { readChainState } from '../../../vault/chain/state.ts';
 
 export interface RunWarnings {
   readonly warnings: readonly string[];
@@ -44,7 +45,11 @@ const STANDSTILL_MS = 3_600_000;
  */
 async function listStalledChainWarnings(vault: Vault, manifest: ChainManifest, evidence: Evidence): Promise<string[]> {
   if (manifest.records.length > 0) return [];
-  const last = getCanonicalRecords(await readHistory(vault, manifest.node, manifest.seq)).at(-1);
+  const state = await readChainState(vault, manifest.node);
+  const last =
+    state.head?.value.seq === manifest.seq
+      ? state.last?.value
+      : getCanonicalRecords(await readHistory(vault, manifest.node, manifest.seq)).at(-1);
   const since = last?.evidence.answers[0]?.at;
   if (last === undefined || since === undefined || !hasBftBlocks(last)) return [];
   if (Date.parse(manifest.sealedAt) - Date.parse(since) < STANDSTILL_MS) return [];

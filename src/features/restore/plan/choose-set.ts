@@ -13,7 +13,13 @@ import {
 import type { RdsLocation } from '../../../core/restore/other-region.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { findSnapshotsRestorableInLocation } from '../../../vault/copies/usable-copy.ts';
-import { listManifestSeqs, listVaultSubfolderNames, NoSuchSet, readManifest } from '../../../vault/manifests.ts';
+import {
+  findNewestSetSeq,
+  listManifestSeqsNewestFirst,
+  listVaultSubfolderNames,
+  NoSuchSet,
+  readManifest,
+} from '../../../vault/manifests.ts';
 import { type VerifySetOptions, verifySetStructureAndLoad } from '../../../vault/verify/verified-set.ts';
 import { type SetReport, verifySets } from '../../../vault/verify/verify.ts';
 import { SIGNER_UNTRUSTED } from '../../../vault/verify-log.ts';
@@ -107,8 +113,8 @@ export async function findNewestUsableSet(
   const node = await resolveNamedOrOnlyNodeWithSets(options.vault, requestedNodeName);
   const passedOver: PassedOver[] = [];
   const reports: SetReport[] = [];
-  const seqs = await listManifestSeqs(options.vault, node);
-  for (const seq of seqs.filter((each) => each <= upTo).toReversed()) {
+  for await (const seq of listManifestSeqsNewestFirst(options.vault, node)) {
+    if (seq > upTo) continue;
     const id = formatSetId(node, seq);
     const sets = await verifySets({ ...options, sets: [id], depth: 'structure' });
     const objections = sets.flatMap((report) => listObjections(toCandidate(report), { now, policy: NO_LIMIT }));
@@ -135,7 +141,7 @@ export async function resolveNamedOrOnlyNodeWithSets(
 ): Promise<string> {
   const nodes: string[] = [];
   for (const node of requestedNodeName === undefined ? await listVaultSubfolderNames(vault) : [requestedNodeName]) {
-    if ((await listManifestSeqs(vault, node)).length > 0) nodes.push(node);
+    if ((await findNewestSetSeq(vault, node)) > 0) nodes.push(node);
   }
   const [only, another] = nodes;
   if (only === undefined)

@@ -15,7 +15,7 @@ import { getReadingIfKnown, type Invariant } from '../../../../core/sets/positio
 import { type Vault, VaultUnavailable } from '../../../../core/vault.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import { mapConcurrent } from '../../../../vault/concurrency.ts';
-import { listManifestSeqs, listVaultSubfolderNames, readManifest } from '../../../../vault/manifests.ts';
+import { listManifestSeqsNewestFirst, listVaultSubfolderNames, readManifest } from '../../../../vault/manifests.ts';
 import { readRestoredOrTrustedEntries } from '../../../../vault/restores.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
@@ -47,7 +47,7 @@ export async function readDatabasesFromNewestManifests(vault: Vault, nodes: read
 
 /** Skips manifests that are damaged, or of a protocol that this version does not know. */
 async function readDatabasesFromNewestValidManifest(vault: Vault, node: string): Promise<VaultPart[]> {
-  for (const seq of (await listManifestSeqs(vault, node)).toReversed()) {
+  for await (const seq of listManifestSeqsNewestFirst(vault, node)) {
     try {
       const manifest = await readManifest(vault, node, seq);
       if (manifest !== undefined) return listCrossNodeDatabaseParts(node, manifest.value);

@@ -1,0 +1,173 @@
+import { ChainManifest, type ChainRecord } from '../../core/chain/chain.ts';
+import { ChainSummary } from '../../core/chain/summary.ts';
+import type { Sha256 } from '../../core/names.ts';
+import type { Signer } from '../../core/ports.ts';
+import type { StoredObject, Vault } from '../../core/vault.ts';
+import { sha256 } from '../../io/digest.ts';
+import { mapConcurrent } from '../concurrency.ts';
+import { type Document, putSigned } from '../documents.ts';
+import {
+  getChainManifestKey,
+  getChainManifestsPrefix,
+  getLeasesPrefix,
+  getRecordsPrefix,
+  parseKeyNumber,
+} from '../layout.ts';
+import { readSealedManifest } from '../manifest-log.ts';
+import { isSignedByTrustedKey, readIfIntact } from '../summaries.ts';
+import { loadPinnedAndEndorsedKeys } from '../trust.ts';
+import { HISTORY, readCitedRecord, readHistory } from './history.ts';
+
+/** A chain's history, added up. */
+export interface ChainState {
+  /** The newest manifest. */
+  readonly head: Document<ChainManifest> | undefined;
+  /** The number and the stored size of the files that are part of the chain. */
+  readonly files: number;
+  readonly bytes: number;
+  readonly orphaned: number;
+  /** The first and the last record that are part of the chain. */
+  readonly first: Document<ChainRecord> | undefined;
+  readonly last: Document<ChainRecord> | undefined;
+  /** The manifests that took records out of the chain, oldest first. */
+  readonly reorganisations: readonly ChainManifest[];
+}
+
+/** A shorter history gets no summaries, and is always read whole. */
+export const FIRST_SUMMARIZED_RUN = 32;
+
+/** How many of the newest runs are searched for a summary. Runs of older releases have none. */
+const MAX_RUNS_SEARCHED = 8;
+
+/**
+ * Reads a chain's state from its newest summary and the runs after it. Older manifests and records are only listed. If
+ * one is missing or was written to since, or no summary fits, reads them all. Rejects like `readHistory`.
+ */
+export async function readChainState(vault: Vault, node: string): Promise<ChainState> {
+  return readListedState(vault, node, await listHistoryDocuments(vault, node));
+}
+
+/** Stores the summary of the history up to its newest manifest. May be repeated. Rejects like `readHistory`. */
+export async function putChainSummary(vault: Vault, signer: Signer, node: string): Promise<void> {
+  const listing = await listHistoryDocuments(vault, node);
+  const { head, first, last, reorganisations, ...totals } = await readListedState(vault, node, listing);
+  if (head === undefined) return;
+  const toRef = (record: ChainState['last']) => (record ? { key: record.key, sha256: record.sha256 } : null);
+  const summary = ChainSummary.parse({
+    format: 'ledgerhold/chain-summary/1',
+    manifest: head.sha256,
+    ...totals,
+    first: toRef(first),
+    last: toRef(last),
+    reorganisations: reorganisations.map(({ seq }) => seq),
+    listing: computeListingDigest(selectDocumentsUpTo(listing, head.value)),
+    signer: await signer.fingerprint(),
+  });
+  await putSigned(vault, signer, getSummaryKey(head), summary);
+}
+
+/** Beside the run's leases: every step may write there, no member gets it, and no release verifies it. */
+const getSummaryKey = ({ value, sha256: digest }: Document<ChainManifest>): string =>
+  `${getLeasesPrefix(value.node, value.slot)}summary-${digest.slice(0, 16)}.json`;
+
+interface HistoryListing {
+  readonly manifests: readonly StoredObject[];
+  readonly records: readonly StoredObject[];
+}
+
+/** Manifests come first, so that the records of each listed manifest are listed too. */
+const listHistoryDocuments = async (vault: Vault, node: string): Promise<HistoryListing> => ({
+  manifests: await Array.fromAsync(vault.list(getChainManifestsPrefix(node))),
+  records: await Array.fromAsync(vault.list(getRecordsPrefix(node))),
+});
+
+/** The manifests up to this one with their signatures, and the records that end at or before its last block. */
+function selectDocumentsUpTo({ manifests, records }: HistoryListing, { node, seq, head }: ChainManifest) {
+  const lastKey = getChainManifestKey(node, seq);
+  const getEndBlock = (key: string) => Number(/-block-\d+-(\d+)(?:-\d+)?\.rlp[^/]*$/.exec(key)?.[1] ?? 0);
+  return [
+    ...manifests.filter(({ key }) => key <= lastKey),
+    ...records.filter(({ key }) => getEndBlock(key) <= (head?.number ?? -1)),
+  ];
+}
+
+const computeListingDigest = (objects: readonly StoredObject[]): Sha256 =>
+  sha256(Buffer.from(objects.map(({ key, size }) => `${key} ${size}\n`).join('')));
+
+async function readListedState(vault: Vault, node: string, listing: HistoryListing): Promise<ChainState> {
+  const newestKey = listing.manifests.findLast(({ key }) => parseKeyNumber(key) !== undefined)?.key;
+  const newest = parseKeyNumber(newestKey ?? '') ?? 0;
+  const later: Document<ChainManifest>[] = [];
+  for (let seq = newest; seq >= FIRST_SUMMARIZED_RUN && later.length < MAX_RUNS_SEARCHED; seq -= 1) {
+    const manifest = await readSealedManifest(vault, HISTORY, node, seq);
+    if (manifest === undefined) break;
+    const state = await readSummarizedState(vault, manifest, listing);
+    if (state !== undefined) return addRuns(vault, state, later);
+    // Which record is the last one after a reorganisation shows only in the whole history.
+    if (manifest.value.orphaned.length > 0) break;
+    later.unshift(manifest);
+  }
+  return readWholeState(vault, node);
+}
+
+/** Undefined unless the manifest's own key has signed a summary of the documents that are there now. */
+async function readSummarizedState(
+  vault: Vault,
+  head: Document<ChainManifest>,
+  listing: HistoryListing,
+): Promise<ChainState | undefined> {
+  const stored = await vault.stat(getSummaryKey(head));
+  const summary = stored && (await readIfIntact(vault, stored.key, ChainSummary));
+  if (stored === undefined || summary?.value.manifest !== head.sha256) return undefined;
+  const { files, bytes, orphaned, first, last, reorganisations, listing: digest } = summary.value;
+  const documents = selectDocumentsUpTo(listing, head.value);
+  const isUnchanged =
+    computeListingDigest(documents) === digest && documents.every(({ modifiedAt }) => modifiedAt <= stored.modifiedAt);
+  if (!isUnchanged) return undefined;
+  const { node, signer } = head.value;
+  if (!(await isSignedByTrustedKey(vault, await loadPinnedAndEndorsedKeys(vault, [signer]), summary))) return undefined;
+  const manifests = await mapConcurrent(reorganisations, (seq) =>
+    readIfIntact(vault, getChainManifestKey(node, seq), ChainManifest),
+  );
+  if (manifests.includes(undefined)) return undefined;
+  return {
+    head,
+    files,
+    bytes,
+    orphaned,
+    first: first ? await readCitedRecord(vault, first.key, first.sha256) : undefined,
+    last: last ? await readCitedRecord(vault, last.key, last.sha256) : undefined,
+    reorganisations: manifests.flatMap((manifest) => manifest?.value ?? []),
+  };
+}
+
+/** Adds runs that orphan nothing, oldest first. */
+async function addRuns(vault: Vault, state: ChainState, runs: readonly Document<ChainManifest>[]): Promise<ChainState> {
+  const cited = runs.flatMap(({ value }) => value.records);
+  const records = await mapConcurrent(cited, ({ key, sha256: digest }) => readCitedRecord(vault, key, digest));
+  return {
+    ...state,
+    head: runs.at(-1) ?? state.head,
+    files: state.files + records.length,
+    bytes: state.bytes + sumFileSizes(records),
+    first: state.first ?? records[0],
+    last: records.at(-1) ?? state.last,
+  };
+}
+
+async function readWholeState(vault: Vault, node: string): Promise<ChainState> {
+  const { entries, head, reorganisations } = await readHistory(vault, node);
+  const records = entries.filter(({ canonical }) => canonical).map(({ record }) => record);
+  return {
+    head,
+    files: records.length,
+    bytes: sumFileSizes(records),
+    orphaned: entries.length - records.length,
+    first: records[0],
+    last: records.at(-1),
+    reorganisations,
+  };
+}
+
+const sumFileSizes = (records: readonly Document<ChainRecord>[]): number =>
+  records.reduce((sum, { value }) => sum + value.file.size, 0);

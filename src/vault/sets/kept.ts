@@ -1,0 +1,53 @@
+import { formatSetId } from '../../core/names.ts';
+import type { Finding } from '../../core/proof.ts';
+import type { RetentionSummary } from '../../core/sets/summary.ts';
+import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent, mapLazilyInGrowingBatches } from '../concurrency.ts';
+import { getManifestKey, getManifestsPrefix, getTombstoneKey, parseKeyNumber } from '../layout.ts';
+import { readManifest, readTombstone, type StoredSet } from '../manifests.ts';
+import type { Trust } from '../trust.ts';
+import { readOrAddFinding } from '../verify-log.ts';
+import { readRetentionSummary } from './summary.ts';
+
+/** Numbers of the backups that a summary does not show as expired, ascending. Without a summary: of all backups. */
+export async function listOpenSeqs(vault: Vault, node: string, summary: RetentionSummary | undefined) {
+  const seqs: number[] = [...(summary?.open ?? [])];
+  for await (const { key } of vault.list(getManifestsPrefix(node), summary && getManifestKey(node, summary.seq))) {
+    const seq = parseKeyNumber(key);
+    if (seq !== undefined) seqs.push(seq);
+  }
+  return seqs;
+}
+
+interface KeptOptions {
+  /** The keys that may sign a summary. Default: the key of the manifests. */
+  readonly trust?: Trust | undefined;
+  /** Collects the documents that cannot be read. A backup with an unreadable tombstone counts as kept. */
+  readonly damaged?: Finding[];
+}
+
+/** Numbers of a node's kept backups, ascending. Verifies neither manifests nor tombstones. */
+export async function listKeptSeqs(vault: Vault, node: string, options: KeptOptions = {}): Promise<number[]> {
+  const seqs = await listOpenSeqs(vault, node, await readRetentionSummary(vault, node, options));
+  const kept = await mapConcurrent(seqs, (seq) => isKept(vault, node, seq, options));
+  return seqs.filter((_, index) => kept[index]);
+}
+
+/** Lazily yields a node's kept backups, newest first. Skips unreadable manifests, and verifies nothing. */
+export async function* readKeptSetsNewestFirst(
+  vault: Vault,
+  node: string,
+  options: KeptOptions = {},
+): AsyncGenerator<StoredSet> {
+  const readIfKept = async (seq: number): Promise<StoredSet | undefined> => {
+    if (!(await isKept(vault, node, seq, options))) return undefined;
+    const key = getManifestKey(node, seq);
+    const manifest = await readOrAddFinding(options.damaged ?? [], key, () => readManifest(vault, node, seq));
+    return manifest && { id: formatSetId(node, seq), manifest, tombstone: undefined };
+  };
+  const seqs = await listOpenSeqs(vault, node, await readRetentionSummary(vault, node, options));
+  for await (const set of mapLazilyInGrowingBatches(seqs.toReversed(), readIfKept, 1)) if (set) yield set;
+}
+
+const isKept = async (vault: Vault, node: string, seq: number, { damaged = [] }: KeptOptions): Promise<boolean> =>
+  (await readOrAddFinding(damaged, getTombstoneKey(node, seq), () => readTombstone(vault, node, seq))) === undefined;

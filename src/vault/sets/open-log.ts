@@ -1,0 +1,120 @@
+import { createViolation, type Finding } from '../../core/proof.ts';
+import { Manifest } from '../../core/sets/manifest.ts';
+import type { RetentionSummary } from '../../core/sets/summary.ts';
+import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../concurrency.ts';
+import {
+  getAttemptPrefix,
+  getChunksPrefix,
+  getLeaseKey,
+  getManifestKey,
+  getTombstoneKey,
+  getTombstonesPrefix,
+  parseKeyNumber,
+} from '../layout.ts';
+import { readLease } from '../leases.ts';
+import { readIfIntact } from '../summaries.ts';
+import {
+  type LogEntry,
+  readOrAddFinding,
+  type VerifyContext,
+  verifyLogEntry,
+  verifyManifestLog,
+  verifyPreviousDigestAndUniqueSlot,
+} from '../verify-log.ts';
+import { listObjectSizes } from '../verify-size.ts';
+import { listOpenSeqs } from './kept.ts';
+import { EXPIRED_PER_SUMMARY, readRetentionSummary } from './summary.ts';
+
+type LogContext = Omit<VerifyContext, 'slots'>;
+
+interface OpenLog {
+  readonly entries: readonly LogEntry[];
+  readonly findings: readonly Finding[];
+}
+
+/** Like `verifyOpenLog`, with the node's newest summary. Also verifies the backups with these ids, even expired ones. */
+export async function verifyLogOfKeptAndNamedSets(context: LogContext, ids: readonly string[] = []): Promise<OpenLog> {
+  const { vault, node, trust } = context;
+  const named = ids.filter((id) => id.startsWith(`${node}/`)).map((id) => Number(id.slice(node.length + 1)));
+  return verifyOpenLog(context, await readRetentionSummary(vault, node, { trust }), named);
+}
+
+/**
+ * Verifies a node's manifest log like `verifyManifestLog`, but leaves out the backups that the summary shows as expired.
+ * Each remaining one gets the findings that it has in the whole log.
+ */
+export async function verifyOpenLog(
+  context: LogContext,
+  summary: RetentionSummary | undefined,
+  alsoSeqs: readonly number[] = [],
+): Promise<OpenLog> {
+  const { vault, node, network, trust } = context;
+  if (summary === undefined) return verifyManifestLog(vault, node, network, trust);
+  const listed = await listOpenSeqs(vault, node, summary);
+  const head = Math.max(summary.seq, listed.at(-1) ?? 0);
+  // The successor of each newer manifest is read too, so that a gap shows.
+  const successors = [summary.seq, ...listed].filter((seq) => seq >= summary.seq).map((seq) => seq + 1);
+  const seqs = [...new Set([...listed, ...successors, ...alsoSeqs.filter((seq) => seq > 0 && seq <= summary.seq)])]
+    .filter((seq) => seq <= head)
+    .sort((a, b) => a - b);
+  const unlinked = await mapConcurrent(seqs, (seq) => verifyLogEntry({ ...context, slots: new Map() }, seq, undefined));
+  if ((await mapConcurrent(unlinked, (entry) => maySealExpiredSlotAgain(vault, entry, summary))).includes(true))
+    return verifyManifestLog(vault, node, network, trust);
+  return {
+    entries: await addLinkFindings(context, unlinked),
+    findings: await findTombstonesAfter(vault, node, head),
+  };
+}
+
+async function addLinkFindings({ vault, node }: LogContext, entries: readonly LogEntry[]): Promise<LogEntry[]> {
+  const predecessors = await mapConcurrent(entries.entries(), async ([index, { seq }]) => {
+    const before = entries[index - 1];
+    if (before?.seq === seq - 1) return before.manifest;
+    return seq === 1 ? undefined : readIfIntact(vault, getManifestKey(node, seq - 1), Manifest);
+  });
+  const slots = new Map<string, number>();
+  return entries.map((entry, index) => {
+    const found = verifyPreviousDigestAndUniqueSlot({ slots }, entry.manifest, entry.seq, predecessors[index]);
+    // The first manifest has no predecessor, so its link is verified already.
+    return entry.seq === 1 ? entry : { ...entry, findings: [...entry.findings, ...found] };
+  });
+}
+
+/** Whether an earlier attempt at a new backup's slot may have been sealed as one of the backups that are left out. */
+async function maySealExpiredSlotAgain(vault: Vault, { seq, manifest }: LogEntry, summary: RetentionSummary) {
+  if (manifest === undefined || seq <= summary.seq || manifest.value.fence === 1) return false;
+  const key = getLeaseKey(summary.node, manifest.value.slot, 1);
+  const first = (await readOrAddFinding([], key, () => readLease(vault, key)))?.value;
+  if (first?.fence !== 1) return true;
+  return summary.open.filter((open) => open > first.head).length < summary.seq - first.head;
+}
+
+async function findTombstonesAfter(vault: Vault, node: string, head: number): Promise<Finding[]> {
+  const found: Finding[] = [];
+  for await (const { key } of vault.list(getTombstonesPrefix(node), getTombstoneKey(node, head))) {
+    if (key.startsWith(`${getTombstonesPrefix(node)}summaries/`)) break;
+    const seq = parseKeyNumber(key);
+    if (seq !== undefined)
+      found.push(createViolation('MANIFEST_MISSING', key, `${key} exists, but manifest ${seq} is missing`));
+  }
+  return found;
+}
+
+/** The sizes of all objects that these backups of a node may have. */
+export async function listSetObjectSizes(
+  vault: Vault,
+  node: string,
+  entries: readonly Pick<LogEntry, 'seq' | 'manifest'>[],
+): Promise<ReadonlyMap<string, number>> {
+  const newest = entries.at(-1);
+  if (newest === undefined) return new Map();
+  const isMostOfLog = entries.length > 1 && newest.seq - entries.length < EXPIRED_PER_SUMMARY;
+  const runs = isMostOfLog
+    ? [`sets/${node}/runs/`]
+    : entries.flatMap(({ manifest }) =>
+        manifest ? getAttemptPrefix(node, manifest.value.slot, manifest.value.fence) : [],
+      );
+  const listings = await mapConcurrent([...runs, getChunksPrefix(node)], (prefix) => listObjectSizes(vault, prefix));
+  return new Map(listings.flatMap((sizes) => [...sizes]));
+}

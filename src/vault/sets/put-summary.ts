@@ -1,0 +1,82 @@
+import { toInstant } from '../../core/names.ts';
+import type { Signer } from '../../core/ports.ts';
+import { Manifest } from '../../core/sets/manifest.ts';
+import { EndReceipt } from '../../core/sets/receipts.ts';
+import { continuesPositions, RetentionSummary } from '../../core/sets/summary.ts';
+import type { Vault } from '../../core/vault.ts';
+import { mapLazilyInGrowingBatches } from '../concurrency.ts';
+import { putSigned } from '../documents.ts';
+import { getManifestKey } from '../layout.ts';
+import type { StoredManifest } from '../manifests.ts';
+import { readIfIntact } from '../summaries.ts';
+import { storeSignerPublicKey } from '../trust.ts';
+import { readHoldsToCarry } from './holds.ts';
+import { DAY_MS } from './slots.ts';
+import { computeVaultDigest, EXPIRED_PER_SUMMARY, getSummaryKey } from './summary.ts';
+
+/** A node with few backups gets a new summary after this time, and with it a search of all runs for leftovers. */
+const SUMMARY_MAX_AGE_MS = 7 * DAY_MS;
+
+export function isSummaryDue(
+  previous: RetentionSummary | undefined,
+  { head, expired }: { readonly head: number; readonly expired: number },
+  now: Date,
+): boolean {
+  if (expired >= EXPIRED_PER_SUMMARY) return true;
+  if (previous === undefined || head <= previous.seq) return false;
+  return Math.abs(now.getTime() - Date.parse(previous.at)) > SUMMARY_MAX_AGE_MS;
+}
+
+interface SummaryContent {
+  readonly previous: RetentionSummary | undefined;
+  /** The verified manifests that `previous` does not show as expired, oldest first. */
+  readonly manifests: readonly StoredManifest[];
+  /** Those among them that have expired and left nothing to delete. */
+  readonly finished: ReadonlySet<number>;
+}
+
+/** Signs and stores the next summary, unless the vault has one that says the same. */
+export async function putRetentionSummary(
+  vault: Vault,
+  signer: Signer,
+  { previous, manifests, finished }: SummaryContent,
+  now: Date,
+): Promise<void> {
+  const head = manifests.at(-1);
+  if (head === undefined) return;
+  const { node, seq } = head.value;
+  const open = manifests.map(({ value }) => value.seq).filter((each) => !finished.has(each));
+  const about = { node, seq, open, vault: computeVaultDigest(vault) };
+  if ((await vault.stat(getSummaryKey(about))) !== undefined) return;
+  const summary = RetentionSummary.parse({
+    format: 'ledgerhold/retention-summary/1',
+    ...about,
+    manifest: head.sha256,
+    breaks: await findPositionBreaks(vault, previous, manifests),
+    holds: await readHoldsToCarry(vault, node, now, previous),
+    at: toInstant(now),
+    signer: await storeSignerPublicKey(vault, signer),
+  });
+  await putSigned(vault, signer, getSummaryKey(summary), summary);
+}
+
+async function findPositionBreaks(
+  vault: Vault,
+  previous: RetentionSummary | undefined,
+  manifests: readonly StoredManifest[],
+): Promise<number[]> {
+  const last = previous && (await readIfIntact(vault, getManifestKey(previous.node, previous.seq), Manifest));
+  const compared = [...(last ? [last] : []), ...manifests.filter(({ value }) => value.seq > (previous?.seq ?? 0))];
+  const readEndReceipts = async ({ value }: StoredManifest) => {
+    const ends = await Promise.all(value.components.map(({ end }) => readIfIntact(vault, end.key, EndReceipt)));
+    const intact = ends.filter((end, index) => end?.sha256 === value.components[index]?.end.sha256);
+    return { seq: value.seq, ends: intact.flatMap((end) => end?.value ?? []) };
+  };
+  const breaks = new Set<number>(previous?.breaks);
+  let before: Awaited<ReturnType<typeof readEndReceipts>> | undefined;
+  for await (const set of mapLazilyInGrowingBatches(compared, readEndReceipts)) {
+    if (before !== undefined && !continuesPositions(before.ends, set.ends)) breaks.add(before.seq).add(set.seq);
+    before = set;
+  }
+  return [...breaks];
+}

@@ -1,0 +1,69 @@
+import { MAX_SEQ, type Sha256 } from '../../core/names.ts';
+import { Manifest } from '../../core/sets/manifest.ts';
+import { RetentionSummary } from '../../core/sets/summary.ts';
+import type { Vault } from '../../core/vault.ts';
+import { sha256 } from '../../io/digest.ts';
+import { getManifestKey, getTombstonesPrefix } from '../layout.ts';
+import { isSignedByTrustedKey, readIfIntact } from '../summaries.ts';
+import { loadPinnedAndEndorsedKeys, type Trust } from '../trust.ts';
+
+/** Retention writes a new summary when this many more backups have expired. */
+export const EXPIRED_PER_SUMMARY = 32;
+
+/** Below `tombstones/`, where retention may write, and where every release copies and verifies only numbered keys. */
+const getSummariesPrefix = (node: string): string => `${getTombstonesPrefix(node)}summaries/`;
+
+/** The numbers count down, so that a listing starts with the newest summary. */
+export function getSummaryKey({
+  node,
+  seq,
+  open,
+  vault,
+}: Pick<RetentionSummary, 'node' | 'seq' | 'open' | 'vault'>): string {
+  const countDown = (n: number) => String(MAX_SEQ - n).padStart(8, '0');
+  return `${getSummariesPrefix(node)}${countDown(seq)}-${countDown(seq - open.length)}-${vault.slice(0, 8)}.json`;
+}
+
+export const computeVaultDigest = ({ url }: Vault): Sha256 => sha256(Buffer.from(url));
+
+/** After this many unusable summaries, a reader goes on without one. */
+const MAX_SUMMARIES_TRIED = 4;
+
+interface SummaryOptions {
+  /** Default: the key that has signed the manifest which the summary cites, and the keys that it endorses. */
+  readonly trust?: Trust | undefined;
+  /** Ignores summaries that were written in another copy of the vault. */
+  readonly isOwnOnly?: boolean;
+}
+
+/** The newest summary that is signed by a trusted key, and is about the manifests that the vault has now. */
+export async function readRetentionSummary(
+  vault: Vault,
+  node: string,
+  options: SummaryOptions = {},
+): Promise<RetentionSummary | undefined> {
+  let tried = 0;
+  for await (const { key } of vault.list(getSummariesPrefix(node))) {
+    if (!/\/\d{8}-\d{8}-[0-9a-f]{8}\.json$/.test(key)) continue;
+    const summary = await readSummaryIfValid(vault, node, key, options);
+    tried += 1;
+    if (summary !== undefined || tried === MAX_SUMMARIES_TRIED) return summary;
+  }
+  return undefined;
+}
+
+async function readSummaryIfValid(
+  vault: Vault,
+  node: string,
+  key: string,
+  { trust, isOwnOnly = false }: SummaryOptions,
+) {
+  const summary = await readIfIntact(vault, key, RetentionSummary);
+  if (summary === undefined || getSummaryKey(summary.value) !== key) return undefined;
+  const { value } = summary;
+  if (isOwnOnly && value.vault !== computeVaultDigest(vault)) return undefined;
+  const manifest = await readIfIntact(vault, getManifestKey(node, value.seq), Manifest);
+  if (manifest?.sha256 !== value.manifest) return undefined;
+  const keys = trust ?? (await loadPinnedAndEndorsedKeys(vault, [manifest.value.signer]));
+  return (await isSignedByTrustedKey(vault, keys, summary)) ? value : undefined;
+}
