@@ -39,11 +39,11 @@ test('the highest numbers that a key can have are found, too, and end the search
   }
 });
 
-test('it takes two listings from where it was seen before, and few for a chain of ten years', async () => {
+test('it takes one listing from where it was seen before, and few for a chain of ten years', async () => {
   const { vault, listings } = filled([1, 500, 21_899, 21_900]);
   await findNewestNumber(vault, numbered);
   expect(listings()).toBeLessThanOrEqual(16);
   const before = listings();
   await findNewestNumber(vault, numbered, 21_899);
-  expect(listings() - before).toBe(2);
+  expect(listings() - before).toBe(1);
 });

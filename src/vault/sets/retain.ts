@@ -254,7 +254,8 @@ export async function applyRetention(
   bytes += await deleteUnreferencedChunks(ports.vault, ports.janitor, plan.node, ports.clock.now(), plan.summary);
   if (plan.nextSummary !== undefined) {
     const { manifests, finishing } = plan.nextSummary;
-    const content = { previous: plan.summary, manifests, finished: new Set(finishing).difference(remaining) };
+    const finished = new Set(finishing.filter((seq) => !remaining.has(seq)));
+    const content = { previous: plan.summary, manifests, finished };
     await putRetentionSummary(ports.vault, ports.signer, content, ports.clock.now());
   }
   return {

@@ -59,6 +59,9 @@ export async function chooseStoredSet(
   options: ChooseOptions,
 ): Promise<Chosen> {
   const reports = await verifySets({ ...options, depth: 'structure' }, [node]);
+  // Sets that expired long ago are read only by name.
+  if (criteria.set !== undefined && !reports.some(({ set }) => set === criteria.set))
+    reports.unshift(...(await verifySets({ ...options, sets: [criteria.set], depth: 'structure' })));
   const policy = await readAgePolicy(node, reports, options);
   const candidates = new Map(reports.map((report) => [report.set, toCandidate(report)]));
   // Each iteration verifies the best remaining set in detail, until one passes or none is left.

@@ -1,4 +1,5 @@
 import type { ComponentName } from '../../../../core/names.ts';
+import { formatSetId } from '../../../../core/names.ts';
 import {
   ACCEPTABLE_HAZARDS,
   type AcceptableHazard,
@@ -18,6 +19,10 @@ import { mapConcurrent } from '../../../../vault/concurrency.ts';
 import { findSnapshotsRestorableInLocation } from '../../../../vault/copies/usable-copy.ts';
 import { readDocument } from '../../../../vault/documents.ts';
 import { readManifest, toRecordedPosition } from '../../../../vault/manifests.ts';
+import { readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
+import { listOpenSeqs } from '../../../../vault/sets/kept.ts';
+import { readRetentionSummary } from '../../../../vault/sets/summary.ts';
+import { loadPinnedAndEndorsedKeys } from '../../../../vault/trust.ts';
 import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
 import { type SetReport, verifySets } from '../../../../vault/verify/verify.ts';
 import { toCandidate } from '../choose-set.ts';
@@ -29,22 +34,31 @@ export interface SurveyOptions extends VerifySetOptions {
   readonly to?: Date;
 }
 
-/** Every set of these nodes, oldest first. */
+/** The sets of these nodes, oldest first. Of the expired ones, at least those that say something about the others. */
 export async function readStoredSets(
   nodes: ReadonlySet<string>,
   options: SurveyOptions,
   rdsLocation: RdsLocation | undefined,
 ): Promise<ReadonlyMap<string, readonly StoredSet[]>> {
-  const sets = await verifySets({ ...options, depth: 'structure' }, nodes);
-  const byNode = Map.groupBy(sets, ({ set }) => set.split('/')[0] ?? '');
-  const stored = new Map<string, readonly StoredSet[]>();
-  for (const node of nodes) {
-    stored.set(
-      node,
-      await mapConcurrent(byNode.get(node) ?? [], (report) => readStoredSet(options.vault, report, rdsLocation)),
-    );
-  }
-  return stored;
+  const readSetsOfNode = async (node: string) => {
+    const sets = await listSetsToCompare(node, options);
+    const reports = await verifySets({ ...options, ...(sets && { sets }), depth: 'structure' }, [node]);
+    return [node, await mapConcurrent(reports, (report) => readStoredSet(options.vault, report, rdsLocation))] as const;
+  };
+  return new Map(await mapConcurrent(nodes, readSetsOfNode, NODE_CONCURRENCY));
+}
+
+const NODE_CONCURRENCY = 8;
+
+/** The kept sets, those around a break in the node's positions, and those that were restored. Undefined: all sets. */
+async function listSetsToCompare(node: string, { vault, publicKeys }: SurveyOptions): Promise<string[] | undefined> {
+  const summary = await readRetentionSummary(vault, node, {
+    trust: await loadPinnedAndEndorsedKeys(vault, publicKeys),
+  });
+  if (summary === undefined) return undefined;
+  const seqs = [...(await listOpenSeqs(vault, node, summary)), ...summary.breaks];
+  const restored = (await readRestoreLog(vault, node)).flatMap(({ set }) => set ?? []);
+  return [...seqs.map((seq) => formatSetId(node, seq)), ...restored];
 }
 
 /** A set with its finished receipts, by component. */
