@@ -1,11 +1,10 @@
-import { getBackupNodes } from '../src/config/backup-nodes.ts';
-import { getCaptureSources } from '../src/config/capture-sources.ts';
+import { findAwsProblems } from '../src/config/aws/problems.ts';
+import { getSnapshotRetention, listRdsNodes } from '../src/config/aws/snapshots.ts';
 import { getRegionIfUsedInNames } from '../src/config/named-region.ts';
 import { groupNodesIntoStacks } from '../src/config/node-groups.ts';
 import { explainAwsUnsupported, NotOnAws } from '../src/config/not-on-aws.ts';
 import type { Config } from '../src/config/schema.ts';
 import type { LockPolicy } from '../src/core/object-lock.ts';
-import { chooseDefaultRetention, listSnapshotNodes } from '../src/core/snapshots/budget.ts';
 import { getAlarmListeners } from './alarms/topics.ts';
 import { hasRdsSnapshotSources } from './alarms/watched-nodes.ts';
 import { getAwsTarget } from './aws-target.ts';
@@ -13,11 +12,7 @@ import { getSecondVaultLocation } from './copies/second-vault-location.ts';
 import { loadEarlierKeyFingerprints } from './earlier-keys.ts';
 import type { GroupBackupProps } from './group-backup.ts';
 import { hasMembersWithAwsAccount } from './members/delivery-stack.ts';
-import {
-  listMissingAwsSectionWarnings,
-  listSnapshotQuotaRemarks,
-  listUncapturableComponentWarnings,
-} from './remarks.ts';
+import { listMissingAwsSectionWarnings, listSnapshotQuotaRemarks, toRemark } from './remarks.ts';
 
 /** The backup props of one group of nodes, without the vault and watchdog, which the first group's backup creates. */
 export type GroupProps = Omit<GroupBackupProps, 'storage' | 'watch'> & { readonly group: number };
@@ -32,8 +27,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
     if (why !== undefined) throw new NotOnAws(node.name, why);
   }
   const { network, timeZone } = config;
-  const inRds = listSnapshotNodes(getBackupNodes(config), getCaptureSources(config));
-  const keep = config.retention ?? chooseDefaultRetention(inRds);
+  const keep = getSnapshotRetention(config);
   const retention = config.retention ?? (keep === undefined ? {} : { ...keep, onlyWithSnapshots: true as const });
   const listeners = getAlarmListeners(config);
   const lock = getLockPolicy(config);
@@ -53,8 +47,15 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
   const networkRemarks = [
     ...earlier.remarks,
     ...listMissingAwsSectionWarnings(config),
-    ...listSnapshotQuotaRemarks(config, inRds, keep),
+    ...listSnapshotQuotaRemarks(config, listRdsNodes(config), keep),
   ];
+  // A node's problem is reported in its own stack, and all others in the first.
+  const problemsByGroup = Map.groupBy(findAwsProblems(config, { isDeploying: true }), ({ subject }) =>
+    Math.max(
+      0,
+      groups.findIndex(({ captures }) => Object.hasOwn(captures, subject)),
+    ),
+  );
   const [first, ...others] = groups.map((nodes, index) => {
     const shared = {
       aws: getAwsTarget(config),
@@ -66,7 +67,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
       copiedElsewhere,
       members,
     };
-    const remarks = [...listUncapturableComponentWarnings(nodes.captures), ...(index === 0 ? networkRemarks : [])];
+    const remarks = [...(problemsByGroup.get(index) ?? []).map(toRemark), ...(index === 0 ? networkRemarks : [])];
     return { ...shared, ...(lock && { lock }), ...nodes, remarks, ...(index === 0 && networkProps) };
   });
   if (first === undefined) throw new RangeError('a network has at least one group of nodes, be it empty');

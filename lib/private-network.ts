@@ -62,6 +62,11 @@ export function allowVpcAttachment(role: Role): void {
     resources: [`arn:${partition}:ec2:${region}:${account}:*/*`],
   });
   addRolePermission(role, {
+    because: 'Subnets and security groups that are shared with this account (RAM) have their owner’s ARNs.',
+    actions: ['ec2:CreateNetworkInterface'],
+    resources: ['subnet', 'security-group'].map((kind) => `arn:${partition}:ec2:${region}:*:${kind}/*`),
+  });
+  addRolePermission(role, {
     because: 'Lambda checks whether its network interfaces are ready. EC2 describes all of them or none.',
     actions: ['ec2:DescribeNetworkInterfaces', 'ec2:DescribeSubnets'],
     resources: ['*'],

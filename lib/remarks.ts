@@ -1,3 +1,4 @@
+import type { AwsProblem } from '../src/config/aws/problems.ts';
 import type { Config } from '../src/config/schema.ts';
 import {
   computeSnapshotBudgets,
@@ -7,7 +8,6 @@ import {
   type RetentionCounts,
   type SnapshotNode,
 } from '../src/core/snapshots/budget.ts';
-import type { CaptureSources } from '../src/core/snapshots/capture-sources.ts';
 
 /** A note or warning that `cdk` prints. With `--strict`, a warning fails the synthesis. */
 export interface Remark {
@@ -17,26 +17,12 @@ export interface Remark {
   readonly warns: boolean;
 }
 
-/** A warning for each node with components that no Lambda can capture. */
-export const listUncapturableComponentWarnings = (captures: CaptureSources): Remark[] =>
-  Object.entries(captures).flatMap(([node, components]) => {
-    const elsewhere = Object.entries(components).flatMap(([name, source]) =>
-      'elsewhere' in source ? [{ name, isDatabase: source.elsewhere.kind === 'postgres' }] : [],
-    );
-    if (elsewhere.length === 0) return [];
-    const names = elsewhere.map(({ name }) => name).join(', ');
-    const remedies = [
-      ...(elsewhere.some(({ isDatabase }) => isDatabase) ? [DUMP_REMEDY] : []),
-      ...(elsewhere.some(({ isDatabase }) => !isDatabase) ? [KEYS_REMEDY] : []),
-      'Or back this node up with `ledgerhold serve`',
-    ];
-    const text = `no Lambda can capture ${names} of ${node}, so runs of that node fail here. ${remedies.join('. ')}`;
-    return [{ id: 'ledgerhold:elsewhere', text, warns: true }];
-  });
-
-const DUMP_REMEDY =
-  'A database outside RDS needs `fargate` and `vpc` of its node, and a `url` that is an address or `{ secretsManager: ARN }`';
-const KEYS_REMEDY = 'Keys need HTTPS addresses, and `{ secretsManager: ARN }` for each secret';
+/** Never an error, which would block the deployment of the other nodes too. */
+export const toRemark = ({ id, message, remedy }: AwsProblem): Remark => ({
+  id: `ledgerhold:${id}`,
+  text: `${message}. ${remedy}`,
+  warns: true,
+});
 
 /** A warning if parts of the config need the account and Region in `aws`, and are not deployed without them. */
 export function listMissingAwsSectionWarnings({ aws, secondVault, members = [] }: Config): Remark[] {

@@ -71,5 +71,21 @@ const estimateEnvironmentBytes = (captures: CaptureSources, fargateNodeCount: nu
   new TextEncoder().encode(JSON.stringify(captures)).length + fargateNodeCount * 500;
 const ROUGH_LIMIT = 3_500;
 
-const isSameVpc = (one: SetNode['vpc'], other: SetNode['vpc']): boolean =>
-  JSON.stringify(one) === JSON.stringify(other);
+const isSameVpc = (one: SetNode['vpc'], other: SetNode['vpc']): boolean => getVpcKey(one) === getVpcKey(other);
+
+const getVpcKey = (vpc: SetNode['vpc']): string =>
+  vpc === undefined
+    ? ''
+    : JSON.stringify([vpc.id, vpc.subnets.toSorted(), vpc.securityGroups.toSorted(), vpc.stackGroup]);
+
+/**
+ * Lists the nodes whose `vpc` differs from an earlier node's (`like`) only in the order of its lists. Earlier releases
+ * deployed them in separate stacks, and the config does not show whether that has happened.
+ */
+export function listNodesWithReorderedVpc({ nodes }: Config): { node: string; like: string }[] {
+  return [...Map.groupBy(nodes.filter(isSetNode), ({ vpc }) => getVpcKey(vpc)).values()].flatMap(([first, ...others]) =>
+    others
+      .filter(({ vpc }) => JSON.stringify(vpc) !== JSON.stringify(first?.vpc))
+      .map(({ name }) => ({ node: name, like: first?.name ?? '' })),
+  );
+}

@@ -52,6 +52,12 @@ const VpcPlacement = z.strictObject({
   id: defineAwsIdSchema('vpc').describe('The private network'),
   subnets: z.array(defineAwsIdSchema('subnet')).min(1).max(16).describe('Ids of its subnets for captures'),
   securityGroups: z.array(defineAwsIdSchema('sg')).min(1).max(5).describe('Ids of security groups for captures'),
+  stackGroup: z
+    .string()
+    .min(1)
+    .max(40)
+    .optional()
+    .describe('Any name. Nodes in one private network share a stack only if they have the same one, or none'),
 });
 /** The VPC, subnets and security groups from which a node can be reached. */
 export type VpcPlacement = z.infer<typeof VpcPlacement>;

@@ -1,13 +1,10 @@
-import { getBackupNodes } from '../../config/backup-nodes.ts';
-import { getCaptureSources } from '../../config/capture-sources.ts';
+import { getSnapshotRetention, listRdsNodes } from '../../config/aws/snapshots.ts';
 import type { SetNode } from '../../config/nodes.ts';
 import type { Config } from '../../config/schema.ts';
 import {
-  chooseDefaultRetention,
   computeSnapshotBudgets,
   describeBudgetOverrun,
   LIMITS,
-  listSnapshotNodes,
   type RetentionCounts,
   type SnapshotBudget,
   type SnapshotLimits,
@@ -19,24 +16,18 @@ export interface CheckedBudget extends SnapshotBudget {
   readonly overrun?: { readonly text: string; readonly remedy: string };
 }
 
-const listRdsNodes = (config: Config) => listSnapshotNodes(getBackupNodes(config), getCaptureSources(config));
-
 /**
  * Returns the retention of a node's sets. If the config has none, only nodes with RDS snapshots get a default, because
  * AWS limits the number of snapshots.
  */
 export function getNodeRetention(config: Config, node: SetNode): RetentionCounts {
-  return (
-    config.retention ??
-    (listRdsSources(node).length > 0 ? chooseDefaultRetention(listRdsNodes(config)) : undefined) ??
-    {}
-  );
+  return (listRdsSources(node).length > 0 ? getSnapshotRetention(config) : config.retention) ?? {};
 }
 
 /** Computes how many RDS snapshots the deployed network needs. Empty if no node has a database in RDS. */
 export function computeRdsSnapshotBudgets(config: Config, limits: SnapshotLimits = LIMITS): CheckedBudget[] {
   const nodes = listRdsNodes(config);
-  return computeSnapshotBudgets(nodes, config.retention ?? chooseDefaultRetention(nodes), limits).map((budget) =>
+  return computeSnapshotBudgets(nodes, getSnapshotRetention(config), limits).map((budget) =>
     budget.failsOnDay === undefined ? budget : { ...budget, overrun: describeBudgetOverrun(budget, nodes) },
   );
 }

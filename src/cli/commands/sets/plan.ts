@@ -3,7 +3,7 @@ import { parseConfigWithPlaceholderVault } from '../../../config/for-deployment.
 import { loadConfig } from '../../../features/shared/config.ts';
 import { createContext } from '../../../features/shared/context.ts';
 import { BackupPlanJson, toBackupPlanJson } from '../../../features/status/plan/json.ts';
-import { type BackupPlanRequest, planBackups } from '../../../features/status/plan/plan.ts';
+import { type BackupPlanRequest, hasFailingNode, planBackups } from '../../../features/status/plan/plan.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { formatBackupPlan } from '../../render/sets/plan.ts';
@@ -28,8 +28,8 @@ export async function runBackupPlanCommand(
   );
   const result = await planBackups(ctx, { ...options, ...overrides });
   return {
-    exit: 0,
-    code: 'PLANNED',
+    exit: hasFailingNode(result) ? 2 : 0,
+    code: hasFailingNode(result) ? 'CANNOT_RUN' : 'PLANNED',
     data: toBackupPlanJson(result),
     schema: BackupPlanJson,
     text: formatBackupPlan(result),

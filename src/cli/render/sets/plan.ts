@@ -3,7 +3,7 @@ import { RDS_LOG_LAG_SECONDS } from '../../../core/restore/points.ts';
 import { formatRetention } from '../../../core/snapshots/budget.ts';
 import { formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import type { NodeBackupPlan, RetentionDecision } from '../../../features/status/plan/node-plan.ts';
-import type { BackupPlan } from '../../../features/status/plan/plan.ts';
+import { type BackupPlan, hasFailingNode } from '../../../features/status/plan/plan.ts';
 import { formatChainPlan } from '../chain/plan.ts';
 import { formatCost } from '../cost.ts';
 import { formatSnapshotBudgets } from './snapshot-budget.ts';
@@ -22,10 +22,15 @@ export function formatBackupPlan(plan: BackupPlan): string[] {
     ]),
     ...plan.nodes.flatMap(formatNodePlan),
     ...plan.chains.flatMap(formatChainPlan),
-    ...formatSnapshotBudgets(plan.snapshotBudgets),
+    ...formatSnapshotBudgets(plan.snapshotBudgets, plan.copyBudgets),
     ...formatCost(plan.cost),
+    ...plan.problems.flatMap(({ severity, message, remedy }) => [
+      '',
+      `${severity === 'fail' ? 'error' : 'warning'}: ${message}`,
+      `  ${remedy}`,
+    ]),
     '',
-    `Nothing was called or changed. ${starter} starts this run.`,
+    `Nothing was called or changed. ${hasFailingNode(plan) ? 'Correct the config first.' : `${starter} starts this run.`}`,
   ];
 }
 

@@ -1,13 +1,13 @@
-import { describeSnapshotBudget } from '../../../core/snapshots/budget.ts';
+import { describeSnapshotBudget, type SnapshotBudget } from '../../../core/snapshots/budget.ts';
 import type { CheckedBudget } from '../../../features/backup/snapshot-budget.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 
-export function formatSnapshotBudgets(budgets: readonly CheckedBudget[]): string[] {
+export function formatSnapshotBudgets(budgets: readonly CheckedBudget[], copies: readonly SnapshotBudget[]): string[] {
   if (budgets.length === 0) return [];
   return [
     '',
-    ...formatTable(
-      budgets.flatMap((budget) => [
+    ...formatTable([
+      ...budgets.flatMap((budget) => [
         ['RDS', `${describeSnapshotBudget(budget)}, unless AWS has raised it`],
         ...(budget.overrun === undefined
           ? []
@@ -16,6 +16,10 @@ export function formatSnapshotBudgets(budgets: readonly CheckedBudget[]): string
               ['', budget.overrun.remedy],
             ]),
       ]),
-    ),
+      ...copies.map(({ kind, most, limit }) => [
+        'RDS',
+        `at most ${most} copies of ${kind}s at a time in the second vault; its quota has room for ${limit}`,
+      ]),
+    ]),
   ];
 }

@@ -6,6 +6,8 @@ import type { Context } from '../../shared/context.ts';
 export interface DeployContext extends Pick<Context, 'config'> {
   /** Enabled nodes. */
   readonly nodes: readonly { readonly node: SetNode }[];
+  /** The only node to check, if one was named. */
+  readonly node?: string | undefined;
 }
 
 /** A check before the first deployment. It changes nothing. */

@@ -2,6 +2,7 @@ import { drillsCheck } from '../../checks/drills.ts';
 import { rdsCheck } from '../../checks/rds.ts';
 import { snapshotQuotaCheck } from '../../checks/snapshot-quota.ts';
 import type { DeployCheck } from './check.ts';
+import { awsConfigCheck } from './config.ts';
 import { createRetainedObjectLockCheck } from './lock.ts';
 import { createNameAvailabilityCheck } from './names.ts';
 import { retainedCheck } from './retained.ts';
@@ -23,6 +24,7 @@ const lockCheck = createRetainedObjectLockCheck(
 
 /** All checks before a network is deployed for the first time. */
 export const DEPLOY_CHECKS: readonly DeployCheck[] = [
+  awsConfigCheck,
   retainedCheck,
   lockCheck,
   namesCheck,

@@ -56,6 +56,18 @@ export const BackupPlanJson = z.object({
   nodes: z.array(NodePlanJson),
   chains: z.array(ChainPlanJson),
   snapshots: z.array(SnapshotBudgetJson),
+  /** The copies of snapshots in the second vault's account. */
+  snapshotCopies: z.array(SnapshotBudgetJson.omit({ warning: true, remedy: true })),
+  /** What will go wrong on AWS. With the severity `fail`, `plan` exits with 2. */
+  problems: z.array(
+    z.object({
+      id: z.string(),
+      subject: z.string(),
+      severity: z.enum(['warn', 'fail']),
+      message: z.string(),
+      remedy: z.string(),
+    }),
+  ),
   cost: CostJson.nullable(),
 });
 
@@ -69,6 +81,8 @@ export const toBackupPlanJson = (plan: BackupPlan): Json<typeof BackupPlanJson> 
     ...budget,
     ...(overrun && { warning: overrun.text, remedy: overrun.remedy }),
   })),
+  snapshotCopies: plan.copyBudgets,
+  problems: plan.problems,
   cost: plan.cost === undefined ? null : toCostJson(plan.cost),
 });
 

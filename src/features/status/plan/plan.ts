@@ -1,3 +1,5 @@
+import { type AwsProblem, findAwsProblems } from '../../../config/aws/problems.ts';
+import { computeCopyBudgets } from '../../../config/aws/snapshots.ts';
 import { getIntervalSeconds } from '../../../config/every.ts';
 import { isVaultPendingDeployment } from '../../../config/for-deployment.ts';
 import { runsOnAws, writesUnencrypted } from '../../../config/from-aws.ts';
@@ -5,6 +7,7 @@ import type { EthereumNode } from '../../../config/nodes.ts';
 import { isChainNode } from '../../../config/order.ts';
 import type { Config } from '../../../config/schema.ts';
 import { formatCount } from '../../../core/format-count.ts';
+import type { SnapshotBudget } from '../../../core/snapshots/budget.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { type Dumper, PG_DUMP } from '../../backup/capture/database-capture.ts';
 import { readChainBackupStatus } from '../../backup/chain/status.ts';
@@ -44,6 +47,9 @@ export interface BackupPlan {
   readonly nodes: readonly NodeBackupPlan[];
   readonly chains: readonly ChainBackupPlan[];
   readonly snapshotBudgets: readonly CheckedBudget[];
+  /** The same for the copies in the second vault's account. */
+  readonly copyBudgets: readonly SnapshotBudget[];
+  readonly problems: readonly AwsProblem[];
   /** Undefined if no part of the network is on AWS. */
   readonly cost: MonthlyCost | undefined;
 }
@@ -73,8 +79,16 @@ export async function planBackups(ctx: Context, request: BackupPlanRequest = {})
     chains,
     cost: await estimateNetworkCost(ctx, { nodes, chains }, vault, request.prices),
     snapshotBudgets: computeRdsSnapshotBudgets(config),
+    copyBudgets: computeCopyBudgets(config),
+    problems: findAwsProblems(config).filter(
+      ({ subject }) => subject === config.network || selected.some(({ name }) => name === subject),
+    ),
   };
 }
+
+/** Whether the runs of a planned node cannot succeed. */
+export const hasFailingNode = ({ problems }: BackupPlan): boolean =>
+  problems.some(({ severity }) => severity === 'fail');
 
 async function planChainBackup(vault: Vault, node: EthereumNode, now: Date): Promise<ChainBackupPlan> {
   const { last } = await readChainBackupStatus(vault, node.name, now);

@@ -1,0 +1,167 @@
+import { isIP } from 'node:net';
+import { formatCount } from '../../core/format-count.ts';
+import { chooseDefaultRetention, formatRetention } from '../../core/snapshots/budget.ts';
+import type { CaptureSource } from '../../core/snapshots/capture-sources.ts';
+import { getCaptureSources } from '../capture-sources.ts';
+import { listNodesWithReorderedVpc } from '../node-groups.ts';
+import type { EthereumNode, SetNode } from '../nodes.ts';
+import { isChainNode } from '../order.ts';
+import type { Config } from '../schema.ts';
+import { computeCopyBudgets, listRdsNodes } from './snapshots.ts';
+
+/** A problem of a deployment that the config alone shows. */
+export interface AwsProblem {
+  /** The kind of problem. A CDK app acknowledges its warning as `ledgerhold:<id>`. */
+  readonly id: string;
+  /** The name of a node, or of the network. */
+  readonly subject: string;
+  /** `fail`: no run of the node can give a complete backup, neither on AWS nor on this machine. */
+  readonly severity: 'warn' | 'fail';
+  readonly message: string;
+  readonly remedy: string;
+}
+
+/**
+ * Finds what will go wrong once a config is deployed. A config without `aws` has such problems only if `isDeploying`
+ * says that it is deployed all the same, to where the credentials point.
+ */
+export function findAwsProblems(config: Config, { isDeploying = false } = {}): AwsProblem[] {
+  if (config.aws === undefined && !isDeploying) return [];
+  const captures = getCaptureSources(config);
+  return [
+    ...config.nodes
+      .filter(({ enabled }) => enabled)
+      .flatMap((node) =>
+        isChainNode(node) ? findChainProblems(node, isDeploying) : findCaptureProblems(node, captures[node.name] ?? {}),
+      ),
+    ...findShortHistory(config),
+    ...findCopyQuotaOverruns(config),
+    ...(isDeploying ? findReorderedVpcs(config) : []),
+  ];
+}
+
+type Sources = Readonly<Record<string, CaptureSource>>;
+
+const findCaptureProblems = (node: SetNode, sources: Sources): AwsProblem[] => [
+  ...findUncapturableComponents(node, sources),
+  ...findUnreachableHosts(node, Object.values(sources).flatMap(listCalledUrls), 'capture'),
+];
+
+const DUMP_REMEDY =
+  'A database outside RDS needs `fargate` and `vpc` of its node, and a `url` that is an address or `{ secretsManager: ARN }`.';
+const KEYS_REMEDY = 'Keys need HTTPS addresses, and `{ secretsManager: ARN }` for each secret.';
+
+function findUncapturableComponents({ name }: SetNode, sources: Sources): AwsProblem[] {
+  const components = Object.entries(sources).flatMap(([component, source]) =>
+    'elsewhere' in source ? [{ component, isDatabase: source.elsewhere.kind === 'postgres' }] : [],
+  );
+  if (components.length === 0) return [];
+  // Only the deployed workflow takes RDS snapshots, so `serve` cannot take over such a node.
+  const isInRds = Object.values(sources).some((source) => 'rds' in source);
+  const names = components.map(({ component }) => component).join(', ');
+  const remedies = [
+    ...(components.some(({ isDatabase }) => isDatabase) ? [DUMP_REMEDY] : []),
+    ...(components.some(({ isDatabase }) => !isDatabase) ? [KEYS_REMEDY] : []),
+    isInRds
+      ? 'Or dump all its databases (`postgres` instead of `rds`) with `ledgerhold serve`.'
+      : 'Or back this node up with `ledgerhold serve`.',
+  ];
+  return [
+    {
+      id: 'elsewhere',
+      subject: name,
+      severity: isInRds ? 'fail' : 'warn',
+      message: `no Lambda can capture ${names} of ${name}, so every run of that node fails on AWS`,
+      remedy: remedies.join(' '),
+    },
+  ];
+}
+
+function listCalledUrls(source: CaptureSource): string[] {
+  if ('identities' in source) return [source.identities.url, source.identities.auth.tokenUrl];
+  if ('fetched' in source) return [source.fetched.at];
+  return 'dump' in source && source.dump.database.url !== undefined ? [source.dump.database.url] : [];
+}
+
+function findChainProblems(node: EthereumNode, isDeploying: boolean): AwsProblem[] {
+  const { name, monitor, validators, agreement } = node;
+  const values = [monitor, ...validators].flatMap(({ rpc, auth }) => [rpc, ...Object.values(auth ?? {})]);
+  if (values.some((value) => typeof value !== 'string' && value.secretsManager?.startsWith('arn:') !== true)) {
+    // `serve` backs up such a chain, but `cdk` refuses it.
+    if (!isDeploying) return [];
+    const message = `a Lambda cannot read an address or a credential of ${name}, so it cannot be deployed`;
+    return [{ id: 'elsewhere', subject: name, severity: 'fail', message, remedy: 'Write `{ secretsManager: ARN }`.' }];
+  }
+  const required = agreement === 'all' ? [monitor, ...validators] : [monitor];
+  const urls = required.flatMap(({ rpc }) => (typeof rpc === 'string' ? [rpc] : []));
+  return findUnreachableHosts(node, urls, 'chain');
+}
+
+const LOOPBACK_HOST = /^(.+\.)?localhost$|^127\.\d+\.\d+\.\d+$|^::1$/;
+const PRIVATE_IP = /^(10|192\.168|172\.(1[6-9]|2\d|3[01])|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7]))\.|^f[cd]\w\w:/;
+/** Names that no public name server resolves. */
+const PRIVATE_NAME = /^[^.]+$|\.(internal|local|svc|home\.arpa)$/;
+
+function findUnreachableHosts(
+  { name, vpc }: SetNode | EthereumNode,
+  urls: readonly string[],
+  caller: 'capture' | 'chain',
+): AwsProblem[] {
+  const hosts = new Set(urls.flatMap((url) => URL.parse(url)?.hostname.replace(/^\[(.*)\]$/, '$1') || []));
+  return [...hosts].flatMap((host): AwsProblem[] => {
+    const isLoopback = LOOPBACK_HOST.test(host);
+    const isPrivate = isIP(host) === 0 ? PRIVATE_NAME.test(host) : caller === 'capture' || PRIVATE_IP.test(host);
+    const problem = { id: 'unreachable', subject: name };
+    // Outside a private network, captures refuse all of these, and every IP address.
+    if (vpc === undefined && (isLoopback ? caller === 'capture' : isPrivate)) {
+      const message = `${name} has no \`vpc\`, and without one no Lambda can call ${host}, so its runs fail`;
+      return [{ ...problem, severity: 'fail', message, remedy: VPC_REMEDY }];
+    }
+    if (!isLoopback) return [];
+    // Only a warning, because an emulator's Lambdas do reach it.
+    const message = `on AWS, ${host} is not the machine of ${name}, so its runs fail there`;
+    return [{ ...problem, severity: 'warn', message, remedy: 'Write the address that it has in its `vpc`.' }];
+  });
+}
+
+const VPC_REMEDY =
+  'Give the node `vpc: { id, subnets, securityGroups }` of the network that reaches it, or write a public host name.';
+
+/** With many databases, the default retention shrinks to fit the quota of snapshots. */
+function findShortHistory(config: Config): AwsProblem[] {
+  const nodes = listRdsNodes(config);
+  const keep = config.retention === undefined ? chooseDefaultRetention(nodes) : undefined;
+  if (keep === undefined || keep.daily !== undefined) return [];
+  const seconds = (keep.keepLast ?? 0) * Math.min(...nodes.map(({ everySeconds }) => everySeconds));
+  if (seconds > 86_400) return [];
+  const history = formatCount(Math.ceil(seconds / 3600), 'hour');
+  return [
+    {
+      id: 'short-history',
+      subject: config.network,
+      severity: 'warn',
+      message: `the default retention { ${formatRetention(keep)} } keeps at most ${history} of backups, to fit the quota of RDS snapshots: damage that is noticed later cannot be undone`,
+      remedy: 'Ask Service Quotas for more manual snapshots, and write `retention` into the config.',
+    },
+  ];
+}
+
+const findCopyQuotaOverruns = (config: Config): AwsProblem[] =>
+  computeCopyBudgets(config)
+    .filter(({ failsOnDay }) => failsOnDay !== undefined)
+    .map(({ kind, most, limit, failsOnDay }) => ({
+      id: `${kind}-copy-quota`,
+      subject: config.network,
+      severity: 'warn',
+      message: `from day ${failsOnDay} on no snapshot reaches the second vault: it needs ${most} copies of snapshots of ${kind}s, and the default quota there has room for ${limit}`,
+      remedy: 'Keep fewer backups, or ask Service Quotas for more manual snapshots in the second account and Region.',
+    }));
+
+const findReorderedVpcs = (config: Config): AwsProblem[] =>
+  listNodesWithReorderedVpc(config).map(({ node, like }) => ({
+    id: 'vpc-order',
+    subject: node,
+    severity: 'warn',
+    message: `${node} has the subnets and security groups of ${like} in another order. That no longer puts it into another stack`,
+    remedy: `Write them in the same order. If ${node} is deployed in another stack than ${like}, keep it there instead: add \`stackGroup: NAME\` to its \`vpc\`, with one name for all nodes with that order.`,
+  }));

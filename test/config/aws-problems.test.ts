@@ -1,0 +1,113 @@
+import { describe, expect, test } from '@jest/globals';
+import { findAwsProblems } from '../../src/config/aws/problems.ts';
+import { computeCopyBudgets } from '../../src/config/aws/snapshots.ts';
+import { parseConfigForCdkDeploy } from '../../src/config/for-deployment.ts';
+import { groupNodesIntoStacks } from '../../src/config/node-groups.ts';
+
+const aws = { account: '111111111111', region: 'eu-central-1' };
+const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d', 'subnet-0b1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
+const secret = { secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:v-AbCdEf' };
+
+const parse = (nodes: readonly object[], more: object = { aws }) =>
+  parseConfigForCdkDeploy('ledgerhold.yaml', JSON.stringify({ network: 'acme', nodes, ...more }));
+const summarize = (...args: Parameters<typeof findAwsProblems>) =>
+  findAwsProblems(...args).map(({ severity, id, subject }) => `${severity} ${id} ${subject}`);
+
+const canton = (name: string, more: object = {}) => ({
+  name,
+  protocol: 'canton',
+  components: { participant: { rds: `${name}-p` }, mediator: { rds: `${name}-m` } },
+  ...more,
+});
+const validator = (url: string, more: object = {}, clientSecret: object = secret) => ({
+  name: 'v',
+  protocol: 'splice',
+  identities: { url, auth: { tokenUrl: 'https://auth.example.com/token', clientId: 'b', clientSecret } },
+  components: { 'validator-app': { rds: 'app' }, participant: { rds: 'participant' } },
+  ...more,
+});
+const chain = (rpc: string | object, more: object = {}) => ({
+  name: 'c',
+  protocol: 'ethereum',
+  client: 'besu',
+  enabled: true,
+  monitor: { rpc },
+  validators: [{ name: 'a', rpc: 'https://rpc.example.com' }],
+  ...more,
+});
+const dumped = { postgres: { url: 'postgres://u@db.example.com/p' } };
+
+test.each([
+  ['a public validator', validator('https://v.example.com/api/validator'), []],
+  ['plain HTTP', validator('http://v.example.com/api/validator', { vpc }), ['fail elsewhere v']],
+  ['a secret in a variable', validator('https://v.example.com/api', {}, { env: 'S' }), ['fail elsewhere v']],
+  ['a disabled node', validator('http://v.example.com/api/validator', { enabled: false }), []],
+  ['a private address', validator('https://10.0.0.5/api/validator'), ['fail unreachable v']],
+  ['a private name', validator('https://v.splice.svc.cluster.local/api/validator'), ['fail unreachable v']],
+  ['a private address with vpc', validator('https://10.0.0.5/api/validator', { vpc }), []],
+  ['loopback with vpc', validator('https://localhost/api/validator', { vpc }), ['warn unreachable v']],
+  ['dumps that `serve` can make', canton('n', { components: { participant: dumped } }), ['warn elsewhere n']],
+  [
+    'a dump beside a snapshot',
+    canton('n', { components: { participant: dumped, mediator: { rds: 'm' } } }),
+    ['fail elsewhere n'],
+  ],
+  ['dumps in Fargate', canton('n', { components: { participant: dumped }, vpc, fargate: {} }), []],
+  ['a private chain', chain('http://172.20.0.5:8545'), ['fail unreachable c']],
+  ['a private chain with vpc', chain('http://172.20.0.5:8545', { vpc }), []],
+  ['a chain at a public address', chain('http://172.32.0.5:8545'), []],
+  ['a chain that `serve` backs up', chain({ env: 'RPC' }), []],
+])('%s', (_, node, expected) => {
+  expect(summarize(parse([node]))).toEqual(expected);
+});
+
+test('a config without `aws` has problems only when it is deployed', () => {
+  const config = parse([validator('https://10.0.0.5/api/validator'), chain({ env: 'RPC' })], {});
+  expect(summarize(config)).toEqual([]);
+  expect(summarize(config, { isDeploying: true })).toEqual(['fail unreachable v', 'fail elsewhere c']);
+  expect(findAwsProblems(config, { isDeploying: true })[0]?.remedy).toContain('`vpc: {');
+});
+
+test('a default retention of a few hours is a warning, and a chosen one is not', () => {
+  const nodes = Array.from({ length: 10 }, (_, n) => canton(`n-${n}`));
+  expect(findAwsProblems(parse(nodes))).toMatchObject([
+    { severity: 'warn', subject: 'acme', message: expect.stringContaining('keeps at most 8 hours') },
+  ]);
+  expect(summarize(parse(nodes, { aws, retention: { keepLast: 2 } }))).toEqual([]);
+});
+
+describe('copies in the second vault', () => {
+  const withSecond = (location: object, more: object = {}) =>
+    parse([canton('n')], { aws, secondVault: { s3: { bucket: 'second', ...location } }, ...more });
+  const other = { account: '222222222222', region: 'eu-west-1' };
+
+  test('are bounded by retention, and held against their own quota', () => {
+    expect(computeCopyBudgets(withSecond(other))).toEqual([{ kind: 'instance', most: 54, limit: 100 }]);
+    expect(findAwsProblems(withSecond(other, { retention: { keepLast: 60 } }))).toMatchObject([
+      { id: 'instance-copy-quota', message: expect.stringMatching(/^from day 9 on .* 122 copies/) },
+    ]);
+  });
+
+  test('share the quota with the originals in the same account and Region', () => {
+    expect(computeCopyBudgets(withSecond(aws))).toMatchObject([{ most: 54, limit: 46 }]);
+    expect(summarize(withSecond(aws))).toEqual(['warn instance-copy-quota acme']);
+  });
+});
+
+describe('subnets in another order', () => {
+  const reordered = { ...vpc, subnets: vpc.subnets.toReversed() };
+  const group = (second: object) => {
+    const config = parse([canton('a', { vpc }), canton('b', { vpc: second })]);
+    const stacks = groupNodesIntoStacks(config).map(({ captures }) => Object.keys(captures));
+    return { stacks, problems: summarize(config, { isDeploying: true }) };
+  };
+
+  test('move no node, and `cdk` warns those who have deployed them apart', () => {
+    expect(group(vpc)).toEqual({ stacks: [['a', 'b']], problems: [] });
+    expect(group(reordered)).toEqual({ stacks: [['a', 'b']], problems: ['warn vpc-order b'] });
+  });
+
+  test('stay apart with `stackGroup`', () => {
+    expect(group({ ...reordered, stackGroup: 'b' })).toEqual({ stacks: [['a'], ['b']], problems: [] });
+  });
+});
