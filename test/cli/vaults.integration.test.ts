@@ -43,7 +43,7 @@ describeWithMount('a vault on a disk of its own', () => {
       const failure = await captureRejection(open());
       expect(failure).toBeInstanceOf(VaultUnavailable);
       expect(failure.message).toContain(`not mounted at ${join(folder, 'disk')}`);
-      await rm(join(folder, '.ledgerhold', 'mounts.json'));
+      await rm(/remove (\S+mounts\.json)/.exec((failure as VaultUnavailable).remedy)?.[1] ?? '');
       await open();
     } finally {
       await rm(folder, { recursive: true });

@@ -1,22 +1,22 @@
-import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import * as z from 'zod';
+import type { SetNode } from '../../config/nodes.ts';
 import { isSetNode } from '../../config/order.ts';
 import { omitSecretVariables } from '../../config/secrets.ts';
 import type { LedgerholdError } from '../../core/errors.ts';
-import { getErrorCode } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
 import { runDetachedCommandOrThrow } from '../../io/process/command.ts';
 import { isHolderDeadOrMachineRebooted } from '../../local/holder.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
+import { findConfigStateFolders } from '../shared/state.ts';
 import {
   GATE,
   HaltAbandoned,
   HaltedElsewhere,
   type HaltPorts,
   LeftStopped,
+  readHaltNotes,
   restartAbandonedServices,
 } from './capture/halts.ts';
 
@@ -25,15 +25,28 @@ import {
  */
 export const WRITERS = 'writers';
 
-const getHaltNotesFolder = ({ path }: LoadedConfig): string => path('.ledgerhold/halted');
+function findHaltNoteFolders(ctx: LoadedConfig): Required<Pick<HaltPorts, 'folder' | 'otherFolders'>> {
+  const { current, others } = findConfigStateFolders(ctx);
+  return { folder: join(current, 'halted'), otherFolders: others.map((folder) => join(folder, 'halted')) };
+}
 
-/** Creates the ports for stopping and starting the config's services. Halt notes are stored next to the config. */
+/** Says that this user cannot see which nodes a service has stopped. Undefined if it can, or if no node is ever stopped. */
+export function describeUnreadableServiceState(ctx: LoadedConfig): string | undefined {
+  const { unreadable } = findConfigStateFolders(ctx);
+  const isEverStopped = (node: SetNode) =>
+    getSetLedger(node.protocol).writers?.(node) !== undefined ||
+    listNonDatabaseComponents(node).some(({ halts }) => halts !== undefined);
+  if (unreadable === undefined || !ctx.config.nodes.filter(isSetNode).some(isEverStopped)) return undefined;
+  return `this user may not read ${unreadable}, and cannot see whether the service has stopped a node. Run this as the service’s user`;
+}
+
+/** Creates the ports for stopping and starting the config's services. Halt notes are stored in the state folder. */
 export function createHaltPorts(ctx: LoadedConfig, clock: Clock): HaltPorts {
   const options = { cwd: ctx.path('.'), env: omitSecretVariables(ctx.secrets.env, ctx.config) };
   // This signal never aborts: starting a service must not be interrupted, and has its own timeouts.
   const { signal } = new AbortController();
   return {
-    folder: getHaltNotesFolder(ctx),
+    ...findHaltNoteFolders(ctx),
     clock,
     service: {
       ...createNodePorts(ctx, () => clock.now(), signal),
@@ -92,22 +105,16 @@ export async function restartStoppedNodesOrWarn(
   clock: Clock,
   warn: (line: string) => void,
 ): Promise<void> {
+  const blind = describeUnreadableServiceState(ctx);
+  if (blind !== undefined) warn(blind);
   for (const { text, remedy } of await restartNodesAndReopenGates(ctx, clock, warn)) {
     warn(remedy === undefined ? text : `${text}. ${remedy}`);
   }
 }
 
-const Note = z.object({ node: z.string(), component: z.string(), at: z.string(), holder: z.string().nullable() });
-
 /** Returns the error that explains that a backup has stopped the node. Undefined if none has. */
 export async function findErrorIfNodeHalted(ctx: LoadedConfig, node: string): Promise<LedgerholdError | undefined> {
-  const folder = getHaltNotesFolder(ctx);
-  const names = await readdir(folder).catch(createMissingFileFallback<string[]>([]));
-  for (const name of names.filter((each) => each.endsWith('.json'))) {
-    const file = join(folder, name);
-    const text = await readFile(file, 'utf8').catch(createMissingFileFallback(''));
-    if (text === '') continue;
-    const note = Note.parse(JSON.parse(text));
+  for (const { note, file } of await readHaltNotes(findHaltNoteFolders(ctx))) {
     if (note.node !== node || note.component === GATE) continue;
     if (note.holder === null) return new LeftStopped(node, note.at);
     return isHolderDeadOrMachineRebooted(note.holder)
@@ -116,11 +123,3 @@ export async function findErrorIfNodeHalted(ctx: LoadedConfig, node: string): Pr
   }
   return undefined;
 }
-
-/** Returns a fallback for a missing file: the run that wrote a halt note may just have removed it. */
-const createMissingFileFallback =
-  <T>(fallback: T) =>
-  (error: unknown): T => {
-    if (getErrorCode(error) === 'ENOENT') return fallback;
-    throw error;
-  };

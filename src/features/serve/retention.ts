@@ -1,23 +1,21 @@
-import pLimit from 'p-limit';
 import { isSetNode } from '../../config/order.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
 import type { VaultLocation } from '../../config/schema.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
+import { SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
 import type { VolumeJanitor } from '../../core/sets/volumes.ts';
 import type { SnapshotJanitor } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
 import { refillReserveFile, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
-import { copyMissingVaultObjects } from '../../vault/copies/copy-vault.ts';
 import { applyRetention, type KeepCounts, planRetention, type RetentionResult } from '../../vault/sets/retain.ts';
 import { getNodeRetention } from '../backup/snapshot-budget.ts';
 import { openSigner, requireNamedOrOnlyNode } from '../shared/config.ts';
 import { getMaxRestorableAgeHours, openRdsJanitor, openVolumeJanitor } from '../shared/node-snapshots.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
-import { UsageError } from '../shared/usage-error.ts';
-import { openJanitor, openVault, openWritableVault } from '../shared/vaults.ts';
+import { openJanitor } from '../shared/vaults.ts';
 import { type ServeContext } from './context.ts';
-import type { RetentionSummary, SlotSteps } from './slot-work.ts';
+import type { RetentionSummary } from './slot-work.ts';
 
 /** Applies retention to a node in the first vault, and to its snapshots. */
 export async function applyNodeRetention(
@@ -38,36 +36,31 @@ export async function applyNodeRetention(
   return { done: describeRetention(result), damaged };
 }
 
-/** Creates the step that copies to the second vault. Undefined if the config has none. */
-export async function createSecondVaultCopyStep(ctx: ServeContext): Promise<SlotSteps['copy']> {
-  const { vault } = ctx;
-  const { secondVault } = ctx.config;
-  if (secondVault === undefined) return undefined;
-  const second = await openVault(secondVault, ctx.path);
-  if (second.url === vault.url) {
-    throw new UsageError(`vault and secondVault are both ${vault.url}`, 'Use another place for secondVault.');
-  }
-  // All nodes share the vaults, so one copy at a time is enough.
-  const serially = pLimit(1);
-  return (signal) => serially(() => copyToSecondVaultAndExpireSets(ctx, secondVault, signal));
-}
-
-async function copyToSecondVaultAndExpireSets(
+/** Removes from the second vault what has expired in the first, and unfinished files. Resolves to lines for the log. */
+export async function expireBackupsInSecondVault(
   ctx: ServeContext,
+  second: Vault,
   location: VaultLocation,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const second = await openWritableVault(location, ctx.path);
-  const { objects, bytes } = await copyMissingVaultObjects(ctx.vault, second, { signal });
-  const lines = objects === 0 ? [] : [`${formatCount(objects, 'object')} copied, ${formatBytes(bytes)}`];
   // This machine should not have permission to delete from a second bucket. A lifecycle rule does that.
-  if (location.folder === undefined) return lines;
+  if (location.folder === undefined) return [];
   const { config } = ctx;
+  const lines = await sweepUnfinishedFiles(ctx, location);
   for (const { name } of [...config.nodes.filter(isSetNode), ...listChainCompanionNodes(config)]) {
     // Without retention rules nothing new expires, so this removes only what has expired in the first vault.
     lines.push(...describeRetention(await planAndApplyRetention(ctx, { vault: second, location }, name, {}, signal)));
   }
   return lines;
+}
+
+/** Removes what interrupted writes have left in a vault. Resolves to lines for the log. */
+export async function sweepUnfinishedFiles(ctx: ServeContext, location: VaultLocation): Promise<string[]> {
+  // Writers of chains need no permission to delete in a bucket. Its lifecycle rule ends unfinished uploads.
+  if (location.folder === undefined) return [];
+  const janitor = await openJanitor(location, ctx.path);
+  const swept = await janitor.sweepUnfinished(new Date(ctx.clock.now().getTime() - SWEEP_GRACE_HOURS * 3_600_000));
+  return swept === 0 ? [] : [`${formatCount(swept, 'unfinished file')} removed`];
 }
 
 interface RetentionTarget {

@@ -2,7 +2,8 @@ import { getErrorMessage } from '../../core/errors.ts';
 import { toSlot } from '../../core/schedule.ts';
 import type { SetBackupStatus } from '../backup/sets/backup.ts';
 import type { Context } from '../shared/context.ts';
-import { logProgress } from './context.ts';
+import { probeStateFolder } from '../shared/state.ts';
+import { logProgress, logWarning } from './context.ts';
 import type { ServeFailure } from './failures.ts';
 import { prepareServe } from './ports.ts';
 import { runScheduler, runSchedulerOnce } from './scheduler.ts';
@@ -20,6 +21,7 @@ export interface ServeResult {
 
 /** Does the work that is due now: runs, retention, the second vault, deliveries and alarms. A failed slot is a result. */
 export async function serveOnce(ctx: Context): Promise<ServeResult> {
+  await warnOfUnwritableStateFolder(ctx);
   // Steps are repeated while a run is slow, so the same failure may come twice.
   const unique = new Map<string, ServeFailure>();
   const { nodes, ports } = await prepareServe(ctx, (failure) =>
@@ -37,6 +39,7 @@ export async function serveOnce(ctx: Context): Promise<ServeResult> {
 
 /** Runs this machine's schedules until the context's signal aborts, and then rejects with the signal's reason. */
 export async function serveUntilAborted(ctx: Context): Promise<never> {
+  await warnOfUnwritableStateFolder(ctx);
   const { nodes, ports } = await prepareServe(ctx);
   const now = ctx.clock.now();
   for (const { name, schedule, readSchedule } of nodes) {
@@ -47,4 +50,10 @@ export async function serveUntilAborted(ctx: Context): Promise<never> {
     logProgress(ctx, `${name}: last due ${toSlot(schedule.last(now))}, next ${toSlot(schedule.next(now))}`);
   }
   return runScheduler(nodes, ports, ctx.signal);
+}
+
+/** Also creates the folder, by which an operator's commands find the state of a service. */
+async function warnOfUnwritableStateFolder(ctx: Context): Promise<void> {
+  const error = await probeStateFolder(ctx);
+  if (error !== undefined) logWarning(ctx, `${error.message}. ${error.remedy}`);
 }

@@ -20,7 +20,8 @@ import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
 import { listSigningKeyWarnings } from '../shared/signing-keys.ts';
 import { logProgress, logWarning, type ServeContext } from './context.ts';
 import { backUpInFreeSlot, hasBackupForDueSlot } from './due-slot.ts';
-import { applyNodeRetention, createSecondVaultCopyStep } from './retention.ts';
+import { applyNodeRetention, sweepUnfinishedFiles } from './retention.ts';
+import { createSecondVaultCopyStep } from './second-vault.ts';
 import type { RunResult, SlotSteps } from './slot-work.ts';
 
 /** Creates the steps of a slot's work for this config. */
@@ -53,7 +54,8 @@ export async function createSlotSteps(ctx: ServeContext): Promise<SlotSteps> {
     retain: async (name, signal) => {
       const chain = getNodeIfChain(name);
       const node = chain === undefined ? name : getChainCompanionNode(chain)?.name;
-      return node === undefined ? { done: [], damaged: [] } : applyNodeRetention(ctx, node, signal);
+      if (node !== undefined) return applyNodeRetention(ctx, node, signal);
+      return { done: await sweepUnfinishedFiles(ctx, ctx.config.vault), damaged: [] };
     },
     ...(copy && { copy }),
   };

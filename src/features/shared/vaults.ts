@@ -5,6 +5,7 @@ import { createFolderJanitor, createFolderVault } from '../../local/folder-vault
 import { assertOnlyVaultFiles, FolderTaken } from '../../local/foreign-files.ts';
 import { assertRecordedDiskStillMounted, recordMountPoint } from '../../local/mounted.ts';
 import { assertFileSystemSupportsVault } from '../../local/probe-disk.ts';
+import { findStateFolders } from '../../local/state-folder.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { type LoadedConfig } from './config.ts';
 import { resolveUserPath } from './paths.ts';
@@ -29,9 +30,12 @@ export async function openWritableVault(
   if (location.folder === undefined || (await vault.stat(FORMAT_KEY)) === undefined)
     await checkVaultLocationSuitability(location, toAbsolutePath);
   if (location.folder !== undefined)
-    await recordMountPoint(toAbsolutePath('.ledgerhold'), toAbsolutePath(location.folder));
+    await recordMountPoint(findMountStateFolders(toAbsolutePath).current, toAbsolutePath(location.folder));
   return vault;
 }
+
+const findMountStateFolders = (toAbsolutePath: (relative: string) => string) =>
+  findStateFolders(toAbsolutePath('.'), 'mounts');
 
 /** Tests whether a folder or bucket can hold a vault. False if no test write was made, as on AWS. */
 export async function checkVaultLocationSuitability(
@@ -44,7 +48,8 @@ export async function checkVaultLocationSuitability(
   const target = toAbsolutePath(folder);
   await assertFileSystemSupportsVault(target);
   if ((await createFolderVault(target).stat(FORMAT_KEY)) !== undefined) return true;
-  await assertRecordedDiskStillMounted(toAbsolutePath('.ledgerhold'), target);
+  const { current, others } = findMountStateFolders(toAbsolutePath);
+  for (const each of [current, ...others]) await assertRecordedDiskStillMounted(each, target);
   await assertOnlyVaultFiles(target);
   // Look for a vault that an earlier version, which did not expand `~`, created in a folder literally named `~`.
   const before = toAbsolutePath(`./${folder}`);

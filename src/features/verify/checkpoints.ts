@@ -9,6 +9,7 @@ import type { Checkpoints } from '../../vault/verify/checkpoint.ts';
 import { type LoadedConfig, openSigner } from '../shared/config.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { PACKAGE_ROOT } from '../shared/package-root.ts';
+import { findConfigStateFolders } from '../shared/state.ts';
 
 /**
  * Opens the checkpoints of the config's own vault. Undefined for another vault or other keys, because a checkpoint is
@@ -23,7 +24,8 @@ export async function openCheckpointsIfOwnVault(
   const config = ctx.findConfig();
   const signer = config && (await tryOpenSigner(config));
   if (config === undefined || signer === undefined) return undefined;
-  const store = createSignedCheckpointStore(config.path('.ledgerhold'), vault.url, signer);
+  // A checkpoint only saves time, so one in another state folder is not looked for.
+  const store = createSignedCheckpointStore(findConfigStateFolders(config).current, vault.url, signer);
   return {
     clock: ctx.clock,
     version: await readPackageVersion(),

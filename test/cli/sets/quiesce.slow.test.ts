@@ -13,6 +13,7 @@ import { databaseCalls } from '../../fakes/snapshots/databases.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
 import { holdStatus } from '../../fakes/snapshots/world.ts';
 import { runCli } from '../../support/cli/cli.ts';
+import { listHaltNotes } from '../../support/cli/halt-notes.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
@@ -128,7 +129,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
     const shown = (await cli('show', 'latest')).stdout;
     expect(shown).toMatch(new RegExp(`block-height.*\\b${stoppedAt}\\b`));
     expect(await writes()).toBe(true);
-    expect(await readdir(join(cwd, '.ledgerhold', 'halted'))).toEqual([]);
+    expect(await listHaltNotes(cwd, env())).toEqual([]);
     expect((await cli('verify', '--deep')).exit).toBe(0);
   });
 

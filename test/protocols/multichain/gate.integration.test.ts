@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
@@ -47,6 +47,7 @@ nodes:
   afterAll(() => rm(cwd, { recursive: true }));
 
   test('are kept away while it gets its keys back, and let in again, also after a crash', async () => {
+    await mkdir(at('.ledgerhold'), { recursive: true });
     const note = () => readFileSync(at('.ledgerhold/halted/master-gate.json'), 'utf8');
     let left = '';
     const before = (method: string) => {

@@ -6,6 +6,7 @@ import { mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { runCli } from '../../support/cli/cli.ts';
+import { listHaltNotes } from '../../support/cli/halt-notes.ts';
 import { PROGRAM } from '../../support/cli/world.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 import { type ReplicaFixture, startReplicaFixture } from '../../support/replica.ts';
@@ -87,7 +88,7 @@ describe('a replica that a backup stops', () => {
     });
     expect(ended.json()).toMatchObject({ code });
     expect([existsSync(at('begun')), await world.isRunning()]).toEqual([true, true]);
-    expect(await readdir(at('.ledgerhold/halted'))).toEqual([]);
+    expect(await listHaltNotes(world.cwd, world.env)).toEqual([]);
     for (const marker of ['told', 'begun']) await rm(at(marker));
     await world.configure({});
   });
@@ -166,7 +167,7 @@ describe('a backup that is killed', () => {
     expect((await world.cli(...next.split(' '))).exit).toBe(0);
     expect(await world.isRunning()).toBe(true);
     expect(existsSync(at('closed'))).toBe(false);
-    expect(await readdir(at('.ledgerhold/halted'))).toEqual([]);
+    expect(await listHaltNotes(world.cwd, world.env)).toEqual([]);
     for (const marker of ['stopping', 'starting']) await rm(at(marker), { force: true });
   });
 });

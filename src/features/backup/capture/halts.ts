@@ -1,12 +1,12 @@
-import { link, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { link, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { defineError, getErrorCode, getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
 import { Instant, NodeName, toInstant } from '../../../core/names.ts';
 import type { Clock } from '../../../core/ports.ts';
 import { syncFolder, writeFileAtomically } from '../../../io/system/replace-file.ts';
-import { translateDiskErrors } from '../../../local/disk-errors.ts';
 import { createLeaseHolderId, isHolderDeadOrMachineRebooted } from '../../../local/holder.ts';
+import { matchOwnerOfParent, writeInStateFolder } from '../../../local/state-folder.ts';
 import type { ServicePorts, StoppableService } from '../../../protocols/fetched.ts';
 
 /** A file that records that a service is stopped for a capture, so that a later process can restart the service. */
@@ -53,6 +53,8 @@ const createLeftStoppedOrClosedError = ({ component, node, at }: HaltNote, why?:
 export interface HaltPorts {
   /** The folder of the halt notes. */
   readonly folder: string;
+  /** Where other processes may have left notes. */
+  readonly otherFolders?: readonly string[];
   readonly clock: Clock;
   /** These ports have a signal that never aborts, so that the service is restarted even after an interruption. */
   readonly service: ServicePorts;
@@ -119,21 +121,21 @@ export async function restartAbandonedServices(
   findService: (note: HaltNote) => StoppableService | undefined,
   onStart: (note: HaltNote) => void = () => {},
 ): Promise<RestartResult[]> {
-  const names = await readdir(ports.folder).catch((error: unknown) => {
-    if (getErrorCode(error) === 'ENOENT') return [];
-    throw error;
-  });
   const results: RestartResult[] = [];
-  for (const name of names.filter((each) => each.endsWith('.json'))) {
-    const note = await readHaltNote(join(ports.folder, name));
+  for (const { file } of await readHaltNotes(ports)) {
+    // Read again, because starting the service before may have taken minutes.
+    const note = await readHaltNote(file);
     if (note === undefined || (note.holder !== null && !isHolderDeadOrMachineRebooted(note.holder))) continue;
     const { node, component, at } = note;
     const service = findService(note);
     if (service !== undefined) onStart(note);
     const error =
       service === undefined
-        ? new HaltForgotten(node, at, join(ports.folder, name))
-        : await startServiceAndRemoveNote(note, service, ports).then(() => undefined, requireLedgerholdError);
+        ? new HaltForgotten(node, at, file)
+        : await startServiceAndRemoveNote(note, service, { ...ports, folder: dirname(file) }).then(
+            () => undefined,
+            requireLedgerholdError,
+          );
     results.push({ node, component, at, ...(error !== undefined && { error }) });
   }
   return results;
@@ -158,13 +160,35 @@ async function startServiceAndRemoveNote(
   try {
     await service.start(ports);
   } catch (error) {
-    await writeFileAtomically(file, serializeNote({ ...note, holder: null }), { shared: true });
+    // The node that does not run matters more than a note that cannot be updated.
+    await writeFileAtomically(file, serializeNote({ ...note, holder: null }), { shared: true })
+      .then(() => matchOwnerOfParent(file))
+      .catch(() => {});
     throw createLeftStoppedOrClosedError(
       note,
       [requireLedgerholdError(error).message, detail].filter((part) => part !== undefined).join('; '),
     );
   }
-  await rm(file, { force: true });
+  await writeInStateFolder(folder, () => rm(file, { force: true }));
+}
+
+/** The notes in all folders that this user may read. */
+export async function readHaltNotes({
+  folder,
+  otherFolders = [],
+}: Pick<HaltPorts, 'folder' | 'otherFolders'>): Promise<{ readonly note: HaltNote; readonly file: string }[]> {
+  const notes: { note: HaltNote; file: string }[] = [];
+  for (const each of [folder, ...otherFolders]) {
+    const names = await readdir(each).catch((error: unknown) => {
+      if (['ENOENT', 'ENOTDIR', 'EACCES'].includes(getErrorCode(error) ?? '')) return [];
+      throw error;
+    });
+    for (const file of names.filter((name) => name.endsWith('.json')).map((name) => join(each, name))) {
+      const note = await readHaltNote(file);
+      if (note !== undefined) notes.push({ note, file });
+    }
+  }
+  return notes;
 }
 
 /** Reads the file that records a stopped service. Undefined if the file is missing or empty. */
@@ -182,7 +206,17 @@ const serializeNote = (note: HaltNote): string => `${JSON.stringify(note)}\n`;
  * Writes the note durably, so that it survives a crash after the service stops. Rejects with `HaltedElsewhere` or
  * `LeftStopped` if a note exists already.
  */
-async function createHaltNoteExclusively(target: HaltTarget, { folder, clock }: HaltPorts): Promise<HaltNote> {
+async function createHaltNoteExclusively(
+  target: HaltTarget,
+  { folder, otherFolders = [], clock }: HaltPorts,
+): Promise<HaltNote> {
+  const createTakenError = (other: HaltNote | undefined, path: string) =>
+    other?.holder === null
+      ? createLeftStoppedOrClosedError(other)
+      : new HaltedElsewhere(target.node, other?.at ?? 'an unknown time', path);
+  for (const { note, file } of await readHaltNotes({ folder, otherFolders })) {
+    if (note.node === target.node && note.component === target.component) throw createTakenError(note, file);
+  }
   const file = getHaltNotePath(folder, target);
   const at = toInstant(clock.now());
   const note: HaltNote = {
@@ -193,20 +227,18 @@ async function createHaltNoteExclusively(target: HaltTarget, { folder, clock }: 
     holder: createLeaseHolderId(),
   };
   const unfinished = `${file}.${process.pid}`;
-  await translateDiskErrors(folder, mkdir(folder, { recursive: true }));
-  try {
-    await translateDiskErrors(folder, writeFile(unfinished, serializeNote(note), { mode: 0o600, flush: true }));
-    // Unlike a rename, a link never replaces another run's note.
-    await link(unfinished, file).catch(async (error: unknown) => {
-      if (getErrorCode(error) !== 'EEXIST') throw error;
-      const other = await readHaltNote(file);
-      throw other?.holder === null
-        ? createLeftStoppedOrClosedError(other)
-        : new HaltedElsewhere(target.node, other?.at ?? 'an unknown time', file);
-    });
-    await translateDiskErrors(folder, syncFolder(folder));
-  } finally {
-    await rm(unfinished, { force: true });
-  }
+  await writeInStateFolder(folder, async () => {
+    try {
+      await writeFile(unfinished, serializeNote(note), { mode: 0o600, flush: true });
+      await matchOwnerOfParent(unfinished);
+      // Unlike a rename, a link never replaces another run's note.
+      await link(unfinished, file).catch(async (error: unknown) => {
+        throw getErrorCode(error) === 'EEXIST' ? createTakenError(await readHaltNote(file), file) : error;
+      });
+      await syncFolder(folder);
+    } finally {
+      await rm(unfinished, { force: true });
+    }
+  });
   return note;
 }
