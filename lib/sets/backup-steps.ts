@@ -133,8 +133,9 @@ class SealManifest extends StepLambda<typeof sealManifest> {
       grant: (role) => {
         storage.grant(role, {
           // A record in `takeovers/*` shows that a restore has given the node a new identity.
-          read: ['leases/*', 'keys/*', 'sets/*/receipts/*', 'sets/*/manifests/*', 'takeovers/*'],
-          writeOnce: ['leases/*', 'keys/*', 'sets/*/manifests/*'],
+          // One in `restores/*` explains a position that has fallen.
+          read: ['leases/*', 'keys/*', 'sets/*/receipts/*', 'sets/*/manifests/*', 'takeovers/*', 'restores/*.json'],
+          writeOnce: ['leases/*', 'keys/*', 'sets/*/manifests/*', 'rollbacks/*'],
         });
         storage.grantSigning(role, 'It signs manifests, and stores the public key beside them.');
       },

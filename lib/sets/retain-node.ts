@@ -25,7 +25,7 @@ export class RetainNode extends StepLambda<typeof retainNode> {
       grant: (role) => {
         const documents = ['manifests', 'tombstones', 'receipts'].map((kind) => `sets/*/${kind}/*`);
         storage.grant(role, {
-          read: ['format.json', 'leases/*', 'holds/*', 'keys/*', ...documents],
+          read: ['format.json', 'leases/*', 'holds/*', 'rollbacks/*', 'keys/*', ...documents],
           writeOnce: ['keys/*', 'sets/*/tombstones/*'],
         });
         storage.grantRemoval(role);

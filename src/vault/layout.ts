@@ -88,6 +88,13 @@ export const getTakeoversPrefix = (node: string): string => `takeovers/${node}/`
 export const getTakeoverKey = (node: string, takeoverNumber: number): string =>
   `${getTakeoversPrefix(node)}${padToEightDigits(takeoverNumber)}.json`;
 
+export const getRollbacksPrefix = (node: string): string => `rollbacks/${node}/`;
+export const getRollbackKey = (node: string, recordNumber: number): string =>
+  `${getRollbacksPrefix(node)}${padToEightDigits(recordNumber)}.json`;
+
+/** Each folder below it has what one `catch-up` set aside, under the keys that the objects had. */
+export const FORKS_PREFIX = 'forks/';
+
 export const getRestoresPrefix = (node: string): string => `restores/${node}/`;
 export const getRestoreKey = (node: string, entryNumber: number): string =>
   `${getRestoresPrefix(node)}${padToEightDigits(entryNumber)}.json`;

@@ -31,6 +31,8 @@ const FOLDERS = [
   'lightning',
   'begun',
   'takeovers',
+  'rollbacks',
+  'forks',
   'restores',
   'ledgers',
   // Only in a member's store: the folder for the test files that destination checks write.
@@ -42,13 +44,13 @@ const VAULT_KEY_PATTERN = new RegExp(
   [
     String.raw`^format\.json$`,
     String.raw`^keys/[0-9a-f]{64}\.`,
-    String.raw`^canary/`,
+    String.raw`^(canary|forks)/`,
     String.raw`^begun/[^/]+\.json$`,
     String.raw`^sets/[^/]+/((runs|pieces)/[^/]+/\d+/|(manifests|tombstones)/${NUMBERED}$)`,
     String.raw`^leases/[^/]+/[^/]+/${NUMBERED}$`,
     String.raw`^lightning/[^/]+/\d{8}\.entry$`,
     String.raw`^ledgers/[^/]+/[^/]+/`,
-    String.raw`^(holds|drills|takeovers|restores|members|deliveries|proofs|settings)/[^/]+/${NUMBERED}$`,
+    String.raw`^(holds|drills|takeovers|rollbacks|restores|members|deliveries|proofs|settings)/[^/]+/${NUMBERED}$`,
   ].join('|'),
 );
 
