@@ -78,7 +78,7 @@ class AgreeEnd extends StepLambda<typeof agreeEnd> {
       grant: (role) => {
         storage.grant(role, {
           // Reads chain files too: if the monitor node lags, its block 1 is compared with the first stored file's.
-          read: ['leases/*', 'chain/*'],
+          read: ['leases/*', 'keys/*', 'chain/*'],
           writeOnce: ['leases/*', 'chain/*/runs/*'],
         });
         access.grant(role);

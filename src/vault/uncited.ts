@@ -48,6 +48,7 @@ const VAULT_KEY_PATTERN = new RegExp(
     String.raw`^begun/[^/]+\.json$`,
     String.raw`^sets/[^/]+/((runs|pieces)/[^/]+/\d+/|(manifests|tombstones)/${NUMBERED}$)`,
     String.raw`^leases/[^/]+/[^/]+/${NUMBERED}$`,
+    String.raw`^(sets/[^/]+/tombstones/summaries/|leases/[^/]+/[^/]+/summary-)[^/]+$`,
     String.raw`^lightning/[^/]+/\d{8}\.entry$`,
     String.raw`^ledgers/[^/]+/[^/]+/`,
     String.raw`^(holds|drills|takeovers|rollbacks|restores|members|deliveries|proofs|settings)/[^/]+/${NUMBERED}$`,

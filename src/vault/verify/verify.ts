@@ -12,7 +12,7 @@ import type { Protocol } from '../../protocols/protocol.ts';
 import { type HistoryReport, type VerifiedManifest, verifyHistory } from '../chain/verify-history.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import { findNewerFormatMarkers, readVaultFormat } from '../format.ts';
-import { FORMAT_KEY, getAttemptPrefix, getChunksPrefix } from '../layout.ts';
+import { FORMAT_KEY } from '../layout.ts';
 import { listVaultSubfolderNames, type StoredManifest } from '../manifests.ts';
 import {
   listNewestReceiptAndReadBackSeqs,
@@ -20,13 +20,14 @@ import {
   verifyReceiptsAndReadBacksOfMembers,
   verifyRegistryOfUndeliveredMembers,
 } from '../members/verify-deliveries.ts';
+import { listSetObjectSizes, verifyLogOfKeptAndNamedSets } from '../sets/open-log.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import { type SetVerification, verifySetReceiptsOrderAndPositions } from '../sets/verify-set.ts';
 import { loadPinnedAndEndorsedKeys, type Trust } from '../trust.ts';
 import { findNestedVaultPrefix, noteObjectsOutsideVaultLayout } from '../uncited.ts';
 import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
 import { type CheckpointBaseline, type LogEntry, readOrAddFinding, verifyManifestLog } from '../verify-log.ts';
-import { listObjectSizes, verifySize } from '../verify-size.ts';
+import { verifySize } from '../verify-size.ts';
 import { type Limit, listSkippedChecks, listUnverifiableClaims, type Unread } from './limits.ts';
 import { verifyMembersSinceCheckpoint } from './members-since.ts';
 import { verifyArtifactWithoutDecrypting, verifyReceiptRolesOwnersAndSizes } from './verify-artifacts.ts';
@@ -135,7 +136,7 @@ const NODE_CONCURRENCY = 8;
 
 /**
  * Verifies the sets of these nodes (default: those in `sets`) like `verifyVault`, and reads nothing else of the vault.
- * Resolves to no reports if the vault has a newer format.
+ * Unless they are named, may leave out expired sets. Resolves to no reports if the vault has a newer format.
  */
 export async function verifySets(
   options: Omit<VerifyOptions, 'known'>,
@@ -147,7 +148,10 @@ export async function verifySets(
   const trust = await loadPinnedAndEndorsedKeys(options.vault, options.publicKeys);
   const reports = await mapConcurrent(
     nodes,
-    (node) => verifyNodeLogAndSets(node, options, createVerifyState(network, trust)),
+    async (node) => {
+      const log = await verifyLogOfKeptAndNamedSets({ vault: options.vault, node, network, trust }, options.sets);
+      return verifySetsOfLog(node, log, options, createVerifyState(network, trust));
+    },
     NODE_CONCURRENCY,
   );
   return reports.flat();
@@ -258,15 +262,20 @@ function addVerifiedLogToState(
 async function verifySetsOfAllNodes(options: VerifyOptions, found: VerifyState): Promise<SetReport[]> {
   const sets: SetReport[] = [];
   for (const node of await listVaultSubfolderNames(options.vault)) {
-    for (const each of await verifyNodeLogAndSets(node, options, found)) sets.push(each);
+    const known = findCheckpointLog(options.known, 'sets', node);
+    const log = await verifyManifestLog(options.vault, node, found.network, found.trust, known);
+    for (const each of await verifySetsOfLog(node, log, options, found)) sets.push(each);
   }
   return sets;
 }
 
-async function verifyNodeLogAndSets(node: string, options: VerifyOptions, found: VerifyState): Promise<SetReport[]> {
+async function verifySetsOfLog(
+  node: string,
+  log: Awaited<ReturnType<typeof verifyManifestLog>>,
+  options: VerifyOptions,
+  found: VerifyState,
+): Promise<SetReport[]> {
   const { vault } = options;
-  const known = findCheckpointLog(options.known, 'sets', node);
-  const log = await verifyManifestLog(vault, node, found.network, found.trust, known);
   const read = new Map<string, Promise<Finding[]>>();
   found.findings.push(...log.findings);
   const manifests: VerifiedManifest[] = [];
@@ -290,20 +299,6 @@ async function verifyNodeLogAndSets(node: string, options: VerifyOptions, found:
   if (newest) found.newestSigners.add(newest.value.signer);
   addVerifiedLogToState(options, found, { kind: 'sets', node }, manifests);
   return reports;
-}
-
-/** The sizes of all objects that these sets may have. */
-async function listSetObjectSizes(
-  vault: Vault,
-  node: string,
-  sets: readonly LogEntry[],
-): Promise<ReadonlyMap<string, number>> {
-  const [only, ...others] = sets;
-  const run = only?.manifest?.value;
-  const runs =
-    run === undefined || others.length > 0 ? `sets/${node}/runs/` : getAttemptPrefix(node, run.slot, run.fence);
-  if (only === undefined) return new Map();
-  return new Map([...(await listObjectSizes(vault, runs)), ...(await listObjectSizes(vault, getChunksPrefix(node)))]);
 }
 
 /** Verifies the history of every chain. `units`: what the histories add for members. */
