@@ -23,6 +23,9 @@ export const ToolOlderThanServer = defineCaptureFailure('ToolOlderThanServer', '
 /** The server does not answer, or is starting, stopping or full. */
 export const DatabaseUnavailable = defineCaptureFailure('DatabaseUnavailable', 'external');
 
+/** Another session holds a lock for longer than we wait. */
+export const TableLocked = defineCaptureFailure('TableLocked', 'external');
+
 /** The user may log in, but may not read everything that a dump needs. */
 export const DatabaseNotReadable = defineCaptureFailure('DatabaseNotReadable', 'external');
 

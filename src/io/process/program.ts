@@ -53,12 +53,14 @@ export interface RunOptions {
   readonly input?: string | Uint8Array | undefined;
   /** Stops the program. */
   readonly signal?: AbortSignal | undefined;
+  /** After this time the program is stopped, and counts as failed. Default: 600. */
+  readonly timeoutSeconds?: number;
 }
 
 /** Runs a program to its end, and collects its output. Rejects only with the reason of `signal`, not for a status. */
 export async function runProgram(
   command: Command,
-  { input, signal }: RunOptions = {},
+  { input, signal, timeoutSeconds = 600 }: RunOptions = {},
 ): Promise<ProgramEnd & { readonly stdout: Buffer }> {
   signal?.throwIfAborted();
   const program = startProgram(command);
@@ -67,7 +69,13 @@ export async function runProgram(
   const chunks: Buffer[] = [];
   program.stdout.on('data', (chunk: Buffer) => chunks.push(chunk));
   program.stdin.end(input);
-  const end = await program.ended;
+  const timeout = Promise.withResolvers<undefined>();
+  const timer = setTimeout(() => timeout.resolve(undefined), timeoutSeconds * 1000);
+  const ended = await Promise.race([program.ended, timeout.promise]);
+  clearTimeout(timer);
+  if (ended === undefined) await program.stop();
+  const end =
+    ended ?? ({ status: null, signal: 'SIGTERM', stderr: `it has not ended after ${timeoutSeconds} s` } as const);
   signal?.removeEventListener('abort', stop);
   signal?.throwIfAborted();
   return { ...end, stdout: Buffer.concat(chunks) };

@@ -6,7 +6,10 @@ import type { LargeOutputProgram } from '../../process/program.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
 import { DumpCutShort } from '../errors.ts';
 import { createToolError } from '../failures.ts';
+import { isLockTimeout, LOCK_WAIT_SECONDS } from '../sessions/locks.ts';
+import { findLockHolder } from '../sessions/session.ts';
 import { openSnapshot, type Snapshot } from '../sessions/snapshot.ts';
+import { ANSWER_MINUTES, waitForAnswer } from '../sessions/timeout.ts';
 import { extractVersion } from '../tool-folder.ts';
 import { startToolWithLargeOutput, type ToolOptions } from '../tools.ts';
 import { createDumpReader } from './reader.ts';
@@ -15,11 +18,8 @@ import { requireCompatiblePgDump } from './tool.ts';
 /** The content type (`Artifact.content`) stored for dumps in `pg_dump`'s custom format. */
 export const CUSTOM_DUMP = 'pg_dump-custom';
 
-/**
- * No compression: the dump is verified here and compressed afterwards. The wait for locked tables is limited, because
- * the open snapshot holds back the server's vacuum.
- */
-const DUMP_ARGS = ['--format=custom', '--compress=0', '--lock-wait-timeout=300s'];
+/** No compression: the dump is verified here and compressed afterwards. */
+const DUMP_ARGS = ['--format=custom', '--compress=0', `--lock-wait-timeout=${LOCK_WAIT_SECONDS}s`];
 
 /** A snapshot that was opened before its dump begins. */
 export interface OpenedSnapshot {
@@ -80,18 +80,24 @@ async function* streamVerifiedDump(
   pgDump: LargeOutputProgram,
   connection: Connection,
   { bytes: estimatedTotalBytes }: Snapshot,
-  { onProgress }: DumpOptions,
+  options: DumpOptions,
 ): AsyncGenerator<Uint8Array, void> {
   const reader = createDumpReader(CUSTOM_DUMP);
   let bytes = 0;
-  for await (const chunk of pgDump.chunks) {
+  // The caller stops `pg_dump`, which also ends the chunks.
+  for (const chunks = pgDump.chunks[Symbol.asyncIterator](); ; ) {
+    const { done, value: chunk } = await waitForAnswer(chunks.next(), ANSWER_MINUTES, connection);
+    if (done === true) break;
     await rethrowAsDumpCutShort(async () => reader.push(chunk));
     bytes += chunk.length;
-    onProgress?.({ bytes, of: estimatedTotalBytes });
+    options.onProgress?.({ bytes, of: estimatedTotalBytes });
     yield chunk;
   }
-  const end = await pgDump.ended;
-  if (end.status !== 0) throw createToolError('pg_dump', end, connection);
+  const end = await waitForAnswer(pgDump.ended, ANSWER_MINUTES, connection);
+  if (end.status !== 0) {
+    const error = createToolError('pg_dump', end, connection);
+    throw isLockTimeout(error) ? await findLockHolder(connection, end.stderr, options) : error;
+  }
   await rethrowAsDumpCutShort(async () => reader.end());
 }
 

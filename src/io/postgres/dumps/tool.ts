@@ -4,6 +4,7 @@ import { type Connection, type PostgresSource, parseConnection } from '../connec
 import { ToolOlderThanServer } from '../errors.ts';
 import { createToolError } from '../failures.ts';
 import { openSession, queryRequiredValue } from '../sessions/session.ts';
+import { GREETING_MINUTES, waitForAnswer } from '../sessions/timeout.ts';
 import {
   extractVersion,
   formatInstallRemedy,
@@ -99,8 +100,8 @@ export async function queryVersionViaCommand(
 ): Promise<string> {
   const program = await startVersionCommand(tool, connection, options);
   program.stdin.end();
-  const stdout = await text(program.stdout);
-  const end = await program.ended;
+  const answer = Promise.all([text(program.stdout), program.ended]);
+  const [stdout, end] = await waitForAnswer(answer, GREETING_MINUTES, connection).finally(program.stop);
   if (end.status !== 0 || !/\d/.test(stdout)) throw createToolError(`${tool} --version`, end, connection);
   return extractVersion(stdout);
 }

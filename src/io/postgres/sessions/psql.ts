@@ -7,6 +7,7 @@ import { createClassifiedPostgresError } from '../failures.ts';
 import { startTool, type ToolOptions } from '../tools.ts';
 import { assertReconnectsGetNewBackends } from './pooler.ts';
 import type { Session, SqlRow } from './session-port.ts';
+import { GREETING_MINUTES, waitForAnswer } from './timeout.ts';
 
 /** No settings file, prompt or headings. The first error ends psql and shows its code. */
 const ARGS = ['-X', '-q', '-A', '-t', '-v', 'ON_ERROR_STOP=1', '-v', 'VERBOSITY=verbose'];
@@ -42,8 +43,12 @@ export async function openPsqlSession(connection: Connection, options: ToolOptio
   };
   try {
     // The first answer shows that the connection works. Check for a pooler before changing any setting.
-    await assertReconnectsGetNewBackends(session, connection, () => enqueueQuery('\\connect'));
-    await session.run("SET client_encoding = 'UTF8'");
+    const checked = assertReconnectsGetNewBackends(session, connection, () => enqueueQuery('\\connect'));
+    await waitForAnswer(
+      checked.then(() => session.run("SET client_encoding = 'UTF8'")),
+      GREETING_MINUTES,
+      connection,
+    );
     return session;
   } catch (error) {
     await session.close();

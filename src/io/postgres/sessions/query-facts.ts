@@ -15,7 +15,7 @@ interface FoundTable {
   readonly indexes: readonly (readonly (string | null)[])[] | null;
 }
 
-/** Settings that give values in the same format as `pg_dump`, never hide rows, and have no timeouts. */
+/** Settings that give values in the same format as `pg_dump`, and never hide rows. */
 const PG_DUMP_SETTINGS = {
   DateStyle: 'ISO',
   IntervalStyle: 'postgres',
@@ -23,10 +23,6 @@ const PG_DUMP_SETTINGS = {
   standard_conforming_strings: 'on',
   search_path: '',
   row_security: 'off',
-  statement_timeout: '0',
-  lock_timeout: '0',
-  idle_in_transaction_session_timeout: '0',
-  transaction_timeout: '0',
 };
 
 /** Begins a read-only REPEATABLE READ transaction, so that all fact queries see the same state. */

@@ -1,30 +1,61 @@
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import type { Connection } from '../connection.ts';
 import type { ToolOptions } from '../tools.ts';
+import { buildTableLockedError, isLockTimeout, LOCK_WAIT_SECONDS } from './locks.ts';
 import { assertNotPoolerHost } from './pooler.ts';
 import { openPsqlSession } from './psql.ts';
 import { type Session } from './session-port.ts';
 import { openTcpSession } from './tcp.ts';
+import { ANSWER_MINUTES, GREETING_MINUTES, waitForAnswer } from './timeout.ts';
 
 /**
  * Connects over TCP or a socket, or through `psql` if the connection has a `via` command. Rejects with
  * `PoolerInBetween` before it changes any setting on a shared connection.
  */
-export async function openSession(connection: Connection, options: ToolOptions): Promise<Session> {
+export async function openSession(
+  connection: Connection,
+  options: ToolOptions,
+  answerMinutes = ANSWER_MINUTES,
+): Promise<Session> {
+  const session = await connect(connection, options, answerMinutes);
+  const nameLockHolder = (sql: string) => async (error: unknown) => {
+    throw isLockTimeout(error) ? await findLockHolder(connection, sql, options) : error;
+  };
+  return {
+    run: (sql) => session.run(sql).catch(nameLockHolder(sql)),
+    queryRows: (sql) => session.queryRows(sql).catch(nameLockHolder(sql)),
+    close: session.close,
+  };
+}
+
+/** Resolves to the `TableLocked` error for a statement that gave up waiting. */
+export const findLockHolder = (
+  connection: Connection,
+  statement: string,
+  options: ToolOptions,
+): Promise<CaptureFailed> =>
+  buildTableLockedError(connection, statement, () => connect(connection, options, GREETING_MINUTES));
+
+async function connect(connection: Connection, options: ToolOptions, answerMinutes: number): Promise<Session> {
   assertNotPoolerHost(connection);
   const session = await (connection.via.length > 0 ? openPsqlSession(connection, options) : openTcpSession(connection));
   try {
-    await session.run(NO_LIMITS);
-    return session;
+    await waitForAnswer(session.run(SET_LIMITS), GREETING_MINUTES, connection);
   } catch (error) {
     await session.close();
     throw error;
   }
+  return {
+    run: (sql) => waitForAnswer(session.run(sql), answerMinutes, connection),
+    queryRows: (sql) => waitForAnswer(session.queryRows(sql), answerMinutes, connection),
+    close: session.close,
+  };
 }
 
-/** Removes timeouts, as `pg_dump` does, and a user's read-only default. Not every version has all timeouts. */
-const NO_LIMITS = `SET statement_timeout = 0; SET default_transaction_read_only = off; SELECT set_config(name, '0', false) FROM pg_settings
-  WHERE name IN ('lock_timeout', 'idle_session_timeout', 'idle_in_transaction_session_timeout', 'transaction_timeout')`;
+/** Replaces a user's timeouts, which suit the node's short queries, and its read-only default. Not every version has all. */
+const SET_LIMITS = `SET statement_timeout = 0; SET lock_timeout = '${LOCK_WAIT_SECONDS}s'; SET default_transaction_read_only = off;
+  SELECT set_config(name, '0', false) FROM pg_settings
+  WHERE name IN ('idle_session_timeout', 'idle_in_transaction_session_timeout', 'transaction_timeout')`;
 
 /** Changes settings, but only those that this server has: some need a newer version. */
 export async function applySupportedSettings(

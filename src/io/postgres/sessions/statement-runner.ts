@@ -69,7 +69,8 @@ async function openRestoreSession(
   role: string | undefined,
   options: ToolOptions,
 ): Promise<Session> {
-  const session = await openSession(connection, options);
+  // Building an index may take hours, and only our own sessions hold locks in a database that is being restored.
+  const session = await openSession(connection, options, Infinity);
   try {
     await applySupportedSettings(session, SETTINGS, 'end of session');
     if (role !== undefined) await session.run(`SET ROLE ${quoteIdentifier(role)}`);

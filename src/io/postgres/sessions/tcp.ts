@@ -9,6 +9,7 @@ import { BadPostgresSource } from '../errors.ts';
 import { createClassifiedPostgresError } from '../failures.ts';
 import { assertBackendPidMatchesStartup } from './pooler.ts';
 import type { Session, SqlRow } from './session-port.ts';
+import { GREETING_MINUTES, waitForAnswer } from './timeout.ts';
 
 const CLOSE_TIMEOUT_MS = 5000;
 
@@ -39,7 +40,11 @@ export async function openTcpSession(connection: Connection): Promise<Session> {
   try {
     // Check for a pooler before changing any setting. `pg` has the `processID` field, but no type for it.
     const { processID } = client as { readonly processID?: number | null };
-    await assertBackendPidMatchesStartup(session, connection, processID ?? null);
+    await waitForAnswer(
+      assertBackendPidMatchesStartup(session, connection, processID ?? null),
+      GREETING_MINUTES,
+      connection,
+    );
     return session;
   } catch (error) {
     await session.close();

@@ -42,12 +42,12 @@ describeWithPgBouncer('before a pooler', () => {
   test('a role’s limits, made for the node’s short queries, do not hold for a session of ours', async () => {
     const node = await connectPostgres(server.url('postgres'));
     const limits = ['statement_timeout', 'lock_timeout', 'idle_in_transaction_session_timeout'];
-    for (const limit of limits) await node.query(`ALTER ROLE postgres SET ${limit} = '1min'`);
+    for (const limit of limits) await node.query(`ALTER ROLE postgres SET ${limit} = '30s'`);
     try {
       for (const more of [{}, behind()]) {
         const session = await openSession(parseConnection({ url: server.url('postgres'), ...more }), options);
-        const query = `SELECT DISTINCT setting FROM pg_settings WHERE name LIKE '%_timeout' AND source = 'session'`;
-        expect(await session.queryRows(query)).toEqual([['0']]);
+        const query = `SELECT DISTINCT setting FROM pg_settings WHERE name LIKE '%_timeout' AND source = 'session' ORDER BY 1`;
+        expect(await session.queryRows(query)).toEqual([['0'], ['60000']]);
         expect(await session.queryRows("SELECT current_setting('statement_timeout')")).toEqual([['0']]);
         await session.close();
       }
@@ -55,6 +55,39 @@ describeWithPgBouncer('before a pooler', () => {
       for (const limit of limits) await node.query(`ALTER ROLE postgres RESET ${limit}`);
       await node.end();
     }
+  });
+
+  test('a locked table is named with its holder, also behind a command', async () => {
+    const holder = await connectPostgres(server.url('postgres'));
+    await holder.query("CREATE TABLE other (); CREATE TABLE offsets (); SET application_name = 'migration'");
+    const { pid } = (await holder.query('SELECT pg_backend_pid() AS pid')).rows[0];
+    try {
+      await holder.query('BEGIN; LOCK TABLE other, offsets');
+      for (const more of [{}, behind()]) {
+        const session = await openSession(parseConnection({ url: server.url('postgres'), ...more }), options);
+        await session.run('SET lock_timeout = 1');
+        await expect(session.queryRows('SELECT FROM "public"."offsets"').finally(session.close)).rejects.toMatchObject({
+          name: 'TableLocked',
+          message: expect.stringMatching(
+            new RegExp(
+              `public.offsets is locked by pid ${pid} \\(user postgres, application migration\\).* since 2\\d{3}-`,
+            ),
+          ),
+          remedy: expect.stringContaining(`pg_terminate_backend(${pid})`),
+        });
+      }
+    } finally {
+      await holder.query('ROLLBACK; DROP TABLE other, offsets');
+      await holder.end();
+    }
+  });
+
+  test('a statement without an answer is given up', async () => {
+    const session = await openSession(parseConnection({ url: server.url('postgres') }), options, 0.001);
+    await expect(session.run('SELECT pg_sleep(30)').finally(session.close)).rejects.toMatchObject({
+      name: 'DatabaseUnavailable',
+      message: expect.stringContaining('no answer for'),
+    });
   });
 
   test('the server itself is none, over TCP, by its socket and behind a command', async () => {
