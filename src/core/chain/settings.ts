@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { Instant, NetworkName, NodeName, Sha256 } from '../names.ts';
 import { createSchedule, DAY_SECONDS } from '../schedule.ts';
+import { isInFuture } from '../time/future.ts';
 
 /** Whether a chain is exported, and how often. */
 export const ChainSettings = z.strictObject({ enabled: z.boolean(), timesADay: z.literal([1, 2, 3, 4]) });
@@ -39,12 +40,13 @@ export const getIntervalSeconds = ({ timesADay }: ChainSettings): number => DAY_
 
 /**
  * The newest slot that is due. Undefined if there is none. Slots from before the settings changed do not count: a
- * change applies from the next slot on.
+ * change applies from the next slot on. A change that is dated in the future applies at once.
  */
 export function findLatestDueSlot(settings: CurrentSettings, timeZone: string, now: Date): Date | undefined {
   if (!settings.enabled) return undefined;
   const last = createSchedule(getIntervalSeconds(settings), timeZone).last(now);
-  return settings.since !== null && last.getTime() < Date.parse(settings.since) ? undefined : last;
+  const since = new Date(settings.since ?? 0);
+  return last < since && !isInFuture(since, now) ? undefined : last;
 }
 
 /** Returns the slot that the hourly tick should run, or undefined if none became due since the previous tick. */

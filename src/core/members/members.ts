@@ -1,9 +1,10 @@
 import * as z from 'zod';
 import { defineError } from '../errors.ts';
 import { Instant, NetworkName, Sha256, toInstant } from '../names.ts';
+import { isInFuture } from '../time/future.ts';
 import { preserveEmptiedFault } from './check-reports.ts';
 import { MemberDestination } from './destination.ts';
-import { scheduleImmediateRetry, scheduleNextRetry } from './retry.ts';
+import { isRetryDue, scheduleImmediateRetry, scheduleNextRetry } from './retry.ts';
 
 /** The id of a consortium member. Lower-case letters, digits and hyphens, at most 40. */
 export const MemberId = z
@@ -291,11 +292,14 @@ export const isDeliveryEnabled = ({ environmentBackupTarget, destination, state 
 
 /** Whether a member gets files now. A degraded one waits for its next try. */
 export const isDeliveryDue = (member: Member, now: Date): boolean =>
-  isDeliveryEnabled(member) && (member.state === 'active' || Date.parse(member.retry?.at ?? '') <= now.getTime());
+  isDeliveryEnabled(member) && (member.state === 'active' || (member.retry !== null && isRetryDue(member.retry, now)));
 
 const WEEK_MS = 7 * 86_400_000;
 
 /** Whether to check now: the destination is new, a check was requested, or the last one is a week old. */
 export const isDestinationCheckDue = (member: Member, now: Date): boolean =>
   isDestinationUncheckedOrCheckRequested(member) ||
-  (isDeliveryDue(member, now) && now.getTime() - Date.parse(member.check?.at ?? '') >= WEEK_MS);
+  (isDeliveryDue(member, now) && member.check !== null && isOlderThanWeekOrInFuture(new Date(member.check.at), now));
+
+const isOlderThanWeekOrInFuture = (date: Date, now: Date): boolean =>
+  now.getTime() - date.getTime() >= WEEK_MS || isInFuture(date, now);

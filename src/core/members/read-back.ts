@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { Sha256 } from '../names.ts';
+import { isInFuture } from '../time/future.ts';
 import { destinationFields } from './delivery.ts';
 import type { Member } from './members.ts';
 
@@ -65,6 +66,8 @@ export function findNextReadBackPosition(
   if (newestReadBack === undefined) return { day: today, after: '', receipts: undefined };
   if (!newestReadBack.whole)
     return { day: newestReadBack.day, after: newestReadBack.after, receipts: newestReadBack.receipts };
+  // A wrong clock has recorded a day that is still to come.
+  if (isInFuture(new Date(newestReadBack.day * DAY_MS), now)) return { day: today, after: '', receipts: undefined };
   const day = Math.max(newestReadBack.day + 1, today - READ_BACK_DAYS + 1);
   return day > today ? undefined : { day, after: '', receipts: undefined };
 }
@@ -74,4 +77,6 @@ const PAUSE_MS = 50 * 60_000;
 
 export const isReadBackDue = (newestReadBack: ReadBack | undefined, now: Date): boolean =>
   findNextReadBackPosition(newestReadBack, now) !== undefined &&
-  (newestReadBack === undefined || now.getTime() - Date.parse(newestReadBack.at) >= PAUSE_MS);
+  (newestReadBack === undefined ||
+    isInFuture(new Date(newestReadBack.at), now) ||
+    now.getTime() - Date.parse(newestReadBack.at) >= PAUSE_MS);

@@ -1,4 +1,5 @@
 import { type Instant, toInstant } from '../names.ts';
+import { isInFuture } from '../time/future.ts';
 
 /** Failures in a row at a member, and the time of the next try. */
 export interface Retry {
@@ -11,6 +12,10 @@ export interface Retry {
  * run every hour and would otherwise skip every second one.
  */
 const computeBackoffSeconds = (failures: number): number => Math.min(60 * 2 ** (failures - 1), 50 * 60);
+
+/** A retry that is further away than its backoff was scheduled under a wrong clock, and is due now. */
+export const isRetryDue = ({ at, failures }: Retry, now: Date): boolean =>
+  Date.parse(at) <= now.getTime() || isInFuture(new Date(Date.parse(at) - computeBackoffSeconds(failures) * 1000), now);
 
 export function scheduleNextRetry(previousRetry: Retry | null, now: Date): Retry {
   const failures = (previousRetry?.failures ?? 0) + 1;

@@ -1,3 +1,4 @@
+import { isInFuture } from '../time/future.ts';
 import type { IdentitiesState } from './absent-identities.ts';
 import type { Reason } from './manifest.ts';
 import type { Verdict } from './positions.ts';
@@ -53,9 +54,11 @@ export function decideRetention<S extends RetainableSet>(
   const reasons = new Map(newestFirst.map((set) => [set, [] as string[]]));
   const addKeepReason = (set: S, reason: string) => reasons.get(set)?.push(reason);
 
-  markSetsKeptByPolicy(newestFirst, policy, addKeepReason);
-  markProtectedSets(newestFirst, now, guards, addKeepReason);
-  markSetsThatCloseGaps(newestFirst, (set) => reasons.get(set)?.length !== 0, guards.maxGapHours, addKeepReason);
+  // Sets from the future are kept, but take the place of no other: their age is unknown.
+  const dated = newestFirst.filter(({ sealedAt }) => !isInFuture(new Date(sealedAt), now));
+  markSetsKeptByPolicy(dated, policy, addKeepReason);
+  markProtectedSets(newestFirst, dated, now, guards, addKeepReason);
+  markSetsThatCloseGaps(dated, (set) => reasons.get(set)?.length !== 0, guards.maxGapHours, addKeepReason);
   return newestFirst.map((set) => {
     const why = reasons.get(set) ?? [];
     return { set, keep: why.length > 0, reasons: why.length > 0 ? why : ['no rule keeps it'] };
@@ -96,18 +99,20 @@ function pickNewestPreferablyVerifiedPerPeriod<S extends RetainableSet>(
 
 function markProtectedSets<S extends RetainableSet>(
   newestFirst: readonly S[],
+  dated: readonly S[],
   now: Date,
   { inUse }: RetentionGuards,
   addKeepReason: Keep<S>,
 ): void {
-  const newestGood = newestFirst.find(({ verdict }) => verdict === 'proven');
+  const newestGood = dated.find(({ verdict }) => verdict === 'proven');
   // If the newest set lacks the identities, keep the last set that has them.
   const withIdentities = newestFirst[0]?.identities === 'missing' ? newestFirst.find(hasIdentities) : undefined;
   for (const set of newestFirst) {
     const user = inUse.get(set.seq);
     if (set === withIdentities) addKeepReason(set, 'the newest set with the node’s identities');
     if (set === newestGood) addKeepReason(set, 'the newest proven set');
-    if (set.seq > (newestGood?.seq ?? 0)) addKeepReason(set, 'not proven, but no newer set is');
+    if (set.verdict !== 'proven' && set.seq > (newestGood?.seq ?? 0))
+      addKeepReason(set, 'not proven, but no newer set is');
     if (set.reason !== 'schedule' && set.reason !== 'manual') addKeepReason(set, `pinned: taken for ${set.reason}`);
     if (set.pinned === true) addKeepReason(set, 'pinned');
     if (user !== undefined) addKeepReason(set, `in use: ${user}`);

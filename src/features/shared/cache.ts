@@ -11,7 +11,7 @@ export function withOneMinuteCache<Rest extends unknown[], Value>(
   return (key, ...rest) => {
     const now = clock.now().getTime();
     const cached = cache.get(key);
-    if (cached !== undefined && now < cached.at + MINUTE_MS) return cached.answer;
+    if (cached !== undefined && Math.abs(now - cached.at) < MINUTE_MS) return cached.answer;
     const answer = load(key, ...rest);
     cache.set(key, { at: now, answer });
     return answer;

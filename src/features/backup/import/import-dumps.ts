@@ -6,6 +6,7 @@ import { classifySetAge, getAgeWarning } from '../../../core/restore/set-age.ts'
 import { toSlot } from '../../../core/schedule.ts';
 import type { Counter, Reading } from '../../../core/sets/positions.ts';
 import { EndReceipt } from '../../../core/sets/receipts.ts';
+import { isInFuture } from '../../../core/time/future.ts';
 import { readDocument } from '../../../vault/documents.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
@@ -73,6 +74,7 @@ async function assertNoNewerSet(
   const { capturedAt, last } = await readNodeBackupStatus(vault, node, clock.now());
   const newestAt = [...dumps.keys()]
     .flatMap((component) => capturedAt[component] ?? [])
+    .filter((at) => !isInFuture(new Date(at), clock.now()))
     .toSorted()
     .at(-1);
   if (newestAt === undefined) return;

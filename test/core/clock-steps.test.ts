@@ -1,0 +1,70 @@
+import { describe, expect, test } from '@jest/globals';
+import { findLatestDueSlot } from '../../src/core/chain/settings.ts';
+import {
+  findNextReadBackPosition,
+  isReadBackDue,
+  type ReadBack,
+  toEpochDay,
+} from '../../src/core/members/read-back.ts';
+import { isRetryDue, scheduleNextRetry } from '../../src/core/members/retry.ts';
+import type { Lease } from '../../src/core/sets/manifest.ts';
+import { decideRetention } from '../../src/core/sets/retention.ts';
+import { decideSlotClaim, needsRenewal } from '../../src/core/sets/slot.ts';
+import { createCalendar } from '../../src/core/time/calendar.ts';
+
+const NOW = new Date('2026-11-21T09:00:00Z');
+const inDays = (days: number) => new Date(NOW.getTime() + days * 86_400_000);
+const FUTURE = inDays(365);
+
+describe('after the clock was a year ahead', () => {
+  test('a lease is taken over, or renewed by its holder', () => {
+    const lease = {
+      state: 'held',
+      fence: 1,
+      at: FUTURE.toISOString(),
+      expiresAt: inDays(365.01).toISOString(),
+    } as Lease;
+    expect(decideSlotClaim(false, lease, NOW, () => false)).toEqual({ outcome: 'take', fence: 2, why: 'expired' });
+    expect(needsRenewal(lease, NOW)).toBe(true);
+  });
+
+  test('a chain that was enabled meanwhile is due', () => {
+    const settings = { enabled: true, timesADay: 4, since: FUTURE.toISOString() } as const;
+    expect(findLatestDueSlot(settings, 'UTC', NOW)).toEqual(new Date('2026-11-21T06:00:00Z'));
+  });
+
+  test('read-back goes on with today', () => {
+    const newest = { day: toEpochDay(FUTURE), whole: true, at: FUTURE.toISOString() } as ReadBack;
+    expect(isReadBackDue(newest, NOW)).toBe(true);
+    expect(findNextReadBackPosition(newest, NOW)?.day).toBe(toEpochDay(NOW));
+  });
+
+  test('a delivery is retried, but the longest ordinary backoff still holds', () => {
+    expect(isRetryDue(scheduleNextRetry(null, FUTURE), NOW)).toBe(true);
+    const longest = scheduleNextRetry({ ...scheduleNextRetry(null, NOW), failures: 20 }, NOW);
+    expect(isRetryDue(longest, NOW)).toBe(false);
+  });
+});
+
+describe('retention of backups made on these days', () => {
+  const listKeptDays = (days: readonly number[], now: Date) => {
+    const sets = days.map(
+      (day, n) =>
+        ({ day, seq: n + 1, sealedAt: inDays(day).toISOString(), reason: 'schedule', verdict: 'proven' }) as const,
+    );
+    const policy = { keepLast: 1, daily: 3, ...createCalendar('UTC') };
+    return decideRetention(sets, policy, now, { inUse: new Map() }).flatMap(({ set, keep }) => (keep ? [set.day] : []));
+  };
+
+  test('takes a step forward for one more day', () => {
+    expect(listKeptDays([-2, -1, 0, 365], FUTURE)).toEqual([365, 0, -1]);
+  });
+
+  test('does not count those from the future', () => {
+    expect(listKeptDays([-3, -2, -1, 365, 366, 0], NOW)).toEqual([0, 366, 365, -1, -2]);
+  });
+
+  test('keeps all real ones while the clock is behind', () => {
+    expect(listKeptDays([-3, -2, -1, 0, -900], inDays(-900))).toEqual([-900, 0, -1, -2, -3]);
+  });
+});
