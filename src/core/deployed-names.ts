@@ -10,13 +10,14 @@ import type { SnapshotKind } from './snapshots/snapshots.ts';
 
 /**
  * A network's stacks: one for each group of nodes (the first has the vault), one for each chain, the second vault, the
- * delivery, the drills, and the members' API.
+ * delivery, the drills, the reports, and the members' API.
  */
 type StackKind =
   | 'Second'
   | 'Delivery'
   | 'Drills'
   | 'MemberApi'
+  | 'Reports'
   | { readonly group: number }
   | { readonly chain: string };
 
@@ -167,3 +168,7 @@ export const buildSnapshotCopyId = (network: string, reference: string): string 
 /** Matches the names of all copies of one network, as an IAM pattern: `?` is one character. */
 export const getSnapshotCopyPattern = (network: string): string =>
   buildSnapshotCopyId(network, '?'.repeat(COPY_DIGITS));
+
+/** The second vault's policy names this role. */
+export const getReportRoleName = (network: string, region?: string): string =>
+  buildRegionalName(network, region, 'Report');

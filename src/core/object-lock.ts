@@ -20,5 +20,5 @@ export const DEFAULT_LOCK: LockPolicy = { mode: 'GOVERNANCE', recordDays: 365, a
 export function getLockDays(key: string, { recordDays, artifactDays }: LockPolicy): number | undefined {
   if (key.includes('/tasks/')) return undefined;
   if (/^sets\/[^/]+\/runs\//.test(key)) return key.includes('/receipts/') ? recordDays : artifactDays;
-  return /^(?:format\.json$|keys\/|sets\/|chain\/|drills\/|restores\/)/.test(key) ? recordDays : undefined;
+  return /^(?:format\.json$|keys\/|sets\/|chain\/|drills\/|restores\/|reports\/)/.test(key) ? recordDays : undefined;
 }

@@ -80,6 +80,8 @@ export const getDrillsPrefix = (node: string): string => `drills/${node}/`;
 export const getDrillKey = (node: string, drillNumber: number): string =>
   `${getDrillsPrefix(node)}${padToEightDigits(drillNumber)}.json`;
 
+export const REPORTS_PREFIX = 'reports/';
+
 export const getHoldsPrefix = (node: string): string => `holds/${node}/`;
 export const getHoldKey = (node: string, holdNumber: number): string =>
   `${getHoldsPrefix(node)}${padToEightDigits(holdNumber)}.json`;

@@ -35,6 +35,7 @@ const FOLDERS = [
   'forks',
   'restores',
   'ledgers',
+  'reports',
   // Only in a member's store: the folder for the test files that destination checks write.
   'canary',
 ];
@@ -45,6 +46,7 @@ const VAULT_KEY_PATTERN = new RegExp(
     String.raw`^format\.json$`,
     String.raw`^keys/[0-9a-f]{64}\.`,
     String.raw`^(canary|forks)/`,
+    String.raw`^reports/[^/]+\.(html|json|sig)$`,
     String.raw`^begun/[^/]+\.json$`,
     String.raw`^sets/[^/]+/((runs|pieces)/[^/]+/\d+/|(manifests|tombstones)/${NUMBERED}$)`,
     String.raw`^leases/[^/]+/[^/]+/${NUMBERED}$`,

@@ -4,8 +4,9 @@ import type { HandlerFactory } from '../command.ts';
 import { IDENTITY_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../options.ts';
 import type { VerifyFlags } from './verify-vault.ts';
 
-interface DumpsFlag {
+interface FileFlags {
   readonly dumps?: readonly string[];
+  readonly report?: string;
 }
 
 /** Imports each handler only when it runs: reading a dump takes less time than loading the code that verifies sets. */
@@ -26,10 +27,15 @@ export function define(command: Command, act: HandlerFactory): void {
     )
     .option('--compare <other...>', 'another member’s vault, or its --remember file; detects a fork')
     .option('--dumps <file...>', 'check whether pg_dump files of a Canton network can be restored together')
+    .option('--report <file>', 'check the signature of a report; with --public-key alone it needs no vault')
     .option(...VAULT_OPTION)
     .option(...PUBLIC_KEY_OPTION)
     .action(
-      act<VerifyFlags & DumpsFlag>(async (cli, { dumps, ...flags }, sets) => {
+      act<VerifyFlags & FileFlags>(async (cli, { dumps, ...flags }, sets) => {
+        if (dumps === undefined && flags.report !== undefined) {
+          const { report, ...others } = flags;
+          return (await import('./report.ts')).runVerifyReport(cli, report, others, sets);
+        }
         if (dumps !== undefined) return (await import('./verify-dumps.ts')).runVerifyDumps(cli, dumps, flags, sets);
         const handler = await withoutV8NewSpaceGrowth(() => import('./verify-vault.ts'));
         return handler.runVerify(cli, flags, sets);

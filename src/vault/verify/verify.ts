@@ -21,6 +21,7 @@ import {
   verifyRegistryOfUndeliveredMembers,
 } from '../members/verify-deliveries.ts';
 import { listSetObjectSizes, verifyLogOfKeptAndNamedSets } from '../sets/open-log.ts';
+import { verifyStoredReports } from '../reports/files.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import { type SetVerification, verifySetReceiptsOrderAndPositions } from '../sets/verify-set.ts';
 import { loadPinnedAndEndorsedKeys, type Trust } from '../trust.ts';
@@ -332,6 +333,7 @@ async function verifyAuxiliaryObjects(options: VerifyOptions, found: VerifyState
     verifyLeases(vault, sealed, isNew),
     verifyDrills({ vault, network: found.network, trust }, isNew),
     verifyRestoreSignaturesAndSets(vault, trust),
+    verifyStoredReports({ vault, network: found.network, trust }, isNew),
     verifyUnsignedRecords(vault, found.network),
     records.then((each) => each.findings),
     noteObjectsOutsideVaultLayout(vault),

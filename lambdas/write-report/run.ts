@@ -1,0 +1,35 @@
+import type { Clock, Signer } from '../../src/core/ports.ts';
+import { getLastCompletePeriod } from '../../src/core/report/period.ts';
+import type { ReportPolicy } from '../../src/core/report/report.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import type { Vault } from '../../src/core/vault.ts';
+import type { Protocol } from '../../src/protocols/protocol.ts';
+import { buildVaultReport } from '../../src/vault/reports/build.ts';
+import { sealReport, storeReport } from '../../src/vault/reports/files.ts';
+import type { writeReport } from './contract.ts';
+
+export interface ReportPorts {
+  readonly vault: Vault;
+  readonly second: Vault | undefined;
+  readonly clock: Clock;
+  readonly signer: Signer;
+  readonly policy: ReportPolicy;
+  readonly lookupProtocol: (name: string) => Protocol;
+}
+
+export async function run(
+  { last }: InputOf<typeof writeReport>,
+  { clock, signer, ...ports }: ReportPorts,
+): Promise<OutputOf<typeof writeReport>> {
+  const now = clock.now();
+  const report = await buildVaultReport({
+    ...ports,
+    publicKeys: [await signer.publicKeyPem()],
+    period: getLastCompletePeriod(last, now, ports.policy.timeZone),
+    now,
+    createdBy: 'the schedule on AWS',
+    signal: AbortSignal.any([]),
+  });
+  const { name, files } = await sealReport(report, signer);
+  return { key: await storeReport(ports.vault, name, files), outcome: report.result };
+}

@@ -1,0 +1,61 @@
+import { Stack } from 'aws-cdk-lib';
+import { AccountPrincipal, PolicyStatement, type Role } from 'aws-cdk-lib/aws-iam';
+import type { Key } from 'aws-cdk-lib/aws-kms';
+import type { Bucket } from 'aws-cdk-lib/aws-s3';
+import { getReportRoleName } from '../../src/core/deployed-names.ts';
+import { buildViaServicePattern } from '../../src/core/partitions.ts';
+import type { SecondPlace } from '../copies/second-vault-location.ts';
+import { addRolePermission } from '../grants.ts';
+import { BACKUP_DOCUMENTS } from './reads.ts';
+
+/** The first account's half of the permission to read the second vault's documents. */
+export function allowReadingSecondVault(role: Role, { bucket, prefix, account, region }: SecondPlace): void {
+  const { partition } = Stack.of(role);
+  const arn = `arn:${partition}:s3:::${bucket}`;
+  const conditions = { StringEquals: { 's3:ResourceAccount': account } };
+  addRolePermission(role, {
+    because: 'It lists the second vault, to compare the sizes of the copies.',
+    actions: ['s3:ListBucket'],
+    resources: [arn],
+    conditions,
+  });
+  addRolePermission(role, {
+    because: 'It verifies the documents of the copies. It cannot read dumps, identities or chain files.',
+    actions: ['s3:GetObject'],
+    resources: BACKUP_DOCUMENTS.map((pattern) => `${arn}/${prefix}${pattern}`),
+    conditions,
+  });
+  addRolePermission(role, {
+    because: 'S3 decrypts objects of that bucket with a key of the other account, whose id is not known here.',
+    actions: ['kms:Decrypt'],
+    resources: [`arn:${partition}:kms:${region}:${account}:key/*`],
+    conditions: {
+      StringLike: {
+        'kms:ViaService': buildViaServicePattern('s3', region),
+        'kms:EncryptionContext:aws:s3:arn': [arn, `${arn}/*`],
+      },
+    },
+  });
+}
+
+/** The second account's half. The role is named in a condition, so it need not exist yet. */
+export function admitReportRole(
+  { bucket, key }: { readonly bucket: Bucket; readonly key: Key },
+  from: { readonly account: string; readonly network: string; readonly namedRegion: string | undefined },
+  prefix: string,
+): void {
+  const role = getReportRoleName(from.network, from.namedRegion);
+  const roleArn = `arn:${Stack.of(bucket).partition}:iam::${from.account}:role/${role}`;
+  const allow = (sid: string, action: string, resources: string[]) =>
+    new PolicyStatement({
+      sid,
+      principals: [new AccountPrincipal(from.account)],
+      conditions: { ArnEquals: { 'aws:PrincipalArn': roleArn } },
+      actions: [action],
+      resources,
+    });
+  const documents = BACKUP_DOCUMENTS.map((pattern) => bucket.arnForObjects(`${prefix}${pattern}`));
+  bucket.addToResourcePolicy(allow('ReportReadsDocuments', 's3:GetObject', documents));
+  bucket.addToResourcePolicy(allow('ReportLists', 's3:ListBucket', [bucket.bucketArn]));
+  key.addToResourcePolicy(allow('ReportDecrypts', 'kms:Decrypt', ['*']));
+}

@@ -1,0 +1,58 @@
+import { type Command, Option } from 'commander';
+import { PERIOD_UNITS } from '../../core/report/period.ts';
+import { type WriteReportRequest, WrittenReport, writeReport } from '../../features/report/report.ts';
+import { VerifiedReport, verifyReportOffline, verifyReportWithVault } from '../../features/report/verify-report.ts';
+import type { VaultAccess } from '../../features/shared/context.ts';
+import { UsageError } from '../../features/shared/usage-error.ts';
+import { createBaseContext } from '../base-context.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
+import { loadVaultContext } from '../context.ts';
+import { PUBLIC_KEY_OPTION, VAULT_OPTION } from '../options.ts';
+import { formatVerifiedReport, formatWrittenReport } from '../render/report.ts';
+import { STATUS_CODES } from '../status-codes.ts';
+
+const RESULT_CODES = {
+  met: { exit: 0, code: 'MET' },
+  'not-met': { exit: 1, code: 'NOT_MET' },
+  unknown: { exit: 3, code: 'UNKNOWN' },
+} as const;
+
+export function define(command: Command, act: HandlerFactory): void {
+  command
+    .option('--from <time>', 'the first day, or a time; default: 30 days before the end, or the first backup')
+    .option('--to <time>', 'the last day, or a time; default: now')
+    .addOption(new Option('--last <period>', 'the last complete period of the calendar').choices(PERIOD_UNITS))
+    .option('--out <folder>', 'write the HTML, JSON and signature here; default: the working directory')
+    .option('--store', 'also store them in the vault, under reports/')
+    .option('--no-sign', 'do not sign, as with --vault')
+    .option(...VAULT_OPTION)
+    .option(...PUBLIC_KEY_OPTION)
+    .action(act(runReport));
+}
+
+async function runReport(cli: CliContext, flags: WriteReportRequest & VaultAccess): Promise<CommandResult> {
+  const data = await writeReport(await loadVaultContext(cli, flags), flags);
+  return { ...RESULT_CODES[data.report.result], data, schema: WrittenReport, text: formatWrittenReport(data) };
+}
+
+/** `verify --report`. With `--public-key` and no `--vault`, it reads only the report's files. */
+export async function runVerifyReport(
+  cli: CliContext,
+  file: string,
+  { vault, publicKey, ...others }: VaultAccess,
+  sets: readonly string[],
+): Promise<CommandResult> {
+  // Commander sets these two if their `--no-` options are absent.
+  const isGiven = ([name, value]: [string, unknown]) =>
+    !(['chainFiles', 'checkpoint'].includes(name) && value === true);
+  if (sets.length > 0 || Object.entries(others).some(isGiven))
+    throw new UsageError('--report cannot be used with sets or these options', 'Give only --public-key and --vault.');
+  const data =
+    vault === undefined && publicKey !== undefined
+      ? await verifyReportOffline(createBaseContext(cli), { file, publicKey })
+      : await verifyReportWithVault(
+          await loadVaultContext(cli, { ...(vault !== undefined && { vault }), ...(publicKey && { publicKey }) }),
+          file,
+        );
+  return { ...STATUS_CODES[data.status], data, schema: VerifiedReport, text: formatVerifiedReport(data) };
+}

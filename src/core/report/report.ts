@@ -1,0 +1,147 @@
+import * as z from 'zod';
+import { ChainSettings } from '../chain/settings.ts';
+import { Instant, NetworkName, Sha256 } from '../names.ts';
+
+/** What the config promises. A vault alone does not say it. */
+export const ReportPolicy = z.strictObject({
+  network: NetworkName,
+  timeZone: z.string(),
+  nodes: z.array(
+    z.strictObject({
+      node: z.string(),
+      enabled: z.boolean(),
+      everySeconds: z.number(),
+      /** The chain whose settings schedule this node, and their values before the first change. */
+      chain: z.strictObject({ node: z.string(), ...ChainSettings.shape }).optional(),
+    }),
+  ),
+  hasSecondVault: z.boolean(),
+  restoreTestDays: z.int().optional(),
+  disabledMembers: z.array(z.string()),
+});
+export type ReportPolicy = z.infer<typeof ReportPolicy>;
+
+export const Result = z.enum(['met', 'not-met', 'unknown', 'not-applicable']);
+export type Result = z.infer<typeof Result>;
+
+/** `verified`: from documents whose signatures and digests were checked. `recorded`: also from unsigned ones. */
+export const Basis = z.enum(['verified', 'recorded', 'unknown']);
+export type Basis = z.infer<typeof Basis>;
+
+export const Citation = z.strictObject({ key: z.string(), sha256: Sha256 });
+export type Citation = z.infer<typeof Citation>;
+
+/** A part of the period in which the RPO was exceeded, backups were off, or the vault says nothing. */
+export const Gap = z.strictObject({ from: Instant, to: Instant, kind: z.enum(['exceeded', 'off', 'unknown']) });
+export type Gap = z.infer<typeof Gap>;
+
+export const Row = z.strictObject({
+  /** A node, a member, or `vault`. */
+  subject: z.string(),
+  result: Result,
+  basis: Basis,
+  text: z.string(),
+  details: z.array(z.string()),
+  /** The numbers in `text`, for programs. */
+  figures: z.record(z.string(), z.number()),
+  gaps: z.array(Gap).optional(),
+  evidence: z.array(Citation),
+});
+export type Row = z.infer<typeof Row>;
+
+export const Control = z.strictObject({
+  id: z.enum(['integrity', 'rpo', 'encryption', 'second-copy', 'restore-tests', 'members']),
+  title: z.string(),
+  /** What must be true for `met`. */
+  criterion: z.string(),
+  result: Result,
+  summary: z.string(),
+  rows: z.array(Row),
+});
+export type Control = z.infer<typeof Control>;
+
+export const Report = z.strictObject({
+  format: z.literal('ledgerhold/report/1'),
+  /** Null if neither the vault nor a config names it. */
+  network: z.string().nullable(),
+  vault: z.string(),
+  /** The period includes `from`, and ends before `to`. */
+  from: Instant,
+  to: Instant,
+  timeZone: z.string(),
+  createdAt: Instant,
+  createdBy: z.string(),
+  /** Fingerprints of the keys that the vault was verified with. */
+  trustedKeys: z.array(z.string()),
+  result: Result.exclude(['not-applicable']),
+  controls: z.array(Control),
+  /** What the report cannot show. */
+  limits: z.array(z.string()),
+});
+export type Report = z.infer<typeof Report>;
+
+/** A report as it is written to a file. `html` is the digest of its page. Without a `signer` it has no signature. */
+export const ReportDocument = Report.extend({
+  html: Sha256,
+  signer: z.strictObject({ fingerprint: Sha256, publicKey: z.string() }).nullable(),
+});
+export type ReportDocument = z.infer<typeof ReportDocument>;
+
+export const RESULT_LABELS: Readonly<Record<Result, string>> = {
+  met: 'met',
+  'not-met': 'not met',
+  unknown: 'unknown',
+  'not-applicable': 'not applicable',
+};
+
+const WORST_FIRST: readonly Result[] = ['not-met', 'unknown', 'met', 'not-applicable'];
+
+export const pickWorstResult = (parts: readonly { readonly result: Result }[]): Result =>
+  WORST_FIRST.find((result) => parts.some((part) => part.result === result)) ?? 'not-applicable';
+
+const MAX_DETAILS = 5;
+const MAX_EVIDENCE = 5;
+const MAX_TEXT_LENGTH = 500;
+
+/** Texts from the vault may have any length, and lone surrogates, which canonical JSON cannot hold. */
+export const truncateText = (text: string): string =>
+  (text.length <= MAX_TEXT_LENGTH ? text : `${text.slice(0, MAX_TEXT_LENGTH)}…`).toWellFormed();
+
+export interface RowParts extends Pick<Row, 'result' | 'text'>, Partial<Pick<Row, 'basis' | 'figures' | 'gaps'>> {
+  readonly details?: readonly string[];
+  /** The most important first: only some are kept. */
+  readonly evidence?: readonly (Citation | undefined)[];
+}
+
+/** Builds a row of bounded size. What rests on nothing verified or recorded is never `met`. */
+export function buildRow(subject: string, parts: RowParts): Row {
+  const { result, basis = 'unknown', text, details = [], figures = {}, gaps, evidence = [] } = parts;
+  const more = details.length > MAX_DETAILS ? [`and ${details.length - MAX_DETAILS} more`] : [];
+  const digests = new Map(evidence.flatMap((each) => (each === undefined ? [] : [[each.key, each.sha256] as const])));
+  return {
+    subject: truncateText(subject),
+    result: result === 'met' && basis === 'unknown' ? 'unknown' : result,
+    basis,
+    text: truncateText(text),
+    details: [...details.slice(0, MAX_DETAILS).map(truncateText), ...more],
+    figures,
+    ...(gaps && { gaps }),
+    evidence: [...digests]
+      .slice(0, MAX_EVIDENCE)
+      .map(([key, sha256]) => ({ key, sha256 }))
+      .toSorted((a, b) => (a.key < b.key ? -1 : 1)),
+  };
+}
+
+export function buildControl(heading: Pick<Control, 'id' | 'title' | 'criterion'>, rows: readonly Row[]): Control {
+  const counts = WORST_FIRST.flatMap((result) => {
+    const count = rows.filter((row) => row.result === result).length;
+    return count === 0 ? [] : [`${count} ${RESULT_LABELS[result]}`];
+  });
+  return {
+    ...heading,
+    result: pickWorstResult(rows),
+    summary: counts.join(', ') || 'nothing to assess',
+    rows: [...rows],
+  };
+}

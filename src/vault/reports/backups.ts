@@ -1,0 +1,162 @@
+import type * as z from 'zod';
+import { ChainManifest } from '../../core/chain/chain.ts';
+import { formatSetId } from '../../core/names.ts';
+import type { Finding } from '../../core/proof.ts';
+import type { RecoveryPoint } from '../../core/report/loss.ts';
+import type { FormatTime, Period } from '../../core/report/period.ts';
+import type { Basis, Citation, ReportPolicy } from '../../core/report/report.ts';
+import type { ManifestLog } from '../../core/seen.ts';
+import { Manifest } from '../../core/sets/manifest.ts';
+import { EndReceipt } from '../../core/sets/receipts.ts';
+import type { Vault } from '../../core/vault.ts';
+import type { Protocol } from '../../protocols/protocol.ts';
+import { readRecoveryPoint } from '../chain/observations.ts';
+import { mapConcurrent, mapLazilyInGrowingBatches } from '../concurrency.ts';
+import { readDocument } from '../documents.ts';
+import { getChainManifestKey, getManifestKey } from '../layout.ts';
+import type { Trust } from '../trust.ts';
+import type { SetReport, Status, VerifyReport } from '../verify/verify.ts';
+import { readOrAddFinding } from '../verify-log.ts';
+
+/** One backup of a node or run of a chain, with the result of its verification. */
+export interface Backup extends RecoveryPoint, Citation {
+  readonly id: string;
+  readonly seq: number;
+  readonly status: Status;
+  readonly isExpired: boolean;
+  /** Absent for a chain. */
+  readonly set?: { readonly manifest: Manifest; readonly receipts: readonly EndReceipt[] };
+}
+
+export interface NodeBackups {
+  readonly node: string;
+  readonly isChain: boolean;
+  /** The backups of the period, oldest first. */
+  readonly inPeriod: readonly Backup[];
+  /** The last undamaged backup before the period. */
+  readonly before: Backup | undefined;
+  /** Every readable manifest, also outside the period. */
+  readonly manifests: readonly Citation[];
+  /** What verification found, without notes. */
+  readonly findings: readonly Finding[];
+}
+
+/** What each control is assessed from. */
+export interface ReportFacts {
+  readonly vault: Vault;
+  readonly trust: Trust;
+  readonly publicKeys: readonly string[];
+  readonly lookupProtocol: (name: string) => Protocol;
+  readonly signal: AbortSignal;
+  readonly policy: ReportPolicy | undefined;
+  readonly period: Period;
+  readonly now: number;
+  readonly formatTime: FormatTime;
+  readonly verified: VerifyReport;
+  readonly nodes: readonly NodeBackups[];
+}
+
+export const getBasis = (backups: readonly Backup[]): Basis =>
+  backups.every(({ status }) => status === 'proven') ? 'verified' : 'unknown';
+
+/** The first and the last. Each manifest has the digest of the one before it, so the last one pins all. */
+export const citeEnds = (backups: readonly Citation[]): (Citation | undefined)[] => [backups.at(-1), backups[0]];
+
+export const listProblems = (findings: readonly Finding[]): Finding[] =>
+  findings.filter(({ level }) => level !== 'note');
+
+/** Reads the backups of each node in the vault or the policy, from the last one before `from`. */
+export async function readNodeBackups(
+  vault: Vault,
+  verified: VerifyReport,
+  policy: ReportPolicy | undefined,
+  period: Period,
+): Promise<NodeBackups[]> {
+  const setsByNode = Map.groupBy(verified.sets, ({ set }) => set.split('/')[0] ?? '');
+  const chains = new Map(verified.chains.map((chain) => [chain.node, chain]));
+  const names = new Set([...setsByNode.keys(), ...chains.keys(), ...(policy?.nodes ?? []).map(({ node }) => node)]);
+  const nodes: NodeBackups[] = [];
+  for (const node of [...names].toSorted()) {
+    const chain = chains.get(node);
+    const sets = setsByNode.get(node) ?? [];
+    const isChain = chain !== undefined || policy?.nodes.some((each) => each.chain?.node === node) === true;
+    const seals =
+      verified.trails.find((each) => each.node === node && (each.kind === 'chain') === isChain)?.seals ?? [];
+    const read = isChain
+      ? await readChainRuns(vault, node, seals, chain?.status ?? 'unknown', period)
+      : await readSets(vault, node, seals, sets, period);
+    const getKey = isChain ? getChainManifestKey : getManifestKey;
+    nodes.push({
+      node,
+      isChain,
+      inPeriod: read.filter(({ sealedAt }) => sealedAt >= period.from && sealedAt < period.to),
+      before: read.findLast(({ sealedAt, status }) => sealedAt < period.from && status !== 'violated'),
+      manifests: seals.map(({ seq, sha256 }) => ({ key: getKey(node, seq), sha256 })),
+      findings: listProblems([...(chain?.findings ?? []), ...sets.flatMap(({ findings }) => findings)]),
+    });
+  }
+  return nodes;
+}
+
+async function readSets(
+  vault: Vault,
+  node: string,
+  seals: ManifestLog['seals'],
+  reports: readonly SetReport[],
+  { from, to }: Period,
+): Promise<Backup[]> {
+  const getTime = ({ sealedAt = '' }: SetReport) => Date.parse(sealedAt);
+  const before = reports.findLast((each) => getTime(each) < from && each.status !== 'violated');
+  const wanted = reports.filter((each) => each === before || (getTime(each) >= from && getTime(each) < to));
+  const byId = new Map(wanted.map((report) => [report.set, report]));
+  const read = await mapConcurrent(seals, async ({ seq, sha256 }): Promise<Backup[]> => {
+    const report = byId.get(formatSetId(node, seq));
+    if (report === undefined) return [];
+    const key = getManifestKey(node, seq);
+    const sealedAt = getTime(report);
+    const backup = { id: report.set, seq, key, sha256, sealedAt, dataAt: sealedAt, isExpired: report.expired };
+    const manifest = await readCited(vault, { key, sha256 }, Manifest);
+    const ends = await Promise.all((manifest?.components ?? []).map(({ end }) => readCited(vault, end, EndReceipt)));
+    const receipts = ends.filter((each) => each !== undefined);
+    if (manifest === undefined || receipts.length < ends.length) return [{ ...backup, status: 'violated' }];
+    const dataAt = Math.min(sealedAt, ...receipts.map(({ startedAt }) => Date.parse(startedAt)));
+    return [{ ...backup, dataAt, status: report.status, set: { manifest, receipts } }];
+  });
+  return read.flat();
+}
+
+/** A chain is restored from all of its files, so each run has the status of the whole history. */
+async function readChainRuns(
+  vault: Vault,
+  node: string,
+  seals: ManifestLog['seals'],
+  status: Status,
+  { from }: Period,
+): Promise<Backup[]> {
+  const readRun = async ({ seq, sha256 }: ManifestLog['seals'][number]): Promise<Backup | undefined> => {
+    const key = getChainManifestKey(node, seq);
+    const manifest = await readCited(vault, { key, sha256 }, ChainManifest);
+    if (manifest === undefined) return undefined;
+    const point = await readOrAddFinding([], key, () => readRecoveryPoint(vault, manifest));
+    const times = { sealedAt: Date.parse(manifest.sealedAt), dataAt: Date.parse(point ?? manifest.sealedAt) };
+    const known = point === undefined && status === 'proven' ? 'unknown' : status;
+    return { id: formatSetId(node, seq), seq, key, sha256, ...times, status: known, isExpired: false };
+  };
+  const runs: Backup[] = [];
+  for await (const run of mapLazilyInGrowingBatches(seals.toReversed(), readRun)) {
+    if (run === undefined) continue;
+    runs.push(run);
+    if (run.sealedAt < from) break;
+  }
+  return runs.toReversed();
+}
+
+/** Undefined if the document is missing, damaged, or not the one that was verified. */
+async function readCited<Schema extends z.ZodType>(
+  vault: Vault,
+  { key, sha256 }: Citation,
+  schema: Schema,
+): Promise<z.infer<Schema> | undefined> {
+  const document = await readOrAddFinding([], key, () => readDocument(vault, key, schema));
+  return document?.sha256 === sha256 ? document.value : undefined;
+}

@@ -1,0 +1,112 @@
+import { toInstant } from '../../core/names.ts';
+import { createTimeFormatter, type Period } from '../../core/report/period.ts';
+import { pickWorstResult, type Report, type ReportPolicy, truncateText } from '../../core/report/report.ts';
+import type { Vault } from '../../core/vault.ts';
+import { ForeignVault } from '../format.ts';
+import { loadPinnedAndEndorsedKeys, toFingerprint } from '../trust.ts';
+import { type VerifyReport, verifyVault } from '../verify/verify.ts';
+import { type NodeBackups, type ReportFacts, readNodeBackups } from './backups.ts';
+import { assessEncryption } from './encryption.ts';
+import { assessIntegrity } from './integrity.ts';
+import { assessMembers } from './members.ts';
+import { assessRestoreTests } from './restore-tests.ts';
+import { assessRpo } from './rpo.ts';
+import { assessSecondCopy } from './second-copy.ts';
+
+export interface ReportOptions
+  extends Pick<ReportFacts, 'vault' | 'publicKeys' | 'lookupProtocol' | 'signal' | 'policy' | 'period'> {
+  readonly second: Vault | undefined;
+  /** Lets the period begin with the vault's first backup, if that is later. */
+  readonly skipsTimeBeforeFirstBackup?: boolean;
+  readonly now: Date;
+  readonly createdBy: string;
+}
+
+/** Verifies the vault without reading backed-up data, and assesses the period. Rejects if the vault is unreachable. */
+export async function buildVaultReport(options: ReportOptions): Promise<Report> {
+  const { vault, publicKeys, lookupProtocol, signal, policy, now } = options;
+  const verified = await verifyVault({ vault, publicKeys, lookupProtocol, signal, depth: 'structure' });
+  assertSameNetwork(vault, verified, policy);
+  // Nothing else in a vault of a newer format may be interpreted.
+  const isReadable = verified.network !== undefined || !verified.findings.some(({ code }) => code === 'FORMAT_UNKNOWN');
+  const nodes = isReadable ? await readNodeBackups(vault, verified, policy, options.period) : [];
+  const period = options.skipsTimeBeforeFirstBackup === true ? skipEmptyStart(options.period, nodes) : options.period;
+  const timeZone = policy?.timeZone ?? 'UTC';
+  const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
+  const formatTime = createTimeFormatter(timeZone);
+  const facts: ReportFacts = { ...options, period, now: now.getTime(), trust, formatTime, verified, nodes };
+  const assessed = [
+    assessIntegrity(facts),
+    await assessRpo(facts),
+    await assessEncryption(facts),
+    await assessSecondCopy(facts, options.second),
+    await assessRestoreTests(facts),
+    await assessMembers(facts),
+  ];
+  const controls = assessed.map((control) =>
+    control.result === 'not-applicable' && verified.trails.length === 0
+      ? { ...control, result: 'unknown' as const, summary: 'the vault has no readable backup' }
+      : control,
+  );
+  // An intact vault alone says nothing about the period.
+  const isAssessed = controls.some(({ id, result }) => id !== 'integrity' && result === 'met');
+  const worst = pickWorstResult(controls);
+  return {
+    format: 'ledgerhold/report/1',
+    network: verified.network ?? policy?.network ?? null,
+    vault: truncateText(vault.url),
+    from: toInstant(new Date(period.from)),
+    to: toInstant(new Date(period.to)),
+    timeZone,
+    createdAt: toInstant(now),
+    createdBy: truncateText(options.createdBy),
+    trustedKeys: [...new Set(publicKeys.map(toFingerprint))],
+    result: worst === 'not-met' || (worst === 'met' && isAssessed) ? worst : 'unknown',
+    controls,
+    limits: listLimits(verified, policy),
+  };
+}
+
+function assertSameNetwork(vault: Vault, { network }: VerifyReport, policy: ReportPolicy | undefined): void {
+  if (network === undefined || policy === undefined || network === policy.network) return;
+  const remedy = 'Name another vault, or the config of that network.';
+  throw new ForeignVault(`the vault ${vault.url} belongs to network ${network}, not ${policy.network}`, remedy);
+}
+
+function skipEmptyStart(period: Period, nodes: readonly NodeBackups[]): Period {
+  const first = Math.min(...nodes.flatMap(({ before, inPeriod }) => (before ?? inPeriod[0])?.sealedAt ?? []));
+  return first > period.from && first < period.to ? { ...period, from: first } : period;
+}
+
+function listLimits({ claimed, skipped }: VerifyReport, policy: ReportPolicy | undefined): string[] {
+  const codes = new Set([...claimed, ...skipped].map(({ code }) => code));
+  const limits: readonly (readonly [applies: boolean, text: string])[] = [
+    [true, 'The contents of dumps and chain files were not read. `ledgerhold verify --all` reads every byte.'],
+    [
+      true,
+      'A signature shows who made a statement. Dates, encryption and the results of tests are statements of the operator’s machines.',
+    ],
+    [
+      true,
+      'Removal of the newest backups with all their records shows only against an earlier report or `verify --remember`.',
+    ],
+    [
+      policy !== undefined,
+      'Backup intervals are those of today’s config, except a chain’s, whose changes the vault records.',
+    ],
+    [
+      policy === undefined,
+      'No config was given, so objectives, the second vault, and nodes without any backup are not known.',
+    ],
+    [
+      codes.has('SNAPSHOTS') || codes.has('VOLUMES'),
+      'The vault has only references to snapshots. Whether these still exist was not checked.',
+    ],
+    [codes.has('COPIES'), 'Receipts show what was delivered. Only a member can verify what its copy holds now.'],
+    [
+      codes.has('LIGHTNING'),
+      'The replication of Core Lightning nodes is not covered: see `ledgerhold lightning status`.',
+    ],
+  ];
+  return limits.flatMap(([applies, text]) => (applies ? [text] : []));
+}

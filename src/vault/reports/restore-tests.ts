@@ -1,0 +1,75 @@
+import { formatCount } from '../../core/format-count.ts';
+import { buildControl, buildRow, type Control, type RowParts } from '../../core/report/report.ts';
+import { DAY_SECONDS } from '../../core/schedule.ts';
+import { DrillRecord, findFirstWorstOrLastStep } from '../../core/sets/drill.ts';
+import { formatSeconds } from '../../core/time/format-seconds.ts';
+import { mapConcurrent } from '../concurrency.ts';
+import { type Document, readDocument } from '../documents.ts';
+import { getDrillsPrefix, parseKeyNumber } from '../layout.ts';
+import { readOrAddFinding, verifyDocumentSignature } from '../verify-log.ts';
+import { listProblems, type NodeBackups, type ReportFacts } from './backups.ts';
+
+export async function assessRestoreTests(facts: ReportFacts): Promise<Control> {
+  const days = facts.policy?.restoreTestDays;
+  const when = days === undefined ? 'in the period' : `within ${formatCount(days, 'day')} before the end of the period`;
+  const criterion = `Each node was restored in a test ${when}, and its last test passed.`;
+  const rows = await mapConcurrent(facts.nodes, async (node) => buildRow(node.node, await judgeTests(facts, node)), 1);
+  return buildControl({ id: 'restore-tests', title: 'Restores are tested', criterion }, rows);
+}
+
+const getEnd = ({ value }: Document<DrillRecord>): number => Date.parse(value.endedAt);
+
+async function judgeTests(facts: ReportFacts, node: NodeBackups): Promise<RowParts> {
+  const { period, policy, verified, formatTime } = facts;
+  const prefix = getDrillsPrefix(node.node);
+  const problems = listProblems(verified.findings).filter(({ about }) => about.startsWith(prefix));
+  const newest = node.inPeriod.at(-1) ?? node.before;
+  if (problems.length > 0) {
+    const details = problems.map(({ text }) => text);
+    return { result: 'unknown', text: 'Records of its tests fail verification.', details, evidence: [newest] };
+  }
+  const tests = (await readTests(facts, prefix)).filter((test) => getEnd(test) < period.to);
+  const last = tests.at(-1);
+  const inPeriod = tests.filter((test) => getEnd(test) >= period.from);
+  if (inPeriod.length === 0 && node.inPeriod.length === 0)
+    return { result: 'not-applicable', basis: 'recorded', text: 'No backup in the period.', evidence: [newest] };
+  if (last === undefined)
+    return { result: 'not-met', basis: 'recorded', text: 'No restore was tested.', evidence: [newest] };
+  const { set, outcome, rtoMilliseconds, manifest, signer } = last.value;
+  // A due test is started by the next daily schedule, and takes hours.
+  const days = policy?.restoreTestDays;
+  const isRecent = getEnd(last) >= (days === undefined ? period.from : period.to - (days + 1) * DAY_SECONDS * 1000);
+  const isSigned = (await verifyDocumentSignature(facts, last, signer)).length === 0;
+  const others = inPeriod.filter(({ value }) => value.outcome !== 'passed');
+  const restored =
+    rtoMilliseconds === 0 ? ', but restored nothing' : `: recovery took ${formatSeconds(rtoMilliseconds / 1000)}`;
+  const ending = { passed: `passed${restored}`, failed: 'failed', unknown: 'could not decide' }[outcome];
+  const hasRestored = outcome === 'passed' && rtoMilliseconds > 0;
+  const count =
+    inPeriod.length === 0
+      ? 'No test'
+      : `${inPeriod.length - others.length} of ${formatCount(inPeriod.length, 'test')} passed`;
+  return {
+    result: !isRecent || outcome === 'failed' ? 'not-met' : hasRestored ? 'met' : 'unknown',
+    basis: isSigned ? 'verified' : 'unknown',
+    text: `${count} in the period. The last, of ${set} on ${formatTime(last.value.endedAt)}, ${ending}.`,
+    details: others.toReversed().map(({ value }) => {
+      const step = findFirstWorstOrLastStep(value.steps);
+      return `${formatTime(value.endedAt)}, ${value.set}, ${value.outcome}${step ? `: ${step.name}: ${step.text}` : ''}`;
+    }),
+    figures: {
+      tests: inPeriod.length,
+      passed: inPeriod.length - others.length,
+      recoverySeconds: rtoMilliseconds / 1000,
+    },
+    evidence: [last, node.manifests.find(({ sha256 }) => sha256 === manifest), ...others.toReversed()],
+  };
+}
+
+async function readTests({ vault }: ReportFacts, prefix: string): Promise<Document<DrillRecord>[]> {
+  const keys = (await Array.fromAsync(vault.list(prefix), ({ key }) => key)).filter((key) => parseKeyNumber(key));
+  const tests = await mapConcurrent(keys, (key) =>
+    readOrAddFinding([], key, () => readDocument(vault, key, DrillRecord)),
+  );
+  return tests.filter((test) => test !== undefined).toSorted((a, b) => getEnd(a) - getEnd(b));
+}

@@ -1,0 +1,102 @@
+import { RPO_FACTOR } from '../../core/alarms/alarms.ts';
+import { type ChainSettings, getIntervalSeconds, StoredSettings } from '../../core/chain/settings.ts';
+import { toInstant } from '../../core/names.ts';
+import { type LossGap, measureLoss, type Objective } from '../../core/report/loss.ts';
+import { buildControl, buildRow, type Control, type RowParts } from '../../core/report/report.ts';
+import { formatSeconds } from '../../core/time/format-seconds.ts';
+import { mapConcurrent } from '../concurrency.ts';
+import { readDocument } from '../documents.ts';
+import { getSettingsPrefix, parseKeyNumber } from '../layout.ts';
+import { type Backup, citeEnds, getBasis, type NodeBackups, type ReportFacts } from './backups.ts';
+
+const HEADING = {
+  id: 'rpo',
+  title: 'Recovery point objective (RPO) kept',
+  criterion: `At every moment of the period, the newest backup’s data was at most ${RPO_FACTOR} times the backup interval old. Backups that are damaged today do not count.`,
+} as const;
+
+export async function assessRpo(facts: ReportFacts): Promise<Control> {
+  const rows = await mapConcurrent(facts.nodes, async (node) =>
+    buildRow(node.node, judgeRpo(facts, node, await readObjectives(facts, node.node))),
+  );
+  return buildControl(HEADING, rows);
+}
+
+const toMaxLoss = (enabled: boolean, everySeconds: number): number | null =>
+  enabled ? everySeconds * RPO_FACTOR * 1000 : null;
+const toChainMaxLoss = (settings: ChainSettings) => toMaxLoss(settings.enabled, getIntervalSeconds(settings));
+const formatDuration = (milliseconds: number): string => formatSeconds(milliseconds / 1000);
+
+/** Undefined if no objective is known for the start of the period, or the chain's settings are damaged. */
+async function readObjectives(
+  { vault, policy, verified, period }: ReportFacts,
+  node: string,
+): Promise<Objective[] | undefined> {
+  const configured = policy?.nodes.find((each) => each.node === node);
+  if (configured !== undefined && configured.chain === undefined)
+    return [{ since: -Infinity, maxLoss: toMaxLoss(configured.enabled, configured.everySeconds) }];
+  const prefix = getSettingsPrefix(configured?.chain?.node ?? node);
+  if (verified.findings.some(({ about }) => about.startsWith(prefix))) return undefined;
+  const objectives: Objective[] = configured?.chain
+    ? [{ since: -Infinity, maxLoss: toChainMaxLoss(configured.chain) }]
+    : [];
+  for await (const { key } of vault.list(prefix)) {
+    const stored = parseKeyNumber(key) === undefined ? undefined : await readDocument(vault, key, StoredSettings);
+    if (stored) objectives.push({ since: Date.parse(stored.value.at), maxLoss: toChainMaxLoss(stored.value) });
+  }
+  return (objectives[0]?.since ?? Infinity) <= period.from ? objectives : undefined;
+}
+
+function judgeRpo(facts: ReportFacts, node: NodeBackups, objectives: readonly Objective[] | undefined): RowParts {
+  const { period, policy } = facts;
+  const usable = [node.before ?? [], node.inPeriod].flat().filter(({ status }) => status !== 'violated');
+  const { worst, gaps } = measureLoss(usable, objectives ?? [{ since: -Infinity, maxLoss: Infinity }], period);
+  const measured = usable.length === 0 ? '' : `At worst, a restore would have lost ${formatDuration(worst.loss)}.`;
+  const cited = { evidence: [worst.after, ...gaps.map(({ after }) => after), ...citeEnds(usable)] };
+  if (objectives === undefined) {
+    const isRetired = policy?.nodes.some((each) => each.node === node.node) === false && node.inPeriod.length === 0;
+    if (isRetired) return { result: 'not-applicable', basis: 'recorded', text: 'No longer in the config.', ...cited };
+    return { result: 'unknown', text: `${measured} No config or intact setting gives its objective.`.trim(), ...cited };
+  }
+  const sumGaps = (kind: LossGap<Backup>['kind']) =>
+    gaps.reduce((sum, gap) => sum + (gap.kind === kind ? gap.to - gap.from : 0), 0);
+  const exceeded = sumGaps('exceeded');
+  const off = sumGaps('off');
+  const unknown = sumGaps('unknown');
+  if (off === period.to - period.from)
+    return { result: 'not-applicable', basis: 'recorded', text: 'Scheduled backups were off.', ...cited };
+  const inForce = objectives.filter(
+    ({ since }, index) => since < period.to && (objectives[index + 1]?.since ?? Infinity) > period.from,
+  );
+  const limits = [...new Set(inForce.flatMap(({ maxLoss }) => maxLoss ?? []))];
+  const objective = `The objective was ${limits.map(formatDuration).join(', then ')}`;
+  const hasNoBackup = usable.length === 0 && (node.manifests.length === 0 || node.inPeriod.length > 0);
+  // A chain's settings are not signed. They can excuse time only by a change in the period, or by switching it off.
+  const dependsOnSettings = off > 0 || inForce.length > 1;
+  const basis = getBasis(usable);
+  return {
+    result: exceeded > 0 || hasNoBackup ? 'not-met' : unknown > 0 || usable.length === 0 ? 'unknown' : 'met',
+    basis: basis === 'verified' && (dependsOnSettings || usable.length === 0) ? 'recorded' : basis,
+    text:
+      usable.length === 0
+        ? `There is no intact backup from before the end of the period. ${objective}.`
+        : `${measured} ${objective}${exceeded > 0 ? `, and was exceeded for ${formatDuration(exceeded)}` : ''}.`,
+    details: gaps.map((gap) => describeGap(gap, facts)),
+    figures: {
+      worstLossSeconds: Math.round(worst.loss / 1000),
+      objectiveSeconds: (limits.at(-1) ?? 0) / 1000,
+      exceededSeconds: Math.round(exceeded / 1000),
+    },
+    gaps: gaps.map(({ from, to, kind }) => ({ from: toInstant(new Date(from)), to: toInstant(new Date(to)), kind })),
+    ...cited,
+  };
+}
+
+function describeGap({ from, to, kind, after }: LossGap<Backup>, { formatTime }: ReportFacts): string {
+  const what = {
+    exceeded: `exceeded${after === undefined ? '' : `, after ${after.id}`}`,
+    off: 'backups were off; not counted',
+    unknown: 'no backup yet; the vault does not say whether the node existed',
+  }[kind];
+  return `${formatTime(from)} to ${formatTime(to)}: ${what}`;
+}

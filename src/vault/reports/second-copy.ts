@@ -1,0 +1,126 @@
+import { formatCount } from '../../core/format-count.ts';
+import { buildControl, buildRow, type Control, type RowParts } from '../../core/report/report.ts';
+import { getVolumeSnapshotId } from '../../core/sets/volumes.ts';
+import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
+import { type Vault, VaultUnavailable } from '../../core/vault.ts';
+import { sha256 } from '../../io/digest.ts';
+import { verifyHistory } from '../chain/verify-history.ts';
+import { mapConcurrent } from '../concurrency.ts';
+import { readSnapshotCopyRecord } from '../copies/usable-copy.ts';
+import { verifySets } from '../verify/verify.ts';
+import { readOrAddFinding } from '../verify-log.ts';
+import { type Backup, citeEnds, getBasis, type NodeBackups, type ReportFacts } from './backups.ts';
+
+/** Copies start every hour, and that of a snapshot takes a further run or two. */
+const COPY_HOURS = 3;
+
+const HEADING = {
+  id: 'second-copy',
+  title: 'Backups have a second copy',
+  criterion: `Each backup of the period that has not expired is in the second vault today, and passes verification there. A copy may take ${COPY_HOURS} hours.`,
+} as const;
+
+export async function assessSecondCopy(facts: ReportFacts, second: Vault | undefined): Promise<Control> {
+  const judge = async (node: NodeBackups): Promise<RowParts> => {
+    const evidence = citeEnds(node.inPeriod);
+    if (node.inPeriod.length === 0)
+      return { result: 'not-applicable', basis: 'recorded', text: 'No backup in the period.', evidence: [node.before] };
+    if (facts.policy?.hasSecondVault === false)
+      return { result: 'not-met', basis: 'recorded', text: 'The config has no second vault.', evidence };
+    if (second === undefined) return { result: 'unknown', text: 'The second vault was not given.', evidence };
+    try {
+      return await judgeCopies(facts, second, node);
+    } catch (error) {
+      if (!(error instanceof VaultUnavailable)) throw error;
+      return { result: 'unknown', text: 'The second vault is unreachable.', details: [error.message], evidence };
+    }
+  };
+  return buildControl(
+    HEADING,
+    await mapConcurrent(facts.nodes, async (node) => buildRow(node.node, await judge(node)), 1),
+  );
+}
+
+async function judgeCopies(facts: ReportFacts, second: Vault, node: NodeBackups): Promise<RowParts> {
+  const kept = node.inPeriod.filter(({ isExpired }) => !isExpired);
+  const evidence = citeEnds(kept.length === 0 ? node.inPeriod : kept);
+  if (kept.length === 0) return { result: 'unknown', text: 'All backups of the period have expired.', evidence };
+  const damage = await (node.isChain ? verifyChainCopy : verifySetCopies)(facts, second, node.node, kept);
+  const checked = await mapConcurrent(kept, async (backup) => ({
+    backup,
+    problem: await findCopyProblem(second, backup, damage),
+  }));
+  const copied = checked.flatMap(({ backup, problem }) => (problem === undefined ? [backup] : []));
+  const isPending = ({ backup, problem }: (typeof checked)[number]) =>
+    problem?.mayFollow === true && facts.now - backup.sealedAt < COPY_HOURS * 3_600_000;
+  const pending = checked.filter(isPending).length;
+  const lacking = checked.filter((each) => each.problem !== undefined && !isPending(each));
+  // The record of a snapshot's copy is not signed.
+  const isRecorded = copied.some(({ set }) =>
+    set?.receipts.some(({ artifacts }) => artifacts.some(isSnapshotReferenceKey)),
+  );
+  const basis = getBasis(copied);
+  return {
+    result: lacking.length > 0 ? 'not-met' : copied.length === 0 ? 'unknown' : 'met',
+    basis: basis === 'verified' && isRecorded ? 'recorded' : basis,
+    text: `${copied.length} of ${formatCount(kept.length - pending, node.isChain ? 'run' : 'kept backup')} in ${second.url}.`,
+    details: [
+      ...(pending === 0 ? [] : [`Not counted: ${pending} of the last ${COPY_HOURS} hours, not copied yet`]),
+      ...lacking.map(({ backup, problem }) => `${backup.id}: ${problem?.text}`),
+    ],
+    figures: { copied: copied.length, lacking: lacking.length, pending },
+    evidence: [...evidence, ...lacking.map(({ backup }) => backup)],
+  };
+}
+
+/** What is wrong with a backup in the second vault, by its id. Null if nothing is; absent if it was not verified. */
+type Damage = ReadonlyMap<string, string | null>;
+
+async function verifySetCopies(facts: ReportFacts, vault: Vault, _: string, kept: readonly Backup[]): Promise<Damage> {
+  const { publicKeys, lookupProtocol, signal } = facts;
+  const sets = kept.map(({ id }) => id);
+  const reports = await verifySets({ vault, publicKeys, lookupProtocol, signal, sets, depth: 'structure' });
+  return new Map(
+    reports.map(({ set, expired, findings }) => [
+      set,
+      expired ? 'its files were removed' : (findings.find(({ level }) => level === 'violation')?.text ?? null),
+    ]),
+  );
+}
+
+async function verifyChainCopy(
+  facts: ReportFacts,
+  vault: Vault,
+  node: string,
+  kept: readonly Backup[],
+): Promise<Damage> {
+  const { trust, signal, verified } = facts;
+  const { report } = await verifyHistory(node, { vault, trust, signal, network: verified.network, depth: 'structure' });
+  const text = report.findings.find(({ level }) => level === 'violation')?.text ?? null;
+  return new Map(kept.map(({ id }) => [id, text]));
+}
+
+async function findCopyProblem(
+  second: Vault,
+  backup: Backup,
+  damage: Damage,
+): Promise<{ readonly text: string; readonly mayFollow?: true } | undefined> {
+  const bytes = await second.get(backup.key);
+  if (bytes === undefined) return { text: 'not copied', mayFollow: true };
+  if (sha256(bytes) !== backup.sha256) return { text: 'the second vault has another manifest' };
+  const text = damage.get(backup.id);
+  if (text === undefined) return { text: 'its copy could not be verified', mayFollow: true };
+  if (text !== null) return { text: `in the second vault, ${text}` };
+  if (backup.set === undefined) return undefined;
+  const { manifest } = backup.set;
+  for (const { component, artifacts } of manifest.components) {
+    if (getVolumeSnapshotId(manifest, component) !== undefined)
+      return { text: `${component} is a volume snapshot, which is not copied` };
+    if (!artifacts.some(isSnapshotReferenceKey)) continue;
+    const copy = await readOrAddFinding([], backup.key, () =>
+      readSnapshotCopyRecord(second, { value: manifest }, component),
+    );
+    if (copy === undefined) return { text: `the snapshot of ${component} is not copied`, mayFollow: true };
+  }
+  return undefined;
+}
