@@ -20,8 +20,8 @@ import {
   verifyReceiptsAndReadBacksOfMembers,
   verifyRegistryOfUndeliveredMembers,
 } from '../members/verify-deliveries.ts';
-import { listSetObjectSizes, verifyLogOfKeptAndNamedSets } from '../sets/open-log.ts';
 import { verifyStoredReports } from '../reports/files.ts';
+import { listSetObjectSizes, verifyLogOfKeptAndNamedSets } from '../sets/open-log.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import { type SetVerification, verifySetReceiptsOrderAndPositions } from '../sets/verify-set.ts';
 import { loadPinnedAndEndorsedKeys, type Trust } from '../trust.ts';
