@@ -1,0 +1,218 @@
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { openS3Janitor, openS3Vault } from '../src/aws/open.ts';
+import { createSchedule } from '../src/core/schedule.ts';
+import { putChainSummary } from '../src/vault/chain/state.ts';
+import { startFakeEthereumNode } from '../test/fakes/chain/ethereum-node.ts';
+import { CountingVault } from '../test/fakes/counting-vault.ts';
+import { buildBranch } from '../test/support/chain/toy-network.ts';
+import { buildToyChain } from '../test/support/chain/writer.ts';
+import {
+  listTimesUpTo,
+  NETWORK,
+  runRetention,
+  sealBackups,
+  writeChainRuns,
+} from '../test/support/growth/long-lives.ts';
+import { generateKeys } from '../test/support/sets/toy-sets.ts';
+import type { BenchResult } from './result.ts';
+import { startBucketServer } from './support/bucket-server.ts';
+
+const BACKUPS = 10_000;
+const KEPT = 100;
+const CHAIN_RUNS = 3000;
+const NODES = 30;
+const BACKUPS_PER_NODE = 12;
+const MAX_RATIO = 1.5;
+
+const CLI = join(import.meta.dirname, '../dist/ledgerhold.js');
+const keys = generateKeys();
+
+/** Requests by command. */
+type Counts = Record<string, number>;
+
+interface Bench {
+  readonly root: string;
+  readonly s3: Awaited<ReturnType<typeof startBucketServer>>;
+  /** Of a server that hangs up at once: the nodes' databases are unreachable. */
+  readonly databasePort: number;
+}
+
+/** Counts the S3 requests of the built CLI, each command in a new process, in a large vault and in a tenth of it. */
+export async function run(): Promise<BenchResult> {
+  Object.assign(process.env, { AWS_ACCESS_KEY_ID: 'bench', AWS_SECRET_ACCESS_KEY: 'bench' });
+  const database = createServer((socket) => socket.destroy());
+  await once(database.listen(0, '127.0.0.1'), 'listening');
+  const root = mkdtempSync(join(tmpdir(), 'ledgerhold-growth-'));
+  const bench = { root, s3: await startBucketServer(), databasePort: (database.address() as AddressInfo).port };
+  try {
+    const compare = async (what: string, size: number, measure: (bench: Bench, size: number) => Promise<Counts>) => {
+      const small = await measure(bench, size / 10);
+      const large = await measure(bench, size);
+      console.log(`${what}: ${size / 10} and ${size}`);
+      return Object.entries(large).map(([command, ours]) => {
+        const peer = small[command] ?? Number.NaN;
+        console.log(
+          `  ${command.padEnd(24)} ${`${peer}`.padStart(6)} ${`${ours}`.padStart(6)}  × ${(ours / peer).toFixed(2)}`,
+        );
+        return { command, ours, peer };
+      });
+    };
+    const backups = await compare(`backups ever made, ${KEPT} kept`, BACKUPS, measureBackups);
+    const runs = await compare('runs of a chain', CHAIN_RUNS, measureChain);
+    await compare('nodes', NODES, measureNodes);
+    // A chain's plan names and verifies every file, so it follows the runs.
+    const bounded = [...backups, ...runs.filter(({ command }) => command !== 'restore plan')];
+    const worst = bounded.reduce((a, b) => (b.ours / b.peer > a.ours / a.peer ? b : a));
+    return {
+      name: 'growth',
+      unit: 'requests',
+      ours: worst.ours,
+      peer: { name: `${worst.command} in a tenth of the vault`, value: worst.peer },
+      ratio: worst.ours / worst.peer,
+      limit: { name: `${MAX_RATIO} times that`, value: MAX_RATIO * worst.peer },
+    };
+  } finally {
+    bench.s3.stop();
+    database.close();
+    rmSync(root, { recursive: true, force: true });
+  }
+}
+
+const getLastSlot = (hours: number): Date => createSchedule(hours * 3600, 'UTC').last(new Date());
+
+async function buildNodes({ databasePort }: Bench, vault: CountingVault, count: number, backups: number) {
+  const names = Array.from({ length: count }, (_, n) => `node-${n + 1}`);
+  const getAddress = (node: string, component: string) => `127.0.0.1:${databasePort}/${node}-${component}`;
+  for (const node of names) {
+    const getSource = (component: string) => getAddress(node, component);
+    await sealBackups({ vault, keys, node }, listTimesUpTo(getLastSlot(4), backups, 4), { getSource });
+    await runRetention({ vault, keys, node }, vault, KEPT, new Date());
+  }
+  const describe = (node: string, role: string) => [
+    role,
+    { role, postgres: { url: `postgres://node@${getAddress(node, role)}` } },
+  ];
+  const nodes = names.map((name) => ({
+    name,
+    protocol: 'canton',
+    every: '4 hours',
+    components: Object.fromEntries([describe(name, 'app'), describe(name, 'participant')]),
+  }));
+  return { nodes, retention: { keepLast: KEPT } };
+}
+
+async function measureBackups(bench: Bench, size: number): Promise<Counts> {
+  const vault = new CountingVault();
+  const config = await buildNodes(bench, vault, 1, size);
+  const site = createSite(bench, `backups-${size}`, vault, config);
+  if (size === BACKUPS) await printFolderStatusTime(bench, `${size} backups`, vault, config);
+  const life = { vault: openS3Vault(site.address), keys, node: 'node-1' };
+  return {
+    'idle tick': await site.countIdleTick(),
+    'retention Lambda': await site.count(() => runRetention(life, openS3Janitor(site.address), KEPT, new Date())),
+    status: await site.countCommand('status'),
+    'restore plan': await site.countCommand('restore', 'plan'),
+    plan: await site.countCommand('plan'),
+    doctor: await site.countCommand('doctor'),
+  };
+}
+
+async function measureChain(bench: Bench, size: number): Promise<Counts> {
+  const vault = new CountingVault();
+  const chain = await buildToyChain(buildBranch(size + 1, 1));
+  await writeChainRuns({ vault, keys, node: 'chain' }, chain, listTimesUpTo(getLastSlot(6), size, 6));
+  await putChainSummary(vault, keys.signer, 'chain');
+  await using node = await startFakeEthereumNode({ blocks: chain.blocks, finalized: size });
+  const rpc = node.url;
+  const described = { protocol: 'ethereum', client: 'geth', monitor: { rpc }, validators: [{ name: 'one', rpc }] };
+  const config = { nodes: [{ name: 'chain', enabled: true, timesADay: 4, ...described }] };
+  const site = createSite(bench, `chain-${size}`, vault, config);
+  if (size === CHAIN_RUNS) await printFolderStatusTime(bench, `${size} runs`, vault, config);
+  return {
+    'idle tick': await site.countIdleTick(),
+    backup: await site.countCommand('backup'),
+    status: await site.countCommand('status'),
+    'restore plan': await site.countCommand('restore', 'plan'),
+    plan: await site.countCommand('plan'),
+    doctor: await site.countCommand('doctor'),
+  };
+}
+
+async function measureNodes(bench: Bench, size: number): Promise<Counts> {
+  const vault = new CountingVault();
+  const config = await buildNodes(bench, vault, size, BACKUPS_PER_NODE);
+  const site = createSite(bench, `nodes-${size}`, vault, config);
+  const counts = { 'idle tick': await site.countIdleTick(), status: await site.countCommand('status') };
+  const copied = createSite(bench, `copied-${size}`, vault, { ...config, secondVault: { folder: './second' } });
+  return { ...counts, 'idle tick, second vault': await copied.countIdleTick() };
+}
+
+/** A config, and its vault in a bucket. */
+function createSite({ root, s3 }: Bench, bucket: string, vault: CountingVault, config: object) {
+  s3.buckets.set(bucket, vault);
+  const address = { bucket, region: 'us-east-1', endpoint: s3.endpoint, pathStyle: true };
+  const cwd = writeConfig(join(root, bucket), { ...config, vault: { s3: address } });
+  const count = async (work: () => Promise<unknown>): Promise<number> => {
+    const before = s3.counter.requests;
+    await work();
+    return s3.counter.requests - before;
+  };
+  const countCommand = (...argv: string[]) => count(() => runCli(cwd, argv));
+  const countIdleTick = async () => {
+    // The first tick tests the server, and writes the summary of this copy of the vault.
+    await runCli(cwd, ['serve', '--once']);
+    const objects = vault.objects.size;
+    const requests = await countCommand('serve', '--once');
+    if (vault.objects.size !== objects) throw new Error('a slot became due meanwhile; run the benchmark again');
+    return requests;
+  };
+  return { address, count, countCommand, countIdleTick };
+}
+
+function writeConfig(folder: string, config: object): string {
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(join(folder, 'key.pem'), keys.privateKey, { mode: 0o600 });
+  const common = { network: NETWORK, encryption: 'none', signing: { keyFile: './key.pem' } };
+  writeFileSync(join(folder, 'ledgerhold.yaml'), JSON.stringify({ ...common, ...config }));
+  return folder;
+}
+
+async function printFolderStatusTime({ root }: Bench, what: string, vault: CountingVault, config: object) {
+  const cwd = writeConfig(join(root, what), { ...config, vault: { folder: './vault' } });
+  for (const [key, body] of vault.objects) {
+    mkdirSync(dirname(join(cwd, 'vault', key)), { recursive: true });
+    writeFileSync(join(cwd, 'vault', key), body);
+  }
+  const timer = join(cwd, 'timer.cjs');
+  writeFileSync(
+    timer,
+    `process.on('exit', () => require('fs').writeFileSync('cpu', JSON.stringify(process.cpuUsage())))`,
+  );
+  const seconds: number[] = [];
+  const cpuSeconds: number[] = [];
+  for (let round = 0; round < 3; round += 1) {
+    const began = performance.now();
+    await runCli(cwd, ['status'], ['--require', timer]);
+    seconds.push((performance.now() - began) / 1000);
+    const { user, system } = JSON.parse(readFileSync(join(cwd, 'cpu'), 'utf8')) as NodeJS.CpuUsage;
+    cpuSeconds.push((user + system) / 1e6);
+  }
+  const [best, cpu] = [seconds, cpuSeconds].map((each) => Math.min(...each).toFixed(2));
+  console.log(`status of a folder with ${what}: ${best} s, ${cpu} s of processor time`);
+}
+
+/** Rejects if the command fails. `doctor` may: it finds the databases unreachable. */
+function runCli(cwd: string, argv: readonly string[], nodeOptions: readonly string[] = []): Promise<void> {
+  const env = { ...process.env, HOME: cwd, XDG_STATE_HOME: cwd, XDG_CACHE_HOME: cwd };
+  return new Promise((resolve, reject) => {
+    execFile(process.execPath, [...nodeOptions, CLI, ...argv], { cwd, env, maxBuffer: 2 ** 26 }, (error, stdout) => {
+      if (error === null || argv[0] === 'doctor') resolve();
+      else reject(new Error(`${error.message}\n${stdout}`));
+    });
+  });
+}

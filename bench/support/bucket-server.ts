@@ -1,0 +1,64 @@
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer, type IncomingMessage } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { buffer } from 'node:stream/consumers';
+import { type CountingVault, KEYS_PER_PAGE } from '../../test/fakes/counting-vault.ts';
+
+interface Answer {
+  readonly status: number;
+  readonly body?: string | Uint8Array;
+}
+
+/** Serves vaults as buckets on loopback, with S3's page size, and counts the requests. Has no multipart uploads. */
+export async function startBucketServer() {
+  const buckets = new Map<string, CountingVault>();
+  const counter = { requests: 0 };
+  const server = createServer(async (request, response) => {
+    counter.requests += 1;
+    const sent = await buffer(request);
+    const { status, body = '' } = await answerRequest(buckets, request, sent);
+    const etag = createHash('md5')
+      .update(sent.length > 0 ? sent : body)
+      .digest('hex');
+    response.writeHead(status, { 'content-length': Buffer.byteLength(body), etag: `"${etag}"` }).end(body);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return { endpoint, buckets, counter, stop: () => server.close().closeAllConnections() };
+}
+
+const refuse = (status: number, code: string): Answer => ({ status, body: `<Error><Code>${code}</Code></Error>` });
+
+async function answerRequest(
+  buckets: ReadonlyMap<string, CountingVault>,
+  { url = '', method, headers }: IncomingMessage,
+  sent: Buffer,
+): Promise<Answer> {
+  const { pathname, searchParams: query } = new URL(url, 'http://bucket');
+  const [, name = '', ...path] = decodeURIComponent(pathname).split('/');
+  const key = path.join('/');
+  const vault = buckets.get(name);
+  if (vault === undefined) return refuse(404, 'NoSuchBucket');
+  if (key === '')
+    return { status: 200, body: query.has('list-type') ? await formatListing(vault, query) : '<None></None>' };
+  if (method === 'PUT') return (await vault.putOnce(key, sent)) ? { status: 200 } : refuse(412, 'PreconditionFailed');
+  if (method === 'DELETE') return vault.remove(key).then(() => ({ status: 204 }));
+  const body = vault.objects.get(key);
+  if (body === undefined) return refuse(404, 'NoSuchKey');
+  const [, start, end] = /^bytes=(\d+)-(\d*)$/.exec(headers.range ?? '') ?? [];
+  if (start === undefined) return { status: 200, body };
+  return { status: 206, body: body.subarray(Number(start), end === '' ? undefined : Number(end) + 1) };
+}
+
+async function formatListing(vault: CountingVault, query: URLSearchParams): Promise<string> {
+  const after = query.get('continuation-token') ?? query.get('start-after') ?? '';
+  const size = Math.min(KEYS_PER_PAGE, Number(query.get('max-keys') ?? KEYS_PER_PAGE));
+  const { keys, isTruncated } = vault.listPage(query.get('prefix') ?? '', after, size);
+  const contents = (await Promise.all(keys.map((key) => vault.stat(key)))).map(
+    (object) =>
+      `<Contents><Key>${object?.key}</Key><Size>${object?.size}</Size><LastModified>${object?.modifiedAt.toISOString()}</LastModified></Contents>`,
+  );
+  const next = isTruncated ? `<NextContinuationToken>${keys.at(-1)}</NextContinuationToken>` : '';
+  return `<ListBucketResult><IsTruncated>${isTruncated}</IsTruncated>${next}${contents.join('')}</ListBucketResult>`;
+}
