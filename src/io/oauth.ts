@@ -48,8 +48,12 @@ export function createTokenProvider(auth: Auth, url: string, http: Http, now: ()
     return async () => signJwtWithWellKnownSecret(auth.unsafe.user, auth.unsafe.audience, now());
   }
   let cached = { token: '', until: 0 };
+  let lastUsedAt = 0;
   return async (signal) => {
-    if (now().getTime() >= cached.until) cached = await fetchToken(auth, http, now, signal);
+    const time = now().getTime();
+    // After the clock has gone back, the token's age is unknown.
+    if (time >= cached.until || time < lastUsedAt) cached = await fetchToken(auth, http, now, signal);
+    lastUsedAt = time;
     return cached.token;
   };
 }

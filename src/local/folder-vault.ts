@@ -66,7 +66,7 @@ async function removeObject(tree: FolderTree, key: string): Promise<boolean> {
   return true;
 }
 
-async function removeAbandonedTempFiles(tree: FolderTree, modifiedBefore: Date): Promise<number> {
+export async function removeAbandonedTempFiles(tree: FolderTree, modifiedBefore: Date): Promise<number> {
   const folder = join(tree.root, UNFINISHED);
   let swept = 0;
   for (const name of (await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, readdir(folder))) ?? []) {

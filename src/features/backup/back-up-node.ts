@@ -1,3 +1,4 @@
+import { runsOnAws } from '../../config/from-aws.ts';
 import { isChainNode } from '../../config/order.ts';
 import { getChainCompanionNode } from '../../config/payloads.ts';
 import type { Slot } from '../../core/names.ts';
@@ -13,6 +14,7 @@ import {
   type SetBackup,
   type SetBackupStatus,
 } from './sets/backup.ts';
+import { getNodeRetention } from './snapshot-budget.ts';
 
 export interface NodeBackupRequest extends CaptureOptions {
   /** May be omitted if the config has only one node. */
@@ -46,4 +48,13 @@ export async function backUpNode(ctx: Context, request: NodeBackupRequest): Prom
   const payloads = await backUpSetNodeLocally(ctx, payloadNode, run, request);
   const status = payloads.status === 'ALREADY_SEALED' ? chainStatus : payloads.status;
   return { kind: 'chain', status, chain, payloads };
+}
+
+/** Whether the node has retention rules that only `serve` and `prune` apply, because it is not deployed on AWS. */
+export function hasLocalRetention({ config }: Context, name: string | undefined): boolean {
+  const node = requireNamedOrOnlyNode(config, name);
+  const expiring = isChainNode(node) ? getChainCompanionNode(node) : node;
+  return (
+    expiring !== undefined && !runsOnAws(config, expiring) && Object.keys(getNodeRetention(config, expiring)).length > 0
+  );
 }

@@ -8,7 +8,13 @@ import type { VolumeJanitor } from '../../core/sets/volumes.ts';
 import type { SnapshotJanitor } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
 import { refillReserveFile, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
-import { applyRetention, type KeepCounts, planRetention, type RetentionResult } from '../../vault/sets/retain.ts';
+import {
+  applyRetention,
+  type KeepCounts,
+  planRetention,
+  type RetentionPlan,
+  type RetentionResult,
+} from '../../vault/sets/retain.ts';
 import { getNodeRetention } from '../backup/snapshot-budget.ts';
 import { openSigner, requireNamedOrOnlyNode } from '../shared/config.ts';
 import { getMaxRestorableAgeHours, openRdsJanitor, openVolumeJanitor } from '../shared/node-snapshots.ts';
@@ -17,12 +23,24 @@ import { openJanitor } from '../shared/vaults.ts';
 import { type ServeContext } from './context.ts';
 import type { RetentionSummary } from './slot-work.ts';
 
+/** What retention would remove. Nothing is written before `apply`. */
+export interface PreparedRetention {
+  readonly plan: RetentionPlan;
+  readonly damaged: readonly string[];
+  apply(signal: AbortSignal): Promise<RetentionResult>;
+}
+
 /** Applies retention to a node in the first vault, and to its snapshots. */
 export async function applyNodeRetention(
   ctx: ServeContext,
   node: string,
   signal: AbortSignal,
 ): Promise<RetentionSummary> {
+  const { damaged, apply } = await prepareNodeRetention(ctx, node);
+  return { done: describeRetention(await apply(signal)), damaged };
+}
+
+export async function prepareNodeRetention(ctx: ServeContext, node: string): Promise<PreparedRetention> {
   const { config } = ctx;
   const named = requireNamedOrOnlyNode(config, node);
   const keep = isSetNode(named) ? getNodeRetention(config, named) : {};
@@ -32,8 +50,7 @@ export async function applyNodeRetention(
     rds: await openRdsJanitor(config, node),
     volumes: await openVolumeJanitor(ctx, config, node),
   };
-  const { damaged, ...result } = await planAndApplyRetention(ctx, first, node, keep, signal);
-  return { done: describeRetention(result), damaged };
+  return prepareRetention(ctx, first, node, keep);
 }
 
 /** Removes from the second vault what has expired in the first, and unfinished files. Resolves to lines for the log. */
@@ -42,14 +59,17 @@ export async function expireBackupsInSecondVault(
   second: Vault,
   location: VaultLocation,
   signal: AbortSignal,
+  nodes?: readonly string[],
 ): Promise<string[]> {
   // This machine should not have permission to delete from a second bucket. A lifecycle rule does that.
   if (location.folder === undefined) return [];
   const { config } = ctx;
   const lines = await sweepUnfinishedFiles(ctx, location);
   for (const { name } of [...config.nodes.filter(isSetNode), ...listChainCompanionNodes(config)]) {
+    if (nodes?.includes(name) === false) continue;
     // Without retention rules nothing new expires, so this removes only what has expired in the first vault.
-    lines.push(...describeRetention(await planAndApplyRetention(ctx, { vault: second, location }, name, {}, signal)));
+    const { apply } = await prepareRetention(ctx, { vault: second, location }, name, {});
+    lines.push(...describeRetention(await apply(signal)));
   }
   return lines;
 }
@@ -71,13 +91,12 @@ interface RetentionTarget {
   readonly volumes?: VolumeJanitor | undefined;
 }
 
-async function planAndApplyRetention(
+async function prepareRetention(
   ctx: ServeContext,
   { vault, location, rds, volumes }: RetentionTarget,
   node: string,
   keep: KeepCounts,
-  signal: AbortSignal,
-): Promise<RetentionResult & { readonly damaged: string[] }> {
+): Promise<PreparedRetention> {
   const { clock } = ctx;
   const signer = await openSigner(ctx);
   const publicKeys = await readConfigPublicKeys(ctx, signer);
@@ -104,10 +123,13 @@ async function planAndApplyRetention(
     ...(rds && { snapshots: rds }),
     ...(volumes && { volumes }),
   };
-  const result = await applyRetention(plan, ports, signal);
-  if (folder !== undefined) await refillReserveFile(folder);
   return {
-    ...result,
+    plan,
+    apply: async (signal) => {
+      const result = await applyRetention(plan, ports, signal);
+      if (folder !== undefined) await refillReserveFile(folder);
+      return result;
+    },
     damaged: plan.damaged.map(({ set, key }) => `${set.stored.id}: ${key} is missing or incomplete`),
   };
 }

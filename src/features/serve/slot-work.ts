@@ -33,7 +33,7 @@ export interface SlotSteps {
   backup(node: string, slot: string, signal: AbortSignal): Promise<RunResult>;
   retain(node: string, signal: AbortSignal): Promise<RetentionSummary>;
   /** Copies missing objects to the second vault. Resolves to lines for the log. Absent without a second vault. */
-  copy?(signal: AbortSignal): Promise<readonly string[]>;
+  copy?(signal: AbortSignal, nodes: readonly string[]): Promise<readonly string[]>;
 }
 
 export interface SlotPorts {
@@ -167,10 +167,11 @@ export async function copyToSecondVaultAndUpdateAlarms(
   ports: SlotPorts,
   signal: AbortSignal,
 ): Promise<unknown[]> {
-  const copying = slots.length === 0 ? undefined : ports.steps.copy?.(signal);
+  const slotByNode = new Map(slots.map(({ node, slot }) => [node, slot]));
+  const copying = slots.length === 0 ? undefined : ports.steps.copy?.(signal, [...slotByNode.keys()]);
   if (copying === undefined) return [];
   const errors = new Set<unknown>();
-  for (const [node, slot] of new Map(slots.map((each) => [each.node, each.slot]))) {
+  for (const [node, slot] of slotByNode) {
     const end = await runAndRaiseAlarmOnError(
       { node, slot, ports, signal },
       () => 'SECOND_VAULT_BEHIND',

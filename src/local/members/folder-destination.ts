@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { lstat } from 'node:fs/promises';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import {
   createTamperedFault,
   type Deliverable,
@@ -11,14 +11,15 @@ import {
 } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
 import { getMemberPrefix } from '../../core/names.ts';
+import { SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
 import { type Vault, VaultUnavailable, VaultUnfit } from '../../core/vault.ts';
 import { getOrCreateStuckCallSet } from '../../io/stuck-calls.ts';
-import { InvalidKey } from '../../vault/keys.ts';
+import { InvalidKey, UNFINISHED } from '../../vault/keys.ts';
 import { systemTimer, type Timer, withIdleTimeout } from '../../vault/members/idle-timeout.ts';
 import { hasDiskFullCode, ignoreOrTranslateDiskErrors, translateDiskErrors } from '../disk-errors.ts';
 import { createHashingWriter } from '../folder-fill.ts';
 import { createFolderTree, type FolderTree, NOT_FOUND_CODES } from '../folder-tree.ts';
-import { createTreeVault } from '../folder-vault.ts';
+import { createTreeVault, removeAbandonedTempFiles } from '../folder-vault.ts';
 import { type ContentWriter, probeWriteAccess, writeObjectIfAbsent } from '../folder-write.ts';
 import { assertFileSystemSupportsVault } from '../probe-disk.ts';
 import { resolveRealPath } from '../real-path.ts';
@@ -81,10 +82,12 @@ function createFolderDestinationWithoutTimeout(
     });
     return known;
   };
+  let swept: Promise<void> | undefined;
   return {
     url: vault.url,
     put: async (item, body, signal) => {
       await assertCanaryOnce();
+      await (swept ??= sweepUnfinishedFiles(tree));
       return putDeliverable({ tree, vault, files }, item, body, signal);
     },
     read: async (key) => {
@@ -96,6 +99,18 @@ function createFolderDestinationWithoutTimeout(
     mayRead: async () => true,
     check: () => checkMemberFolder(path, tree, info),
   };
+}
+
+/** Removes what killed deliveries have left. A failure is ignored: the write that follows reports a faulty disk. */
+async function sweepUnfinishedFiles(tree: FolderTree): Promise<void> {
+  try {
+    await tree.guard();
+    // The member owns this folder, so follow no link out of it.
+    if (!(await lstat(join(tree.root, UNFINISHED))).isDirectory()) return;
+    await removeAbandonedTempFiles(tree, new Date(Date.now() - SWEEP_GRACE_HOURS * 3_600_000));
+  } catch {
+    // The next delivery or check tries again.
+  }
 }
 
 /** Refuses symbolic links, and a folder whose disk is no longer mounted. */
@@ -125,6 +140,7 @@ async function checkMemberFolder(
     await tree.guard();
     // If an earlier check left a canary, a folder without one is a different folder.
     if (wasSound && (await vault.stat(CANARY)) === undefined) return [createMissingCanaryFault(path)];
+    await sweepUnfinishedFiles(tree);
     // Probe the file names and hard links that a delivery needs, before anything is written.
     await assertFileSystemSupportsVault(tree.root);
     if (await vault.putOnce(CANARY, canaryText)) return [];

@@ -157,10 +157,12 @@ describe('members of a network on one machine', () => {
     const file = join(shareOf('bank-a'), 'chain/consortium', name);
     await rm(file);
     await writeFile(file, 'other bytes');
+    const exits: number[] = [];
     for (let day = 1; day <= 7; day++) {
       now = new Date(Date.UTC(2026, 10, day, 12));
-      expect((await cli('serve', '--once')).exit).toBe(0);
+      exits.push((await cli('serve', '--once')).exit);
     }
+    expect(exits.join('')).toMatch(/^0*1+$/);
     const { members } = (await cli('members', 'list')).json() as { members: object[] };
     expect(members).toMatchObject([
       { member: 'bank-a', state: 'suspended', fault: { name: 'TAMPERED' }, readBack: { whole: false } },

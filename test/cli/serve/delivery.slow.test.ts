@@ -45,7 +45,10 @@ test('serve delivers what it has sealed, tells who is suspended, and serves the 
   await rename(join(world.cwd, 'bank-b'), join(world.cwd, 'away'));
   now = new Date('2026-11-01T06:00:30Z');
   const again = await world.cli('serve', '--once');
-  expect(again.json()).toMatchObject({ code: 'SERVED' });
+  expect(again.exit).toBe(5);
+  expect(again.json()).toMatchObject({
+    failures: [{ step: 'delivery', subject: 'bank-b', error: { name: 'ANOTHER_FOLDER' } }],
+  });
   expect(again.stderr).toContain('bank-b: MEMBER_SUSPENDED raised: ANOTHER_FOLDER');
   expect(await members()).toMatchObject([{ progress: 1, fault: null }, { state: 'suspended' }]);
 });

@@ -1,6 +1,7 @@
-import { cp, mkdir, mkdtemp, readdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readdir, readFile, rename, rm, symlink, utimes, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { Readable } from 'node:stream';
 import { describe, expect, test } from '@jest/globals';
 import type { Destination } from '../../../src/core/members/delivery.ts';
 import { getMemberPrefix } from '../../../src/core/names.ts';
@@ -25,11 +26,24 @@ const folder = async (options?: FolderOptions) => {
       await writeFile(at(key), bytes);
     },
     provide: async () => {},
+    at,
     cleanup: () => rm(path, { recursive: true }),
   };
 };
 
 behavesLikeADestination('a folder', folder, { readsBack: true });
+
+test('a delivery removes unfinished files that are older than a day', async () => {
+  const { destination, plant, held, at, cleanup } = await folder();
+  await destination.check();
+  const [old, fresh, body] = ['.ledgerhold-tmp/old', '.ledgerhold-tmp/fresh', Buffer.from('x')];
+  for (const key of [old, fresh]) await plant(key, body);
+  await utimes(at(old), 0, 0);
+  const item = { key: 'chain/x', size: 1, sha256: sha256(body), kind: 'file' } as const;
+  await destination.put(item, () => Readable.from([body]), AbortSignal.any([]));
+  expect([await held(old), await held(fresh)]).toEqual([undefined, body]);
+  await cleanup();
+});
 
 /** Members' folders on the machine of a vault, whose files are copied. */
 const besideAVault = async () => {

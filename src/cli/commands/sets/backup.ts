@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
 import { Reason } from '../../../core/sets/manifest.ts';
-import { backUpNode } from '../../../features/backup/back-up-node.ts';
+import { backUpNode, hasLocalRetention } from '../../../features/backup/back-up-node.ts';
 import { NodeBackupJson, toNodeBackupJson } from '../../../features/backup/json.ts';
 import type { CaptureOptions, SetBackupStatus } from '../../../features/backup/sets/backup.ts';
 import { parseSlot } from '../../../features/shared/nodes.ts';
@@ -23,6 +23,8 @@ export const BACKUP_EXITS: Readonly<Record<SetBackupStatus, ExitCode>> = {
   SEALED_WITHOUT_IDENTITIES: 4,
   SEALED_INCOMPLETE: 4,
 };
+
+const RETENTION_HINT = 'Nothing was removed: `ledgerhold prune` and `serve` apply retention.';
 
 export function define(command: Command, act: HandlerFactory): void {
   command
@@ -55,6 +57,6 @@ export async function runBackupCommand(
     code: result.status,
     data: toNodeBackupJson(result),
     schema: NodeBackupJson,
-    text: formatNodeBackup(result),
+    text: [...formatNodeBackup(result), ...(hasLocalRetention(ctx, options.node) ? [RETENTION_HINT] : [])],
   };
 }

@@ -1,0 +1,29 @@
+import type { Command } from 'commander';
+import { PruneJson, type PruneRequest, pruneBackups, toPruneJson } from '../../../features/serve/prune.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
+import { loadContext } from '../../context.ts';
+import { getExitCode, pickWorstExitCode } from '../../exit-codes.ts';
+import { toFailureJson } from '../../render/failure.ts';
+import { formatPruneResult } from '../../render/sets/prune.ts';
+
+export function define(command: Command, act: HandlerFactory): void {
+  command
+    .option('--node <name>', 'only this node')
+    .option('--dry-run', 'show what would expire and why the rest is kept; remove nothing')
+    .action(act<PruneRequest>(runPrune));
+}
+
+async function runPrune(cli: CliContext, request: PruneRequest): Promise<CommandResult> {
+  const result = await pruneBackups(await loadContext(cli), request);
+  const errors = result.nodes.flatMap(({ error }) => error ?? []);
+  const exit = pickWorstExitCode(errors.map(getExitCode));
+  const mainError = errors.find((error) => getExitCode(error) === exit);
+  const successCode = result.dryRun ? 'DRY_RUN' : 'PRUNED';
+  return {
+    exit,
+    code: mainError === undefined ? successCode : toFailureJson(mainError).code,
+    data: toPruneJson(result, mainError),
+    schema: PruneJson,
+    text: formatPruneResult(result),
+  };
+}

@@ -1,0 +1,99 @@
+import * as z from 'zod';
+import { runsOnAws } from '../../config/from-aws.ts';
+import type { AnyNode } from '../../config/nodes.ts';
+import { isChainNode } from '../../config/order.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import type { RetentionPlan } from '../../vault/sets/retain.ts';
+import { selectNamedOrEnabledNodes } from '../shared/config.ts';
+import type { Context } from '../shared/context.ts';
+import { ErrorJson, toErrorJson } from '../shared/error-json.ts';
+import type { Json } from '../shared/json.ts';
+import { logProgress, type ServeContext } from './context.ts';
+import { prepareNodeRetention, sweepUnfinishedFiles } from './retention.ts';
+import { BackupDamaged } from './slot-work.ts';
+
+export interface PruneRequest {
+  /** Default: all enabled nodes. */
+  readonly node?: string | undefined;
+  readonly dryRun?: boolean | undefined;
+}
+
+/** With `dryRun`, the fields say what would be removed. */
+const PrunedNodeJson = z.object({
+  node: z.string(),
+  /** Why the node was left alone: a chain never expires, and a deployed node's retention runs on AWS. */
+  skipped: z.enum(['chain', 'aws']).optional(),
+  /** Ids of backups, oldest first. */
+  expired: z.array(z.string()),
+  kept: z.array(z.object({ id: z.string(), reasons: z.array(z.string()) })),
+  /** Bytes freed in the vault. A dry run does not count chunks that backups share. */
+  bytes: z.number(),
+  /** Deleted snapshots, and those that are still in use. Absent in a dry run. */
+  snapshots: z.array(z.string()).optional(),
+  busySnapshots: z.array(z.string()).optional(),
+  error: ErrorJson.optional(),
+});
+
+export const PruneJson = z.object({ dryRun: z.boolean(), nodes: z.array(PrunedNodeJson), error: ErrorJson.optional() });
+
+export type PrunedNode = Omit<Json<typeof PrunedNodeJson>, 'error'> & { readonly error?: LedgerholdError };
+
+export interface PruneResult {
+  readonly dryRun: boolean;
+  readonly nodes: readonly PrunedNode[];
+}
+
+const NOTHING = { expired: [], kept: [], bytes: 0 };
+
+/** Applies the config's retention to the first vault, as `serve` does after each backup. A node's failure is a result. */
+export async function pruneBackups(base: Context, { node, dryRun = false }: PruneRequest): Promise<PruneResult> {
+  const selected = selectNamedOrEnabledNodes(base.config, node);
+  const ctx = { ...base, vault: await base.openVault() };
+  const nodes: PrunedNode[] = [];
+  for (const each of selected) {
+    try {
+      nodes.push(await pruneNode(ctx, each, dryRun));
+    } catch (error) {
+      ctx.signal.throwIfAborted();
+      if (!(error instanceof LedgerholdError)) throw error;
+      nodes.push({ node: each.name, ...NOTHING, error });
+    }
+  }
+  return { dryRun, nodes };
+}
+
+async function pruneNode(ctx: ServeContext, node: AnyNode, dryRun: boolean): Promise<PrunedNode> {
+  const { name } = node;
+  if (isChainNode(node)) {
+    if (!dryRun) for (const line of await sweepUnfinishedFiles(ctx, ctx.config.vault)) logProgress(ctx, line);
+    return { node: name, skipped: 'chain', ...NOTHING };
+  }
+  if (runsOnAws(ctx.config, node)) return { node: name, skipped: 'aws', ...NOTHING };
+  logProgress(ctx, `${name}: reading its backups`);
+  const { plan, damaged, apply } = await prepareNodeRetention(ctx, name);
+  const planned = {
+    node: name,
+    ...summarizePlan(plan),
+    ...(damaged.length > 0 && { error: new BackupDamaged(damaged) }),
+  };
+  if (dryRun) return planned;
+  const { expired, bytes, snapshots, busy } = await apply(ctx.signal);
+  return { ...planned, expired, bytes, snapshots, busySnapshots: busy };
+}
+
+function summarizePlan({ sets }: RetentionPlan): Pick<PrunedNode, 'expired' | 'kept' | 'bytes'> {
+  const oldestFirst = sets.toReversed();
+  const dropped = oldestFirst.filter(({ keep }) => !keep);
+  return {
+    expired: dropped.map(({ set }) => set.stored.id),
+    kept: oldestFirst.filter(({ keep }) => keep).map(({ set, reasons }) => ({ id: set.stored.id, reasons })),
+    bytes: dropped.reduce((sum, { set }) => sum + set.bytes, 0),
+  };
+}
+
+/** `mainError`: the one of the nodes' errors that the caller reports as the failure of the whole call. */
+export const toPruneJson = ({ dryRun, nodes }: PruneResult, mainError?: unknown): Json<typeof PruneJson> => ({
+  dryRun,
+  nodes: nodes.map(({ error, ...node }) => ({ ...node, ...(error && { error: toErrorJson(error) }) })),
+  ...(mainError !== undefined && { error: toErrorJson(mainError) }),
+});
