@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { EXIT_CODES, WORST_FIRST } from '../src/cli/exit-codes.ts';
+import { getCommandPath } from '../src/cli/help/help.ts';
 import { createProgram, loadAndDefineCommand } from '../src/cli/program.ts';
 
 const nullStream = { write: () => {} };
@@ -17,6 +18,8 @@ export async function renderCliReference(): Promise<string> {
     '',
     'Results go to stdout, progress and logs to stderr. With `--json` the last thing on stdout is one object,',
     '`{ "ok": …, "code": "…", … }`; after a failure it has `error: { name, message, remedy }`.',
+    '',
+    'On a terminal, text is wrapped to its width, and has color unless `NO_COLOR` is set. Every `--help` has examples.',
     '',
     ...renderTable(['every command', ''], buildOptionRows(cli)),
     '',
@@ -51,9 +54,6 @@ function renderCommandSection(command: Command, mark: string): string[] {
     ...command.commands.flatMap((child) => renderCommandSection(child, `${mark}#`)),
   ];
 }
-
-const getCommandPath = (command: Command): string =>
-  command.parent?.parent ? `${getCommandPath(command.parent)} ${command.name()}` : command.name();
 
 const buildOptionRows = (command: Command): string[][] =>
   command.options

@@ -2,7 +2,7 @@ import { quoteShellArg, quoteShellPath } from '../core/shell-quote.ts';
 import type { BaseContext, CommandOptions } from '../features/shared/context.ts';
 import { resolveUserPath } from '../features/shared/paths.ts';
 import { readUserName } from '../io/system/user.ts';
-import { type CliContext, DEFAULT_CONFIG } from './command.ts';
+import { type CliContext, CONFIG_VARIABLE, DEFAULT_CONFIG } from './command.ts';
 
 /**
  * The context of a command that needs neither a config nor a vault. Separate from `context.ts`, so that such a command
@@ -15,18 +15,20 @@ export const createBaseContext = (cli: CliContext): BaseContext => ({
   childEnv: cli.env,
   report: ({ type, message }) => (type === 'warning' ? cli.warn(message) : cli.note(message)),
   resolvePath: (path) => resolveUserPath(cli.cwd, path),
-  formatCommand: (argv, options) => formatLedgerholdCommandLine(cli.flags.config, argv, options),
+  formatCommand: (argv, options) => formatLedgerholdCommandLine(cli, argv, options),
 });
 
 function formatLedgerholdCommandLine(
-  configFile: string,
+  { flags: { config }, env }: CliContext,
   argv: readonly string[],
   { vault, publicKey = [], identity }: CommandOptions = {},
 ): string {
+  // Without `--config`, the variable would send a pasted command to another config.
+  const isImplied = config === DEFAULT_CONFIG && (env[CONFIG_VARIABLE] || config) === config;
   return [
     'ledgerhold',
     ...argv,
-    ...(configFile === DEFAULT_CONFIG ? [] : ['--config', quoteShellPath(configFile)]),
+    ...(isImplied ? [] : ['--config', quoteShellPath(config)]),
     ...(vault === undefined ? [] : ['--vault', quoteShellArg(vault)]),
     ...(publicKey.length === 0 ? [] : ['--public-key', ...publicKey.map(quoteShellPath)]),
     ...(identity === undefined ? [] : ['--identity', quoteShellPath(identity)]),

@@ -22,7 +22,10 @@ export interface CliContext {
   progress(names: readonly string[]): Promise<ProgressView>;
 }
 
-/** The config file that is read from the working directory unless `--config` names another. */
+/** The environment variable that names the config if `--config` does not. */
+export const CONFIG_VARIABLE = 'LEDGERHOLD_CONFIG';
+
+/** The config file that is read from the working directory unless another is named. */
 export const DEFAULT_CONFIG = 'ledgerhold.yaml';
 
 export interface GlobalFlags {

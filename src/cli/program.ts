@@ -2,13 +2,14 @@ import { Command } from 'commander';
 import { withoutV8NewSpaceGrowth } from '../io/new-space.ts';
 import {
   type CliContext,
+  CONFIG_VARIABLE,
   type CommandResult,
   DEFAULT_CONFIG,
   type GlobalFlags,
   type HandlerFactory,
 } from './command.ts';
 import { COMMANDS } from './commands.ts';
-import { formatExitCodes } from './render/exit-codes.ts';
+import { configureHelp } from './help/help.ts';
 import type { Streams } from './render/screen.ts';
 
 /** Runs a command's handler with the parsed global flags. */
@@ -26,24 +27,26 @@ export interface ProgramOptions {
 
 /** Builds the argument parser. A command's module is loaded only when that command is run. */
 export function createProgram({ version, streams, json }: ProgramOptions, runHandler: HandlerRunner): Command {
+  const defaultConfig = streams.env?.[CONFIG_VARIABLE] || DEFAULT_CONFIG;
   const cli = new Command('ledgerhold')
     .description('Backup and disaster recovery for distributed-ledger nodes.')
     .version(version, '--version', 'print the version')
-    .option('--config <file>', 'the config file', DEFAULT_CONFIG)
+    .option('-c, --config <file>', `the config file; or set ${CONFIG_VARIABLE}`, defaultConfig)
     .option('--json', 'print the result as one JSON object, on the last line of stdout')
     .option('--quiet', 'do not print progress to stderr')
-    .helpOption('--help', 'show this help')
-    .helpCommand(false)
-    .configureHelp({ showGlobalOptions: true, sortSubcommands: false })
     .configureOutput({
       writeOut: (text) => void streams.stdout.write(text),
       writeErr: (text) => void (json || streams.stderr.write(text)),
       // Suppresses commander's error message, because ours also has a remedy.
       outputError: () => {},
     })
-    .addHelpText('afterAll', formatExitCodes())
     .exitOverride()
-    .hook('preSubcommand', (_program, subcommand) => loadAndDefineCommand(subcommand, runHandler));
+    .hook('preSubcommand', async (program, subcommand) => {
+      // A completion script needs the options of all commands.
+      const needed = subcommand.name() === 'completion' ? program.commands : [subcommand];
+      for (const command of needed) await loadAndDefineCommand(command, runHandler);
+    });
+  configureHelp(cli, streams);
   for (const { name, summary } of COMMANDS) cli.command(name).description(summary);
   return cli;
 }

@@ -1,0 +1,100 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { tmpdir } from 'node:os';
+import { describe, expect, test } from '@jest/globals';
+import type { Command } from 'commander';
+import { createBaseContext } from '../../src/cli/base-context.ts';
+import type { CliContext } from '../../src/cli/command.ts';
+import { EXAMPLES } from '../../src/cli/help/examples.ts';
+import { getCommandPath } from '../../src/cli/help/help.ts';
+import { createProgram, loadAndDefineCommand } from '../../src/cli/program.ts';
+import { runCli } from '../support/cli/cli.ts';
+
+const cwd = tmpdir();
+const silent = { write: () => {} };
+const createParser = (onRun: () => void = () => {}) =>
+  createProgram({ version: '', streams: { stdout: silent, stderr: silent }, json: false }, async () => onRun());
+
+const program = createParser();
+for (const command of program.commands) await loadAndDefineCommand(command, async () => {});
+const listCommands = (command: Command): Command[] => [command, ...command.commands.flatMap(listCommands)];
+const paths = listCommands(program).map(getCommandPath);
+
+/** Splits like a shell, up to a redirection, and with a value for `$PIN`. */
+const splitWords = (line: string) =>
+  (
+    line
+      .replace(/ > .*/, '')
+      .replace('$PIN', 'ab'.repeat(32))
+      .match(/'[^']*'|\S+/g) ?? []
+  ).map((word) => word.replaceAll("'", ''));
+
+describe.each(paths)('ledgerhold %s -h', (path) => {
+  test('fits 80 columns, lists each option once, and has examples that parse', async () => {
+    const { exit, stdout } = await runCli([...splitWords(path), '-h'], { cwd, env: {} });
+    expect(exit).toBe(0);
+    expect(stdout.split('\n').filter((line) => line.length > 80)).toEqual([]);
+    expect(stdout.includes('Exit codes:')).toBe(path === '');
+    const options = stdout.match(/(?<=^ {2}(?:-\w, )?)--[\w-]+/gm) ?? [];
+    expect(options).toEqual([...new Set(options)]);
+
+    const examples = stdout.replaceAll('\\\n', '').match(/(?<=^ {2}ledgerhold ).*/gm) ?? [];
+    expect(examples).not.toEqual([]);
+    for (const example of examples) {
+      expect(example.startsWith(path)).toBe(true);
+      // The handler is not run.
+      let isAccepted = false;
+      await createParser(() => (isAccepted = true)).parseAsync(splitWords(example), { from: 'user' });
+      expect(isAccepted).toBe(true);
+    }
+  });
+});
+
+test('every example belongs to a command', () => {
+  expect(paths).toEqual(expect.arrayContaining(Object.keys(EXAMPLES)));
+});
+
+describe('the config', () => {
+  test.each([
+    [[], { LEDGERHOLD_CONFIG: 'no-variable.yaml' }, 'no-variable.yaml'],
+    [['-c', 'no-option.yaml'], { LEDGERHOLD_CONFIG: 'no-variable.yaml' }, 'no-option.yaml'],
+    [[], { LEDGERHOLD_CONFIG: '' }, 'ledgerhold.yaml'],
+  ])('with %j and %j is %s', async (args, env, file) => {
+    const { stderr } = await runCli(['plan', ...args], { cwd: '/no-such-folder', env });
+    expect(stderr).toContain(`/no-such-folder/${file}`);
+  });
+
+  test('is named in a printed command if the variable names another', () => {
+    const format = (env: object) =>
+      createBaseContext({ flags: { config: 'ledgerhold.yaml' }, env } as CliContext).formatCommand(['backup']);
+    expect(format({})).toBe('ledgerhold backup');
+    expect(format({ LEDGERHOLD_CONFIG: 'other.yaml' })).toBe('ledgerhold backup --config ledgerhold.yaml');
+  });
+});
+
+/** Shell code that prints the candidates for a line. Outside a terminal, zsh's completion system is replaced. */
+const COMPLETE = {
+  bash: (script: string, line: string) => `${script}
+    COMP_WORDS=(${line.replace(/ $/, " ''")}); COMP_CWORD=$((\${#COMP_WORDS[@]} - 1))
+    _ledgerhold; printf '%s\\n' "\${COMPREPLY[@]}"`,
+  zsh: (script: string, line: string) => `compdef() { :; }; _files() { :; }
+    compadd() { shift; print -l -- \${(M)@:#$words[CURRENT]*}; }\n${script}
+    words=(${line.replace(/ $/, " ''")}); CURRENT=$#words; _ledgerhold`,
+  fish: (script: string, line: string) => `${script}\ncomplete -C '${line}' | cut -f1`,
+};
+
+describe.each(['bash', 'zsh', 'fish'] as const)('completion in %s', (shell) => {
+  const testIfInstalled = spawnSync(shell, ['-c', 'true']).status === 0 ? test : test.skip;
+
+  testIfInstalled.each([
+    ['ledgerhold bac', ['backup']],
+    ['ledgerhold -c my.yaml restore app', ['apply', 'approve']],
+    ['ledgerhold restore apply plan.json --ide', ['--identity']],
+    ['ledgerhold backup --js', ['--json']],
+    ['ledgerhold init --protocol be', ['besu']],
+    ['ledgerhold completion ', ['bash', 'fish', 'zsh']],
+  ])('of "%s"', async (line, expected) => {
+    const { stdout: script } = await runCli(['completion', shell], { cwd });
+    const found = execFileSync(shell, [], { input: COMPLETE[shell](script, line), encoding: 'utf8' });
+    expect(found.trim().split('\n').sort()).toEqual(expected);
+  });
+});
