@@ -1,8 +1,9 @@
 # The wallet of a MultiChain node, captured while the node runs.
 # What to do with this file:
-#   1. put your own values where it says so
-#   2. ledgerhold doctor     checks them, and changes nothing
-#   3. ledgerhold backup     takes the first set
+#   1. replace each value that is marked with put-your
+#   2. ledgerhold doctor     checks the config, and changes nothing
+#   3. ledgerhold backup     takes the first backup
+#   4. ledgerhold verify     verifies it
 # Paths are relative to this file. Secrets never stand in it: write { env: NAME }, { file: PATH } or
 # { secretsManager: ARN }, and put the secret there.
 
@@ -13,17 +14,14 @@ network: my-chain
 #   vault: { s3: { bucket: my-backups, prefix: ledgerhold, region: eu-central-1, account: '111111111111' } }
 vault: { folder: ./vault }
 
-# A set holds the private keys of all addresses. They are encrypted to these age recipients before they are stored, and
-# this machine cannot read them back. Make the key pair elsewhere with `age-keygen -o identity.txt`, keep identity.txt
-# safe and offline, and put the public half here. A second recipient is a second way to open them.
+# A backup holds the private keys of all addresses, so it is encrypted to these age recipients.
+# `ledgerhold init` makes identity.txt and writes its recipient here.
+# Keep identity.txt offline, not on this machine. A second recipient is a second way to decrypt.
 encryption:
   recipients:
     - age1-put-your-recipient-here
 
-# Signs every set. Make it with
-#   openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out signing-key.pem && chmod 600 signing-key.pem
-# and give the public half to whoever verifies:
-#   openssl pkey -in signing-key.pem -pubout -out public-key.pem
+# Signs every backup. `ledgerhold init` makes this key, and public-key.pem for whoever verifies.
 signing: { keyFile: ./signing-key.pem }
 
 # For schedules and for the days and weeks of retention.
@@ -34,8 +32,9 @@ nodes:
     protocol: multichain
     # As multichain-cli takes it.
     blockchain: my-chain
+    # On this machine the host is 127.0.0.1.
     # The port is default-rpc-port in ~/.multichain/my-chain/params.dat, unless multichain.conf has an rpcport.
-    rpc: http://127.0.0.1:6446
+    rpc: http://put-your-host-here:6446
     # rpcuser and rpcpassword of ~/.multichain/my-chain/multichain.conf.
     auth: { user: multichainrpc, password: { env: MULTICHAIN_RPC_PASSWORD } }
     # A second node that gets the same keys, to take over from this one. Its mining must be paused. Remove the three # to use it.
@@ -52,6 +51,8 @@ nodes:
 # Kept: the newest 24 sets, one a day for 30 days, one a week for 26 weeks. Without this, everything is kept.
 retention: { keepLast: 24, daily: 30, weekly: 26 }
 
-# Who hears from `ledgerhold serve` of what goes wrong, and when it is over.
+# Where `ledgerhold serve` sends alarms (docs/notifications.md). Try it with `ledgerhold notify test`.
 # notify:
-#   webhook: { url: https://hooks.example.com/ledgerhold, secret: { env: WEBHOOK_SECRET } }
+#   slack: { url: { env: SLACK_WEBHOOK_URL } }
+#   pagerDuty: { routingKey: { env: PAGERDUTY_ROUTING_KEY } }
+#   deadMansSwitch: { url: https://put-your-ping-address-here }

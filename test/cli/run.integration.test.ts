@@ -5,7 +5,6 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { parseConfig } from '../../src/config/parse.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { serve } from '../support/loopback.ts';
-import { generateKeys } from '../support/sets/toy-sets.ts';
 
 let cwd = '';
 beforeAll(async () => {
@@ -27,7 +26,7 @@ describe('the command line', () => {
     expect(exit).toBe(0);
     expect(stdout).toContain('--slot');
     expect(stdout).toContain('--config');
-    expect(stdout).toContain('Exit codes:');
+    expect(stdout).toContain('Examples:');
   });
 
   test('--version prints the version alone', async () => {
@@ -98,7 +97,6 @@ describe('init', () => {
       join(cwd, 'chain.yaml'),
       text.replace(/https?:\/\/[\w.:-]+/g, () => `${node.origin}/${(path += 1)}`),
     );
-    await writeFile(join(cwd, 'signing-key.pem'), generateKeys().privateKey, { mode: 0o600 });
     const { json } = await runCli(['doctor', '--config', 'chain.yaml', '--json'], { cwd });
     const findings = json()['findings'] as { readonly level: string; readonly text: string }[];
     const wrong = findings.filter(({ level }) => level === 'fail').map(({ text }) => text);

@@ -19,7 +19,9 @@ interface Flags {
 }
 
 export function define(command: Command, act: HandlerFactory): void {
-  const protocol = new Option('--protocol <name>', 'the ledger of the first node').choices(PROTOCOLS_WITH_EXAMPLE);
+  const protocol = new Option('--protocol <name>', 'the ledger of the first node, or its Ethereum client').choices(
+    PROTOCOLS_WITH_EXAMPLE,
+  );
   command
     .addOption(protocol.default(PROTOCOLS_WITH_EXAMPLE[0]))
     .option('--outputs <file>', 'write a stack’s vault and keys into the config, from `cdk deploy --outputs-file`')
@@ -42,7 +44,8 @@ async function createOrUpdateConfigFile(
     const text = formatImportedOutputs(result, configFile);
     return { exit: 0, code: 'WRITTEN', data: toStackOutputsJson(result), schema: StackOutputsJson, text };
   }
-  const result = await writeExampleConfigAndGitignore(createBaseContext(cli), { configFile, protocol });
-  const text = formatNewConfig(result, configFile);
+  const ctx = createBaseContext(cli);
+  const result = await writeExampleConfigAndGitignore(ctx, { configFile, protocol });
+  const text = formatNewConfig(result, configFile, ctx.formatCommand);
   return { exit: 0, code: 'WRITTEN', data: toNewConfigJson(result), schema: NewConfigJson, text };
 }

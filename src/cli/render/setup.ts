@@ -3,19 +3,28 @@ import type { AdoptedResources } from '../../features/setup/adopt-retained.ts';
 import type { NewConfig } from '../../features/setup/create-config.ts';
 import type { ImportedOutputs } from '../../features/setup/import-outputs.ts';
 import { FIRST_WITH_ICU, type PostgresInstall } from '../../features/setup/install-postgres.ts';
+import type { BaseContext } from '../../features/shared/context.ts';
 import { formatTable } from '../../features/shared/format.ts';
 
-const KEY_PURPOSES = {
-  'identity.txt': 'decrypts the backup: without it nothing can be restored. It is best to delete it here',
-  'public-key.pem': 'verifies that the backup is yours and complete',
+const KEY_PURPOSES: Readonly<Record<string, string>> = {
+  'signing-key.pem': 'signs backups. Keep it on this machine only',
+  'identity.txt': 'decrypts backups. Move it to a safe place: without it nothing can be restored',
 };
+const PUBLIC_KEY_PURPOSE = 'verifies backups. Copy it to another place';
 
-export const formatNewConfig = ({ gitignore, unignored, keepElsewhere }: NewConfig, configFile: string): string[] => [
-  `Wrote ${configFile}${gitignore.isNew ? ' and .gitignore' : ''}.`,
-  'Its comments say which values to change, and how to make your keys. Then run `ledgerhold doctor`.',
+export const formatNewConfig = (
+  { gitignore, unignored, keys, placeholderLines }: NewConfig,
+  configFile: string,
+  formatCommand: BaseContext['formatCommand'],
+): string[] => [
+  `Wrote ${configFile}${gitignore.isNew ? ' and .gitignore' : ''}.${keys.length === 0 ? '' : ' Its keys are next to it:'}`,
+  ...formatTable(
+    keys.map(({ name, isNew }) => [`  ${name}`, isNew ? 'new' : 'kept', KEY_PURPOSES[name] ?? PUBLIC_KEY_PURPOSE]),
+  ),
   ...(unignored.length === 0 ? [] : [`Add to ${gitignore.file}, so that git ignores secrets: ${unignored.join(' ')}`]),
-  'When you have made the keys, copy these files to another place. You need them if this machine is lost:',
-  ...formatTable(keepElsewhere.map((name) => [`  ${name}`, KEY_PURPOSES[name]])),
+  '',
+  `Replace the placeholders in ${placeholderLines.length === 1 ? 'line' : 'lines'} ${placeholderLines.join(', ')} of ${configFile}. Then run:`,
+  ...['doctor', 'backup', 'verify'].map((command) => `  ${formatCommand([command])}`),
 ];
 
 export const formatImportedOutputs = ({ isChanged }: ImportedOutputs, configFile: string): string[] => [

@@ -7,6 +7,10 @@ export const NewConfigJson = z.object({
   protocol: z.string(),
   /** The key files to copy to another machine. */
   keepElsewhere: z.array(z.enum(['identity.txt', 'public-key.pem'])),
+  /** The key files next to the config. One that existed is used as it is. */
+  keys: z.array(z.object({ name: z.string(), isNew: z.boolean() })),
+  /** The lines of the config with a value to replace. */
+  placeholderLines: z.array(z.int()),
   /** The patterns of secret files that an existing .gitignore is missing. */
   unignored: Lines,
 });

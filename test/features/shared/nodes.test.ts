@@ -31,7 +31,7 @@ function loaded(text: string, env: Record<string, string> = {}): LoadedConfig {
   };
 }
 
-const synchronizer = example('canton-synchronizer');
+const synchronizer = example('canton-synchronizer').replace(/PUT_YOUR_(\w+)_VARIABLE_HERE/g, '$1_DB_URL');
 const urls = {
   PARTICIPANT_DB_URL: 'postgres://p:pw@db.internal/participant',
   MEDIATOR_DB_URL: 'postgres://m:pw@db.internal:5432/mediator',

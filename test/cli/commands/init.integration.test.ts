@@ -1,0 +1,125 @@
+import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { identityToRecipient } from 'age-encryption';
+import { type ConfigInvalid, parseConfig } from '../../../src/config/parse.ts';
+import { findPlaceholders } from '../../../src/config/placeholders.ts';
+import { PROTOCOLS_WITH_EXAMPLE } from '../../../src/features/setup/create-config.ts';
+import { loadConfig } from '../../../src/features/shared/config.ts';
+import { createKeyFileSigner } from '../../../src/local/key-file-signer.ts';
+import { runCli } from '../../support/cli/cli.ts';
+import { captureRejection } from '../../support/said.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
+
+let cwd = '';
+beforeEach(async () => {
+  cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-init-'));
+});
+afterEach(() => rm(cwd, { recursive: true, force: true }));
+
+const init = (...args: string[]) => runCli(['init', ...args], { cwd, env: {} });
+const read = (name: string) => readFile(join(cwd, name), 'utf8');
+const readKeys = () => Promise.all(['signing-key.pem', 'public-key.pem', 'identity.txt'].map(read));
+
+describe('init', () => {
+  test('makes keys that fit the config, and that only their owner can read', async () => {
+    const { stdout } = await init();
+    expect(stdout).toMatch(/placeholders in lines \d+, \d+, \d+ of ledgerhold\.yaml/);
+    const [, publicKey, identity = ''] = await readKeys();
+    const recipient = await identityToRecipient(identity.trim().split('\n').at(-1) ?? '');
+    expect(parseConfig('', await read('ledgerhold.yaml')).encryption).toEqual({ recipients: [recipient] });
+    expect(await (await createKeyFileSigner(join(cwd, 'signing-key.pem'))).publicKeyPem()).toBe(publicKey);
+    expect((await stat(join(cwd, 'identity.txt'))).mode & 0o777).toBe(0o600);
+    expect(stdout).not.toContain('AGE-SECRET');
+  });
+
+  test('uses the keys that exist for a second config', async () => {
+    await init();
+    const before = await readKeys();
+    const { json } = await init('-c', 'second.yaml', '--json');
+    expect(json()['keys']).toMatchObject([{ isNew: false }, { isNew: false }, { isNew: false }]);
+    expect(await readKeys()).toEqual(before);
+    expect(await read('second.yaml')).toBe(await read('ledgerhold.yaml'));
+  });
+
+  test('keeps the public key of a lost signing key, and says what to do with it', async () => {
+    const earlier = await generateKeys().signer.publicKeyPem();
+    await writeFile(join(cwd, 'public-key.pem'), earlier);
+    const { stdout, stderr } = await init();
+    expect(await read('public-key.pem')).toBe(earlier);
+    expect(stderr).toContain('signing.earlier');
+    expect(stdout).toMatch(/public-key-\w{8}\.pem +new/);
+  });
+
+  test.each(['identity.txt', 'signing-key.pem'])('writes no config if %s is something else', async (name) => {
+    await writeFile(join(cwd, name), 'mine', { mode: 0o600 });
+    expect(await init()).toMatchObject({ exit: 2, stderr: expect.stringContaining(name) });
+    expect(await read(name)).toBe('mine');
+    expect(await readdir(cwd)).not.toContain('ledgerhold.yaml');
+  });
+
+  test('makes no keys if the config exists', async () => {
+    await writeFile(join(cwd, 'ledgerhold.yaml'), 'mine');
+    expect((await init('--json')).json()).toMatchObject({ code: 'FILE_EXISTS' });
+    expect(await readdir(cwd)).toEqual(['ledgerhold.yaml']);
+  });
+
+  test.each(['besu', 'geth', 'quorum'])('understands --protocol %s', async (client) => {
+    await init('--protocol', client);
+    expect(parseConfig('', await read('ledgerhold.yaml')).nodes).toMatchObject([{ protocol: 'ethereum', client }]);
+    expect(await readdir(cwd)).not.toContain('identity.txt');
+  });
+});
+
+describe('placeholders', () => {
+  const load = () => loadConfig('ledgerhold.yaml', { cwd, env: {} });
+  const listPaths = (text: string, options = {}) => findPlaceholders('', text, options).map(({ path }) => path);
+  const readReleased = (name: string) =>
+    readFile(join(import.meta.dirname, `../../fixtures/released/second/examples/${name}.yaml`), 'utf8');
+
+  test.each(PROTOCOLS_WITH_EXAMPLE)(
+    'of %s mark all that is contacted, and are refused until replaced',
+    async (name) => {
+      await init('--protocol', name);
+      const text = await read('ledgerhold.yaml');
+      // With `via`, the address of the database is one inside the container.
+      const contacted = /^(?! *#)(?!.*postgres:\/\/.*localhost)(?!vault).*\b(url|tokenUrl|rpc|via|rds|folder): /;
+      const lines = text.split('\n').flatMap((line, index) => (contacted.test(line) ? [index + 1] : []));
+      const { problems } = (await captureRejection(load())) as ConfigInvalid;
+      expect(problems.map(({ line }) => line)).toEqual(lines);
+
+      await writeFile(join(cwd, 'ledgerhold.yaml'), text.replace(/put.your.(\S+).here/gi, '$1'));
+      expect((await load()).config.nodes).toHaveLength(1);
+    },
+  );
+
+  test('of the last release are found', async () => {
+    expect(listPaths(await readReleased('splice-validator'))).toEqual(['encryption.recipients[0]']);
+    expect(listPaths(await readReleased('splice-sv'))).toEqual([
+      'encryption.recipients[0]',
+      'nodes[0].identities.url',
+      'nodes[0].identities.auth.tokenUrl',
+    ]);
+    const chain = 'monitor: http://10.0.0.5:8545\nvalidator: https://rpc.bank-a.example.com';
+    expect(listPaths(chain)).toEqual(['monitor', 'validator']);
+  });
+
+  test('are no obstacle before a deployment where `cdk` does not read them', async () => {
+    const text = await readReleased('on-aws');
+    expect(listPaths(text)).toContain('vault.s3.bucket');
+    expect(findPlaceholders('', text)[0]?.message).toContain('init --outputs');
+    expect(listPaths(text, { isBeforeDeploy: true })).not.toContain('vault.s3.bucket');
+    expect(listPaths(text, { isBeforeDeploy: true })).toContain('secondVault.s3.bucket');
+  });
+
+  test.each([
+    'rpc: http://10.0.0.5:8545 # was https://rpc.bank-a.example.com',
+    'via: docker exec -i splice-validator-postgres-splice-1',
+    'url: http://wallet.localhost/api/validator',
+    'url: https://rpc.bank-a.example.com.mybank.ch',
+    'folder: /srv/output-the-logs-here',
+  ])('are not found in %s', (text) => {
+    expect(listPaths(text)).toEqual([]);
+  });
+});
