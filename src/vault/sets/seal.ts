@@ -19,6 +19,7 @@ import { NotADocument, putSigned } from '../documents.ts';
 import { getManifestKey, getReceiptKey } from '../layout.ts';
 import { findSlotManifest, readHeadManifest, SETS } from '../manifest-log.ts';
 import { readReceipts, type StoredManifest, type StoredReceipts, toRecordedPosition } from '../manifests.ts';
+import { recordRollbackIfPositionFell } from '../rollbacks.ts';
 import { readNewestTakeover } from '../takeovers.ts';
 import { storeSignerPublicKey } from '../trust.ts';
 import { readManifestsNewestFirst } from './newest.ts';
@@ -52,7 +53,8 @@ type UnnumberedManifest = Omit<Manifest, 'seq' | 'previous'>;
  * Seals one attempt as a set: verifies the capture order and the positions, signs the manifest and writes it as the
  * node's next one. If several calls seal the same slot, one wins and all return its manifest; only manifests newer than
  * the newest one when the slot was claimed can belong to this slot. Rejects with `OrderViolated`, `StaleSet`,
- * `IdentityChanged`, `SetShrunk` or `ChainDamaged`; then there is no set.
+ * `IdentityChanged`, `SetShrunk` or `ChainDamaged`; then there is no set. A position that has fallen is sealed, and
+ * recorded as a rollback.
  */
 export async function sealManifest(
   run: Run,
@@ -95,13 +97,14 @@ async function appendManifestUnlessSlotSealed(
   unnumbered: UnnumberedManifest,
   newestSeqAtClaim: number,
   captured: CapturedFrom,
-  { vault, signer }: SealPorts,
+  { vault, signer, clock }: SealPorts,
 ): Promise<StoredManifest> {
   for (;;) {
     const existing = await findSlotManifest(vault, SETS, unnumbered, newestSeqAtClaim);
     if (existing !== undefined) return existing;
     const head = await readHeadManifest(vault, SETS, unnumbered.node);
     await assertNoIdentityChangeOrDataLoss(unnumbered, captured, vault);
+    await recordRollbackIfPositionFell({ vault, clock }, unnumbered, newestSeqAtClaim);
     const manifest = Manifest.parse({ ...unnumbered, seq: (head?.value.seq ?? 0) + 1, previous: head?.sha256 ?? null });
     const key = getManifestKey(manifest.node, manifest.seq);
     const { won, sha256 } = await putSigned(vault, signer, key, manifest);

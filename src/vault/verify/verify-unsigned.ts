@@ -4,14 +4,15 @@ import { createViolation, type Finding } from '../../core/proof.ts';
 import { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { Takeover } from '../../core/restore/takeover.ts';
 import { Hold } from '../../core/sets/hold.ts';
+import { Rollback } from '../../core/sets/rollback.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import { type Document, readDocument } from '../documents.ts';
-import { getHoldKey, getRestoreKey, getSettingsKey, getTakeoverKey } from '../layout.ts';
+import { getHoldKey, getRestoreKey, getRollbackKey, getSettingsKey, getTakeoverKey } from '../layout.ts';
 import { listDocumentNumbersAndGapStarts } from '../numbered.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
-/** The common fields of a node's numbered records: holds, settings, restores and takeovers. */
+/** The common fields of a node's numbered records: holds, settings, restores, rollbacks and takeovers. */
 interface NumberedRecord {
   readonly node: string;
   readonly n: number;
@@ -30,6 +31,7 @@ const KINDS: readonly RecordKind[] = [
   { folder: 'settings/', schema: StoredSettings, getKey: getSettingsKey },
   // Restore entries are also signed; `verifyRestoreSignaturesAndSets` checks that.
   { folder: 'restores/', schema: RestoreEntry, getKey: getRestoreKey },
+  { folder: 'rollbacks/', schema: Rollback, getKey: getRollbackKey },
   { folder: 'takeovers/', schema: Takeover, getKey: getTakeoverKey },
 ];
 

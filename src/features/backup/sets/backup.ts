@@ -1,8 +1,10 @@
 import { runsOnAws } from '../../../config/from-aws.ts';
 import type { SetNode } from '../../../config/nodes.ts';
 import { findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
+import { describeRollback } from '../../../core/sets/rollback.ts';
 import type { Reduced } from '../../../protocols/ledger.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
+import { readOpenRollbacks } from '../../../vault/rollbacks.ts';
 import type { Context } from '../../shared/context.ts';
 import { createNodePorts } from '../../shared/ledger-ports.ts';
 import { type PreparedNode, prepareNodeDatabasesAndOrder } from '../../shared/nodes.ts';
@@ -61,7 +63,7 @@ export async function backUpSetNode(
 ): Promise<SetBackup> {
   if (!runsOnAws(ctx.config, node)) return backUpSetNodeLocally(ctx, node, request, options);
   const result = await runBackupOnAws(ctx, node, request);
-  const risks = listSetRisks(node, result);
+  const risks = [...listSetRisks(node, result), ...(await listRollbackWarnings(result))];
   for (const risk of risks) ctx.report({ type: 'warning', message: risk });
   const warnings = [...listMissingFacts(node, result), ...risks];
   return { ...result, status: getSetBackupStatus(result, []), warnings, omitted: [] };
@@ -83,7 +85,7 @@ export async function backUpSetNodeLocally(
   const result = await runBackupWithCaptureObserver(ctx, prepared, request, options);
   const missingFacts = result.outcome === 'sealed' ? listMissingFacts(node, result) : [];
   for (const fact of missingFacts) warn(`the set is sealed without some facts of the network: ${fact}`);
-  const risks = listSetRisks(node, result);
+  const risks = [...listSetRisks(node, result), ...(await listRollbackWarnings(result))];
   for (const risk of risks) warn(risk);
   const warnings = [...configWarnings, ...missingFacts, ...risks];
   return { ...result, status: getSetBackupStatus(result, omitted), warnings, omitted };
@@ -132,3 +134,9 @@ const listMissingFacts = ({ protocol }: SetNode, { manifest }: BackupResult): re
 /** Lists the risks of a new set. Empty if an earlier run sealed the set, because that run reported them. */
 const listSetRisks = (node: SetNode, { outcome, manifest }: BackupResult): readonly string[] =>
   outcome === 'sealed' ? (getSetLedger(node.protocol).listSetRisks?.(node, manifest.value.facts) ?? []) : [];
+
+/** Every backup repeats these warnings until a person accepts the rollback. */
+async function listRollbackWarnings({ vault, manifest }: BackupResult): Promise<string[]> {
+  const rollbacks = await readOpenRollbacks(vault, manifest.value.node);
+  return rollbacks.map(describeRollback).map(({ message, remedy }) => `${message}. ${remedy}`);
+}

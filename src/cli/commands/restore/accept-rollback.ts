@@ -1,0 +1,20 @@
+import type { Command } from 'commander';
+import { formatPositionDrop } from '../../../core/sets/rollback.ts';
+import { AcceptRollbackJson, acceptRollback } from '../../../features/restore/accept-rollback.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
+import { loadContext } from '../../context.ts';
+
+export function define(command: Command, act: HandlerFactory): void {
+  command.option('--node <name>', 'the node; default: the only one').action(act(runAcceptRollback));
+}
+
+async function runAcceptRollback(cli: CliContext, request: { readonly node?: string }): Promise<CommandResult> {
+  const data = await acceptRollback(await loadContext(cli), request);
+  const result = { exit: 0, data, schema: AcceptRollbackJson } as const;
+  if (data.accepted.length === 0)
+    return { ...result, code: 'NO_ROLLBACK', text: [`${data.node} has no rollback to accept.`] };
+  const text = data.accepted.map(
+    ({ set, drops }) => `Accepted: ${drops.map(formatPositionDrop).join(', ')}. ${set} may now expire.`,
+  );
+  return { ...result, code: 'ACCEPTED', text };
+}

@@ -1,0 +1,57 @@
+import * as z from 'zod';
+import { formatSetId, Instant, NodeName, Seq, Sha256 } from '../names.ts';
+import { getReadingIfKnown, type Reading } from './positions.ts';
+
+/** A counter that is lower than in an earlier backup. */
+export const PositionDrop = z.strictObject({
+  component: z.string(),
+  counter: z.string(),
+  scope: z.string().optional(),
+  from: z.string(),
+  to: z.string(),
+});
+export type PositionDrop = z.infer<typeof PositionDrop>;
+
+/**
+ * `rollbacks/<node>/<n>.json`: the node's position fell, and no restore explains it. Retention keeps the last backup
+ * from before, until a later record about the same backup has `acceptedBy`.
+ */
+export const Rollback = z.strictObject({
+  format: z.literal('ledgerhold/rollback/1'),
+  node: NodeName,
+  /** The number of this record. It and the node must match its key. */
+  n: z.int().min(1),
+  at: Instant,
+  /** The number of the backup that is kept, and its manifest's digest. */
+  seq: Seq,
+  manifest: Sha256,
+  drops: z.array(PositionDrop).min(1),
+  acceptedBy: z.string().min(1).optional(),
+});
+export type Rollback = z.infer<typeof Rollback>;
+
+/** Compares two readings of a component. Those of different identities cannot be compared. */
+export function listPositionDrops(
+  component: string,
+  earlier: Reading | undefined,
+  later: Reading | undefined,
+): PositionDrop[] {
+  const [before, now] = [earlier, later].map(getReadingIfKnown);
+  if (before === undefined || now === undefined || before.identity !== now.identity) return [];
+  return now.counters.flatMap(({ name, scope, unit, value }) => {
+    const was = before.counters.find((each) => each.name === name && each.scope === scope && each.unit === unit);
+    if (was === undefined || BigInt(value) >= BigInt(was.value)) return [];
+    return [{ component, counter: name, ...(scope !== undefined && { scope }), from: was.value, to: value }];
+  });
+}
+
+export const formatPositionDrop = ({ component, counter, from, to }: PositionDrop): string =>
+  `${counter} of ${component} fell from ${from} to ${to}`;
+
+export function describeRollback({ node, seq, drops }: Rollback): { message: string; remedy: string } {
+  const kept = formatSetId(node, seq);
+  return {
+    message: `${node} has gone back without a recorded restore: ${drops.map(formatPositionDrop).join(', ')}. ${kept}, the last backup from before, is kept`,
+    remedy: `Restore it: \`ledgerhold restore plan --set ${kept}\`. Afterwards, or if the older state is intended, run \`ledgerhold accept-rollback --node ${node}\`.`,
+  };
+}

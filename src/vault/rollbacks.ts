@@ -1,0 +1,105 @@
+import { toInstant } from '../core/names.ts';
+import type { Clock } from '../core/ports.ts';
+import type { Manifest } from '../core/sets/manifest.ts';
+import { getReadingIfKnown } from '../core/sets/positions.ts';
+import { listPositionDrops, Rollback } from '../core/sets/rollback.ts';
+import type { Vault } from '../core/vault.ts';
+import { putDocumentIfAbsent, readDocument } from './documents.ts';
+import { getManifestKey, getRollbackKey, getRollbacksPrefix } from './layout.ts';
+import { readManifest, readReceipts } from './manifests.ts';
+import { findNewestNumber } from './numbered.ts';
+import { readRestoresNewestFirst } from './restores.ts';
+import { readNewestTakeover } from './takeovers.ts';
+import { readOrAddFinding } from './verify-log.ts';
+
+/** The rollbacks of a node that nobody has accepted, oldest first. Rejects with `NotADocument`. */
+export async function readOpenRollbacks(vault: Vault, node: string): Promise<Rollback[]> {
+  const newestByBackup = new Map<string, Rollback>();
+  for await (const { key } of vault.list(getRollbacksPrefix(node))) {
+    const rollback = (await readDocument(vault, key, Rollback))?.value;
+    if (rollback !== undefined) newestByBackup.set(rollback.manifest, rollback);
+  }
+  return [...newestByBackup.values()].filter(({ acceptedBy }) => acceptedBy === undefined);
+}
+
+interface RollbackPorts {
+  readonly vault: Vault;
+  readonly clock: Clock;
+}
+
+/** Ends the alarm for all of a node's open rollbacks, and lets their backups expire. Resolves to those rollbacks. */
+export async function acceptOpenRollbacks(ports: RollbackPorts, node: string, by: string): Promise<Rollback[]> {
+  const open = await readOpenRollbacks(ports.vault, node);
+  for (const rollback of open) await appendRollback(ports, { ...rollback, acceptedBy: by });
+  return open;
+}
+
+async function appendRollback({ vault, clock }: RollbackPorts, fields: Omit<Rollback, 'format' | 'n' | 'at'>) {
+  const keyOf = (n: number) => getRollbackKey(fields.node, n);
+  const at = toInstant(clock.now());
+  for (let n = (await findNewestNumber(vault, { prefix: getRollbacksPrefix(fields.node), keyOf })) + 1; ; n += 1) {
+    const record = Rollback.parse({ ...fields, format: 'ledgerhold/rollback/1', n, at });
+    if ((await putDocumentIfAbsent(vault, keyOf(n), record)).won) return;
+  }
+}
+
+/** A backup whose database could not be read has no position, so up to this many older ones are searched. */
+const MAX_BACKUPS_SEARCHED = 50;
+
+/**
+ * Compares each component of a backup with its last known position, and records a rollback if it is lower. Call it
+ * before the manifest is written, so that retention never sees the backup without the record. `newestSeqBefore` is the
+ * newest backup when the captures began: a run that overlapped with them may rightly be further.
+ */
+export async function recordRollbackIfPositionFell(
+  ports: RollbackPorts,
+  backup: Pick<Manifest, 'node' | 'reason' | 'components'>,
+  newestSeqBefore: number,
+): Promise<void> {
+  const { vault } = ports;
+  const { node } = backup;
+  if (backup.reason === 'config-change' || newestSeqBefore === 0) return;
+  // An imported dump may be of any age, so it says nothing about the node's present position.
+  const captured = (await readPositions(vault, backup.components)).filter(({ isImported }) => !isImported);
+  const unchecked = new Map(captured.map(({ component, reading }) => [component, reading]));
+  const oldest = Math.max(1, newestSeqBefore - MAX_BACKUPS_SEARCHED + 1);
+  for (let seq = newestSeqBefore; seq >= oldest && unchecked.size > 0; seq -= 1) {
+    const earlier = await readOrAddFinding([], getManifestKey(node, seq), () => readManifest(vault, node, seq));
+    if (earlier === undefined) continue;
+    const shared = earlier.value.components.filter(({ component }) => unchecked.has(component));
+    const positions = await readPositions(vault, shared);
+    const drops = positions.flatMap(({ component, reading }) =>
+      listPositionDrops(component, reading, unchecked.get(component)),
+    );
+    if (drops.length > 0) {
+      const capturedAt = Math.min(...positions.map(({ startedAt }) => Date.parse(startedAt)));
+      if (await wasRestoredSince(vault, node, capturedAt)) return;
+      await appendRollback(ports, { node, seq: earlier.value.seq, manifest: earlier.sha256, drops });
+    }
+    for (const { component, isImported } of positions) if (!isImported) unchecked.delete(component);
+    if (earlier.value.reason === 'config-change') return;
+  }
+}
+
+/** Leaves out components without counters, and those with damaged receipts: `verify` reports these. */
+async function readPositions(vault: Vault, components: Manifest['components']) {
+  const positions = await Promise.all(
+    components.map(async ({ component, start, end }) => {
+      const keys = { start: start.key, end: end.key };
+      const receipts = await readOrAddFinding([], end.key, () => readReceipts(vault, keys));
+      const reading = getReadingIfKnown(receipts?.end?.value.reading);
+      if (receipts?.end === undefined || reading === undefined || reading.counters.length === 0) return [];
+      const isImported = receipts.start?.value.source.kind === 'import';
+      return [{ component, reading, isImported, startedAt: receipts.end.value.startedAt }];
+    }),
+  );
+  return positions.flat();
+}
+
+async function wasRestoredSince(vault: Vault, node: string, time: number): Promise<boolean> {
+  for await (const { value } of readRestoresNewestFirst(vault, node)) {
+    if (['restored', 'undone', 'moved'].includes(value.act) && Date.parse(value.at) >= time) return true;
+  }
+  const takeover = await readOrAddFinding([], node, () => readNewestTakeover(vault, node));
+  return takeover !== undefined && Date.parse(takeover.at) >= time;
+}
