@@ -25,6 +25,9 @@ const MAX_SNAPSHOTS = 100;
 /** A run lasts at most one hour, and must copy the objects before it polls snapshots. */
 const SNAPSHOT_POLL_MINUTES = 20;
 
+/** One of each day's runs also goes through all that was copied before. */
+const RECHECK_HOUR_UTC = 3;
+
 const addMinutes = (now: Date, minutes: number): Instant => toInstant(new Date(now.getTime() + minutes * 60_000));
 
 /**
@@ -43,7 +46,9 @@ export async function run(
     copied.bytes += sizeBytes;
     if (copied.objects >= MAX_OBJECTS || clock.now().getTime() >= end) controller.abort(BUDGET_EXHAUSTED);
   };
-  const done = await didCopyFinishWithinBudget(copyAll(vault, second, { signal: controller.signal, onObject, large }));
+  const recheck = clock.now().getUTCHours() === RECHECK_HOUR_UTC ? ({ recheck: 'sizes' } as const) : {};
+  const options = { signal: controller.signal, onObject, large, ...recheck };
+  const done = await didCopyFinishWithinBudget(copyAll(vault, second, options));
   journal.note('copied', { done, ...copied });
   const snapshots = done ? await listUncopiedSnapshots(vault, second, MAX_SNAPSHOTS) : [];
   return { done, ...copied, snapshots, lookUntil: addMinutes(clock.now(), SNAPSHOT_POLL_MINUTES) };

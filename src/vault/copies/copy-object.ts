@@ -3,6 +3,7 @@ import { defineError, LedgerholdError } from '../../core/errors.ts';
 import { KeyTaken, NoSuchKey, type StoredObject, type Vault } from '../../core/vault.ts';
 import type { Document } from '../documents.ts';
 import { getSignatureKey } from '../layout.ts';
+import { hashObject } from './cited-objects.ts';
 
 /** Some objects of the first vault are damaged. Everything else was copied. */
 export class CopyRefused extends LedgerholdError {
@@ -18,6 +19,12 @@ export class CopyRefused extends LedgerholdError {
     this.keys = keys;
   }
 }
+
+/** Some objects of the second vault are damaged. Everything else was copied. */
+export const CopyDamaged = defineError('CopyDamaged', 'violation', (copy: Vault, keys: readonly string[]) => [
+  `the second vault ${copy.url} is damaged: ${keys[0]} is missing or has changed${keys.length > 1 ? `, and ${keys.length - 1} more` : ''}`,
+  'Run `ledgerhold verify --all`, and remove the changed files from the second vault. `serve` copies them again.',
+]);
 
 /** Two vaults that should be copies have different bytes under one key. */
 export const CopiesDiffer = defineError('CopiesDiffer', 'violation', (key: string, from: Vault, to: Vault) => [
@@ -53,7 +60,7 @@ export interface CopyContext {
  */
 export async function copyObjectOrMarkDamaged(
   context: CopyContext,
-  object: StoredObject,
+  object: Pick<StoredObject, 'key' | 'size'>,
   sha256?: string,
 ): Promise<boolean> {
   const { key } = object;
@@ -73,7 +80,7 @@ export async function copyObjectOrMarkDamaged(
 /** Copies an object and resolves to its size. Throws the given `CopyRefused` error if it does not match `sha256`. */
 async function copyObjectCheckingDigest(
   { from, to, signal, large }: CopyContext,
-  { key, size }: StoredObject,
+  { key, size }: Pick<StoredObject, 'key' | 'size'>,
   sha256: string | undefined,
   digestMismatchError: CopyRefused,
 ): Promise<number> {
@@ -124,10 +131,4 @@ async function* verifyStreamDigest(
     yield chunk;
   }
   if (sha256 !== undefined && hash.digest('hex') !== sha256) throw digestMismatchError;
-}
-
-async function hashObject(vault: Vault, key: string): Promise<string> {
-  const hash = createHash('sha256');
-  for await (const chunk of vault.read(key)) hash.update(chunk);
-  return hash.digest('hex');
 }

@@ -1,26 +1,21 @@
-import pLimit from 'p-limit';
-import type { Tombstone } from '../../core/sets/manifest.ts';
-import type { StoredObject, Vault } from '../../core/vault.ts';
-import { type Document, NotADocument } from '../documents.ts';
-import { FORMAT_KEY, getChainManifestsPrefix, getManifestKey, getTombstoneKey, parseKeyNumber } from '../layout.ts';
+import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../concurrency.ts';
+import { FORMAT_KEY, getChainPrefix, getLeasesPrefix, parseKeyNumber } from '../layout.ts';
+import { findNewestNumber } from '../numbered.ts';
 import {
-  listManifestSeqs,
-  listVaultSubfolderNames,
-  readManifest,
-  readTombstone,
-  type StoredManifest,
-} from '../manifests.ts';
-import {
-  assertCopiesMatch,
-  CopiesDiffer,
-  type CopyContext,
-  CopyRefused,
-  copyObjectOrMarkDamaged,
-  copySignatureAndDocument,
-  type LargeCopy,
-} from './copy-object.ts';
+  compareLog,
+  getNodeLogs,
+  isBehindOrForked,
+  type LogComparison,
+  listFolderNames,
+  listMemberLogs,
+  toLog,
+  VaultOutdated,
+} from './compare-logs.ts';
+import { type BackupCopyContext, copyChainBackups, copySetBackups, copyUnderPrefix } from './copy-backups.ts';
+import { CopiesDiffer, CopyDamaged, CopyRefused, copyObjectOrMarkDamaged, type LargeCopy } from './copy-object.ts';
 
-export { CopiesDiffer, CopyRefused, type LargeCopy } from './copy-object.ts';
+export { CopiesDiffer, CopyDamaged, CopyRefused, type LargeCopy } from './copy-object.ts';
 
 interface CopyOptions {
   readonly signal?: AbortSignal;
@@ -28,6 +23,13 @@ interface CopyOptions {
   readonly onObject?: (key: string, size: number) => void;
   /** How to copy large objects. Default: through this process, like all others. */
   readonly large?: LargeCopy;
+  /** Copies only these nodes, and the members' records if one is a chain. Default: all. */
+  readonly nodes?: readonly string[];
+  /**
+   * Also goes through all that was copied before, and compares it by size, or by digest. Without it, only the backups
+   * that are kept and a chain's newest runs are compared, and leases of failed runs are left out.
+   */
+  readonly recheck?: 'sizes' | 'bytes';
 }
 
 export interface Copied {
@@ -35,12 +37,16 @@ export interface Copied {
   readonly bytes: number;
 }
 
+/** Folders with numbered records of each node. A restore from the copy may add its own there. */
+export const NODE_RECORD_FOLDERS = ['restores', 'takeovers', 'rollbacks', 'settings', 'drills', 'holds'] as const;
+
 /**
- * Copies everything that `to` lacks, except files of attempts that no manifest cites. Manifests come last, oldest
- * first, each after its tombstone: a reader of the copy never sees an incomplete set. Objects that a manifest cites are
- * hashed on the way. May be repeated, interrupted or run twice at once; copies one object at a time. Rejects with
- * `CopyRefused` if objects in `from` are damaged, after copying all others, and with `CopiesDiffer` as soon as `to` has
- * other bytes under a key.
+ * Copies what `to` lacks, except files of attempts that no manifest cites. A manifest comes after all that it cites and
+ * after its tombstone: a reader of the copy never sees an incomplete backup. Cited objects are hashed on the way. May
+ * be repeated, interrupted or run twice at once; copies one object at a time.
+ *
+ * Rejects before any write with `VaultOutdated` if `to` has backups that `from` lacks, and with `CopiesDiffer` if it is
+ * of another network. After copying all else, rejects with `CopyRefused` for damage in `from`, or `CopyDamaged` in `to`.
  */
 export async function copyMissingVaultObjects(from: Vault, to: Vault, options: CopyOptions = {}): Promise<Copied> {
   const total = { objects: 0, bytes: 0 };
@@ -49,178 +55,86 @@ export async function copyMissingVaultObjects(from: Vault, to: Vault, options: C
     total.bytes += size;
     options.onObject?.(key, size);
   };
-  const { signal = AbortSignal.any([]) } = options;
-  const context: CopyContext = { from, to, signal, onObject, damaged: new Set(), large: options.large };
-  // Read before the listings, so that the listings have everything that these sets cite.
-  const nodes = await readSetsOfAllNodes(context);
-  await assertSameFormatAndManifests(context, nodes);
-  const chainManifestKeys = await listChainManifestKeys(from);
-  const cited = new Map(nodes.flatMap(({ sets }) => sets.flatMap(listCitedObjects)));
-  const held = await copyObjectsExceptSetManifests(context, cited, chainManifestKeys);
-  for (const { sets } of nodes) await copySetTombstonesAndManifests(context, sets, held);
+  const { signal = AbortSignal.any([]), large } = options;
+  const [ownFormat, format] = await Promise.all([from.get(FORMAT_KEY), to.get(FORMAT_KEY)]);
+  if (format !== undefined && ownFormat !== undefined && Buffer.compare(format, ownFormat) !== 0)
+    throw new CopiesDiffer(FORMAT_KEY, from, to);
+  const { nodes, members } = await compareAllLogs(from, to, options.nodes);
+  const all = [...nodes.flatMap(({ sets, chain, lightning }) => [sets, chain, lightning]), ...members];
+  const ahead = all.find(isBehindOrForked);
+  if (ahead !== undefined) throw new VaultOutdated(to.url, ahead.key);
+
+  const listKeys = (state: LogComparison['state']) => all.filter((each) => each.state === state).map(({ key }) => key);
+  const damage = { damaged: new Set(listKeys('vault-damaged')), damagedCopies: new Set(listKeys('copy-damaged')) };
+  const recheck = options.recheck ?? (format === undefined ? 'sizes' : undefined);
+  const context: BackupCopyContext = { from, to, signal, onObject, large, recheck, ...damage };
+  for (const prefix of ['format', 'keys/', 'ledgers/']) await copyUnderPrefix(context, prefix);
+  for (const { node, sets, chain, lightning } of nodes) {
+    await copySetBackups(context, node, sets);
+    await copyChainBackups(context, node, chain);
+    await copyLogEntries(context, lightning);
+    await copyNodeRecords(context, node);
+    if (recheck !== undefined) await copyFailedRuns(context, node, [sets, chain]);
+  }
+  // After the chains, because receipts cite their manifests.
+  for (const log of members) await copyLogEntries(context, log);
+  if (members.length > 0) await copyUnderPrefix(context, 'begun/');
+  if (recheck !== undefined) await copyUnderPrefix(context, 'forks/');
   if (context.damaged.size > 0) throw new CopyRefused([...context.damaged]);
+  if (context.damagedCopies.size > 0) throw new CopyDamaged(to, [...context.damagedCopies]);
   return total;
 }
 
-interface SealedSet {
-  readonly manifest: StoredManifest;
-  readonly tombstone: Document<Tombstone> | undefined;
+/** The sorted names in these top folders of any of the vaults. */
+export async function listNamesInFolders(vaults: readonly Vault[], folders: readonly string[]): Promise<string[]> {
+  const names = await Promise.all(vaults.flatMap((vault) => folders.map((each) => listFolderNames(vault, each))));
+  return [...new Set(names.flat())].sort();
 }
 
-interface NodeSets {
-  readonly node: string;
-  /** Oldest first. */
-  readonly sets: readonly SealedSet[];
+async function compareAllLogs(from: Vault, to: Vault, only: readonly string[] | undefined) {
+  const names = only ?? (await listNamesInFolders([from], ['sets', 'chain', 'lightning', 'settings', 'leases']));
+  const hasChain = await mapConcurrent(only ?? [], async (node) => from.stat(getNodeLogs(node).chain.keyOf(1)));
+  const ids = only === undefined || hasChain.some(Boolean) ? await listFolderNames(from, 'members') : [];
+  // Before the chains, so that every receipt that is copied finds the manifests that it cites.
+  const members = await mapConcurrent(ids.flatMap(listMemberLogs), (log) => compareLog(from, to, log));
+  const nodes = await mapConcurrent(new Set(names), async (node) => {
+    const logs = getNodeLogs(node);
+    const compare = (kind: keyof typeof logs) => compareLog(from, to, logs[kind]);
+    const [sets, chain, lightning] = await Promise.all([compare('sets'), compare('chain'), compare('lightning')]);
+    return { node, sets, chain, lightning };
+  });
+  return { nodes, members };
 }
 
-/** Documents to read at once: a node with hourly backups has 17,520 manifests and tombstones after a year. */
-const READ_CONCURRENCY = 16;
-
-async function readSetsOfAllNodes({ from, damaged }: CopyContext): Promise<NodeSets[]> {
-  const nodes: NodeSets[] = [];
-  for (const node of await listVaultSubfolderNames(from)) {
-    const limit = pLimit(READ_CONCURRENCY);
-    const readManifestAndTombstone = async (seq: number) => ({
-      manifest: await readOrMarkDamaged(damaged, getManifestKey(node, seq), readManifest(from, node, seq)),
-      tombstone: await readOrMarkDamaged(damaged, getTombstoneKey(node, seq), readTombstone(from, node, seq)),
-    });
-    const sets = await Promise.all(
-      (await listManifestSeqs(from, node)).map((seq) => limit(readManifestAndTombstone, seq)),
-    );
-    nodes.push({ node, sets: sets.filter((set): set is SealedSet => set.manifest !== undefined) });
-  }
-  return nodes;
+/** Copies the leases and observations that belong to no manifest. */
+async function copyFailedRuns(context: BackupCopyContext, node: string, heads: readonly LogComparison[]) {
+  const { from } = context;
+  const leases = new Set(await Array.fromAsync(from.list(getLeasesPrefix(node)), ({ key }) => key));
+  // A lease that says "sealed" must not arrive before its manifest.
+  for (const { log, ours } of heads) if ((await findNewestNumber(from, log, ours)) !== ours) return;
+  await copyUnderPrefix(context, getLeasesPrefix(node), (key) => leases.has(key));
+  await copyUnderPrefix(context, `${getChainPrefix(node)}runs/`);
 }
 
-/** Resolves to the document, or adds its key to `damaged` and resolves to undefined. */
-async function readOrMarkDamaged<T>(
-  damaged: Set<string>,
-  key: string,
-  reading: Promise<T | undefined>,
-): Promise<T | undefined> {
-  try {
-    return await reading;
-  } catch (error) {
-    if (!(error instanceof NotADocument)) throw error;
-    damaged.add(key);
-    return undefined;
+async function copyNodeRecords(context: BackupCopyContext, node: string): Promise<void> {
+  for (const folder of NODE_RECORD_FOLDERS) {
+    const log = toLog(`${folder}/${node}/`);
+    const theirs = await findNewestNumber(context.to, log);
+    await copyLogEntries(context, { log, theirs, ours: Number.POSITIVE_INFINITY });
   }
 }
 
-/** Throws `CopiesDiffer` if `to` belongs to another network, or has other manifests of a node. */
-async function assertSameFormatAndManifests(context: CopyContext, nodes: readonly NodeSets[]): Promise<void> {
-  const { from, to } = context;
-  const [ours, theirs] = await Promise.all([from.get(FORMAT_KEY), to.get(FORMAT_KEY)]);
-  if (theirs !== undefined && ours !== undefined) await assertCopiesMatch(context, FORMAT_KEY);
-  for (const { node, sets } of nodes) {
-    const copied = new Set(await listManifestSeqs(to, node));
-    // Each manifest has the digest of the one before, so comparing the last common one is enough.
-    const last = sets.findLast(({ manifest }) => copied.has(manifest.value.seq))?.manifest;
-    const copy = last === undefined ? undefined : await to.get(last.key);
-    if (last === undefined || copy === undefined || Buffer.compare(last.bytes, copy) === 0) continue;
-    throw new CopiesDiffer(last.key, from, to);
-  }
-}
-
-/** Key and digest of everything that must be in a vault before the set's manifest. */
-function listCitedObjects({ manifest, tombstone }: SealedSet): (readonly [key: string, sha256: string])[] {
-  const gone = new Set(tombstone?.value.removed.map(({ key }) => key));
-  return manifest.value.components
-    .flatMap(({ start, end, artifacts }) => [start, end, ...artifacts])
-    .filter(({ key }) => !gone.has(key))
-    .map(({ key, sha256 }) => [key, sha256]);
-}
-
-/** Manifests of chain histories that are sealed now. The listings that follow have everything that they cite. */
-async function listChainManifestKeys(from: Vault): Promise<ReadonlySet<string>> {
-  const keys = new Set<string>();
-  for (const node of await listVaultSubfolderNames(from, 'chain')) {
-    for await (const { key } of from.list(getChainManifestsPrefix(node)))
-      if (parseKeyNumber(key) !== undefined) keys.add(key);
-  }
-  return keys;
-}
-
-const HISTORY_MANIFEST = /^chain\/[^/]+\/manifests\/\d+\.json$/;
-const SET_LOG = /^sets\/[^/]+\/(?:manifests|tombstones)\//;
-const SET_RUN = /^sets\/[^/]+\/runs\//;
-
-interface CopyScanResult {
-  /** Keys of the set manifests and tombstones that the target vault already has. */
-  readonly held: ReadonlySet<string>;
-  /** Cited keys that neither vault has. */
-  readonly missing: ReadonlySet<string>;
-}
-
-/** Copies everything except sets' manifests and tombstones. Of chain manifests, copies only the given ones, last. */
-async function copyObjectsExceptSetManifests(
-  context: CopyContext,
-  citedDigestsByKey: ReadonlyMap<string, string>,
-  chainManifestKeys: ReadonlySet<string>,
-): Promise<CopyScanResult> {
-  const last: StoredObject[] = [];
-  const held = new Set<string>();
-  const missing = new Set(citedDigestsByKey.keys());
-  for await (const { key, ours, theirs } of mergeListings(context)) {
-    context.signal.throwIfAborted();
-    if (theirs !== undefined) {
-      missing.delete(key);
-      if (SET_LOG.test(key)) held.add(key);
-      if (ours !== undefined && ours.size !== theirs.size)
-        await assertCopiesMatch(context, key, citedDigestsByKey.get(key));
-    } else if (ours !== undefined && HISTORY_MANIFEST.test(key)) {
-      if (chainManifestKeys.has(key)) last.push(ours);
-    } else if (ours !== undefined && (citedDigestsByKey.has(key) || !(SET_LOG.test(key) || SET_RUN.test(key)))) {
-      if (await copyObjectOrMarkDamaged(context, ours, citedDigestsByKey.get(key))) missing.delete(key);
-    }
-  }
-  for (const manifest of last) await copyObjectOrMarkDamaged(context, manifest, undefined);
-  return { held, missing };
-}
-
-async function copySetTombstonesAndManifests(
-  context: CopyContext,
-  sets: readonly SealedSet[],
-  { held, missing }: CopyScanResult,
+/** Copies the entries after the copy's newest, up to number `ours`. A signature sorts before its document. */
+async function copyLogEntries(
+  context: BackupCopyContext,
+  { log, ours, theirs }: Pick<LogComparison, 'log' | 'ours' | 'theirs'>,
 ): Promise<void> {
-  const { from, signal, damaged } = context;
-  for (const set of sets) {
-    signal.throwIfAborted();
-    const { key, value } = set.manifest;
-    const absent = listCitedObjects(set).flatMap(([cited]) => (missing.has(cited) ? [cited] : []));
-    // Retention may have added a tombstone and removed the artifacts since the set was read.
-    const late = absent.length === 0 ? undefined : await readTombstone(from, value.node, value.seq);
-    const tombstone = set.tombstone ?? late;
-    const gone = new Set(tombstone?.value.removed.map((artifact) => artifact.key));
-    for (const each of absent) if (!gone.has(each)) damaged.add(each);
-    if (tombstone !== undefined && !held.has(tombstone.key)) await copySignatureAndDocument(context, tombstone);
-    if (!held.has(key)) await copySignatureAndDocument(context, set.manifest);
+  if (context.recheck !== undefined && theirs > 0)
+    await copyUnderPrefix(context, log.prefix, (key) => key <= log.keyOf(Math.min(ours, theirs)));
+  if (theirs >= ours) return;
+  for await (const object of context.from.list(log.prefix, log.keyOf(theirs))) {
+    context.signal.throwIfAborted();
+    await copyObjectOrMarkDamaged(context, object);
+    if ((parseKeyNumber(object.key) ?? 0) >= ours) return;
   }
-}
-
-interface ListingPair {
-  readonly key: string;
-  readonly ours: StoredObject | undefined;
-  readonly theirs: StoredObject | undefined;
-}
-
-/** Merges the listings of both vaults by key, in constant memory. */
-async function* mergeListings({ from, to }: CopyContext): AsyncGenerator<ListingPair> {
-  const left = from.list('')[Symbol.asyncIterator]();
-  const right = to.list('')[Symbol.asyncIterator]();
-  let ours = await readNextObject(left);
-  let theirs = await readNextObject(right);
-  for (;;) {
-    const [key] = [ours, theirs].flatMap((object) => (object === undefined ? [] : [object.key])).sort();
-    if (key === undefined) return;
-    const pair = { key, ours: ours?.key === key ? ours : undefined, theirs: theirs?.key === key ? theirs : undefined };
-    yield pair;
-    if (pair.ours !== undefined) ours = await readNextObject(left);
-    if (pair.theirs !== undefined) theirs = await readNextObject(right);
-  }
-}
-
-async function readNextObject(listing: AsyncIterator<StoredObject>): Promise<StoredObject | undefined> {
-  const step = await listing.next();
-  return step.done === true ? undefined : step.value;
 }

@@ -46,7 +46,7 @@ test('a manifest that was sealed while the listing ran is left to the next copy'
   from.list = async function* (prefix: string, after?: string) {
     for await (const object of world.vault.list(prefix, after)) {
       yield object;
-      if (prefix !== '' || sealed || !object.key.includes('.rlp')) continue;
+      if (sealed || !object.key.includes('/runs/')) continue;
       sealed = true;
       world.node.chain = await extendChain(world.node.chain, 10, buildBranch(5, 1));
       await world.run('0-before-all-others');

@@ -1,7 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
+import { NodeName } from '../../../src/core/names.ts';
 import { toSlot } from '../../../src/core/schedule.ts';
-import { CopiesDiffer, CopyRefused, copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
+import type { StoredObject } from '../../../src/core/vault.ts';
+import { VaultOutdated } from '../../../src/vault/copies/compare-logs.ts';
+import { CopyRefused, copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
+import { inspectSecondVault } from '../../../src/vault/copies/inspect-copy.ts';
 import { applyRetention, planRetention } from '../../../src/vault/sets/retain.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -213,7 +217,7 @@ describe('damage in the first vault', () => {
     const to = new MemoryVault();
     await copyMissingVaultObjects(from, to);
     from.objects.set(artifacts(from)[0] ?? '', Buffer.from('cut'));
-    await expect(copyMissingVaultObjects(from, to)).rejects.toBeInstanceOf(CopyRefused);
+    await copyMissingVaultObjects(from, to, { recheck: 'bytes' });
     expect((await proof(to)).status).toBe('proven');
   });
 });
@@ -224,7 +228,7 @@ describe('two vaults', () => {
     const other = new MemoryVault();
     await runToyBackup({ vault: other, keys: generateKeys() }, 'another-history', { reason: 'manual' });
     const before = new Map(other.objects);
-    await expect(copyMissingVaultObjects(one, other)).rejects.toBeInstanceOf(CopiesDiffer);
+    await expect(copyMissingVaultObjects(one, other)).rejects.toBeInstanceOf(VaultOutdated);
     expect(other.objects).toEqual(before);
   });
 
@@ -247,5 +251,88 @@ describe('two vaults', () => {
     const [lease = ''] = [...from.objects.keys()].filter((key) => key.startsWith('leases/'));
     await to.putOnce(lease, Buffer.from('something else'));
     await expect(copyMissingVaultObjects(from, to)).rejects.toThrow(`${lease} is different`);
+  });
+});
+
+describe('damage in the second vault', () => {
+  async function copyAndFlip() {
+    const from = await vaultOf(2);
+    const to = new MemoryVault();
+    await copyMissingVaultObjects(from, to);
+    const key = artifacts(to).at(-1) ?? '';
+    flip(to, key);
+    return { from, to, key, error: { name: 'CopyDamaged', message: expect.stringContaining(key) } };
+  }
+
+  test('is found by a recheck of the bytes, and repaired once the file is removed', async () => {
+    const { from, to, key, error } = await copyAndFlip();
+    await expect(copyMissingVaultObjects(from, to, { recheck: 'bytes' })).rejects.toMatchObject(error);
+    to.objects.delete(key);
+    expect(await inspectSecondVault(from, to, 'toy-1')).toMatchObject({ state: 'damaged', error });
+    await copyMissingVaultObjects(from, to);
+    expect(to.objects).toEqual(from.objects);
+  });
+
+  test('is found at once in a file that was written to after its copy, and stops no new backup', async () => {
+    const { from, to, key, error } = await copyAndFlip();
+    const touch = (object: StoredObject) => (object.key === key ? { ...object, modifiedAt: new Date(9e12) } : object);
+    const touched: MemoryVault = Object.assign(Object.create(to), {
+      stat: (each: string) => to.stat(each).then((object) => object && touch(object)),
+      async *list(prefix: string, after?: string) {
+        for await (const object of to.list(prefix, after)) yield touch(object);
+      },
+    });
+    expect(await inspectSecondVault(from, touched, 'toy-1')).toMatchObject({ state: 'damaged', error });
+    await runToyBackup({ vault: from, keys, now: () => day(3) }, toSlot(day(3)));
+    await expect(copyMissingVaultObjects(from, touched)).rejects.toMatchObject(error);
+    expect((await proof(to)).heads).toMatchObject([{ seq: 3 }]);
+  });
+
+  test('of the newest manifest is not taken for another branch', async () => {
+    const { from, to } = await copyAndFlip();
+    flip(to, 'sets/toy-1/manifests/00000002.json');
+    await expect(copyMissingVaultObjects(from, to)).rejects.toMatchObject({ name: 'CopyDamaged' });
+  });
+});
+
+describe('the cost of a copy', () => {
+  /** Counts requests as S3 would, where a listing has pages of 1,000 keys. */
+  async function countRequests(from: MemoryVault, to: MemoryVault, nodes?: string[]): Promise<number> {
+    let requests = 0;
+    const count = (vault: MemoryVault): MemoryVault =>
+      Object.assign(Object.create(vault), {
+        read: (key: string) => (requests++, vault.read(key)),
+        stat: (key: string) => (requests++, vault.stat(key)),
+        async *list(prefix: string, after?: string) {
+          let listed = 0;
+          requests++;
+          for await (const object of vault.list(prefix, after)) {
+            if (++listed % 1000 === 0) requests++;
+            yield object;
+          }
+        },
+      });
+    await copyMissingVaultObjects(count(from), count(to), nodes && { nodes });
+    return requests;
+  }
+
+  async function copyWithOneKept(days: number) {
+    const from = await vaultOf(days);
+    const to = new MemoryVault();
+    await keepLast(from, { keepLast: 1 });
+    await copyMissingVaultObjects(from, to);
+    return { from, to };
+  }
+
+  test('does not grow with expired backups', async () => {
+    const [few, many] = await Promise.all([copyWithOneKept(2), copyWithOneKept(19)]);
+    expect(await countRequests(many.from, many.to)).toBe(await countRequests(few.from, few.to));
+  });
+
+  test('of one node does not grow with the others', async () => {
+    const { from, to } = await copyWithOneKept(2);
+    const alone = await countRequests(from, to, ['toy-1']);
+    await runToyBackup({ vault: from, keys }, 'other', { node: NodeName.parse('toy-2') });
+    expect(await countRequests(from, to, ['toy-1'])).toBe(alone);
   });
 });

@@ -1,0 +1,59 @@
+import { createHash } from 'node:crypto';
+import { type ChainManifest, ChainRecord } from '../../core/chain/chain.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
+import { NoSuchKey, type Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../concurrency.ts';
+import { readDocument } from '../documents.ts';
+import { getChainFileKey } from '../layout.ts';
+import { readChunksOrAddFinding } from '../verify-chunks.ts';
+import { readOrAddFinding } from '../verify-log.ts';
+
+/** An object that must be in a vault before the manifest that cites it. Manifests give no size for documents. */
+export interface CitedObject {
+  readonly key: string;
+  readonly sha256: string;
+  readonly size?: number;
+}
+
+/**
+ * Lists what a manifest cites, directly or through a chunk list or record in `vault`. A list or record that cannot be
+ * read adds nothing: it is cited itself, so its digest shows the damage. An expired backup has only receipts.
+ */
+export async function listCitedObjects(
+  vault: Vault,
+  manifest: Manifest | ChainManifest,
+  isExpired = false,
+): Promise<CitedObject[]> {
+  if ('records' in manifest) {
+    const files = await mapConcurrent(manifest.records, async ({ key, sha256 }) => {
+      const record = await readOrAddFinding([], key, () => readDocument(vault, key, ChainRecord));
+      if (record?.sha256 !== sha256) return [];
+      const { file } = record.value;
+      return [{ key: getChainFileKey(manifest.node, file.name), sha256: file.sha256, size: file.size }];
+    });
+    return [...files.flat(), ...manifest.records, manifest.agreement];
+  }
+  const receipts = manifest.components.flatMap(({ start, end }) => [start, end]);
+  const artifacts = isExpired ? [] : manifest.components.flatMap((each) => each.artifacts);
+  const chunks = await mapConcurrent(artifacts, (artifact) => readChunksOrAddFinding(vault, artifact, []));
+  return [...new Map([...chunks.flat(), ...artifacts, ...receipts].map((each) => [each.key, each])).values()];
+}
+
+/** The SHA-256 of an object; undefined if it is missing. */
+export async function hashObject(
+  vault: Pick<Vault, 'read'>,
+  key: string,
+  signal?: AbortSignal,
+): Promise<string | undefined> {
+  const hash = createHash('sha256');
+  try {
+    for await (const chunk of vault.read(key)) {
+      signal?.throwIfAborted();
+      hash.update(chunk);
+    }
+  } catch (error) {
+    if (error instanceof NoSuchKey) return undefined;
+    throw error;
+  }
+  return hash.digest('hex');
+}

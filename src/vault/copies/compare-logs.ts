@@ -1,0 +1,104 @@
+import { defineError } from '../../core/errors.ts';
+import type { Vault } from '../../core/vault.ts';
+import { sha256 } from '../../io/digest.ts';
+import {
+  getChainManifestsPrefix,
+  getDeliveriesPrefix,
+  getLightningKey,
+  getLightningPrefix,
+  getManifestsPrefix,
+  getMembersPrefix,
+  getReadBacksPrefix,
+  getSignatureKey,
+} from '../layout.ts';
+import { readMemberVersions } from '../members/members.ts';
+import { findNewestNumber } from '../numbered.ts';
+import { readOrAddFinding } from '../verify-log.ts';
+
+/** Another copy has records that this vault lacks, as after the vault came back from an older image. */
+export const VaultOutdated = defineError('VaultOutdated', 'violation', (copyUrl: string, key: string) => [
+  `this vault is older than ${copyUrl}: it lacks that copy’s ${key}. Nothing is written there`,
+  'Keep that copy as it is, and run `ledgerhold catch-up`.',
+]);
+export type VaultOutdated = InstanceType<typeof VaultOutdated>;
+
+/** Objects that are numbered from 1 under one prefix. */
+export interface Log {
+  readonly prefix: string;
+  readonly keyOf: (n: number) => string;
+}
+
+export const toLog = (prefix: string): Log => ({ prefix, keyOf: (n) => `${prefix}${String(n).padStart(8, '0')}.json` });
+
+/** The logs of a node in which each entry continues the one before, so that two branches must never be mixed. */
+export const getNodeLogs = (node: string) => ({
+  sets: toLog(getManifestsPrefix(node)),
+  chain: toLog(getChainManifestsPrefix(node)),
+  lightning: { prefix: getLightningPrefix(node), keyOf: (n: number) => getLightningKey(node, n) },
+});
+
+export const listMemberLogs = (member: string): Log[] =>
+  [getMembersPrefix(member), getDeliveriesPrefix(member), getReadBacksPrefix(member)].map(toLog);
+
+export interface LogComparison {
+  readonly log: Log;
+  /** The newest number in the vault, and in the copy; 0 if there is none. */
+  readonly ours: number;
+  readonly theirs: number;
+  /**
+   * - `contained`: the copy has nothing that the vault lacks
+   * - `behind`: the copy continues the vault's log
+   * - `forked`: both have another entry under `key`
+   * - `copy-damaged`, `vault-damaged`: that side's `key` is missing, or is not what was signed
+   */
+  readonly state: 'contained' | 'behind' | 'forked' | 'copy-damaged' | 'vault-damaged';
+  readonly key: string;
+}
+
+/** Compares a log with its copy. Each entry cites the one before, so the last common one decides. */
+export async function compareLog(vault: Vault, copy: Vault, log: Log): Promise<LogComparison> {
+  // The copy first: while another process copies, it must not seem to be ahead.
+  const theirs = await findNewestNumber(copy, log);
+  const ours = await findNewestNumber(vault, log, theirs);
+  const result = (state: LogComparison['state'], n: number) => ({ log, ours, theirs, state, key: log.keyOf(n) });
+  const common = Math.min(ours, theirs);
+  if (common > 0) {
+    const key = log.keyOf(common);
+    const [own, other] = await Promise.all([vault.get(key), copy.get(key)]);
+    if (own === undefined || other === undefined || Buffer.compare(own, other) !== 0) {
+      if (!(await isAsSigned(copy, key, other))) return result('copy-damaged', common);
+      return result((await isAsSigned(vault, key, own)) ? 'forked' : 'vault-damaged', common);
+    }
+  }
+  if (theirs <= ours) return result('contained', common);
+  const newest = log.keyOf(theirs);
+  return result((await isAsSigned(copy, newest, await copy.get(newest))) ? 'behind' : 'copy-damaged', theirs);
+}
+
+/** Tells damage from another branch without a public key: a signature's name has the digest of its document. */
+export async function isAsSigned(vault: Vault, key: string, bytes: Uint8Array | undefined): Promise<boolean> {
+  if (bytes === undefined) return false;
+  const [folder, name = ''] = key.split('/');
+  // A member's versions are not signed, but have their own digest.
+  if (folder === 'members')
+    return (await readOrAddFinding([], key, () => readMemberVersions(vault, name))) !== undefined;
+  return folder === 'lightning' || (await vault.stat(getSignatureKey(key, sha256(bytes)))) !== undefined;
+}
+
+export const isBehindOrForked = ({ state }: LogComparison): boolean => state === 'behind' || state === 'forked';
+
+/** Lists the names in a folder, with one listing for each. */
+export async function listFolderNames(vault: Vault, folder: string): Promise<string[]> {
+  const names: string[] = [];
+  for (let after = `${folder}/`; ; ) {
+    let name: string | undefined;
+    for await (const { key } of vault.list(`${folder}/`, after)) {
+      name = key.slice(folder.length + 1).split('/')[0];
+      break;
+    }
+    if (name === undefined) return names;
+    names.push(name);
+    // '0' is the byte after '/', so this skips all other keys of this name.
+    after = `${folder}/${name}0`;
+  }
+}

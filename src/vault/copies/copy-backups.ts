@@ -1,0 +1,208 @@
+import type * as z from 'zod';
+import type { ChainManifest } from '../../core/chain/chain.ts';
+import { type Manifest, Tombstone } from '../../core/sets/manifest.ts';
+import type { StoredObject, Vault } from '../../core/vault.ts';
+import { verifySignature } from '../../io/signatures.ts';
+import { HISTORY } from '../chain/history.ts';
+import { createSeqRange, mapLazilyInGrowingBatches } from '../concurrency.ts';
+import { type Document, NotADocument, readDocument } from '../documents.ts';
+import {
+  getLeasesPrefix,
+  getPublicKeyObjectKey,
+  getSignatureKey,
+  getTombstoneKey,
+  getTombstonesPrefix,
+  parseKeyNumber,
+} from '../layout.ts';
+import { type ManifestLog, SETS } from '../manifest-log.ts';
+import { readRetentionSummary } from '../sets/summary.ts';
+import { type CitedObject, hashObject, listCitedObjects } from './cited-objects.ts';
+import type { LogComparison } from './compare-logs.ts';
+import {
+  assertCopiesMatch,
+  type CopyContext,
+  copyObjectOrMarkDamaged,
+  copySignatureAndDocument,
+} from './copy-object.ts';
+import { hasChanged, wasWrittenAfter } from './inspect-copy.ts';
+
+export interface BackupCopyContext extends CopyContext {
+  readonly recheck: 'sizes' | 'bytes' | undefined;
+  /** Keys in `to` whose bytes have changed. */
+  readonly damagedCopies: Set<string>;
+}
+
+/** Copies a node's new backups and tombstones, and compares the backups that are kept. */
+export async function copySetBackups(context: BackupCopyContext, node: string, heads: LogComparison): Promise<void> {
+  if (heads.ours === 0) return;
+  const isExpiredThere = await loadExpiryTest(context, node);
+  // The newest copied backup is always visited: its lease may have ended after it was copied.
+  const isDue = (seq: number) => context.recheck !== undefined || seq >= heads.theirs || !isExpiredThere(seq);
+  const pass = createPass(context, heads, `sets/${node}/`);
+  const readBackup = async (seq: number) => ({
+    manifest: await readOrMarkDamaged(context, SETS.getKey(node, seq), SETS.schema, true),
+    tombstone: await readOrMarkDamaged(context, getTombstoneKey(node, seq), Tombstone),
+  });
+  // The copy's newest backup expires only once a newer one has arrived, so that a failed copy never leaves it empty.
+  const newestKeptThere = createSeqRange(heads.theirs).findLast((seq) => !isExpiredThere(seq));
+  let postponed: Document<Tombstone> | undefined;
+  for await (const backup of mapLazilyInGrowingBatches(createSeqRange(heads.ours).filter(isDue), readBackup)) {
+    const { manifest } = backup;
+    if (manifest === undefined) continue;
+    const { seq } = manifest.value;
+    const isExpired = backup.tombstone !== undefined || isExpiredThere(seq);
+    const damagedBefore = context.damaged.size;
+    const absent = await copyCitedObjects(pass, SETS, manifest, isExpired);
+    // Retention may have added a tombstone and removed the artifacts since the listing.
+    const tombstone =
+      backup.tombstone ??
+      (absent.length === 0 ? undefined : await readOrMarkDamaged(context, getTombstoneKey(node, seq), Tombstone));
+    for (const key of absent) if (tombstone === undefined || key.includes('/receipts/')) context.damaged.add(key);
+    if (tombstone !== undefined && seq === newestKeptThere) postponed = tombstone;
+    else if (tombstone !== undefined) await copySignedDocument(pass, tombstone, seq <= heads.theirs);
+    await copyManifestAndLeases(pass, manifest);
+    if (postponed === undefined || tombstone !== undefined || context.damaged.size > damagedBefore) continue;
+    await copySignedDocument(pass, postponed, false);
+    postponed = undefined;
+  }
+}
+
+/** How many of a chain's copied runs are compared at each copy. */
+const NEWEST_RUNS_COMPARED = 8;
+
+/** Copies a chain's new runs, and compares the newest of those that are there. */
+export async function copyChainBackups(context: BackupCopyContext, node: string, heads: LogComparison): Promise<void> {
+  const first = context.recheck === undefined ? Math.max(0, heads.theirs - NEWEST_RUNS_COMPARED) : 0;
+  const pass = createPass(context, heads, `chain/${node}/`);
+  const readManifest = (seq: number) => readOrMarkDamaged(context, HISTORY.getKey(node, seq), HISTORY.schema, true);
+  for await (const manifest of mapLazilyInGrowingBatches(createSeqRange(heads.ours).slice(first), readManifest)) {
+    if (manifest === undefined) continue;
+    const { seq, slot } = manifest.value;
+    for (const key of await copyCitedObjects(pass, HISTORY, manifest, false)) context.damaged.add(key);
+    // The observations of the validators, which no manifest cites.
+    if (seq > heads.theirs) await copyUnderPrefix(context, HISTORY.getRunsPrefix(node, slot));
+    await copyManifestAndLeases(pass, manifest);
+  }
+}
+
+/** Tells which backups are known to have expired in `to`. A summary saves listing all that ever did. */
+async function loadExpiryTest({ to, recheck }: BackupCopyContext, node: string): Promise<(seq: number) => boolean> {
+  const summary = recheck === undefined ? await readRetentionSummary(to, node) : undefined;
+  const open = new Set<number>(summary?.open);
+  if (summary !== undefined) return (seq) => seq <= summary.seq && !open.has(seq);
+  const expired = new Set(await Array.fromAsync(to.list(getTombstonesPrefix(node)), ({ key }) => parseKeyNumber(key)));
+  return (seq) => expired.has(seq);
+}
+
+async function readOrMarkDamaged<T>(
+  { from, damaged }: CopyContext,
+  key: string,
+  schema: z.ZodType<T>,
+  isRequired = false,
+): Promise<Document<T> | undefined> {
+  try {
+    const document = await readDocument(from, key, schema);
+    if (document === undefined && isRequired) damaged.add(key);
+    return document;
+  } catch (error) {
+    if (!(error instanceof NotADocument)) throw error;
+    damaged.add(key);
+    return undefined;
+  }
+}
+
+/** The copy of one log. */
+interface Pass extends BackupCopyContext {
+  readonly heads: LogComparison;
+  /** Looks an object up in `to`, as it was when its folder was first listed. */
+  readonly findCopy: (key: string) => Promise<StoredObject | undefined>;
+  /** Chunks that several backups share are handled once. */
+  readonly visited: Set<string>;
+}
+
+function createPass(context: BackupCopyContext, heads: LogComparison, nodePrefix: string): Pass {
+  const listings = new Map<string, Promise<Map<string, StoredObject>>>();
+  const findCopy = async (key: string): Promise<StoredObject | undefined> => {
+    const folder = /^sets\/[^/]+\/(?:pieces\/|runs\/[^/]+\/)/.exec(key)?.[0];
+    const prefix = context.recheck === undefined ? folder : nodePrefix;
+    if (prefix === undefined) return context.to.stat(key);
+    const listing = listings.get(prefix) ?? listByKey(context.to, prefix);
+    listings.set(prefix, listing);
+    return (await listing).get(key);
+  };
+  return { ...context, heads, findCopy, visited: new Set() };
+}
+
+const listByKey = async (vault: Vault, prefix: string): Promise<Map<string, StoredObject>> =>
+  new Map(await Array.fromAsync(vault.list(prefix), (object) => [object.key, object] as const));
+
+/** Copies or compares what a manifest cites. Resolves to the keys that neither vault has. */
+async function copyCitedObjects<M extends Manifest | ChainManifest>(
+  pass: Pass,
+  log: ManifestLog<M>,
+  { value }: Document<M>,
+  isExpired: boolean,
+): Promise<string[]> {
+  const { node, seq } = value;
+  const copiedManifest = seq <= pass.heads.theirs ? await pass.findCopy(log.getKey(node, seq)) : undefined;
+  const absent: string[] = [];
+  for (const cited of await listCitedObjects(pass.from, value, isExpired)) {
+    pass.signal.throwIfAborted();
+    if (pass.visited.has(cited.key)) continue;
+    const copy = await pass.findCopy(cited.key);
+    if (copy !== undefined) await compareCopy(pass, cited, copy, copiedManifest);
+    else if (!(await copyObjectOrMarkDamaged(pass, { size: 0, ...cited }, cited.sha256))) absent.push(cited.key);
+    if (cited.key.includes('/pieces/') && absent.at(-1) !== cited.key) pass.visited.add(cited.key);
+  }
+  return absent;
+}
+
+async function compareCopy(pass: Pass, cited: CitedObject, copy: StoredObject, manifest: StoredObject | undefined) {
+  const readsBytes = pass.recheck === 'bytes' || (manifest !== undefined && wasWrittenAfter(copy, manifest));
+  if (await hasChanged(pass.to, cited, copy, readsBytes, pass.signal)) pass.damagedCopies.add(cited.key);
+}
+
+/** The leases come last, because one that says "sealed" needs its manifest. */
+async function copyManifestAndLeases(pass: Pass, manifest: Document<Manifest | ChainManifest>): Promise<void> {
+  const { node, seq, slot } = manifest.value;
+  await copySignedDocument(pass, manifest, seq <= pass.heads.theirs);
+  if (seq >= pass.heads.theirs) await copyUnderPrefix(pass, getLeasesPrefix(node, slot));
+}
+
+/** Copies a manifest or tombstone with its signature. One that was copied before is put back or compared. */
+async function copySignedDocument(
+  pass: Pass,
+  document: Document<{ readonly signer: string }>,
+  wasCopied: boolean,
+): Promise<void> {
+  const { key, sha256 } = document;
+  const signatureKey = getSignatureKey(key, sha256);
+  const copy = wasCopied ? await pass.findCopy(key) : undefined;
+  if (copy === undefined) return copySignatureAndDocument(pass, document);
+  if (pass.recheck === undefined) return;
+  if ((await pass.findCopy(signatureKey)) === undefined) return copySignatureAndDocument(pass, document);
+  if (pass.recheck !== 'bytes') return;
+  if ((await hashObject(pass.to, key)) !== sha256) pass.damagedCopies.add(key);
+  // Two signatures of the same bytes may differ, and both be valid.
+  const publicKey = await pass.from.get(getPublicKeyObjectKey(document.value.signer));
+  const signature = await pass.to.get(signatureKey);
+  if (publicKey && signature && !verifySignature(Buffer.from(publicKey).toString(), document.bytes, signature))
+    pass.damagedCopies.add(signatureKey);
+}
+
+/** Copies the objects under a prefix that `to` lacks. Throws `CopiesDiffer` if one has another size there. */
+export async function copyUnderPrefix(
+  context: CopyContext,
+  prefix: string,
+  isWanted: (key: string) => boolean = () => true,
+): Promise<void> {
+  let copies: Map<string, StoredObject> | undefined;
+  for await (const object of context.from.list(prefix)) {
+    context.signal.throwIfAborted();
+    if (!isWanted(object.key)) continue;
+    copies ??= await listByKey(context.to, prefix);
+    const copy = copies.get(object.key);
+    if (copy === undefined) await copyObjectOrMarkDamaged(context, object);
+    else if (copy.size !== object.size) await assertCopiesMatch(context, object.key);
+  }
+}

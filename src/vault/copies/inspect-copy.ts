@@ -1,0 +1,97 @@
+import { LedgerholdError } from '../../core/errors.ts';
+import { type StoredObject, type Vault, VaultUnavailable } from '../../core/vault.ts';
+import { HISTORY } from '../chain/history.ts';
+import { mapConcurrent } from '../concurrency.ts';
+import { FORMAT_KEY, getTombstoneKey } from '../layout.ts';
+import { readSealedManifest, SETS } from '../manifest-log.ts';
+import { type CitedObject, hashObject, listCitedObjects } from './cited-objects.ts';
+import { compareLog, getNodeLogs, isBehindOrForked, type LogComparison, VaultOutdated } from './compare-logs.ts';
+import { CopiesDiffer, CopyDamaged } from './copy-object.ts';
+
+export type SecondVaultState =
+  | { readonly state: 'ok' }
+  /** The second vault lacks the newest `backups`; the oldest of them was sealed at `since`. */
+  | { readonly state: 'lagging' | 'empty'; readonly backups: number; readonly since: string | undefined }
+  /** `behind` and `forked` describe this vault; `foreign` (another network), `damaged` and `unreachable` the second. */
+  | { readonly state: 'behind' | 'forked' | 'foreign' | 'damaged' | 'unreachable'; readonly error: LedgerholdError };
+
+/**
+ * Compares one node's backups with those in the second vault, and checks the files of the newest backup there. Reads
+ * only; the number of requests grows with the logarithm of the number of backups.
+ */
+export async function inspectSecondVault(vault: Vault, second: Vault, node: string): Promise<SecondVaultState> {
+  let format: Uint8Array | undefined;
+  try {
+    format = await second.get(FORMAT_KEY);
+  } catch (error) {
+    if (error instanceof VaultUnavailable) return { state: 'unreachable', error };
+    throw error;
+  }
+  const ownFormat = await vault.get(FORMAT_KEY);
+  if (format !== undefined && ownFormat !== undefined && Buffer.compare(format, ownFormat) !== 0)
+    return { state: 'foreign', error: new CopiesDiffer(FORMAT_KEY, vault, second) };
+  const logs = getNodeLogs(node);
+  const [sets, chain] = await Promise.all([
+    compareLog(vault, second, logs.sets),
+    compareLog(vault, second, logs.chain),
+  ]);
+  const ahead = [sets, chain].find(isBehindOrForked);
+  if (ahead !== undefined)
+    return { state: ahead.state === 'forked' ? 'forked' : 'behind', error: new VaultOutdated(second.url, ahead.key) };
+  const compared = chain.ours + chain.theirs > 0 ? chain : sets;
+  const readManifest = (from: Vault, seq: number) =>
+    (compared === chain
+      ? readSealedManifest(from, HISTORY, node, seq)
+      : readSealedManifest(from, SETS, node, seq)
+    ).catch(ignoreDamage);
+  const damaged = await listDamagedKeysOfNewestCopy(second, node, compared, readManifest);
+  if (damaged.length > 0) return { state: 'damaged', error: new CopyDamaged(second, damaged) };
+  const backups = compared.ours - compared.theirs;
+  if (backups <= 0) return { state: 'ok' };
+  const since = (await readManifest(vault, compared.theirs + 1))?.value.sealedAt;
+  return { state: format === undefined ? 'empty' : 'lagging', backups, since };
+}
+
+function ignoreDamage(error: unknown): undefined {
+  if (error instanceof LedgerholdError && error.kind === 'violation') return undefined;
+  throw error;
+}
+
+/** Larger files are left to the copy and to `verify`, so that a status stays fast. */
+const MAX_HASHED_BYTES = 64 << 20;
+
+async function listDamagedKeysOfNewestCopy(
+  second: Vault,
+  node: string,
+  { state, key, log, theirs }: LogComparison,
+  readManifest: (from: Vault, seq: number) => Promise<{ value: Parameters<typeof listCitedObjects>[1] } | undefined>,
+): Promise<string[]> {
+  if (state === 'copy-damaged') return [key];
+  if (theirs === 0) return [];
+  const [manifest, copied] = await Promise.all([readManifest(second, theirs), second.stat(log.keyOf(theirs))]);
+  if (manifest === undefined || copied === undefined) return [log.keyOf(theirs)];
+  const isExpired = 'components' in manifest.value && (await second.stat(getTombstoneKey(node, theirs))) !== undefined;
+  const damaged = await mapConcurrent(await listCitedObjects(second, manifest.value, isExpired), async (cited) => {
+    const stored = await second.stat(cited.key);
+    const isSuspect = stored !== undefined && stored.size <= MAX_HASHED_BYTES && wasWrittenAfter(stored, copied);
+    return stored === undefined || (await hasChanged(second, cited, stored, isSuspect)) ? [cited.key] : [];
+  });
+  return damaged.flat();
+}
+
+/** A backup's files are copied before its manifest. One that is newer was put back, or has been changed. */
+export const wasWrittenAfter = (file: StoredObject, manifest: StoredObject): boolean =>
+  file.modifiedAt > manifest.modifiedAt;
+
+/** Compares an object with what its manifest says: by size, and with `readsBytes` also by digest. */
+export async function hasChanged(
+  vault: Vault,
+  { key, size, sha256 }: CitedObject,
+  stored: StoredObject,
+  readsBytes: boolean,
+  signal?: AbortSignal,
+): Promise<boolean> {
+  if (size !== undefined && size !== stored.size) return true;
+  // Retention may remove the object meanwhile.
+  return readsBytes && ((await hashObject(vault, key, signal)) ?? sha256) !== sha256;
+}
