@@ -213,16 +213,6 @@ export const createForeignHistoryFault = (url: string, objectKey: string): Membe
     'the old files.',
 });
 
-/** Fault: the destination has a manifest that we signed but this vault is missing, so the vault was rolled back. */
-export const createMemberAheadOfVaultFault = (url: string, objectKey: string): MemberFault => ({
-  name: 'NEWER_COPY',
-  message: `${url} has runs that this vault lacks: its ${objectKey} is signed with the operator’s key`,
-  remedy:
-    'Keep every file there: it may be the only copy of some blocks. The operator makes the vault again from that copy: ' +
-    'docs/restore-chain.md, "The vault is lost, and a member has a copy". If this vault is to stay, the member registers an ' +
-    'empty place.',
-});
-
 /** Fault: the destination holds vault files that this vault did not deliver, and we cannot read whose they are. */
 export const createUnreadableHistoryFault = (url: string): MemberFault => ({
   name: 'OTHER_HISTORY',

@@ -1,5 +1,6 @@
 import { READ_BACK_FAULTS } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
+import { VaultOutdated } from '../../vault/copies/compare-logs.ts';
 import type { Context } from '../shared/context.ts';
 import { listSigningKeyWarnings } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -22,7 +23,14 @@ interface DeliveryStarted {
 }
 
 interface DeliveryFinished extends LocalDelivery {
-  readonly status: 'DELIVERED' | 'NOBODY_TO_DELIVER_TO' | 'DAMAGED' | 'TAMPERED' | 'MEMBER_SUSPENDED' | 'MEMBER_FAILED';
+  readonly status:
+    | 'DELIVERED'
+    | 'NOBODY_TO_DELIVER_TO'
+    | 'VAULT_BEHIND'
+    | 'DAMAGED'
+    | 'TAMPERED'
+    | 'MEMBER_SUSPENDED'
+    | 'MEMBER_FAILED';
   readonly warnings: readonly string[];
   /** The execution on AWS that delivers to the other members. */
   readonly execution: string | undefined;
@@ -59,6 +67,7 @@ export async function deliverToMembers(ctx: Context, request: DeliverRequest): P
 
 /** The worst outcome decides. Paused deliveries are not a failure. */
 function getWorstDeliveryStatus({ ends, unreadable, damages }: LocalDelivery): DeliveryFinished['status'] {
+  if (damages.some((error) => error instanceof VaultOutdated)) return 'VAULT_BEHIND';
   if (unreadable.length + damages.length > 0) return 'DAMAGED';
   if (ends.some(({ fault }) => READ_BACK_FAULTS.includes(fault?.name ?? ''))) return 'TAMPERED';
   const outcomes = ends.map(({ outcome }) => outcome).filter((outcome) => outcome !== 'off');

@@ -1,8 +1,14 @@
+import { once } from 'node:events';
+import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
 import type { LedgerholdError } from '../../core/errors.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
 import type { Deliverable } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
+import { VaultUnavailable } from '../../core/vault.ts';
+import { mapConcurrent } from '../../vault/concurrency.ts';
+import { compareLog, getNodeLogs, isBehindOrForked, VaultOutdated } from '../../vault/copies/compare-logs.ts';
+import { listVaultSubfolderNames } from '../../vault/manifests.ts';
 import { recheckMemberIfDiskReturned } from '../../vault/members/check.ts';
 import {
   type DeliverOptions,
@@ -14,6 +20,7 @@ import { isDamageError } from '../../vault/members/deliverables.ts';
 import { readMembers, type UnreadableMember } from '../../vault/members/members.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { openSignerAndEndorseEarlierKeys } from '../shared/signing-keys.ts';
+import { openVault } from '../shared/vaults.ts';
 import { openAwsDeliveryIfDeployed } from './deployed-delivery.ts';
 import { isMemberDisabled } from './disabled.ts';
 import type { OpenRegistry } from './registry.ts';
@@ -39,11 +46,32 @@ export async function deliverLocally(
   const signer = await openSignerAndEndorseEarlierKeys(registry.ctx, registry.vault);
   const { members, unreadable } = await readMembers(registry.vault);
   const selected = (await listMembersServedByThisMachine(registry, members)).filter(takes);
+  const behind = selected.length === 0 ? undefined : await findRunsOnlyInSecondVault(registry);
+  if (behind !== undefined) return { ends: [], unreadable, damages: [behind] };
   const ports = { ...registry, signer, signal, onObject: createProgressReporter(report), ...callbacks };
   const { ends, failures } = await deliverToMembers(ports, selected, { now });
   const others = failures.filter((error) => !isDamageError(error));
   if (others.length > 0) throw others[0];
   return { ends, unreadable, damages: failures.filter(isDamageError) };
+}
+
+/** A second vault that is slower than this does not hold up the members. */
+const SECOND_VAULT_TIMEOUT_MS = 10_000;
+
+/** Shows that the vault is behind also where a member cannot: one that we may not read, or that lacks the same runs. */
+async function findRunsOnlyInSecondVault({ vault, ctx }: OpenRegistry): Promise<VaultOutdated | undefined> {
+  const { secondVault } = ctx.config;
+  if (secondVault === undefined || isSecondVaultCopiedOnAws(ctx.config)) return undefined;
+  const second = await openVault(secondVault, ctx.path);
+  const chains = await listVaultSubfolderNames(vault, 'chain');
+  const comparing = mapConcurrent(chains, (node) => compareLog(vault, second, getNodeLogs(node).chain));
+  const timeout = once(AbortSignal.timeout(SECOND_VAULT_TIMEOUT_MS), 'abort').then(() => []);
+  const compared = await Promise.race([comparing, timeout]).catch((error: unknown) => {
+    if (error instanceof VaultUnavailable) return [];
+    throw error;
+  });
+  const ahead = compared.find(isBehindOrForked);
+  return ahead && new VaultOutdated(second.url, ahead.key);
 }
 
 /** Resumes members whose missing disk is back. A failed check changes nothing, and does not stop the others. */

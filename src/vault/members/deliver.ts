@@ -12,6 +12,7 @@ import {
   MemberActRefused,
   type MemberFault,
 } from '../../core/members/members.ts';
+import { VaultOutdated } from '../copies/compare-logs.ts';
 import { getChainManifestKey } from '../layout.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
 import { readDeliveredState } from './deliveries.ts';
@@ -92,6 +93,9 @@ async function deliverToMember(
     const { share, damages } = await sendMissingObjects(ports, member, memberReadAt, options);
     const failures = [...new Set(share.internalError === undefined ? damages : [...damages, share.internalError])];
     if (share.internalError !== undefined && share.refusal === undefined) return { failures };
+    // The member is not at fault, so nothing is recorded about it.
+    if (failures.some((error) => error instanceof VaultOutdated))
+      return { end: { member: member.member, outcome: 'failed', objects: 0, totals: share.totals }, failures };
     return await recordDeliveryOutcome(ports, share).then(
       (end) => ({ end, failures }),
       (error: unknown) => ({ failures: [...failures, error] }),

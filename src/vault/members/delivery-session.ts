@@ -306,7 +306,7 @@ async function hashStream(bytes: AsyncIterable<Uint8Array>): Promise<string> {
 const MAX_DOCUMENT_BYTES = 4 << 20;
 
 /** Stops after the size of a document, because the member may have stored anything. */
-async function readStreamUntilSizeLimit(bytes: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+export async function readStreamUntilSizeLimit(bytes: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let size = 0;
   for await (const chunk of bytes) {

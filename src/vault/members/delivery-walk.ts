@@ -5,6 +5,7 @@ import type { MemberFault } from '../../core/members/members.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { HISTORY } from '../chain/history.ts';
+import { VaultOutdated } from '../copies/compare-logs.ts';
 import type { Document } from '../documents.ts';
 import { type DestinationMarker, getChainManifestKey, getDestinationMarkerKey } from '../layout.ts';
 import { readSealedManifest } from '../manifest-log.ts';
@@ -74,6 +75,7 @@ export async function deliverChains(
   await awaitAndCollectDamageError(
     session.isNew ? stopIfForeignHistory(context) : stopIfMemberHasNewerHistory(context),
   );
+  if (damages.some((error) => error instanceof VaultOutdated)) return damages;
   await awaitAndCollectDamageError(sendFormatAndPublicKeys(context));
   // Stop if the public keys or other initial files are damaged: without them, the member could verify nothing.
   if (damages.length > 0) return damages;
@@ -98,8 +100,8 @@ async function stopIfForeignHistory({ vault, share }: DeliveryContext): Promise<
 }
 
 /**
- * Stops the delivery if the member has signed manifests that the vault lacks, as after the vault and its receipts were
- * restored from an older copy. Checks only chains that have a manifest to deliver.
+ * Rejects with `VaultOutdated` if the member has signed manifests that the vault lacks, as after the vault and its receipts
+ * were restored from an older copy. That is not the member's fault, so its state stays. Checks only chains that have a manifest to deliver.
  */
 async function stopIfMemberHasNewerHistory({ vault, share }: DeliveryContext): Promise<void> {
   if (share.member.check?.reads !== true) return;
@@ -107,6 +109,7 @@ async function stopIfMemberHasNewerHistory({ vault, share }: DeliveryContext): P
     const next = getChainManifestKey(node, (share.cursors[node]?.seq ?? 0) + 1);
     if (!share.isActive || !share.isSubscribed(node) || (await vault.stat(next)) === undefined) continue;
     const fault = await detectSignedManifestOnlyAtMember(vault, share, node);
+    if (fault instanceof VaultOutdated) throw fault;
     if (fault !== undefined && share.isActive) share.stopAndDiscardUnrecordedObjects(fault);
   }
 }
@@ -121,6 +124,7 @@ async function detectForeignHistoryByReading(
     if (first === undefined) continue;
     if (await session.hasDifferentBytesAtDestination(first)) return createForeignHistoryFault(session.url, first.key);
     const fault = await detectSignedManifestOnlyAtMember(vault, session, node);
+    if (fault instanceof VaultOutdated) throw fault;
     if (fault !== undefined) return fault;
   }
   return undefined;

@@ -1,12 +1,41 @@
 import { ChainManifest } from '../../core/chain/chain.ts';
-import { createForeignHistoryFault, createMemberAheadOfVaultFault } from '../../core/members/delivery.ts';
-import type { MemberFault } from '../../core/members/members.ts';
+import { createForeignHistoryFault, type Destination, isSubscribedToChain } from '../../core/members/delivery.ts';
+import type { Member, MemberFault } from '../../core/members/members.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
+import { VaultOutdated } from '../copies/compare-logs.ts';
 import { NotADocument, parseCanonicalDocument } from '../documents.ts';
 import { getChainManifestKey, getPublicKeyObjectKey, getSignatureKey } from '../layout.ts';
-import type { MemberDeliverySession } from './delivery-session.ts';
+import { listVaultSubfolderNames } from '../manifests.ts';
+import { readDeliveredState } from './deliveries.ts';
+import { type MemberDeliverySession, readStreamUntilSizeLimit } from './delivery-session.ts';
+
+type MemberCopy = Pick<MemberDeliverySession, 'url' | 'cursors' | 'readDocumentFromDestination'>;
+
+/**
+ * Returns the error if a member has runs that this vault lacks. Writes nothing, and reads one object of the member for
+ * each chain if it has none. Undefined if the member does not allow reading. Rejects like `Destination.read`.
+ */
+export async function findRunsOnlyAtMember(
+  vault: Vault,
+  member: Member,
+  destination: Destination,
+  signal: AbortSignal,
+): Promise<VaultOutdated | undefined> {
+  const readDocumentFromDestination = async (key: string) => {
+    const bytes = await destination.read?.(key, signal);
+    return bytes && readStreamUntilSizeLimit(bytes);
+  };
+  const { cursors } = await readDeliveredState(vault, member);
+  const copy = { url: destination.url, cursors, readDocumentFromDestination };
+  for (const node of await listVaultSubfolderNames(vault, 'chain')) {
+    if (!isSubscribedToChain(member, node)) continue;
+    const found = await detectSignedManifestOnlyAtMember(vault, copy, node);
+    if (found instanceof VaultOutdated) return found;
+  }
+  return undefined;
+}
 
 /**
  * Checks whether a member has signed manifests of a chain that the vault is missing. Manifests are linked, so checking
@@ -14,9 +43,9 @@ import type { MemberDeliverySession } from './delivery-session.ts';
  */
 export async function detectSignedManifestOnlyAtMember(
   vault: Vault,
-  session: MemberDeliverySession,
+  session: MemberCopy,
   node: string,
-): Promise<MemberFault | undefined> {
+): Promise<VaultOutdated | MemberFault | undefined> {
   const newest = await findNewestUnreceiptedManifestAtMember(session, node);
   if (newest === undefined) return undefined;
   const { key, bytes } = newest;
@@ -31,14 +60,12 @@ export async function detectSignedManifestOnlyAtMember(
   const signature = await session.readDocumentFromDestination(getSignatureKey(key, sha256(bytes)));
   if (publicKey === undefined || signature === undefined || !matchesKeyFingerprint(signer, publicKey)) return undefined;
   if (!verifySignature(Buffer.from(publicKey).toString(), bytes, signature)) return undefined;
-  return ownKey === undefined
-    ? createForeignHistoryFault(session.url, key)
-    : createMemberAheadOfVaultFault(session.url, key);
+  return ownKey === undefined ? createForeignHistoryFault(session.url, key) : new VaultOutdated(session.url, key);
 }
 
 /** Finds the member's newest manifest beyond the receipts, by exponential search. One read if there is none. */
 async function findNewestUnreceiptedManifestAtMember(
-  session: MemberDeliverySession,
+  session: MemberCopy,
   node: string,
 ): Promise<{ readonly key: string; readonly bytes: Uint8Array } | undefined> {
   let newest: { key: string; bytes: Uint8Array } | undefined;

@@ -39,7 +39,7 @@ export interface MemberStatus {
   readonly chains: readonly ChainLag[];
   /** From 0 to 1, by blocks of all its chains; null if the histories are empty. */
   readonly progress: number | null;
-  /** Seconds until the member has everything, at its latest speed. Null if unknown or nothing is missing. */
+  /** Seconds until the member has everything, at its latest speed. Null unless a delivery is running. */
   readonly estimateSeconds: number | null;
   /** The newest read-back record; null if the member does not allow it or there is none yet. */
   readonly readBack: ReadBack | null;
@@ -72,12 +72,25 @@ export async function readMemberStatusWithEstimate(
   vault: Vault,
   member: Member,
   heads?: ChainHeads,
+  now = new Date(),
 ): Promise<MemberStatus> {
   const summary = await readMemberSummary(vault, member, heads);
   const { deliveredBlocks, totalBlocks } = sumDeliveredAndTotalBlocks(summary.chains);
-  const rate = deliveredBlocks < totalBlocks ? await estimateDeliveredBlocksPerSecond(vault, member) : undefined;
+  const isUnderWay = deliveredBlocks < totalBlocks && isBeingDelivered(summary, now);
+  const rate = isUnderWay ? await estimateDeliveredBlocksPerSecond(vault, member) : undefined;
   return { ...summary, estimateSeconds: rate === undefined ? null : Math.ceil((totalBlocks - deliveredBlocks) / rate) };
 }
+
+/** A running delivery writes a receipt more often than this. */
+const MAX_RECEIPT_GAP_MS = 15 * 60_000;
+
+/** Whether a delivery seems to be running: its last receipt is recent, and already left a sealed manifest open. */
+const isBeingDelivered = ({ member, chains, lastReceiptAt: at }: MemberSummary, now: Date): boolean =>
+  member.state === 'active' &&
+  member.environmentBackupTarget &&
+  at !== null &&
+  now.getTime() - Date.parse(at) < MAX_RECEIPT_GAP_MS &&
+  chains.some(({ behindSince }) => behindSince !== null && behindSince <= at);
 
 export type MemberSummary = Omit<MemberStatus, 'estimateSeconds'>;
 
@@ -87,7 +100,9 @@ export async function readMemberSummary(vault: Vault, member: Member, heads?: Ch
   const hasReadBacks = allowsReadBack(member) || all.unproven > 0;
   const readBack = (hasReadBacks ? (await loadNewestReadBack(vault, member)).newest : undefined) ?? null;
   const totals = { ...all, unproven: all.unproven - (readBack?.proven ?? 0) };
-  const wanted = [...(heads ?? (await readChainHeads(vault)))].filter(([node]) => isSubscribedToChain(member, node));
+  // A member that has left is owed nothing.
+  const owed = member.state === 'left' ? [] : (heads ?? (await readChainHeads(vault)));
+  const wanted = [...owed].filter(([node]) => isSubscribedToChain(member, node));
   const chains = await Promise.all(
     wanted.map(([node, newest]) => readChainLag(vault, node, newest, getFullyDeliveredPosition(cursors[node], member))),
   );

@@ -1,7 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
+import type { Member } from '../../../src/core/members/members.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { getChainManifestKey, getDestinationMarkerKey } from '../../../src/vault/layout.ts';
 import { hashDestinationUrl } from '../../../src/vault/members/deliveries.ts';
+import { readMember } from '../../../src/vault/members/members.ts';
+import { findRunsOnlyAtMember } from '../../../src/vault/members/newer-copy.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
 import { createToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
@@ -173,14 +176,23 @@ describe('a copy that is newer than the vault', () => {
       const { now, written } = await setBack(keeps);
       for (let run = 0; run < runs; run++) await now.history.seal(Buffer.from(`other ${run}`));
       const fault = {
-        name: 'NEWER_COPY',
+        name: 'VaultOutdated',
         message: expect.stringContaining(getChainManifestKey('consortium', 6)),
-        remedy: expect.stringMatching(/^Keep every file/),
+        remedy: expect.stringMatching(/ledgerhold catch-up/),
       };
-      expect(await now.run()).toMatchObject({ 'bank-a': { outcome: 'suspended', objects: 0, fault } });
+      const registry = await readMember(now.vault, 'bank-a');
+      await expect(now.run()).rejects.toMatchObject(fault);
       expect(written).toEqual([]);
+      expect(await readMember(now.vault, 'bank-a')).toEqual(registry);
     },
   );
+
+  test('is found without a delivery, also before the vault has made a run of its own', async () => {
+    const { now, store } = await setBack('everything');
+    const member = (await readMember(now.vault, 'bank-a'))?.value as Member;
+    const found = await findRunsOnlyAtMember(now.vault, member, store, AbortSignal.any([]));
+    expect(found?.message).toContain(getChainManifestKey('consortium', 6));
+  });
 
   test('gets nothing if a key has signed it that the vault does not know yet', async () => {
     const { now, written } = await setBack('the history', true);
