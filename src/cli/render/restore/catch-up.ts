@@ -1,0 +1,46 @@
+import { formatCount } from '../../../core/format-count.ts';
+import type { CatchUpResult } from '../../../features/restore/catch-up.ts';
+
+type Result = Omit<CatchUpResult, 'errors'>;
+
+export function formatCatchUp({ vault, dryRun, copies, ownBackups }: Result): string[] {
+  const own = ownBackups.map(({ fork, was, now }) =>
+    now === undefined
+      ? `This vault’s own ${was} is only in ${fork}: restore it with --vault ${vault}/${fork} --set ${was}`
+      : `This vault’s own ${was} is now ${now}.`,
+  );
+  return [...copies.flatMap((copy) => formatCopy(copy, dryRun)), ...own, formatConclusion({ dryRun, copies })];
+}
+
+const STATES = {
+  'nothing-new': 'has nothing that this vault lacks',
+  empty: 'is empty, not mounted, or may not be read',
+  newer: 'is newer',
+  'old-branch': 'had this vault’s own backups, and now follows it',
+  failed: 'was not used',
+} as const;
+
+function formatCopy(copy: Result['copies'][number], dryRun: boolean): string[] {
+  const { url, state, logs, objects, fork, setAside, damage, error } = copy;
+  const [take, move] = dryRun ? ['would take', 'would set aside'] : ['took', 'set aside'];
+  const details = [
+    ...logs.map(({ node, common, taken, own }) => {
+      const forked = own === 0 ? '' : `, and ${move} ${own} of its own`;
+      return `${node}: ${take} ${formatCount(taken, 'backup')} after number ${common}${forked}`;
+    }),
+    ...(objects === 0 ? [] : [`${take} ${formatCount(objects, 'object')} in all`]),
+    ...setAside.map((folder) => `${move} own records of ${folder}: repeat these changes or tests`),
+    ...(fork === undefined ? [] : [`everything that gave way is kept in ${fork}`]),
+    ...damage.map((text) => `damaged: ${text}`),
+    ...(error === undefined ? [] : [`${error.name}: ${error.message}`, error.remedy]),
+  ];
+  return [`${url} ${STATES[state]}`, ...details.map((line) => `  ${line}`)];
+}
+
+function formatConclusion({ dryRun, copies }: Pick<Result, 'dryRun' | 'copies'>): string {
+  const has = (state: string) => copies.some((copy) => copy.state === state);
+  if (has('failed')) return 'Not every copy could be used, so the vault may still be behind.';
+  if (!has('newer')) return 'No copy that could be read is newer than the vault.';
+  if (dryRun) return 'Nothing was changed. Stop `serve`, and run this without --dry-run.';
+  return 'The vault has caught up. Run `ledgerhold verify --all`, then `ledgerhold backup`.';
+}

@@ -1,0 +1,62 @@
+import type { Clock } from '../../core/ports.ts';
+import { KeyTaken, NoSuchKey, type Vault, type VaultJanitor, VaultUnavailable } from '../../core/vault.ts';
+import { hashObject } from '../copies/cited-objects.ts';
+import { copyObjectOrMarkDamaged } from '../copies/copy-object.ts';
+import { FORKS_PREFIX } from '../layout.ts';
+import { CatchUpRefused } from './branches.ts';
+import type { CatchUpPlan } from './plan.ts';
+
+export interface CatchUpPorts {
+  readonly vault: Vault;
+  readonly janitor: Pick<VaultJanitor, 'remove'>;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  readonly onObject: (key: string, size: number) => void;
+}
+
+/**
+ * Sets aside what must give way, then takes the copy's objects. Removes nothing before all of it is stored under
+ * `forks/`. After an interruption, a new plan continues. Resolves to the folder's key, if anything was set aside.
+ */
+export async function applyCatchUp(plan: CatchUpPlan, copy: Vault, ports: CatchUpPorts): Promise<string | undefined> {
+  const { vault, signal, onObject } = ports;
+  const fork = plan.remove.length === 0 ? undefined : await setAside(plan, ports);
+  const context = { from: copy, to: vault, signal, onObject, damaged: new Set<string>(), large: undefined };
+  for (const { key, sha256 } of plan.take) {
+    signal.throwIfAborted();
+    if ((await copyObjectOrMarkDamaged(context, { key, size: 0 }, sha256)) && context.damaged.size === 0) continue;
+    throw new CatchUpRefused(`${key} in ${copy.url} has changed since it was verified`, 'Run this again.');
+  }
+  return fork;
+}
+
+async function setAside({ remove, duplicate }: CatchUpPlan, ports: CatchUpPorts): Promise<string> {
+  const { vault, janitor, clock, signal } = ports;
+  const fork = `${FORKS_PREFIX}${clock.now().toISOString().replaceAll(/[-:.]/g, '')}`;
+  for (const key of new Set([...duplicate, ...remove])) {
+    signal.throwIfAborted();
+    await copyWithinVault(vault, key, `${fork}/${key}`, signal);
+  }
+  for (const key of remove) {
+    await janitor.remove(key).catch((cause: unknown) => {
+      if (!(cause instanceof VaultUnavailable)) throw cause;
+      throw new VaultUnavailable(
+        `${key} must give way, and could not be removed from ${vault.url}: ${cause.message}`,
+        'If this store forbids deletions, keep it for its own backups, give `vault` an empty location, and run this again.',
+        { cause },
+      );
+    });
+  }
+  return fork;
+}
+
+/** Does nothing if the object is missing, or is at its new key already. */
+export async function copyWithinVault(vault: Vault, key: string, newKey: string, signal: AbortSignal): Promise<void> {
+  try {
+    await vault.writeOnce(newKey, vault.read(key), signal);
+  } catch (error) {
+    if (error instanceof NoSuchKey) return;
+    if (!(error instanceof KeyTaken) || (await hashObject(vault, key)) !== (await hashObject(vault, newKey)))
+      throw error;
+  }
+}

@@ -1,0 +1,145 @@
+import type { ChainManifest } from '../../core/chain/chain.ts';
+import { defineError } from '../../core/errors.ts';
+import { MAX_SEQ } from '../../core/names.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
+import type { Vault } from '../../core/vault.ts';
+import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
+import { createSeqRange, mapConcurrent } from '../concurrency.ts';
+import { isAsSigned, listFolderNames, toLog } from '../copies/compare-logs.ts';
+import { type Document, readDocument } from '../documents.ts';
+import { FORKS_PREFIX, getEndorsementKey, getPublicKeyObjectKey, getSignatureKey } from '../layout.ts';
+import type { ManifestLog } from '../manifest-log.ts';
+import { findNewestNumber } from '../numbered.ts';
+import { checkTrustedSignature, UNKNOWN_SIGNER_REMEDY } from '../trust.ts';
+
+/** Nothing was taken from this copy. */
+export const CatchUpRefused = defineError('CatchUpRefused', 'violation');
+
+/** The copy continues a branch that an earlier catch-up has set aside. */
+export const CopyOnOldBranch = defineError('CopyOnOldBranch', 'refused', (url: string, fork: string) => [
+  `${url} has the backups that were set aside in ${fork}, and not those that replaced them`,
+  'Keep its files, and use an empty location in its place.',
+]);
+
+/** Another copy of the vault. A member's store cannot be listed, and has only chains. */
+export interface Copy {
+  readonly vault: Vault;
+  readonly isMember: boolean;
+}
+
+export type AnyManifest = Manifest | ChainManifest;
+
+/** A log of which the copy has manifests that the vault lacks. */
+export interface Branches {
+  readonly log: ManifestLog<AnyManifest>;
+  readonly node: string;
+  /** The number of the last manifest that both have; 0 if there is none. */
+  readonly common: number;
+  /** The manifests after it, oldest first. `own` is empty unless the vault has forked. `theirs` are verified. */
+  readonly own: readonly Document<AnyManifest>[];
+  readonly theirs: readonly Document<AnyManifest>[];
+}
+
+export interface BranchContext {
+  readonly vault: Vault;
+  readonly copy: Copy;
+  readonly network: string;
+  /** Trusted keys by fingerprint. Keys that one of them endorses in the copy are added. */
+  readonly trust: Map<string, string>;
+  /** Collects the copy's public keys and endorsements that its manifests need. */
+  readonly keysNeeded: Set<string>;
+  readonly signal: AbortSignal;
+}
+
+/** Undefined if the vault has all of the copy's manifests. Rejects with `CatchUpRefused` or `CopyOnOldBranch`. */
+export async function readBranches(
+  context: BranchContext,
+  log: ManifestLog<AnyManifest>,
+  node: string,
+): Promise<Branches | undefined> {
+  const { vault, copy, signal } = context;
+  const numbered = toLog(log.getPrefix(node));
+  const theirHead = await (copy.isMember ? probeNewestNumber : findNewestNumber)(copy.vault, numbered);
+  const ownHead = await findNewestNumber(vault, numbered);
+  let common = Math.min(ownHead, theirHead);
+  while (common > 0 && !(await hasSameBytes(vault, copy.vault, log.getKey(node, common)))) common -= 1;
+  if (common === theirHead) return undefined;
+  await assertBranchNotSetAside(vault, copy.vault, log.getKey(node, common + 1));
+  const readBranch = (from: Vault, head: number) =>
+    mapConcurrent(createSeqRange(head).slice(common), (seq) => requireIntact(from, log, node, seq));
+  const [own, theirs] = await Promise.all([readBranch(vault, ownHead), readBranch(copy.vault, theirHead)]);
+  let previous = common === 0 ? null : (await requireIntact(vault, log, node, common)).sha256;
+  for (const manifest of theirs) {
+    signal.throwIfAborted();
+    const { key, value, sha256 } = manifest;
+    if (value.previous !== previous || value.network !== context.network || log.getKey(value.node, value.seq) !== key)
+      throw new CatchUpRefused(`${key} in ${copy.vault.url} does not continue this history`, 'Use another copy.');
+    await assertSignedByTrustedKey(context, manifest);
+    previous = sha256;
+  }
+  return { log, node, common, own, theirs };
+}
+
+export async function hasSameBytes(one: Vault, other: Vault, key: string, otherKey = key): Promise<boolean> {
+  const [a, b] = await Promise.all([one.get(key), other.get(otherKey)]);
+  return a !== undefined && b !== undefined && Buffer.compare(a, b) === 0;
+}
+
+/** Finds the newest number by exponential search, without a listing. */
+async function probeNewestNumber(vault: Vault, { keyOf }: { keyOf: (n: number) => string }): Promise<number> {
+  let present = 0;
+  for (let step = 1, absent = MAX_SEQ + 1; absent - present > 1; step *= 2) {
+    const n = Math.min(present + step, Math.floor((present + absent) / 2));
+    if ((await vault.get(keyOf(n))) === undefined) absent = n;
+    else present = n;
+  }
+  return present;
+}
+
+/** Without this, two copies on different branches would replace each other in turn. */
+async function assertBranchNotSetAside(vault: Vault, copy: Vault, firstKey: string): Promise<void> {
+  for (const id of await listFolderNames(vault, 'forks')) {
+    const fork = `${FORKS_PREFIX}${id}`;
+    if (await hasSameBytes(copy, vault, firstKey, `${fork}/${firstKey}`)) throw new CopyOnOldBranch(copy.url, fork);
+  }
+}
+
+/** A damaged manifest must not be taken for the start of a branch. */
+async function requireIntact(vault: Vault, log: ManifestLog<AnyManifest>, node: string, seq: number) {
+  const key = log.getKey(node, seq);
+  const manifest = (await isAsSigned(vault, key, await vault.get(key)))
+    ? await readDocument(vault, key, log.schema)
+    : undefined;
+  if (manifest !== undefined) return manifest;
+  throw new CatchUpRefused(
+    `${key} in ${vault.url} is missing, or has changed since it was sealed`,
+    'Put the original file back from another copy, and run this again.',
+  );
+}
+
+export async function assertSignedByTrustedKey(
+  context: BranchContext,
+  { key, value: { signer }, bytes }: Document<{ readonly signer: string }>,
+): Promise<void> {
+  const { vault } = context.copy;
+  if (!context.trust.has(signer)) await trustKeyIfEndorsed(context, signer);
+  context.keysNeeded.add(getPublicKeyObjectKey(signer));
+  const result = await checkTrustedSignature(vault, context.trust, signer, bytes, (each) => getSignatureKey(key, each));
+  if (result === 'untrusted')
+    throw new CatchUpRefused(`${key} in ${vault.url} is signed by ${signer}, an unknown key`, UNKNOWN_SIGNER_REMEDY);
+  if (result !== 'good')
+    throw new CatchUpRefused(`the signature of ${key} in ${vault.url} is ${result}`, 'Use another copy.');
+}
+
+/** A vault from before a key rotation knows the newer key only through the copy. */
+async function trustKeyIfEndorsed({ copy: { vault }, trust, keysNeeded }: BranchContext, fingerprint: string) {
+  const pem = await vault.get(getPublicKeyObjectKey(fingerprint));
+  if (pem === undefined || !matchesKeyFingerprint(fingerprint, pem)) return;
+  for (const [by, endorser] of trust) {
+    const signature = await vault.get(getEndorsementKey(fingerprint, by));
+    if (signature === undefined || !verifySignature(endorser, pem, signature)) continue;
+    trust.set(fingerprint, Buffer.from(pem).toString());
+    keysNeeded.add(getEndorsementKey(fingerprint, by));
+    return;
+  }
+}

@@ -1,0 +1,189 @@
+import type * as z from 'zod';
+import { serializeCanonicalJson, toCanonicalBytes } from '../../core/canonical.ts';
+import { StoredSettings } from '../../core/chain/settings.ts';
+import { formatSetId } from '../../core/names.ts';
+import type { Clock, Signer } from '../../core/ports.ts';
+import { RestoreEntry } from '../../core/restore/restore-log.ts';
+import { Takeover } from '../../core/restore/takeover.ts';
+import { Manifest } from '../../core/sets/manifest.ts';
+import { Rollback } from '../../core/sets/rollback.ts';
+import type { Vault } from '../../core/vault.ts';
+import { sha256 } from '../../io/digest.ts';
+import { mapConcurrent } from '../concurrency.ts';
+import { hashObject, listCitedObjects } from '../copies/cited-objects.ts';
+import { listFolderNames, toLog } from '../copies/compare-logs.ts';
+import { type Document, putDocumentIfAbsent, putSigned, readDocument } from '../documents.ts';
+import {
+  FORKS_PREFIX,
+  getLeasesPrefix,
+  getManifestKey,
+  getManifestsPrefix,
+  getSignatureKey,
+  getTombstoneKey,
+  parseKeyNumber,
+} from '../layout.ts';
+import { recordRollbackIfPositionFell } from '../rollbacks.ts';
+import { checkTrustedSignature, storeSignerPublicKey, type Trust } from '../trust.ts';
+import { readOrAddFinding } from '../verify-log.ts';
+import { copyWithinVault } from './apply.ts';
+import { CatchUpRefused } from './branches.ts';
+
+interface CarryOverPorts {
+  readonly vault: Vault;
+  readonly signer: Signer;
+  readonly trust: Trust;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
+
+/** A backup that the vault made after the fork. Without `now`, it can be restored only from `fork`. */
+export interface CarriedBackup {
+  readonly fork: string;
+  readonly was: string;
+  readonly now?: string;
+}
+
+/**
+ * Appends the backups and records that were set aside to the logs that replaced them, under new numbers. Works from
+ * `forks/` alone, so it also finishes what an interrupted catch-up has begun.
+ */
+export async function carryOverForks(ports: CarryOverPorts): Promise<CarriedBackup[]> {
+  const { vault } = ports;
+  const carried: CarriedBackup[] = [];
+  for (const id of await listFolderNames(vault, 'forks')) {
+    const fork = `${FORKS_PREFIX}${id}`;
+    const marker = `${fork}/canary/carried-over.json`;
+    if ((await vault.stat(marker)) !== undefined) continue;
+    const moves: Move[] = [];
+    for (const node of await listFolderNames(vault, `${fork}/sets`))
+      moves.push(...(await planMoves(ports, fork, node)));
+    // Records first: a restore among them may explain a position that has fallen.
+    for (const [folder, schema] of Object.entries(RECORDS)) {
+      for (const node of await listFolderNames(vault, `${fork}/${folder}`))
+        await appendRecords(ports, fork, `${folder}/${node}/`, schema, moves);
+    }
+    for (const move of moves) carried.push(await sealAgain(ports, fork, move));
+    await vault.putOnce(marker, Buffer.from('{}'));
+  }
+  return carried;
+}
+
+interface Move {
+  readonly was: Document<Manifest>;
+  readonly now?: Manifest;
+}
+
+async function readLog<T>(vault: Vault, prefix: string, schema: z.ZodType<T>): Promise<Document<T>[]> {
+  const keys = await Array.fromAsync(vault.list(prefix), ({ key }) => key);
+  const documents = await mapConcurrent(
+    keys.filter((key) => parseKeyNumber(key) !== undefined),
+    (key) => readOrAddFinding([], key, () => readDocument(vault, key, schema)),
+  );
+  return documents.filter((each) => each !== undefined);
+}
+
+/** Only what a trusted key has signed is signed again. */
+const isTrusted = async ({ vault, trust }: CarryOverPorts, { key, bytes }: Document<unknown>, signer: string) =>
+  (await checkTrustedSignature(vault, trust, signer, bytes, (digest) => getSignatureKey(key, digest))) === 'good';
+
+const digestOf = (value: unknown) => sha256(toCanonicalBytes(value));
+
+async function planMoves(ports: CarryOverPorts, fork: string, node: string): Promise<Move[]> {
+  const { vault } = ports;
+  const current = await readLog(vault, getManifestsPrefix(node), Manifest);
+  const digests = new Set(current.map((each) => each.sha256));
+  const bySlot = new Map(current.map(({ value }) => [value.slot, value]));
+  const signer = await storeSignerPublicKey(vault, ports.signer);
+  let head = current.at(-1)?.value;
+  const moves: Move[] = [];
+  for (const was of await readLog(vault, `${fork}/${getManifestsPrefix(node)}`, Manifest)) {
+    const { value } = was;
+    if (digests.has(was.sha256) || (await vault.stat(`${fork}/${getTombstoneKey(node, value.seq)}`))) continue;
+    const sameSlot = bySlot.get(value.slot);
+    if (sameSlot !== undefined) {
+      const isCarried = digestOf(sameSlot.components) === digestOf(value.components);
+      moves.push({ was, ...(isCarried && { now: sameSlot }) });
+    } else if ((await isTrusted(ports, was, value.signer)) && (await hasAllFiles(vault, value))) {
+      head = Manifest.parse({ ...value, signer, seq: (head?.seq ?? 0) + 1, previous: head ? digestOf(head) : null });
+      moves.push({ was, now: head });
+    } else moves.push({ was });
+  }
+  return moves;
+}
+
+async function hasAllFiles(vault: Vault, manifest: Manifest): Promise<boolean> {
+  const found = await mapConcurrent(await listCitedObjects(vault, manifest), async ({ key, size, sha256: digest }) =>
+    size === undefined ? (await hashObject(vault, key)) === digest : (await vault.stat(key))?.size === size,
+  );
+  return found.every(Boolean);
+}
+
+async function sealAgain(ports: CarryOverPorts, fork: string, { was, now }: Move): Promise<CarriedBackup> {
+  const { vault, signer, signal } = ports;
+  const { node, slot } = was.value;
+  const before = { fork, was: formatSetId(node, was.value.seq) };
+  if (now === undefined) return before;
+  const key = getManifestKey(node, now.seq);
+  if ((await hashObject(vault, key)) !== digestOf(now)) {
+    // The node may have come back from the same image as the vault.
+    await recordRollbackIfPositionFell(ports, now, now.seq - 1);
+    if (!(await putSigned(vault, signer, key, now)).won)
+      throw new CatchUpRefused(`another process has sealed ${key} meanwhile`, 'Stop `serve`, and run this again.');
+  }
+  for await (const lease of vault.list(`${fork}/${getLeasesPrefix(node, slot)}`)) {
+    const original = lease.key.slice(fork.length + 1);
+    if ((await vault.stat(original)) === undefined) await copyWithinVault(vault, lease.key, original, signal);
+  }
+  return { ...before, now: formatSetId(node, now.seq) };
+}
+
+interface NodeRecord {
+  readonly n: number;
+  readonly signer?: string;
+  readonly previous?: string | null;
+  readonly manifest?: string | undefined;
+}
+
+/** The records that decide what later backups and restores do. Holds and restore tests stay in `forks/`. */
+const RECORDS: Readonly<Record<string, z.ZodType<NodeRecord>>> = {
+  restores: RestoreEntry,
+  takeovers: Takeover,
+  rollbacks: Rollback,
+  settings: StoredSettings,
+};
+
+const toContent = (record: NodeRecord) => serializeCanonicalJson({ ...record, n: 0, signer: '', previous: '' });
+
+async function appendRecords(
+  ports: CarryOverPorts,
+  fork: string,
+  prefix: string,
+  schema: z.ZodType<NodeRecord>,
+  moves: readonly Move[],
+): Promise<void> {
+  const { vault, signer } = ports;
+  const current = (await readLog(vault, prefix, schema)).map(({ value }) => value);
+  for (const document of await readLog(vault, `${fork}/${prefix}`, schema)) {
+    const { value } = document;
+    if (value.signer !== undefined && !(await isTrusted(ports, document, value.signer))) continue;
+    const move = moves.find(({ was }) => was.sha256 === value.manifest);
+    if (move !== undefined && move.now === undefined) continue;
+    const last = current.at(-1);
+    const record = {
+      ...value,
+      n: (last?.n ?? 0) + 1,
+      ...('previous' in value && { previous: last ? digestOf(last) : null }),
+      ...('signer' in value && { signer: await storeSignerPublicKey(vault, signer) }),
+      ...(move?.now && citeBackup(value, move.now)),
+    };
+    if (current.some((each) => toContent(each) === toContent(record))) continue;
+    const key = toLog(prefix).keyOf(record.n);
+    await ('signer' in value ? putSigned(vault, signer, key, record) : putDocumentIfAbsent(vault, key, record));
+    current.push(record);
+  }
+}
+
+const citeBackup = (record: NodeRecord, manifest: Manifest) => ({
+  manifest: digestOf(manifest),
+  ...('seq' in record ? { seq: manifest.seq } : { set: formatSetId(manifest.node, manifest.seq) }),
+});

@@ -1,0 +1,194 @@
+import { describe, expect, test } from '@jest/globals';
+import { toSlot } from '../../../src/core/schedule.ts';
+import type { Vault } from '../../../src/core/vault.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
+import { applyCatchUp } from '../../../src/vault/catch-up/apply.ts';
+import { carryOverForks } from '../../../src/vault/catch-up/carry-over.ts';
+import { planCatchUp } from '../../../src/vault/catch-up/plan.ts';
+import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
+import { inspectSecondVault } from '../../../src/vault/copies/inspect-copy.ts';
+import { readAllSetsOrThrow } from '../../../src/vault/manifests.ts';
+import { readOpenRollbacks } from '../../../src/vault/rollbacks.ts';
+import { applyRetention, planRetention } from '../../../src/vault/sets/retain.ts';
+import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import { MemoryVault } from '../../fakes/memory-vault.ts';
+import { createHistoryRunner } from '../../support/chain/toy-history.ts';
+import { buildReading, generateKeys, healthy, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
+
+const keys = generateKeys();
+const publicKeys = [keys.publicKey];
+const day = (n: number): Date => new Date(Date.UTC(2026, 10, 1) + (n - 1) * 86_400_000);
+const lookupProtocol = (name: string) => (name === 'toy' ? toyProtocol : getProtocol(name));
+const verify = (vault: Vault, sets?: string[]) =>
+  verifyVault({ vault, publicKeys, lookupProtocol, depth: 'bytes', ...(sets && { sets }) });
+
+/** A fraction of a day gives another backup for the same slot. */
+async function backUp(vault: MemoryVault, days: readonly number[], readings = healthy, signing = keys) {
+  for (const n of days)
+    await runToyBackup({ vault, keys: signing, now: () => day(n) }, toSlot(day(Math.floor(n))), {}, readings);
+}
+
+function clone(vault: MemoryVault, prefix = ''): MemoryVault {
+  const copy = new MemoryVault();
+  for (const [key, bytes] of vault.objects)
+    if (key.startsWith(prefix)) copy.objects.set(key.slice(prefix.length), bytes);
+  return copy;
+}
+
+async function keepLast(vault: MemoryVault, count: number): Promise<void> {
+  const request = { vault, node: 'toy-1', keep: { keepLast: count }, timeZone: 'UTC', now: day(20), publicKeys };
+  const ports = { vault, janitor: vault, signer: keys.signer, clock: { now: () => day(20) } };
+  await applyRetention(await planRetention(request), ports);
+}
+
+const signal = AbortSignal.any([]);
+let seconds = 0;
+const clock = { now: () => new Date(day(20).getTime() + 1000 * seconds++) };
+
+const plan = (vault: Vault, copy: Vault, network = 'toy-net') =>
+  planCatchUp({
+    vault,
+    copy: { vault: copy, isMember: false },
+    network,
+    chains: [],
+    publicKeys,
+    lookupProtocol,
+    signal,
+  });
+
+async function catchUp(vault: MemoryVault, copy: Vault, network?: string) {
+  const planned = await plan(vault, copy, network);
+  const fork = planned && (await applyCatchUp(planned, copy, { vault, janitor: vault, clock, signal, onObject() {} }));
+  const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
+  return { fork, own: await carryOverForks({ vault, trust, signer: keys.signer, clock, signal }) };
+}
+
+/** The vault is back at its first backup. The second vault has those of days 1 to 3. */
+async function createOlderVault() {
+  const first = new MemoryVault();
+  await backUp(first, [1]);
+  const vault = clone(first);
+  await backUp(first, [2, 3]);
+  const second = new MemoryVault();
+  await copyMissingVaultObjects(first, second);
+  return { vault, second };
+}
+
+const listDays = (vault: Vault) =>
+  Array.fromAsync(readAllSetsOrThrow(vault, 'toy-1'), ({ manifest }) => new Date(manifest.value.slot).getUTCDate());
+
+async function expectBothSound(vault: MemoryVault, second: MemoryVault, network?: string): Promise<void> {
+  await copyMissingVaultObjects(vault, second, { recheck: 'bytes' });
+  for (const each of [vault, second]) expect(await verify(each)).toMatchObject({ status: 'proven', findings: [] });
+  expect(await plan(vault, second, network)).toBeUndefined();
+}
+
+describe('an older vault', () => {
+  test.each([
+    ['behind', []],
+    ['forked', [4]],
+    ['forked', [4, 5, 6]],
+  ] as const)('that is %s (%j) writes nothing to the second, and catches up with all backups', async (state, own) => {
+    const { vault, second } = await createOlderVault();
+    await backUp(vault, own);
+    const before = new Map(second.objects);
+    expect(await inspectSecondVault(vault, second, 'toy-1')).toMatchObject({ state });
+    await expect(copyMissingVaultObjects(vault, second)).rejects.toMatchObject({ name: 'VaultOutdated' });
+    await catchUp(vault, second);
+    expect(second.objects).toEqual(before);
+    expect(await listDays(vault)).toEqual([1, 2, 3, ...own]);
+    await expectBothSound(vault, second);
+    expect(await inspectSecondVault(vault, second, 'toy-1')).toEqual({ state: 'ok' });
+  });
+
+  test('keeps its own backup of a slot that the copy has too, in a vault of its own', async () => {
+    const { vault, second } = await createOlderVault();
+    await backUp(vault, [3.5, 4]);
+    const { fork, own } = await catchUp(vault, second);
+    expect(own).toEqual([
+      { fork, was: 'toy-1/2' },
+      { fork, was: 'toy-1/3', now: 'toy-1/4' },
+    ]);
+    expect((await verify(clone(vault, `${fork}/`), ['toy-1/2'])).sets).toMatchObject([{ status: 'proven' }]);
+    await expectBothSound(vault, second);
+  });
+
+  test('catches up after both branches have expired backups', async () => {
+    const { vault, second } = await createOlderVault();
+    await keepLast(second, 1);
+    await backUp(vault, [4, 5, 6]);
+    await keepLast(vault, 2);
+    await catchUp(vault, second);
+    const { sets } = await verify(vault);
+    expect(sets.map(({ expired }) => expired)).toEqual([true, true, false, false, false]);
+    expect(await listDays(vault)).toEqual([1, 2, 3, 5, 6]);
+    await expectBothSound(vault, second);
+  });
+
+  test('keeps the copy’s newest backup if the node came back from the same image', async () => {
+    const { vault, second } = await createOlderVault();
+    await backUp(second, [4], { ...healthy, ledger: buildReading('ledger', 'end', 207) });
+    await backUp(vault, [5]);
+    await catchUp(vault, second);
+    expect(await readOpenRollbacks(vault, 'toy-1')).toMatchObject([{ seq: 4 }]);
+  });
+
+  test('finishes a catch-up that was interrupted at any write', async () => {
+    const { vault: forked, second } = await createOlderVault();
+    await backUp(forked, [3.5, 4]);
+    for (let allowed = 0, isDone = false; !isDone; allowed += 3) {
+      const vault = clone(forked);
+      let left = allowed;
+      const countDown = () => (left-- > 0 ? Promise.resolve() : Promise.reject(new Error('killed')));
+      const mortal: MemoryVault = Object.assign(Object.create(vault), {
+        putOnce: (key: string, body: Uint8Array) => countDown().then(() => vault.putOnce(key, body)),
+        remove: (key: string) => countDown().then(() => vault.remove(key)),
+      });
+      isDone = await catchUp(mortal, second).then(Boolean, (error: Error) => error.message !== 'killed');
+      await catchUp(vault, second);
+      expect([allowed, await listDays(vault), (await verify(vault)).status]).toEqual([allowed, [1, 2, 3, 4], 'proven']);
+    }
+  });
+
+  test('does not go back to the branch that it has left', async () => {
+    const { vault, second } = await createOlderVault();
+    await backUp(vault, [4]);
+    const onOldBranch = clone(vault);
+    await catchUp(vault, second);
+    await expect(plan(vault, onOldBranch)).rejects.toMatchObject({ name: 'CopyOnOldBranch' });
+  });
+
+  test('takes nothing that an unknown key has signed', async () => {
+    const { vault, second } = await createOlderVault();
+    await backUp(second, [4], healthy, generateKeys());
+    await expect(plan(vault, second)).rejects.toThrow('an unknown key');
+  });
+
+  test('finds a changed file in the copy before it changes anything', async () => {
+    const { vault, second } = await createOlderVault();
+    const key = [...second.objects.keys()].findLast((each) => each.endsWith('.bin')) ?? '';
+    second.objects.set(key, Buffer.alloc(second.objects.get(key)?.length ?? 0));
+    const planned = await plan(vault, second);
+    expect(planned?.damage).toEqual([`${key} is missing or has changed`]);
+    expect(planned?.take.map((each) => each.key)).not.toContain(key);
+  });
+
+  test('of a chain takes the copy’s runs, and keeps the blocks that only it has', async () => {
+    const run = async (vault: MemoryVault, blocks: number, slot: string) =>
+      (await createHistoryRunner({ vault, keys, network: 'acme', now: clock.now }, blocks)).run(slot);
+    const second = new MemoryVault();
+    await run(second, 10, 'one');
+    const vault = clone(second);
+    await run(second, 15, 'two');
+    await run(vault, 20, 'two');
+    await run(vault, 25, 'three');
+    await expect(copyMissingVaultObjects(vault, second)).rejects.toMatchObject({ name: 'VaultOutdated' });
+    const { fork } = await catchUp(vault, second, 'acme');
+    const proven = (number: number) => [{ status: 'proven', head: { number }, findings: [] }];
+    expect((await verify(vault)).chains).toMatchObject(proven(14));
+    expect((await verify(clone(vault, `${fork}/`))).chains).toMatchObject(proven(24));
+    await run(vault, 30, 'three');
+    await expectBothSound(vault, second, 'acme');
+  });
+});
