@@ -1,7 +1,8 @@
 import { createCalendar } from './time/calendar.ts';
 
-/** A full date, or a date and a time, in ISO 8601. The zone is optional. */
-const ISO_TIME = /^(\d{4})-(\d\d)-(\d\d)(?:T(\d\d):(\d\d)(?::(\d\d)(?:[.,](\d{1,3})\d*)?)?(Z|[+-]\d\d(?::?\d\d)?)?)?$/;
+/** A full date, or a date and a time, in ISO 8601. The zone is optional. A space may stand for the T. */
+const ISO_TIME =
+  /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d)(?:[.,](\d{1,3})\d*)?)?(?: ?(Z|UTC|[+-]\d\d(?::?\d\d)?))?)?$/;
 
 /** The result of parsing a user's time: an instant, or an error message (`wrong`) with an optional hint (`write`). */
 type ParsedTime = { readonly instant: Date } | { readonly wrong: string; readonly write?: string };
@@ -11,7 +12,7 @@ type ParsedTime = { readonly instant: Date } | { readonly wrong: string; readonl
  * means the first instant of that day there.
  */
 export function parseUserTime(text: string, timeZone: string): ParsedTime {
-  const match = ISO_TIME.exec(text);
+  const match = ISO_TIME.exec(text.trim().toUpperCase());
   if (match === null) return { wrong: `"${text}" is not a date or time in ISO 8601` };
   const [, year = '', month = '', day = '', hour, minute = '0', second = '0', fraction = '', zone] = match;
   const midnight = Date.UTC(Number(year), Number(month) - 1, Number(day));
@@ -46,7 +47,7 @@ function formatUtcOffset(wallClockTime: number, instant: Date): string {
 
 /** Converts a UTC offset such as `+05:30` to seconds. */
 function parseUtcOffset(zone: string): number {
-  if (zone === 'Z') return 0;
+  if (zone === 'Z' || zone === 'UTC') return 0;
   const digits = zone.replace(':', '');
   const seconds = Number(digits.slice(1, 3)) * 3600 + Number(digits.slice(3) || 0) * 60;
   return zone.startsWith('-') ? -seconds : seconds;

@@ -34,28 +34,37 @@ export const Secret = defineExactlyOneSchema({
 }).meta({ secret: true, description: 'The place of a secret, never the secret itself' });
 export type Secret = z.infer<typeof Secret>;
 
-const UNIT_SECONDS = { second: 1, minute: 60, hour: 3600, day: 86_400, week: 604_800 } as const;
-const duration = /^([1-9]\d{0,6}) ?(second|minute|hour|day|week)s?$/;
+/** Makes a pattern match capitals too. The patterns of JSON Schema have no flags. */
+const ignoreCase = (pattern: string): string =>
+  pattern.replace(/[a-z]/g, (letter) => `[${letter}${letter.toUpperCase()}]`);
 
-/** A duration such as `4 hours`, converted to seconds. */
+/** By the unit's first letter. */
+const UNIT_SECONDS: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600, d: 86_400, w: 604_800 };
+/** A lone capital M is left out, because it often means months. */
+const TIME_UNIT = `${ignoreCase('(?:second|sec|minute|min|hour|hr|day|week)s?|s|h|d|w')}|m`;
+const DURATION = new RegExp(`^(?=.*[1-9])(?:(?:0|[1-9]\\d{0,6}) ?(?:${TIME_UNIT}) ?){1,4}$`);
+
+/** A duration such as `4 hours`, `90s` or `1h30m`, converted to seconds. */
 export const Seconds = z
   .string()
-  .regex(duration, { error: 'write a whole number and a unit, such as 30 minutes, 4 hours or 2 days' })
-  .transform((text) => {
-    const [, count = '', unit = ''] = duration.exec(text) ?? [];
-    return Number(count) * UNIT_SECONDS[unit as keyof typeof UNIT_SECONDS];
-  });
+  .regex(DURATION, { error: 'write a whole number and a unit, such as 30 minutes, 4 hours or 2 days' })
+  .transform((text) =>
+    [...text.toLowerCase().matchAll(/(\d+) ?([a-z])/g)].reduce(
+      (sum, [, count, unit = '']) => sum + Number(count) * (UNIT_SECONDS[unit] ?? 0),
+      0,
+    ),
+  );
 
-const RATE_BYTES = { kB: 1e3, MB: 1e6, GB: 1e9, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30 } as const;
-const rate = /^([1-9]\d{0,5}) ?([kMG]B|[KMG]iB)\/s$/;
+/** `Mb/s` is left out, because it means bits. */
+const RATE = /^([1-9]\d{0,5}) ?([kKmMgG][iI]?B|[kmg]i?b)\/[sS]$/;
 
 /** A speed such as `50 MB/s`, converted to bytes per second. */
 export const BytesPerSecond = z
   .string()
-  .regex(rate, { error: 'write a whole number and a unit, such as 50 MB/s or 20 MiB/s' })
+  .regex(RATE, { error: 'write a whole number and a unit, such as 50 MB/s or 20 MiB/s' })
   .transform((text) => {
-    const [, count = '', unit = ''] = rate.exec(text) ?? [];
-    return Number(count) * RATE_BYTES[unit as keyof typeof RATE_BYTES];
+    const [, count = '', unit = ''] = RATE.exec(text.toLowerCase()) ?? [];
+    return Number(count) * (unit.includes('i') ? 1024 : 1000) ** ('kmg'.indexOf(unit.charAt(0)) + 1);
   });
 
 /** The URL of a service. A password in it is refused, because it would be in the config. */

@@ -38,7 +38,7 @@ function parseAndAddNodePin(text: string, previous: PinsByNode = new Map()): Pin
   const [, name, pin] = /^([a-z0-9][\w.-]{0,63})=([0-9a-f]{64})$/i.exec(text) ?? [];
   if (name === undefined || pin === undefined)
     throw new InvalidArgumentError('it is NAME=PIN: letters, digits, ., - or _, and the 64 digits of the pin.');
-  return new Map([...previous, [name, [...(previous.get(name) ?? []), pin]]]);
+  return new Map([...previous, [name, [...(previous.get(name) ?? []), pin.toLowerCase()]]]);
 }
 
 function parseAndAddReferencePort(

@@ -37,9 +37,9 @@ async function runPluginSetup(cli: CliContext, flags: Flags, args: readonly stri
 }
 
 function parseReplicaAddressAndPin(text: string): Flags['replica'] {
-  const [, host = '', port, pin = ''] = /^\[?(.+?)\]?:(\d{1,5})=([0-9a-f]{64})$/.exec(text) ?? [];
+  const [, host = '', port, pin = ''] = /^\[?(.+?)\]?:(\d{1,5})=([0-9a-f]{64})$/i.exec(text) ?? [];
   if (host === '') throw new InvalidArgumentError('it is HOST:PORT=PIN, as the replica prints it.');
-  return { host, port: Number(port), pin };
+  return { host, port: Number(port), pin: pin.toLowerCase() };
 }
 
 function parseWholeSeconds(text: string): number {

@@ -10,6 +10,7 @@ export const standbyFields = {
   replaces: OtherNode.optional().describe('During a restore: the old node, to see whether it can still send'),
   lostBlock: z
     .string()
+    .toLowerCase()
     .regex(/^[0-9a-f]{64}$/, { error: 'write the hash that `restore apply` has printed, in quotes' })
     .optional()
     .describe('During a restore: hash of the set’s last block, if no surviving node has that block'),
