@@ -16,6 +16,7 @@ import { mergeNodeSteps, type NodeSteps } from '../deployment-steps.ts';
 import { listPostRollbackWaits } from '../failover/follow-ups.ts';
 import { mergePreflightItems } from '../node/preflight.ts';
 import type { ConfiguredPart } from '../parts.ts';
+import { joinRunbookLines } from '../runbooks/markdown.ts';
 
 /** The network's plan, in the folder with the plans of its nodes. */
 export const NETWORK_PLAN_FILE = 'network.json';
@@ -111,7 +112,7 @@ export async function writePlanFolder(
   try {
     for (const restore of restores) await writePlan(join(path, restore.entry.file), restore.plan);
     await writePlan(join(path, NETWORK_PLAN_FILE), plan);
-    await writeNewFile(join(path, 'runbook.md'), `${runbookLines.join('\n')}\n`);
+    await writeNewFile(join(path, 'runbook.md'), joinRunbookLines(runbookLines));
   } catch (error) {
     await rm(path, { recursive: true });
     throw error;

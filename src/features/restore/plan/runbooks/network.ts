@@ -1,5 +1,5 @@
 import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
-import { formatBullets, formatCodeBlock, formatSection, formatStep } from './markdown.ts';
+import { formatBullets, formatCodeBlock, formatSection, formatStep, formatTableRow } from './markdown.ts';
 import {
   APPROVAL_TITLE,
   describeCautionsAndWaits,
@@ -79,7 +79,7 @@ export const formatPartsSection = ({ parts }: NetworkPlan): string[] =>
   formatSection('What each component becomes', [
     '| component | becomes |',
     '|---|---|',
-    ...parts.map((part) => `| ${formatPartId(part)} | ${describeChoice(part)} |`),
+    ...parts.map((part) => formatTableRow(formatPartId(part), describeChoice(part))),
   ]);
 
 /** Formats the SQL that a superuser must run. */

@@ -4,7 +4,14 @@ import type { BaseContext } from '../../../shared/context.ts';
 import { formatMilliseconds } from '../../../shared/format.ts';
 import { writeNewFile } from '../../../shared/new-file.ts';
 import type { PlannedNode } from '../node/planned.ts';
-import { formatBullets, formatCodeBlock, formatSection, formatStep } from './markdown.ts';
+import {
+  formatBullets,
+  formatCodeBlock,
+  formatSection,
+  formatStep,
+  formatTableRow,
+  joinRunbookLines,
+} from './markdown.ts';
 import { APPROVAL_TITLE, describeTarget, formatForkWarning, OTHER_NODES_TITLE } from './wording.ts';
 
 export interface NodeRunbookInput {
@@ -21,10 +28,7 @@ export async function writeNodeRunbook(ctx: BaseContext, planned: PlannedNode): 
     ? ctx.formatCommand(['restore', 'apply', quoteShellPath(file), '--fenced', '--undo'])
     : undefined;
   const page = `${file.replace(/\.json$/, '')}.md`;
-  const text = formatNodeRunbook({ planned, undo })
-    .join('\n')
-    .replaceAll(/\n{3,}/g, '\n\n');
-  await writeNewFile(ctx.resolvePath(page), `${text}\n`);
+  await writeNewFile(ctx.resolvePath(page), joinRunbookLines(formatNodeRunbook({ planned, undo })));
   return page;
 }
 
@@ -62,10 +66,10 @@ export function formatNodeRunbook(input: NodeRunbookInput): string[] {
     ...formatSection('What comes back', [
       '| component | where |',
       '|---|---|',
-      ...components.map(
-        ({ component, target }) => `| ${component} | ${describeTarget(target, names.get(component))} |`,
+      ...components.map(({ component, target }) =>
+        formatTableRow(component, describeTarget(target, names.get(component))),
       ),
-      ...returns.map((text) => `| by itself | ${text} |`),
+      ...returns.map((text) => formatTableRow('by itself', text)),
     ]),
     ...steps.flatMap((lines, index) => lines.map((line) => line.replace(/^## /, `## ${index + 1}. `))),
     ...formatSection('If it does not run well', [
@@ -100,7 +104,7 @@ const formatPreflightSql = (
 ): string[] =>
   foreseen
     .filter((each) => each.when === timingRelativeToRestore)
-    .flatMap(({ component, why, make }) => [`- ${component}: ${why}:`, ...formatCodeBlock(make)]);
+    .flatMap(({ component, why, make }) => [`- ${component}: ${why}:`, ...formatCodeBlock(make, 'sql')]);
 
 /** The steps around `restore apply`. */
 const formatApplySections = ({ planned }: NodeRunbookInput): string[][] => [
@@ -138,6 +142,6 @@ function formatDrillTimes(drill: DrillRecord | undefined): string[] {
     '',
     '| step | time |',
     '|---|---|',
-    ...steps.map(({ name, milliseconds }) => `| ${name} | ${formatMilliseconds(milliseconds)} |`),
+    ...steps.map(({ name, milliseconds }) => formatTableRow(name, formatMilliseconds(milliseconds))),
   ];
 }
