@@ -22,6 +22,7 @@ import { readLease } from '../leases.ts';
 import { findSlotManifest, SETS } from '../manifest-log.ts';
 import { checkTrustedSignature, type Trust, toFingerprint, UNKNOWN_SIGNER_REMEDY } from '../trust.ts';
 import { readOrAddFinding, SIGNER_UNTRUSTED, type VerifyContext } from '../verify-log.ts';
+import { createDrillCopyCheck, findDrillGaps } from './verify-drill-order.ts';
 
 /** Checks that every public key matches its name, every signer's key exists, and trusted endorsements are valid. */
 export async function verifyPublicKeys(vault: Vault, trust: Trust, signers: ReadonlySet<string>): Promise<Finding[]> {
@@ -147,12 +148,13 @@ const findManifestInAnyLog = async (
   (await findSlotManifest(vault, SETS, slot, newestSeqAtClaim)) ??
   (await findSlotManifest(vault, HISTORY, slot, newestSeqAtClaim));
 
-/** Verifies the signed records of restore drills, skipping those whose key fails `isNew`. */
+/** Verifies the signed records of restore drills, and their numbering. Reads only those whose key passes `isNew`. */
 export async function verifyDrills(
   { vault, network, trust }: Pick<VerifyContext, 'vault' | 'network' | 'trust'>,
   isNew: (key: string) => boolean,
 ): Promise<Finding[]> {
   const keys = (await Array.fromAsync(vault.list('drills/'))).map(({ key }) => key);
+  const findEarlierCopy = createDrillCopyCheck(vault, keys);
   const results = await mapConcurrent(
     keys.filter((key) => parseKeyNumber(key) !== undefined && isNew(key)),
     async (key) => {
@@ -162,10 +164,11 @@ export async function verifyDrills(
       return [
         ...(await verifyTrustedSignature(vault, trust, drill)),
         ...(await verifySetNamedByDrillRecord(vault, network, drill)),
+        ...(await findEarlierCopy(drill)),
       ];
     },
   );
-  return results.flat();
+  return [...findDrillGaps(keys), ...results.flat()];
 }
 
 /**
