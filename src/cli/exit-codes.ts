@@ -1,4 +1,5 @@
-import { type ErrorKind, LedgerholdError } from '../core/errors.ts';
+import type { ErrorKind } from '../core/errors.ts';
+import { getErrorKind } from '../features/shared/describe-error.ts';
 import { Interrupted } from '../features/shared/interrupted.ts';
 
 /** All exit codes. Every `--help` and `docs/cli.md` print this table. */
@@ -27,10 +28,11 @@ export const KIND_EXIT_CODES: Readonly<Record<ErrorKind, ExitCode>> = {
 /** The signals that end the process cleanly, with their exit codes. */
 export const SIGNAL_CODES = { SIGINT: 130, SIGTERM: 143 } as const;
 
-/** The exit code of an error. Any error that is not a `LedgerholdError` is a bug. */
+/** The exit code of an error. One without a kind is a bug. */
 export function getExitCode(error: unknown): ExitCode {
   if (error instanceof Interrupted) return SIGNAL_CODES[error.signal];
-  return error instanceof LedgerholdError ? KIND_EXIT_CODES[error.kind] : 70;
+  const kind = getErrorKind(error);
+  return kind === undefined ? 70 : KIND_EXIT_CODES[kind];
 }
 
 /** When several exit codes apply, the one that comes first here wins. */

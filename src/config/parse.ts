@@ -3,11 +3,11 @@ import { LedgerholdError } from '../core/errors.ts';
 import { formatCount } from '../core/format-count.ts';
 import { describeSizeLimitIssue } from './bounds.ts';
 import { findNodeNameAndTopologyProblems } from './order.ts';
-import { MISSING, toProblems } from './problems.ts';
+import { MAX_PROBLEMS, MISSING, toProblems } from './problems.ts';
 import { Config } from './schema.ts';
 import { type Problem, parseWithSourceMap, type SourceMap } from './source-map.ts';
 
-/** The config is invalid. Has every problem, in the order of the file. */
+/** The config is invalid. Has its problems, in the order of the file. */
 export class ConfigInvalid extends LedgerholdError {
   override readonly name = 'ConfigInvalid';
   readonly kind = 'usage';
@@ -18,7 +18,7 @@ export class ConfigInvalid extends LedgerholdError {
   constructor(file: string, problems: readonly Problem[], options?: ErrorOptions) {
     const remedy = 'Correct these lines. Nothing was called or changed.';
     const lines = [
-      `${file} has ${formatCount(problems.length, 'problem')}:`,
+      `${file} has ${problems.length === MAX_PROBLEMS ? 'at least ' : ''}${formatCount(problems.length, 'problem')}:`,
       ...problems.map((each) => `  ${formatProblem(each)}`),
     ];
     super(lines.join('\n'), remedy, options);
@@ -45,7 +45,7 @@ interface ParseOptions {
 /** Parses a config. Throws `ConfigInvalid` with all problems. Makes no call and reads no secret. */
 export function parseConfig(file: string, text: string, { defaults, validate }: ParseOptions = {}): Config {
   const sourceMap = parseWithSourceMap(file, text);
-  if (sourceMap.syntax.length > 0) throw new ConfigInvalid(file, sourceMap.syntax);
+  if (sourceMap.syntax.length > 0) throw new ConfigInvalid(file, sourceMap.syntax.slice(0, MAX_PROBLEMS));
   const { root } = sourceMap;
   const withDefaults =
     typeof root === 'object' && root !== null && !Array.isArray(root) ? { ...defaults, ...root } : root;

@@ -18,10 +18,14 @@ interface Finding {
   readonly atKey?: boolean;
 }
 
-/** All problems from zod, in the order of the file. */
+/** Nobody reads more, and looking up each position takes time. */
+export const MAX_PROBLEMS = 200;
+
+/** The first problems from zod, in the order of the file. */
 export function toProblems(error: z.ZodError, sourceMap: SourceMap): Problem[] {
   return dropIssuesCausedByWrongType(error.issues as Issue[])
     .flatMap((issue) => toFindings(issue, [], sourceMap))
+    .slice(0, MAX_PROBLEMS)
     .map((finding) => toProblemWithPosition(finding, sourceMap))
     .sort((a, b) => a.line - b.line || a.column - b.column);
 }

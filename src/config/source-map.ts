@@ -1,16 +1,6 @@
-import {
-  type Document,
-  isAlias,
-  isMap,
-  isNode,
-  isScalar,
-  isSeq,
-  LineCounter,
-  type Node,
-  parseDocument,
-  visit,
-} from 'yaml';
+import { type Document, isAlias, isMap, isNode, isScalar, isSeq, LineCounter, type Node } from 'yaml';
 import { findTabIndent, findTypographicQuotes, replaceUnicodeSpacesOutsideQuotes } from './text.ts';
+import { parseYamlDocument } from './yaml-document.ts';
 
 export type Path = readonly (string | number)[];
 
@@ -49,16 +39,14 @@ const SURELY_SECRET = /AGE-SECRET-KEY|PRIVATE KEY|:\/\/[^/\s]*:[^/\s]*@/i;
 export function parseWithSourceMap(file: string, rawText: string): SourceMap {
   const text = replaceUnicodeSpacesOutsideQuotes(rawText);
   const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines });
+  const { document, problems } = parseYamlDocument(text, lines);
   // Typographic quotes and tabs cause misleading parser errors, so report them instead of those errors.
   const typed = [...findTypographicQuotes(text), ...findTabIndent(text)];
-  const syntax = (typed.length > 0 ? typed : [...document.errors, ...findDanglingAliases(document)]).map(
-    ({ message, pos }) => {
-      const at = lines.linePos(pos[0]);
-      return { file, line: at.line, column: at.col, path: '', message: stripErrorPosition(message) };
-    },
-  );
-  const root: unknown = syntax.length > 0 ? undefined : document.toJS();
+  const syntax = (typed.length > 0 ? typed : problems).map(({ message, pos }) => {
+    const at = lines.linePos(pos[0]);
+    return { file, line: at.line, column: at.col, path: '', message };
+  });
+  const root: unknown = syntax.length > 0 ? undefined : document.toJS({ maxAliasCount: -1 });
   const getValue = (path: Path) =>
     path.reduce<unknown>((value, part) => (isRecord(value) ? value[part] : undefined), root);
   return {
@@ -73,25 +61,6 @@ export function parseWithSourceMap(file: string, rawText: string): SourceMap {
     },
   };
 }
-
-/** Aliases without an anchor before them. The parser would throw for them later, without a position. */
-function findDanglingAliases(document: Document): { message: string; pos: readonly [number] }[] {
-  const dangling: { message: string; pos: readonly [number] }[] = [];
-  visit(document, {
-    Alias: (_key, alias) => {
-      if (alias.resolve(document) !== undefined) return;
-      dangling.push({
-        message: `there is no anchor &${alias.source} before this alias`,
-        pos: [getStartOffset(alias) ?? 0],
-      });
-    },
-  });
-  return dangling;
-}
-
-/** Removes the position and source excerpt that the YAML parser appends to its messages. */
-const stripErrorPosition = (message: string): string =>
-  message.split('\n')[0]?.replace(/ at line \d+, column \d+:?$/, '') ?? '';
 
 const isRecord = (value: unknown): value is Record<string | number, unknown> =>
   typeof value === 'object' && value !== null;

@@ -18,7 +18,7 @@ export function findTypographicQuotes(text: string): { readonly message: string;
 
 /** Finds the first line that is indented with a tab. */
 export function findTabIndent(text: string): { readonly message: string; readonly pos: readonly [number] }[] {
-  const found = /^ *\t\s*[^\s#]/m.exec(text);
+  const found = /^ *\t[ \t]*[^\s#]/m.exec(text);
   if (found === null) return [];
   return [{ message: 'this line is indented with a tab: use spaces', pos: [found.index + found[0].indexOf('\t')] }];
 }

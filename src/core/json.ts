@@ -1,11 +1,98 @@
+import { MAX_JSON_DEPTH } from './input/limits.ts';
+
 /**
- * Parses JSON, or returns undefined if the input is none. The parser's error is dropped on purpose: it quotes the input,
- * which may contain private keys. `fatal`: bytes must be valid UTF-8.
+ * Parses JSON, or returns undefined if the input is none or is nested too deeply. The parser's error is dropped on
+ * purpose: it quotes the input, which may contain private keys. `fatal`: bytes must be valid UTF-8.
  */
 export function tryParseJson(input: string | Uint8Array | ArrayBuffer | undefined, { fatal = false } = {}): unknown {
   try {
-    return JSON.parse(typeof input === 'string' ? input : new TextDecoder('utf-8', { fatal }).decode(input));
+    const text = typeof input === 'string' ? input : new TextDecoder('utf-8', { fatal }).decode(input);
+    return findTooDeepOffset(text) === undefined ? JSON.parse(text) : undefined;
   } catch {
     return undefined;
   }
+}
+
+/** Says where and why `tryParseJson` refuses a text, such as `line 3, column 7: a value is expected`. Quotes nothing. */
+export function describeJsonError(text: string): string {
+  const tooDeep = findTooDeepOffset(text);
+  const { offset, reason } =
+    tooDeep === undefined
+      ? findSyntaxError(text)
+      : { offset: tooDeep, reason: `it is nested more than ${MAX_JSON_DEPTH} levels deep` };
+  let line = 1;
+  let lineStart = 0;
+  for (let at = text.indexOf('\n'); at !== -1 && at < offset; at = text.indexOf('\n', at + 1)) {
+    line += 1;
+    lineStart = at + 1;
+  }
+  return `line ${line}, column ${offset - lineStart + 1}: ${reason}`;
+}
+
+function findTooDeepOffset(text: string): number | undefined {
+  let depth = 0;
+  for (let at = 0; at < text.length; at += 1) {
+    const character = text[at];
+    if (character === '"') at = findClosingQuote(text, at);
+    else if (character === ']' || character === '}') depth -= 1;
+    else if ((character === '[' || character === '{') && ++depth > MAX_JSON_DEPTH) return at;
+  }
+  return undefined;
+}
+
+/** The offset of the quote that closes a string, or else the end of the text. */
+function findClosingQuote(text: string, openingQuote: number): number {
+  for (let at = text.indexOf('"', openingQuote + 1); at !== -1; at = text.indexOf('"', at + 1)) {
+    let backslashes = 0;
+    while (text[at - backslashes - 1] === '\\') backslashes += 1;
+    if (backslashes % 2 === 0) return at;
+  }
+  return text.length;
+}
+
+const WHITESPACE = /[ \t\r\n]*/y;
+const LITERAL = /true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
+
+/** Finds the first error of invalid JSON. `JSON.parse` gives no position for an unexpected token, the commonest one. */
+function findSyntaxError(text: string): { readonly offset: number; readonly reason: string } {
+  let offset = 0;
+  const skip = (pattern: RegExp): boolean => {
+    pattern.lastIndex = offset;
+    const isMatch = pattern.test(text);
+    if (isMatch) offset = pattern.lastIndex;
+    return isMatch;
+  };
+  const skipCharacter = (character: string): boolean => {
+    skip(WHITESPACE);
+    const isNext = text[offset] === character;
+    if (isNext) offset += 1;
+    return isNext;
+  };
+  const skipString = (): boolean => {
+    skip(WHITESPACE);
+    if (text[offset] !== '"') return false;
+    const end = findClosingQuote(text, offset) + 1;
+    if (tryParseJson(text.slice(offset, end)) === undefined) return false;
+    offset = end;
+    return true;
+  };
+  // These two return what was expected where they stopped, or undefined if all was valid.
+  const skipValue = (): string | undefined => {
+    if (skipCharacter('{')) return skipItems('}');
+    if (skipCharacter('[')) return skipItems(']');
+    return skipString() || skip(LITERAL) ? undefined : 'a value';
+  };
+  const skipItems = (close: string): string | undefined => {
+    if (skipCharacter(close)) return undefined;
+    do {
+      if (close === '}' && !skipString()) return 'a name in double quotes';
+      if (close === '}' && !skipCharacter(':')) return 'a colon';
+      const expected = skipValue();
+      if (expected !== undefined) return expected;
+    } while (skipCharacter(','));
+    return skipCharacter(close) ? undefined : `a comma or ${close}`;
+  };
+  const expected = skipValue() ?? 'the end of the file';
+  skip(WHITESPACE);
+  return { offset, reason: offset < text.length ? `${expected} is expected` : 'it ends too early' };
 }

@@ -1,6 +1,7 @@
 import type { Agent, IncomingMessage, RequestOptions, request } from 'node:http';
 import { isNativeError } from 'node:util/types';
 import { getErrorCode, LedgerholdError } from '../core/errors.ts';
+import { MAX_HTTP_RESPONSE_BYTES } from '../core/input/limits.ts';
 import {
   BodyTooLarge,
   EncodedBody,
@@ -69,7 +70,13 @@ export interface HttpResponse {
 export type Http = (url: string, call?: HttpCall) => Promise<HttpResponse>;
 
 export function createGuardedHttp(outbound: OutboundAllowlist, settings: HttpSettings = {}): Http {
-  const { connectMs = 5_000, totalMs = 30_000, maxBytes = 4 << 20, ca, resolve = resolveWithSystemDns } = settings;
+  const {
+    connectMs = 5_000,
+    totalMs = 30_000,
+    maxBytes = MAX_HTTP_RESPONSE_BYTES,
+    ca,
+    resolve = resolveWithSystemDns,
+  } = settings;
   const { keepAlive = false, connections = 4, proxy = getProcessProxy()?.proxy } = settings;
   const agents = new Map<string, Agent>();
   return async (text, { method = 'GET', headers = {}, body, signal, name, consumeBody } = {}) => {

@@ -22,6 +22,19 @@ export function computeKeyFingerprint(publicKeyPem: string): Sha256 {
 export const toCanonicalPem = (publicKeyPem: string): string =>
   getCachedPublicKey(publicKeyPem).export({ type: 'spki', format: 'pem' }).toString();
 
+/**
+ * The public keys of a PEM text, each as its own PEM. A key with a compressed point is returned in both forms, because
+ * they have different fingerprints, and a vault may have either. Throws `NotAPublicKey`.
+ */
+export function splitPublicKeys(text: string): string[] {
+  const blocks = text.split(/(?=-----BEGIN )/).filter((block) => /^-----BEGIN (?!EC PARAMETERS)/.test(block));
+  const forms = (blocks.length === 0 ? [text] : blocks).flatMap((pem) => {
+    const key = getCachedPublicKey(pem);
+    return [createPublicKey({ key: key.export({ format: 'jwk' }), format: 'jwk' }), key];
+  });
+  return [...new Set(forms.map((key) => key.export({ type: 'spki', format: 'pem' }).toString()))];
+}
+
 /** Whether `bytes` are the canonical PEM of the public key with this fingerprint. */
 export function matchesKeyFingerprint(fingerprint: string, bytes: Uint8Array): boolean {
   const text = Buffer.from(bytes).toString('latin1');

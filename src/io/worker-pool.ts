@@ -1,5 +1,6 @@
 import { Worker } from 'node:worker_threads';
 import { defineError, type ErrorKind, LedgerholdError } from '../core/errors.ts';
+import { translateDiskFailure } from './file-errors.ts';
 
 /** A worker thread's messages about its task. Class instances cannot be sent, so a failure carries the error's name. */
 export type WorkerMessage<Result> =
@@ -16,7 +17,8 @@ export interface WorkerFailure {
 }
 
 /** Converts an error into a plain object that a worker can post. */
-export function serializeError(error: unknown): WorkerFailure {
+export function serializeError(thrown: unknown): WorkerFailure {
+  const error = translateDiskFailure(thrown);
   const { name, message } = error instanceof Error ? error : new Error(String(error));
   return error instanceof LedgerholdError
     ? { name, message, kind: error.kind, remedy: error.remedy }

@@ -1,13 +1,12 @@
 import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import type { Stats } from 'node:fs';
-import { type FileHandle, open } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import { decodeText } from '../core/decode-text.ts';
 import { defineError, getErrorCode } from '../core/errors.ts';
+import { MAX_SIGNING_KEY_BYTES } from '../core/input/limits.ts';
 import type { Signer } from '../core/ports.ts';
 import { computeKeyFingerprint, isP256 } from '../io/signatures.ts';
-
-/** Size limit for a key file. A P-256 private key takes only 241 bytes in PEM. */
-const MAX_PEM_BYTES = 16_384;
+import { createFile } from '../io/system/replace-file.ts';
 
 /**
  * Signs with an ECDSA P-256 key from a PEM file (PKCS#8 or SEC1, not encrypted) that only its owner can read, or root and
@@ -24,21 +23,22 @@ export async function createKeyFileSigner(path: string): Promise<Signer> {
   };
 }
 
-/** Writes a new key to a new file with mode 0600. Resolves to its public key (PEM). Rejects with `KeyFileUnusable`. */
+/**
+ * Writes a new key to a new file with mode 0600. Resolves to its public key (PEM). Rejects with `KeyFileUnusable`, or
+ * with the disk's error, and then leaves no file.
+ */
 export async function generateSigningKeyFile(path: string): Promise<string> {
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
-  const file = await openKeyFile(path, 'wx', 0o600);
-  try {
-    await file.writeFile(privateKey.export({ type: 'pkcs8', format: 'pem' }));
-    await file.sync();
-  } finally {
-    await file.close();
-  }
+  await createFile(path, privateKey.export({ type: 'pkcs8', format: 'pem' }), 0o600).catch((cause: unknown) => {
+    throw isOpenError(cause) ? createOpenError(path, cause) : cause;
+  });
   return publicKey.export({ type: 'spki', format: 'pem' }).toString();
 }
 
 async function readPrivateKeyFile(path: string): Promise<string> {
-  const file = await openKeyFile(path, 'r');
+  const file = await open(path).catch((cause: unknown) => {
+    throw createOpenError(path, cause);
+  });
   try {
     const stats = await file.stat();
     const { mode, size } = stats;
@@ -46,7 +46,7 @@ async function readPrivateKeyFile(path: string): Promise<string> {
     // On Windows the mode does not say who may read.
     if (isAccessibleToOthers(stats, process.getuid?.()) && process.platform !== 'win32')
       throw new KeyFileExposed(path, mode);
-    if (size > MAX_PEM_BYTES) throw new KeyFileUnusable(path, `it has ${size} bytes, more than a key`);
+    if (size > MAX_SIGNING_KEY_BYTES) throw new KeyFileUnusable(path, `it has ${size} bytes, more than a key`);
     return decodeText(await file.readFile());
   } finally {
     await file.close();
@@ -65,19 +65,18 @@ export function isAccessibleToOthers(
   return (mode & (isForGroup ? 0o037 : 0o077)) !== 0;
 }
 
-async function openKeyFile(path: string, flags: string, mode?: number): Promise<FileHandle> {
-  try {
-    return await open(path, flags, mode);
-  } catch (cause) {
-    const code = getErrorCode(cause) ?? '';
-    throw new KeyFileUnusable(path, OPEN_ERROR_REASONS[code] ?? `it cannot be opened (${code})`, { cause });
-  }
+const isOpenError = (error: unknown): boolean => (getErrorCode(error) ?? '') in OPEN_ERROR_REASONS;
+
+function createOpenError(path: string, cause: unknown): Error {
+  const code = getErrorCode(cause) ?? '';
+  return new KeyFileUnusable(path, OPEN_ERROR_REASONS[code] ?? `it cannot be opened (${code})`, { cause });
 }
 
 const OPEN_ERROR_REASONS: Readonly<Record<string, string>> = {
   ENOENT: 'it does not exist',
   EACCES: 'this user may not read it',
   EEXIST: 'it exists already',
+  ENOTDIR: 'its folder is a file',
 };
 
 function parseP256PrivateKey(path: string, pem: string): KeyObject {

@@ -1,10 +1,11 @@
+import { MAX_VAULT_DOCUMENT_BYTES } from '../core/input/limits.ts';
 import { NoSuchKey, ObjectTooLarge, type Vault } from '../core/vault.ts';
 
 /** Implements `Vault.get` with `Vault.read`: buffers a whole object in memory, up to a size limit. */
 export async function readSmallObject(
   read: Vault['read'],
   key: string,
-  maxBytes: number = 4 * 1024 * 1024,
+  maxBytes = MAX_VAULT_DOCUMENT_BYTES,
 ): Promise<Uint8Array | undefined> {
   const chunks: Uint8Array[] = [];
   let size = 0;

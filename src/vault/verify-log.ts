@@ -1,7 +1,7 @@
 import type { KnownLog } from '../core/checkpoint.ts';
 import { createViolation, type Finding } from '../core/proof.ts';
 import { ChainDamaged, type Tombstone } from '../core/sets/manifest.ts';
-import type { Vault } from '../core/vault.ts';
+import { ObjectTooLarge, type Vault } from '../core/vault.ts';
 import { mapConcurrent } from './concurrency.ts';
 import { type Document, NotADocument, readDocument, UnknownFormat } from './documents.ts';
 import {
@@ -248,7 +248,7 @@ export async function readOrAddFinding<T>(
   try {
     return await read();
   } catch (error) {
-    if (error instanceof NotADocument || error instanceof ChainDamaged) {
+    if (error instanceof NotADocument || error instanceof ChainDamaged || error instanceof ObjectTooLarge) {
       findings.push(createViolation('DOCUMENT_DAMAGED', about, error.message));
     } else if (error instanceof UnknownFormat) {
       findings.push({ level: 'unknown', code: 'FORMAT_UNKNOWN', about, text: error.message });

@@ -1,12 +1,15 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { dirname, relative } from 'node:path';
 import { getErrorCode } from '../../core/errors.ts';
 import type { Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
+import { getWriteRemedy } from '../../io/file-errors.ts';
+import { createFile } from '../../io/system/replace-file.ts';
 import { createKeyFileSigner, generateSigningKeyFile, KeyFileUnusable } from '../../local/key-file-signer.ts';
 import { initOrAssertVaultNetwork } from '../../vault/format.ts';
 import { endorseKey } from '../../vault/trust.ts';
 import type { Context } from '../shared/context.ts';
+import { FileNotWritten } from '../shared/new-file.ts';
 import { openSignerAndEndorseEarlierKeys } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openWritableVault } from '../shared/vaults.ts';
@@ -89,9 +92,13 @@ export function getNextKeyFileName(currentFileName: string): string {
 /** Does nothing if the file already has this key. Rejects if the file has other content. */
 async function writePublicKeyIfAbsent(file: string, pem: string): Promise<void> {
   try {
-    await writeFile(file, pem, { flag: 'wx' });
+    await createFile(file, pem);
   } catch (cause) {
     if (getErrorCode(cause) === 'EEXIST' && (await readFile(file, 'utf8')) === pem) return;
+    if (getErrorCode(cause) !== 'EEXIST')
+      throw new FileNotWritten(`${file} cannot be written`, getWriteRemedy(cause, `Check ${dirname(file)}.`), {
+        cause,
+      });
     throw new UsageError(`the public key cannot be written to ${file}`, `Check ${dirname(file)}.`, { cause });
   }
 }

@@ -16,10 +16,11 @@ import type { ChainSet } from '../../vault/chain/chain-set.ts';
 import { getChainFileKey } from '../../vault/layout.ts';
 import type { Environment, VaultContext } from '../shared/context.ts';
 import { writeNewFile } from '../shared/new-file.ts';
+import { UsageError } from '../shared/usage-error.ts';
+import { readGenesisJson } from '../verify/genesis.ts';
 import { requireClientBinary } from './apply/chain/client.ts';
 import { queryGethVersion } from './apply/chain/compatible-client.ts';
 import { ClientFailed, ClientMissing } from './apply/chain/errors.ts';
-import { readGenesis } from './apply/chain/restore.ts';
 import {
   assertHistoryVerified,
   hasPayloadSets,
@@ -136,8 +137,10 @@ export async function planChainRestore(
 async function readGenesisIfUsable({ client, genesis }: ClientSettings): Promise<unknown> {
   if (genesis === undefined) return undefined;
   return client === 'quorum'
-    ? await readGenesis(genesis)
-    : await readGenesis(genesis).catch(ignoreClientMissingOrFailed);
+    ? await readGenesisJson(genesis)
+    : await readGenesisJson(genesis).catch((error: unknown) => {
+        if (!(error instanceof UsageError)) throw error;
+      });
 }
 
 /** If the import needs a modified genesis, writes it to `outputPath` and resolves to that path. */

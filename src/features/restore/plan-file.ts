@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { defineError } from '../../core/errors.ts';
-import { tryParseJson } from '../../core/json.ts';
+import { MAX_JSON_FILE_BYTES } from '../../core/input/limits.ts';
+import { describeJsonError, tryParseJson } from '../../core/json.ts';
 import { FailoverPlan } from '../../core/replication/failover-plan.ts';
 import { ChainRestorePlan } from '../../core/restore/chain-plan.ts';
 import { NetworkPlan } from '../../core/restore/network-plan.ts';
@@ -30,12 +31,15 @@ export const readNetworkOrFailoverPlan = (ctx: BaseContext, file: string): Promi
   readPlanFile(CheckablePlan, ctx, file);
 
 async function readPlanFile<T extends z.ZodType>(schema: T, ctx: BaseContext, file: string): Promise<z.infer<T>> {
-  const text = await readTextFile(ctx.resolvePath(file)).catch((cause: unknown) => {
+  const text = await readTextFile(ctx.resolvePath(file), MAX_JSON_FILE_BYTES).catch((cause: unknown) => {
     throw new UsageError(`${file} cannot be read`, 'Give the file that `ledgerhold restore plan` wrote.', { cause });
   });
   const value = tryParseJson(text);
   if (value === undefined)
-    throw new PlanUnreadable(`${file} is not JSON`, 'Make a plan with `ledgerhold restore plan`.');
+    throw new PlanUnreadable(
+      `${file} is not JSON: ${describeJsonError(text)}`,
+      'Make a plan with `ledgerhold restore plan`.',
+    );
   const parsed = schema.safeParse(value);
   if (parsed.success) return parsed.data;
   const [issue] = parsed.error.issues;

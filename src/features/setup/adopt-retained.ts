@@ -1,4 +1,3 @@
-import { writeFile } from 'node:fs/promises';
 import type {
   KmsSecretsSfnClients,
   RetainedResources,
@@ -10,6 +9,7 @@ import type { Config } from '../../config/schema.ts';
 import { getSecondVaultKeyAlias, getSecondVaultStackName } from '../../core/deployed-names.ts';
 import { defineError } from '../../core/errors.ts';
 import type { Vault } from '../../core/vault.ts';
+import { rewriteFile } from '../../io/system/replace-file.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import type { Context } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
@@ -50,7 +50,7 @@ export async function writeRetainedResourcesIntoConfig(ctx: Context): Promise<Ad
   const retained = { ...before, ...first, keys, ...(second && { second }) };
   const changed = setAwsRetainedInYaml(configText, retained);
   const file = ctx.resolvePath(ctx.configFile);
-  if (changed !== configText) await writeFile(file, changed);
+  if (changed !== configText) await rewriteFile(file, changed);
   const needsNewKeys = first?.bucket !== undefined && !('signing' in first.keys);
   return { file, retained, isChanged: changed !== configText, first, second, needsNewKeys };
 }

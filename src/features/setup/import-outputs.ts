@@ -1,6 +1,7 @@
-import { writeFile } from 'node:fs/promises';
 import { ConfigMissing } from '../../config/missing.ts';
+import { MAX_CONFIG_BYTES } from '../../core/input/limits.ts';
 import { tryParseJson } from '../../core/json.ts';
+import { rewriteFile } from '../../io/system/replace-file.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import type { BaseContext } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
@@ -34,7 +35,7 @@ export async function writeStackOutputsIntoConfig(
   { configFile, outputs }: StackOutputsRequest,
 ): Promise<ImportedOutputs> {
   const file = ctx.resolvePath(configFile);
-  const text = await readTextFile(file).catch((cause: unknown) => {
+  const text = await readTextFile(file, MAX_CONFIG_BYTES).catch((cause: unknown) => {
     throw new ConfigMissing(`the configuration ${file} cannot be read`, 'Name it with --config FILE.', { cause });
   });
   const outputsText = await readTextFile(ctx.resolvePath(outputs)).catch((cause: unknown) => {
@@ -43,7 +44,7 @@ export async function writeStackOutputsIntoConfig(
   });
   const parts = extractConfigValuesFromOutputs(tryParseJson(outputsText), findNetworkName(text));
   const changed = setDeployedValuesInYaml(text, parts);
-  if (changed !== text) await writeFile(file, changed);
+  if (changed !== text) await rewriteFile(file, changed);
   return { file, parts, isChanged: changed !== text };
 }
 

@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { ConfigMissing } from '../../config/missing.ts';
 import type { AnyNode } from '../../config/nodes.ts';
@@ -6,11 +5,12 @@ import { parseConfig } from '../../config/parse.ts';
 import { getChainCompanionNode, listChainCompanionNodes } from '../../config/payloads.ts';
 import type { Config } from '../../config/schema.ts';
 import type { SecretSources } from '../../config/secrets.ts';
-import { decodeText } from '../../core/decode-text.ts';
 import { defineError } from '../../core/errors.ts';
+import { MAX_CONFIG_BYTES } from '../../core/input/limits.ts';
 import { formatSuggestion } from '../../core/nearest.ts';
 import type { Encryption, Signer } from '../../core/ports.ts';
 import { createAgeEncryption } from '../../io/age.ts';
+import { FileTooLarge } from '../../io/file-errors.ts';
 import { noEncryption } from '../../io/no-encryption.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import { createKeyFileSigner } from '../../local/key-file-signer.ts';
@@ -39,11 +39,11 @@ export async function loadConfig(
   parse: (file: string, text: string) => Config = parseConfig,
 ): Promise<LoadedConfig> {
   const file = resolveUserPath(cwd, configFile);
-  const bytes = await readFile(file).catch((cause: unknown) => {
+  const text = await readTextFile(file, MAX_CONFIG_BYTES).catch((cause: unknown) => {
+    if (cause instanceof FileTooLarge) throw cause;
     const remedy = 'Write one with `ledgerhold init`, or name it with --config FILE.';
     throw new ConfigMissing(`the configuration ${file} cannot be read`, remedy, { cause });
   });
-  const text = decodeText(bytes);
   const resolveFromConfigFolder = (relative: string) => resolveUserPath(dirname(file), relative);
   const secrets: SecretSources = {
     env,

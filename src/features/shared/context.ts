@@ -2,7 +2,7 @@ import { omitSecretVariables } from '../../config/secrets.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { LoadedConfig } from './config.ts';
-import { readConfigPublicKeys, readPublicKey } from './signing-keys.ts';
+import { readConfigPublicKeys, readPublicKeys } from './signing-keys.ts';
 import { openVault, parseVaultLocation } from './vaults.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -78,7 +78,7 @@ export function createVaultContext(
   };
   const readTrustedKeys = async (): Promise<string[]> => {
     const { publicKey } = access;
-    if (publicKey !== undefined) return Promise.all(publicKey.map((key) => readPublicKey(key, base.resolvePath)));
+    if (publicKey !== undefined) return readPublicKeys(publicKey, base.resolvePath);
     const loaded = findConfig();
     return loaded === undefined ? [] : readConfigPublicKeys(loaded);
   };

@@ -1,5 +1,6 @@
 import type { ConfigInvalid } from '../../config/parse.ts';
-import { LedgerholdError } from '../../core/errors.ts';
+import { type ErrorKind, LedgerholdError } from '../../core/errors.ts';
+import { translateDiskFailure } from '../../io/file-errors.ts';
 import { Interrupted } from './interrupted.ts';
 
 interface ErrorDescription {
@@ -15,7 +16,8 @@ const BUG_REMEDY =
   'This is a bug of ledgerhold. Please report it with these lines, the command and `ledgerhold --version`.';
 
 /** Describes anything that was thrown. Every command loads this file, so it must not load zod or the config parser. */
-export function describeError(error: unknown): ErrorDescription {
+export function describeError(thrown: unknown): ErrorDescription {
+  const error = translateDiskFailure(thrown);
   if (!(error instanceof Error)) return { name: 'Unexpected', message: String(error), remedy: BUG_REMEDY };
   const because = listCauses(error);
   return {
@@ -25,6 +27,12 @@ export function describeError(error: unknown): ErrorDescription {
     ...(because.length > 0 && { because }),
     ...('problems' in error && { problems: error.problems as ConfigInvalid['problems'] }),
   };
+}
+
+/** The kind of anything that was thrown. Undefined for a bug. */
+export function getErrorKind(thrown: unknown): ErrorKind | undefined {
+  const error = translateDiskFailure(thrown);
+  return error instanceof LedgerholdError ? error.kind : undefined;
 }
 
 /** The messages of at most five causes. */

@@ -1,5 +1,6 @@
 import type { Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
+import { splitPublicKeys } from '../../io/signatures.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import { KeyFileUnusable } from '../../local/key-file-signer.ts';
 import { endorseKey, isFingerprint, listKeyFingerprints, loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
@@ -23,20 +24,31 @@ export async function readConfigPublicKeys(ctx: LoadedConfig, signer?: Signer): 
 
 /** The keys in `signing.earlier`. Each is a fingerprint, PEM, or the path of a PEM file. */
 const readEarlierPublicKeys = ({ config: { signing }, path }: LoadedConfig): Promise<string[]> =>
-  Promise.all((signing.earlier ?? []).map((key) => readPublicKey(key, path)));
+  readPublicKeys(signing.earlier ?? [], path);
 
-/** Reads a PEM file. Returns a fingerprint or PEM text unchanged. */
-export async function readPublicKey(
-  pemOrFingerprintOrPath: string,
+/** Reads keys as users give them: a fingerprint, PEM text or a PEM file. Returns a fingerprint or PEM for each key. */
+export async function readPublicKeys(
+  entries: readonly string[],
   toAbsolutePath: (relative: string) => string,
-): Promise<string> {
-  if (isFingerprint(pemOrFingerprintOrPath) || pemOrFingerprintOrPath.includes('-----BEGIN'))
-    return pemOrFingerprintOrPath;
+): Promise<string[]> {
+  const keys = entries.map(async (entry) => {
+    // `openssl dgst -c` puts colons between the bytes.
+    const digits = entry
+      .trim()
+      .toLowerCase()
+      .replace(/^(?:sha256:|0x)|:/g, '');
+    if (isFingerprint(digits)) return [digits];
+    return splitPublicKeys(entry.includes('-----BEGIN') ? entry : await readPublicKeyFile(entry, toAbsolutePath));
+  });
+  return (await Promise.all(keys)).flat();
+}
+
+async function readPublicKeyFile(path: string, toAbsolutePath: (relative: string) => string): Promise<string> {
   try {
-    return await readTextFile(toAbsolutePath(pemOrFingerprintOrPath));
+    return await readTextFile(toAbsolutePath(path));
   } catch (cause) {
     const remedy = 'Give the path of a PEM file that you may read, or the 64 digits of the key’s fingerprint.';
-    throw new UsageError(`the public key ${pemOrFingerprintOrPath} cannot be read`, remedy, { cause });
+    throw new UsageError(`the public key ${path} cannot be read`, remedy, { cause });
   }
 }
 

@@ -1,10 +1,11 @@
 import type { EthereumNode } from '../../config/nodes.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { tryParseJson } from '../../core/json.ts';
+import { MAX_JSON_FILE_BYTES } from '../../core/input/limits.ts';
+import { describeJsonError, tryParseJson } from '../../core/json.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
-import { type Consensus, parseConsensus } from '../../protocols/ethereum/seals/consensus.ts';
+import { type Consensus, describeGenesisFormError, parseConsensus } from '../../protocols/ethereum/seals/consensus.ts';
 import { OtherGenesis } from '../../protocols/ethereum/seals/errors.ts';
 import { findGenesisProblems } from '../../protocols/ethereum/seals/verify-genesis.ts';
 import type { LoadedConfig } from '../shared/config.ts';
@@ -18,20 +19,26 @@ export interface Genesis {
 
 /** Reads the genesis file of a network. `displayName` is for messages. Rejects with `UsageError`. */
 export async function readGenesis(file: string, displayName: string): Promise<Genesis> {
-  const createGenesisUsageError = (problem: string) =>
-    new UsageError(`the genesis ${displayName} ${problem}`, 'Give the genesis file of the network.');
-  const text = await readTextFile(file).catch((error: NodeJS.ErrnoException) => {
-    throw createGenesisUsageError(
-      error.code === 'ENOENT' ? 'is missing' : `cannot be read: ${error.code ?? error.message}`,
-    );
-  });
-  const genesis = tryParseJson(text);
-  if (typeof genesis !== 'object' || genesis === null) throw createGenesisUsageError('is not JSON');
+  const genesis = await readGenesisJson(file, displayName);
   const consensus = parseConsensus(genesis);
   if (consensus === undefined)
-    throw createGenesisUsageError('is not a genesis: its `config` is missing or has an unknown form');
-  return { genesis, consensus };
+    throw createGenesisError(displayName, `is not a genesis: ${describeGenesisFormError(genesis)}`);
+  return { genesis: genesis as object, consensus };
 }
+
+/** Like `readGenesis`, for a file that only a client has to understand. */
+export async function readGenesisJson(file: string, displayName = file): Promise<unknown> {
+  const text = await readTextFile(file, MAX_JSON_FILE_BYTES).catch((error: NodeJS.ErrnoException) => {
+    const problem = error.code === 'ENOENT' ? 'is missing' : `cannot be read: ${error.code ?? error.message}`;
+    throw createGenesisError(displayName, problem);
+  });
+  const genesis = tryParseJson(text);
+  if (genesis === undefined) throw createGenesisError(displayName, `is not JSON: ${describeJsonError(text)}`);
+  return genesis;
+}
+
+const createGenesisError = (displayName: string, problem: string): UsageError =>
+  new UsageError(`the genesis ${displayName} ${problem}`, 'Give the genesis file of the network.');
 
 /**
  * Reads the consensus from a node's `restore.genesis`; undefined if the node has none. `blocks` begins with block 0.

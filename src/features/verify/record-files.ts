@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ChainRecord } from '../../core/chain/chain.ts';
@@ -33,18 +34,27 @@ interface RecordFilesOptions {
 }
 
 /** Verifies the blocks in each record's file, and compares them with the record. Uses threads for a folder vault. */
-export const verifyChainFilesAgainstRecords = (
+export async function verifyChainFilesAgainstRecords(
   ctx: BaseContext,
   records: readonly ChainRecord[],
   options: RecordFilesOptions,
-): Promise<VerifiedRecord[]> =>
-  (options.vault.url.startsWith('file:') ? verifyLocalRecordFilesInThreads : verifyRecordFilesByStreaming)(
-    ctx,
-    records,
-    options,
+): Promise<VerifiedRecord[]> {
+  if (!options.vault.url.startsWith('file:')) return verifyRecordFilesByStreaming(ctx, records, options);
+  // A damaged record may name a file that does not exist. The threads would take that for a wrong argument.
+  const isPresent = (record: ChainRecord) => existsSync(getLocalPath(options.vault, record));
+  const { present = [], missing = [] } = Object.groupBy(records, (record) =>
+    isPresent(record) ? 'present' : 'missing',
   );
+  return [
+    ...(await verifyLocalRecordFilesInThreads(ctx, present, options)),
+    ...(await verifyRecordFilesByStreaming(ctx, missing, { ...options, consensus: undefined })),
+  ];
+}
 
 export const getRecordChainFileKey = ({ node, file }: ChainRecord): string => getChainFileKey(node, file.name);
+
+const getLocalPath = (vault: Vault, record: ChainRecord): string =>
+  join(fileURLToPath(vault.url), ...getRecordChainFileKey(record).split('/'));
 
 /** Turns an error about a file's blocks into a finding. Throws any other error. */
 export function toBlockFindingOrRethrow(record: ChainRecord, error: unknown): Finding {
@@ -68,8 +78,7 @@ async function verifyLocalRecordFilesInThreads(
   records: readonly ChainRecord[],
   { vault, consensus, trackFiles }: RecordFilesOptions,
 ): Promise<VerifiedRecord[]> {
-  const folder = fileURLToPath(vault.url);
-  const files = records.map((record) => join(folder, ...getRecordChainFileKey(record).split('/')));
+  const files = records.map((record) => getLocalPath(vault, record));
   const reports = await verifyFilesInThreads(ctx, files, { rule: 'auto', ...(consensus && { consensus }) }, trackFiles);
   return records.flatMap((record, at) => {
     const report = reports[at];

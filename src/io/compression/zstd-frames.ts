@@ -12,7 +12,7 @@ interface ZstdFrameReader {
 }
 
 /** Largest window. Each open file needs one, so this limits memory. `zstd -19` needs 8 MiB. */
-const MAX_WINDOW_BYTES = 16 * 1024 * 1024;
+export const MAX_WINDOW_BYTES = 16 * 1024 * 1024;
 
 const MAGIC = 0xfd2fb528;
 const isSkippableFrameMagic = (magic: number): boolean => magic >>> 4 === 0x184d2a5;

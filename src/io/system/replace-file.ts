@@ -1,6 +1,7 @@
 import { closeSync, fsyncSync, openSync, renameSync, writeFileSync } from 'node:fs';
-import { open, rename, writeFile } from 'node:fs/promises';
+import { chmod, chown, open, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { getErrorMessage } from '../../core/errors.ts';
 
 /** Suffix of files that are being written. They are ignored until they are renamed. */
 export const UNFINISHED_SUFFIX = '.unfinished';
@@ -19,7 +20,10 @@ export async function writeFileAtomically(
   { durable = true, shared }: ReplaceOptions = {},
 ): Promise<void> {
   const unfinished = getTemporaryFilePath(path, shared);
-  await writeFile(unfinished, text, { mode: 0o600, flush: durable });
+  await writeFile(unfinished, text, { mode: 0o600, flush: durable }).catch(async (error: unknown) => {
+    await rm(unfinished, { force: true }).catch(() => undefined);
+    throw error;
+  });
   await rename(unfinished, path);
   if (durable) await syncFolder(dirname(path));
 }
@@ -33,6 +37,37 @@ export function writeFileAtomicallySync(
   writeFileSync(unfinished, text, { mode: 0o600, flush: durable });
   renameSync(unfinished, path);
   if (durable) syncFolderSync(dirname(path));
+}
+
+/** Creates a file, and never overwrites one. A failed write leaves no file, which a retry would take for complete. */
+export async function createFile(path: string, content: string | Uint8Array, mode = 0o666): Promise<void> {
+  const file = await open(path, 'wx', mode);
+  try {
+    await file.writeFile(content);
+    await file.sync();
+  } catch (error) {
+    await rm(path, { force: true });
+    // The error of a write does not name its file.
+    throw Object.assign(error as Error, { message: `${getErrorMessage(error)} '${path}'` });
+  } finally {
+    await file.close();
+  }
+}
+
+/** Replaces the text of a user's file, such as the config. Keeps its mode and symbolic links, and on failure its text. */
+export async function rewriteFile(path: string, text: string): Promise<void> {
+  const target = await realpath(path);
+  const { mode, uid, gid } = await stat(target);
+  const unfinished = getTemporaryFilePath(target, true);
+  await createFile(unfinished, text, 0o600);
+  try {
+    // Only root may give a file away. For others, the file becomes their own.
+    if (process.getuid?.() === 0) await chown(unfinished, uid, gid);
+    await chmod(unfinished, mode);
+    await rename(unfinished, target);
+  } finally {
+    await rm(unfinished, { force: true });
+  }
 }
 
 const getTemporaryFilePath = (path: string, includesPid = false): string =>

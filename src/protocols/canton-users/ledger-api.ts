@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { MAX_NODE_RESPONSE_BYTES } from '../../core/input/limits.ts';
 import { tryParseJson } from '../../core/json.ts';
 import { escapeAndTruncateLine } from '../../core/printable.ts';
 import { RpcUnavailable } from '../../io/json-rpc-errors.ts';
@@ -25,9 +26,6 @@ export interface LedgerApi {
 
 export type ApiNode = Pick<CantonUsersNode, 'ledgerApi' | 'auth'>;
 
-/** The largest page has 10,000 parties, and each can have annotations. */
-const MAX_BYTES = 64 << 20;
-
 /** A capture makes one call per user, and each call takes a few milliseconds. */
 export const CALL_CONCURRENCY = 16;
 
@@ -48,7 +46,7 @@ export function createLedgerApi(
     keepAlive: true,
     connections: CALL_CONCURRENCY,
     totalMs: RESPONSE_TIMEOUT_MS,
-    maxBytes: MAX_BYTES,
+    maxBytes: MAX_NODE_RESPONSE_BYTES,
   });
   const bearer = auth && withTokenCache(createTokenProvider(toAuthWithLazySecret(auth, secret), url, call, now), now);
 

@@ -2,6 +2,7 @@ import { createConnection } from 'node:net';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { defineError } from '../../core/errors.ts';
+import { MAX_NODE_RESPONSE_BYTES } from '../../core/input/limits.ts';
 import { tryParseJson } from '../../core/json.ts';
 import { getFileErrorCodeOrFallback } from '../../io/file-errors.ts';
 import { LightningRefuses, LightningSilent } from './errors.ts';
@@ -17,7 +18,6 @@ export const MethodMissing = defineError('MethodMissing', 'external', (method: s
 export type LightningRpc = <T>(method: string, params: object, schema: z.ZodType<T>) => Promise<T>;
 
 const TIMEOUT_MS = 30_000;
-const MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
 const METHOD_NOT_FOUND = -32_601;
 
 const RpcResponse = z.union([
@@ -58,7 +58,7 @@ async function sendRequest(path: string, request: string, signal: AbortSignal): 
     for await (const part of socket as AsyncIterable<Buffer>) {
       parts.push(part);
       size += part.length;
-      if (size > MAX_RESPONSE_BYTES) throw new LightningSilent(path, 'its answer does not end');
+      if (size > MAX_NODE_RESPONSE_BYTES) throw new LightningSilent(path, 'its answer does not end');
       if (endsWithEmptyLine(parts)) return Buffer.concat(parts).toString();
     }
     throw new LightningSilent(path, 'it closes the connection');

@@ -1,6 +1,7 @@
 import pLimit from 'p-limit';
 import type * as z from 'zod';
 import { LedgerholdError } from '../../core/errors.ts';
+import { MAX_NODE_RESPONSE_BYTES } from '../../core/input/limits.ts';
 import { createJsonRpcClient, type RpcFailure, type RpcOutcome } from '../../io/json-rpc.ts';
 import type { NodePorts } from '../fetched.ts';
 import { systemRetryTiming, withNetworkRetry } from '../retry.ts';
@@ -57,9 +58,6 @@ const DEFAULT_BATCH_SIZE = 100;
 /** Long, because a node responds slowly while it processes blocks or when its wallet is large. */
 const RPC_TIMEOUT_MS = 5 * 60_000;
 
-/** Size limit of one response. Streams can have long descriptions. */
-const MAX_BYTES = 64 << 20;
-
 /** `totalMs` is the timeout of each call. */
 export async function createWalletRpc(
   { name, blockchain, rpc, auth }: RpcNode,
@@ -68,7 +66,7 @@ export async function createWalletRpc(
 ): Promise<WalletRpc> {
   const credentials = Buffer.from(`${auth.user}:${await secret(auth.password)}`).toString('base64');
   const endpoint = { name, url: rpc, authorization: `Basic ${credentials}`, errorsHaveStatus: true };
-  const send = createJsonRpcClient({ ...endpoint, http: http([rpc], { totalMs, maxBytes: MAX_BYTES }) });
+  const send = createJsonRpcClient({ ...endpoint, http: http([rpc], { totalMs, maxBytes: MAX_NODE_RESPONSE_BYTES }) });
 
   const buildCall = (method: string, params: readonly unknown[]) => ({ method, params, chain_name: blockchain });
 

@@ -1,5 +1,7 @@
 import * as z from 'zod';
 import { HistoryDamaged } from '../../../core/chain/chain.ts';
+import { MAX_JSON_FILE_BYTES } from '../../../core/input/limits.ts';
+import { describeJsonError, tryParseJson } from '../../../core/json.ts';
 import { readTextFile } from '../../../io/text-file.ts';
 import { KaleidoHistory } from '../../../protocols/ethereum/kaleido.ts';
 import { UsageError } from '../../shared/usage-error.ts';
@@ -15,7 +17,7 @@ const FORMAT_REMEDY =
 export async function readCanonicalHistoryEntries(
   file: string,
 ): Promise<{ entries: readonly HistoryEntry[]; leftOut: string[] }> {
-  const text = await readTextFile(file).catch((cause: unknown) => {
+  const text = await readTextFile(file, MAX_JSON_FILE_BYTES).catch((cause: unknown) => {
     throw new UsageError(`${file} cannot be read`, 'Give the JSON file of the other service.', { cause });
   });
   const parsed = KaleidoHistory.safeParse(parseJsonOrThrowUsageError(file, text));
@@ -30,11 +32,9 @@ export async function readCanonicalHistoryEntries(
 }
 
 function parseJsonOrThrowUsageError(file: string, text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch (cause) {
-    throw new UsageError(`${file} is not JSON`, FORMAT_REMEDY, { cause });
-  }
+  const json = tryParseJson(text);
+  if (json === undefined) throw new UsageError(`${file} is not JSON: ${describeJsonError(text)}`, FORMAT_REMEDY);
+  return json;
 }
 
 /** Checks that the listed files are contiguous from genesis, so that a gap is found before any file is read. */

@@ -1,3 +1,4 @@
+import { MAX_DUMP_STATEMENT_BYTES } from '../../../core/input/limits.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
 import {
   type Fields,
@@ -209,13 +210,11 @@ function parseTocEntry(fields: Fields, { minor, offsetBytes, format, decode }: E
   return { id, hasData, section, ...texts, needs, file, at };
 }
 
-/** No statement is this long. A larger length means damage, so do not wait for the bytes. */
-const MAX_TEXT_BYTES = 64 * 1024 * 1024;
-
 function parseTextField(fields: Fields, decode: Decode = decodeUtf8): string | null {
   const length = parseIntegerField(fields);
   if (length < 0 || fields.missing > 0) return null;
-  if (length > MAX_TEXT_BYTES) throw new DumpDamaged(`a text of ${length} bytes in its table of contents`);
+  // A larger length means damage, so do not wait for the bytes.
+  if (length > MAX_DUMP_STATEMENT_BYTES) throw new DumpDamaged(`a text of ${length} bytes in its table of contents`);
   return decodeFixedText(fields, length, decode);
 }
 

@@ -1,4 +1,5 @@
 import { DumpDamaged } from '../errors.ts';
+import { assertStatementWithinLimits } from './sql-statement.ts';
 
 /**
  * PostgreSQL's COPY text format: rows end with a newline, tabs separate values, `\N` is NULL, and a line `\.` ends the
@@ -89,6 +90,7 @@ export function createCopyRowReader(
   let column = 0;
   /** The beginning of a value that continues in the next chunk. */
   let partialValue: Buffer[] = [];
+  let partialBytes = 0;
   let done = false;
 
   const storeFinishedValue = (bytes: Buffer, start: number, end: number) => {
@@ -103,6 +105,7 @@ export function createCopyRowReader(
       const joined = Buffer.concat([...partialValue, bytes.subarray(start, end)]);
       Object.assign(value, { bytes: joined, start: 0, end: joined.length });
       partialValue = [];
+      partialBytes = 0;
     }
   };
   const emitRowOrDetectEnd = () => {
@@ -116,8 +119,12 @@ export function createCopyRowReader(
     for (const value of values.slice(0, column)) {
       if (value.isWanted && value.bytes === chunk) Object.assign(value, cloneSlice(value));
     }
-    if (values[column]?.isWanted === true && valueStartOffset < chunk.length)
-      partialValue.push(Buffer.from(chunk.subarray(valueStartOffset)));
+    if (values[column]?.isWanted !== true || valueStartOffset === chunk.length) return;
+    // Of a first column that nobody asked for, only enough is needed to tell it from the end marker.
+    if (partialBytes > 2 && !wantedColumnIndexes.includes(column)) return;
+    partialBytes += chunk.length - valueStartOffset;
+    assertStatementWithinLimits(partialBytes);
+    partialValue.push(Buffer.from(chunk.subarray(valueStartOffset)));
   };
   const feed = (chunk: Buffer) => {
     const findValueEnd = createValueEndFinder(chunk);

@@ -1,7 +1,7 @@
 import { DumpDamaged } from '../errors.ts';
 import { decodeLatin1BytesAsUtf8, escapeCopy, type RowReader, toSlice } from './copy-text.ts';
 import type { FactCollector, RowSink } from './fold-facts.ts';
-import { type OpenQuote, scanStatementEnd } from './sql-statement.ts';
+import { createStatementJoiner } from './sql-statement.ts';
 import { parseIdentifierList, parseTableKey } from './table-shape.ts';
 
 /** An `INSERT` from `pg_dump`. It has only literals. */
@@ -98,22 +98,17 @@ export function createInsertRowSkipper(): RowReader {
 export function createInsertRowReader(onStatement: (sql: string) => void): RowReader {
   const skipper = createInsertRowSkipper();
   let rest = '';
-  let lines: string[] = [];
-  let quote: OpenQuote = '';
-  const addLineAndEmitCompleteStatement = (line: string) => {
-    if (lines.length === 0 && line === '') return;
-    lines.push(line);
-    const end = scanStatementEnd(line, quote);
-    quote = end.quote;
-    if (!end.ended) return;
-    onStatement(lines.join('\n'));
-    lines = [];
-  };
+  const statements = createStatementJoiner();
   const feed = (chunk: Buffer) => {
-    const read = (rest + chunk.toString('latin1')).split('\n');
-    rest = read.pop() ?? '';
-    for (const line of read) addLineAndEmitCompleteStatement(line);
+    const lines = chunk.toString('latin1').split('\n');
+    lines[0] = rest + lines[0];
+    rest = lines.pop() ?? '';
+    for (const line of lines) {
+      const sql = statements.isEmpty() && line === '' ? undefined : statements.addLine(line);
+      if (sql !== undefined) onStatement(sql);
+    }
+    statements.assertRoomFor(rest.length);
     return skipper.feed(chunk);
   };
-  return { feed, hasEnded: () => lines.length === 0 && skipper.hasEnded() };
+  return { feed, hasEnded: () => statements.isEmpty() && skipper.hasEnded() };
 }

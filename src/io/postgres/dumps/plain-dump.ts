@@ -12,7 +12,7 @@ import {
   waitForMoreInput,
 } from './parser.ts';
 import type { DumpReader, DumpSummaryAndFacts } from './reading.ts';
-import { type OpenQuote, scanStatementEnd } from './sql-statement.ts';
+import { assertStatementWithinLimits, createStatementJoiner } from './sql-statement.ts';
 import {
   parseAttachPartition,
   parseCopyColumns,
@@ -114,20 +114,15 @@ function* readUntilDatabaseDumpEnds(
     folds: undefined,
     onInsert: createInsertToRowSinkHandler((key, columns) => createTableSinkIfQueried(dump, key, columns)),
   };
-  let lines: string[] = [];
-  let quote: OpenQuote = '';
+  const statements = createStatementJoiner();
   while (!dump.complete) {
     if (!(yield* waitForMoreInput(input))) {
       throw new DumpDamaged(`it ends after ${getBytesRead(input)} bytes, without its last line`);
     }
-    const line = yield* readLine(input);
-    if (lines.length === 0 && consumeNonStatementLine(line, dump)) continue;
-    lines.push(line);
-    const end = scanStatementEnd(line, quote);
-    quote = end.quote;
-    if (!end.ended) continue;
-    yield* processDumpStatement(lines.join('\n'), input, dump);
-    lines = [];
+    const line = yield* readLine(input, statements.assertRoomFor);
+    if (statements.isEmpty() && consumeNonStatementLine(line, dump)) continue;
+    const sql = statements.addLine(line);
+    if (sql !== undefined) yield* processDumpStatement(sql, input, dump);
   }
   return buildSummaryAndFacts(dump, getBytesRead(input) - start);
 }
@@ -140,11 +135,8 @@ function buildSummaryAndFacts(dump: DumpState, dumpSizeBytes: number): DumpSumma
   return { summary, facts: getOrCreateFactCollector(dump).getFacts() };
 }
 
-/** No statement is this long. Do not wait for the end of a longer line. */
-const MAX_LINE_BYTES = 256 * 1024 * 1024;
-
 /** Reads a line as a byte string, without its newline. */
-function* readLine(input: Input): Parser<string> {
+function* readLine(input: Input, assertRoomFor: (bytes: number) => void = assertStatementWithinLimits): Parser<string> {
   let line = '';
   for (;;) {
     const newline = input.bytes.indexOf(10, input.at);
@@ -152,7 +144,7 @@ function* readLine(input: Input): Parser<string> {
     line += input.bytes.toString('latin1', input.at, end);
     input.at = newline === -1 ? end : end + 1;
     if (newline !== -1) return line;
-    if (line.length > MAX_LINE_BYTES) throw new UnsupportedDump(`it has a line of more than ${MAX_LINE_BYTES} bytes`);
+    assertRoomFor(line.length);
     yield* requireMoreInput(input, 'a line');
   }
 }

@@ -1,6 +1,7 @@
 import { decodeLatin1BytesAsUtf8 } from '../dumps/copy-text.ts';
+import { DUMP_AGAIN_REMEDY } from '../dumps/sql-statement.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
-import { createUnexpectedSqlError, DUMP_AGAIN_REMEDY, isCopyStatement, type SqlPart } from './scan-sql.ts';
+import { createUnexpectedSqlError, isCopyStatement, type SqlPart } from './scan-sql.ts';
 
 /** An entry of a table of contents, as a plain dump shows it. Texts have one character for each byte. */
 export interface PlainEntry {

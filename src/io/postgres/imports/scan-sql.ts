@@ -1,5 +1,5 @@
 import { createCopyRowSkipper, decodeLatin1BytesAsUtf8, type RowReader } from '../dumps/copy-text.ts';
-import { type OpenQuote, scanStatementEnd } from '../dumps/sql-statement.ts';
+import { createStatementJoiner, DUMP_AGAIN_REMEDY } from '../dumps/sql-statement.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
 
 /** A part of a plain dump. Texts are byte strings. `rows` follow their COPY, and are valid until the next part. */
@@ -7,16 +7,10 @@ export type SqlPart =
   | { readonly kind: 'comment' | 'psql' | 'statement'; readonly text: string }
   | { readonly kind: 'rows'; readonly bytes: Buffer };
 
-export const DUMP_AGAIN_REMEDY = 'Restore it into an empty database, and dump that with `pg_dump -Fc`.';
-
-/** No statement is this long. Do not wait for the end of a longer one. */
-const MAX_STATEMENT_BYTES = 256 * 2 ** 20;
-
 /** Splits plain SQL. Fails with `UnsupportedDump` or `DumpDamaged`. */
 export async function* splitPlainDumpIntoParts(source: AsyncIterable<Uint8Array>): AsyncGenerator<SqlPart, void> {
   let line = '';
-  let statement = '';
-  let quote: OpenQuote = '';
+  const statements = createStatementJoiner();
   let rows: RowReader | undefined;
   for await (const chunk of source) {
     const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
@@ -30,28 +24,26 @@ export async function* splitPlainDumpIntoParts(source: AsyncIterable<Uint8Array>
       }
       const newline = bytes.indexOf(10, at);
       line += bytes.toString('latin1', at, newline === -1 ? bytes.length : newline);
-      if (line.length + statement.length > MAX_STATEMENT_BYTES) {
-        throw new UnsupportedDump(`it has a statement of more than ${MAX_STATEMENT_BYTES} bytes`, DUMP_AGAIN_REMEDY);
-      }
+      statements.assertRoomFor(line.length);
       if (newline === -1) break;
       at = newline + 1;
-      if (statement === '' && line.startsWith('\\')) yield { kind: 'psql', text: line };
-      else if (statement === '' && line.startsWith('--')) yield { kind: 'comment', text: line };
-      else if (statement !== '' || line.trim() !== '') {
-        const end = scanStatementEnd(line, quote);
-        quote = end.quote;
-        statement += `${line}\n`;
-        if (end.ended) {
-          assertNoPsqlCommand(statement);
-          yield { kind: 'statement', text: statement };
-          if (isCopyStatement(statement)) rows = createCopyRowSkipper();
-          statement = '';
+      const isBetween = statements.isEmpty();
+      if (isBetween && line.startsWith('\\')) yield { kind: 'psql', text: line };
+      else if (isBetween && line.startsWith('--')) yield { kind: 'comment', text: line };
+      else if (!isBetween || line.trim() !== '') {
+        const sql = statements.addLine(line);
+        if (sql !== undefined) {
+          const text = `${sql}\n`;
+          assertNoPsqlCommand(text);
+          yield { kind: 'statement', text };
+          if (isCopyStatement(text)) rows = createCopyRowSkipper();
         }
       }
       line = '';
     }
   }
-  if (rows !== undefined || statement !== '' || line !== '') throw new DumpDamaged('it ends without its last line');
+  if (rows !== undefined || !statements.isEmpty() || line !== '')
+    throw new DumpDamaged('it ends without its last line');
 }
 
 export const isCopyStatement = (statement: string): boolean =>

@@ -1,3 +1,4 @@
+import { MAX_BLOCK_LIST_ITEMS } from '../../../core/input/limits.ts';
 import { RlpInvalid } from '../errors.ts';
 
 /**
@@ -65,6 +66,7 @@ export function readItemOffsets(bytes: Uint8Array, listStart: number, limit: num
   let count = 0;
   let next = getPayloadStart(bytes, listStart);
   while (next < end) {
+    if (count === MAX_BLOCK_LIST_ITEMS) throw new RlpInvalid(listStart, `a list has more than ${count} items`);
     offsets[count] = next;
     count += 1;
     next = findItemEnd(bytes, next, end);

@@ -1,4 +1,5 @@
 import { basename } from 'node:path';
+import { MAX_ERA_RECORD_BYTES } from '../../../core/input/limits.ts';
 import { createByteReader } from '../../../io/compression/byte-reader.ts';
 import { isSameHash, type Keccak, toHex } from '../blocks/keccak.ts';
 import {
@@ -11,6 +12,7 @@ import {
 } from '../blocks/layout.ts';
 import { createListRootHasher } from '../blocks/list-root.ts';
 import { getPayloadStart, readItemOffsets } from '../blocks/rlp.ts';
+import { MAX_BLOCK_BYTES } from '../blocks/splitter.ts';
 import { ChainFileDamaged, RlpInvalid } from '../errors.ts';
 import { computeAccumulator, hashHeaderRecord, MAX_ERA_BLOCKS, toUint256LittleEndian } from './accumulator.ts';
 import { createEraRecordReader, TYPE } from './era-records.ts';
@@ -82,6 +84,8 @@ function createEraRecordVerifier(keccak: Keccak) {
     receipts: [] as number[],
     totals: [] as number[],
   };
+  /** An ere archive has all headers before the first body, so they wait in memory. */
+  let waitingHeaderBytes = 0;
   let total: bigint | undefined;
   const records: Uint8Array[] = [];
   let accumulator: Uint8Array | undefined;
@@ -101,6 +105,14 @@ function createEraRecordVerifier(keccak: Keccak) {
 
   function decodeAndStoreHeader(record: StoreRecord): void {
     const bytes = decompressSnappyFramedRecord(record);
+    if (bytes.length > MAX_BLOCK_BYTES)
+      throw createDamageError(
+        record,
+        `a header has ${bytes.length} bytes, but the limit of a block is ${MAX_BLOCK_BYTES}`,
+      );
+    waitingHeaderBytes += bytes.length;
+    if (waitingHeaderBytes > MAX_ERA_RECORD_BYTES)
+      throw createDamageError(record, `the headers without a body have more than ${MAX_ERA_RECORD_BYTES} bytes`);
     assertExactlyOneRlpList(bytes);
     parseHeaderOffsetsIntoLayout(bytes, 0, bytes.length, layout);
     if (headers.length === MAX_ERA_BLOCKS)
@@ -116,6 +128,7 @@ function createEraRecordVerifier(keccak: Keccak) {
     const body = decompressSnappyFramedRecord(record);
     assertExactlyOneRlpList(body);
     const block = wrapRlpList([header.bytes ?? body, body.subarray(getPayloadStart(body, 0))]);
+    waitingHeaderBytes -= header.bytes?.length ?? 0;
     header.bytes = undefined;
     return block;
   }
@@ -205,5 +218,6 @@ function createEraRecordVerifier(keccak: Keccak) {
   };
 }
 
+/** `slice` of a Buffer would not copy, and would keep the whole header in memory. */
 const copyField = (bytes: Uint8Array, layout: BlockLayout, field: number): Uint8Array =>
-  bytes.slice(getFieldPayloadStart(bytes, layout, field), getFieldEnd(layout, field));
+  new Uint8Array(bytes.subarray(getFieldPayloadStart(bytes, layout, field), getFieldEnd(layout, field)));

@@ -1,4 +1,5 @@
 import snappy from 'snappy';
+import { MAX_ERA_RECORD_BYTES } from '../../../core/input/limits.ts';
 import type { ByteReader } from '../../../io/compression/byte-reader.ts';
 import { ChainFileDamaged } from '../errors.ts';
 
@@ -21,9 +22,6 @@ export interface RecordHead {
 
 const HEAD_BYTES = 8;
 
-/** Longest record, and longest data after decompression. A block with its receipts is far smaller. */
-const MAX_RECORD_BYTES = 32 * 1024 * 1024;
-
 export async function readRecordHead(input: ByteReader): Promise<RecordHead> {
   const at = input.getOffset();
   const head = await input.read(HEAD_BYTES, 'a record');
@@ -31,7 +29,7 @@ export async function readRecordHead(input: ByteReader): Promise<RecordHead> {
 }
 
 export async function readRecordData(input: ByteReader, head: RecordHead): Promise<StoreRecord> {
-  if (head.length > MAX_RECORD_BYTES) {
+  if (head.length > MAX_ERA_RECORD_BYTES) {
     throw new ChainFileDamaged(`byte ${head.at}: a record claims to have ${head.length} bytes`);
   }
   return { ...head, data: await input.read(head.length, 'a record') };
@@ -64,7 +62,7 @@ export function decompressSnappyFramedRecord({ data, at }: StoreRecord): Buffer 
     if (maskCrc(computeCrc32c(part)) !== data.readUInt32LE(next + 4))
       throw createDamageError('does not match its checksum');
     size += part.length;
-    if (size > MAX_RECORD_BYTES) throw createDamageError(`has more than ${MAX_RECORD_BYTES} bytes`);
+    if (size > MAX_ERA_RECORD_BYTES) throw createDamageError(`has more than ${MAX_ERA_RECORD_BYTES} bytes`);
     parts.push(part);
     next = end;
   }

@@ -1,3 +1,5 @@
+import { MAX_DAMAGED_TAR_FILES } from '../../../core/input/limits.ts';
+import { ArchiveDamaged } from '../../../io/compression/tar.ts';
 import { streamRawFileBytes } from '../../../io/decompressed-file.ts';
 import { createBlockVerifier } from '../blocks/verify-blocks.ts';
 import type { ChainFileReport } from '../report.ts';
@@ -21,6 +23,7 @@ export async function verifyInputFile(
   const reports: ChainFileReport[] = [];
   const lists: Checksums[] = [];
   const files: HashedFile[] = [];
+  let damaged = 0;
   const withOptionalHash = (bytes: AsyncIterable<Uint8Array>) =>
     hash ? withSha256(bytes) : { bytes, sha256: () => undefined };
   const stored = paths.map((path) => withOptionalHash(streamRawFileBytes(path, onRead)));
@@ -38,8 +41,15 @@ export async function verifyInputFile(
     const verifier = createBlockVerifier(keccak, rule, seals?.readBlock);
     const bytes = await feedVerifierAndCountBytes(part.blocks, verifier);
     const { name, compression } = part;
+    if (verifier.getFirstProblem() !== undefined) damaged += 1;
+    if (damaged > MAX_DAMAGED_TAR_FILES)
+      verifier.problem(
+        new ArchiveDamaged(`more than ${MAX_DAMAGED_TAR_FILES} files are damaged; the rest was not read`),
+      );
     reports.push({ file: name, compression, bytes, ...verifier.report(), ...(seals && { seals: seals.getSpans() }) });
     files.push({ name, sums: collectChecksums(part) });
+    // Checksums are not compared, because the files that were not read would count as missing.
+    if (damaged > MAX_DAMAGED_TAR_FILES) return reports;
   }
   const problemsByFile = Map.groupBy(findChecksumProblems(lists, files), (problem) => problem.file);
   const sums = collectChecksums(joined, ...(stored.length === 1 ? [] : stored));

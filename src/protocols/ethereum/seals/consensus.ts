@@ -63,6 +63,36 @@ const Config = z.looseObject({
 const Digits = z.string().regex(/^(?:0x)?(?:[0-9a-f]{2})*$/i);
 const Genesis = z.looseObject({ config: Config, extradata: Digits.default('') });
 
+/** Names the field for which `parseConsensus` refuses a genesis. Undefined if it does not. */
+export function describeGenesisFormError(genesis: unknown): string | undefined {
+  let [issue] = Genesis.safeParse(lowercaseKeysDeepAndDropAlloc(genesis)).error?.issues ?? [];
+  if (issue === undefined) return undefined;
+  const path = [...issue.path];
+  // Of a union's variants, the first is the one with fields to name.
+  if (issue.code === 'invalid_union') {
+    issue = issue.errors[0]?.[0] ?? issue;
+    if (issue.code !== 'invalid_union') path.push(...issue.path);
+  }
+  let value = genesis;
+  const names = path.map((part) => {
+    const entry = Object.entries(value ?? {}).findLast(([name]) => name.toLowerCase() === String(part));
+    value = entry?.[1];
+    return typeof part === 'number' ? `[${part}]` : `.${entry?.[0] ?? String(part)}`;
+  });
+  if (names.length === 0) return 'it is not a JSON object';
+  const field = `\`${names.join('').slice(1)}\``;
+  if (value === undefined) return `it has no ${field}`;
+  return `${field} should be ${EXPECTED_FORMS[issue.code === 'invalid_type' ? issue.expected : issue.code] ?? 'a whole number from 0, without quotes'}`;
+}
+
+const EXPECTED_FORMS: Readonly<Record<string, string>> = {
+  object: 'an object',
+  array: 'a list',
+  string: 'text',
+  boolean: 'true or false',
+  invalid_format: 'an even number of hexadecimal digits',
+};
+
 /** Returns undefined if the value is not a genesis file, or if its consensus settings have an unknown format. */
 export function parseConsensus(genesis: unknown): Consensus | undefined {
   const parsed = Genesis.safeParse(lowercaseKeysDeepAndDropAlloc(genesis));

@@ -1,3 +1,4 @@
+import { MAX_BLOCK_SEALS } from '../../../core/input/limits.ts';
 import { replaceHeaderExtraData } from '../blocks/hash.ts';
 import {
   EMPTY_BYTES,
@@ -135,7 +136,7 @@ function readBftSeals(
             protocol === 'qbft' ? Uint8Array.of(other).subarray(other === 0 ? 1 : 0) : Uint8Array.of(0, 0, 0, other),
           );
           const hash = hashHeader([first, roundAt], Buffer.concat([written, after]));
-          return seals.some((seal) => listed.includes(recoverSigner(hash, seal) ?? ''));
+          return seals.slice(0, SEALS_PER_ROUND).some((seal) => listed.includes(recoverSigner(hash, seal) ?? ''));
         });
   const proposer = readHeaderFieldAsHex(bytes, layout, FIELD.coinbase);
   const vote = readVoteItem(bytes, voteAt, roundAt, proposer);
@@ -151,14 +152,17 @@ function readBftSeals(
 
 /** Rounds to try if no seal matches the header's round, to explain the mismatch. Later rounds are rare. */
 const ROUNDS = Array.from({ length: 10 }, (_, round) => round);
+/** The block is wrong anyway, so a few seals must do for the explanation. */
+const SEALS_PER_ROUND = 4;
 
 const getPayload = (bytes: Uint8Array, at: number, end: number): Uint8Array =>
   bytes.subarray(getPayloadStart(bytes, at), end);
 
-/** The strings in the list at `at`. Throws `RlpInvalid` if one of them is a list. */
+/** The strings in the list at `at`. Throws `RlpInvalid` if one of them is a list, or there are too many. */
 function readStringList(bytes: Uint8Array, at: number, end: number): Uint8Array[] {
   const items: number[] = [];
   const count = readItemOffsets(bytes, at, end, items);
+  if (count > MAX_BLOCK_SEALS) throw new RlpInvalid(at, `it has more than ${MAX_BLOCK_SEALS} seals or validators`);
   return Array.from({ length: count }, (_, n) => {
     const start = items[n] ?? end;
     if (isList(bytes, start)) throw new RlpInvalid(start, 'there is a list instead of a seal or an address');

@@ -5,9 +5,9 @@ import {
   LAST_PRE_POS_GETH,
   needsPreMergeGeth,
 } from '../../../../protocols/ethereum/restore/geth-versions.ts';
+import { readGenesisJson } from '../../../verify/genesis.ts';
 import { requireClientBinary } from './client.ts';
 import { ClientTooNew } from './errors.ts';
-import { readGenesis } from './restore.ts';
 
 /** Time limit for a program to print its version. */
 const VERSION_TIMEOUT_MS = 10_000;
@@ -26,7 +26,7 @@ export async function requireCompatibleClientBinary(
   environment: NodeJS.ProcessEnv,
 ): Promise<string> {
   const binary = await requireClientBinary(named, environment);
-  if (client !== 'geth' || !needsPreMergeGeth(await readGenesis(genesis))) return binary;
+  if (client !== 'geth' || !needsPreMergeGeth(await readGenesisJson(genesis))) return binary;
   const version = await queryGethVersion(binary, environment);
   if (version !== undefined && isProofOfStakeOnlyGeth(version))
     throw new ClientTooNew(binary, version, LAST_PRE_POS_GETH);

@@ -5,7 +5,6 @@ import { decodeText } from '../../../../core/decode-text.ts';
 import { formatBytes } from '../../../../core/format-bytes.ts';
 import { formatCount } from '../../../../core/format-count.ts';
 import type { Vault } from '../../../../core/vault.ts';
-import { readTextFile } from '../../../../io/text-file.ts';
 import { createKeccak256 } from '../../../../protocols/ethereum/blocks/keccak.ts';
 import { createLastBlockTracker } from '../../../../protocols/ethereum/blocks/last-block.ts';
 import { verifyRangeFile } from '../../../../protocols/ethereum/export-range.ts';
@@ -24,10 +23,11 @@ import { groupImportBatches } from '../../../../protocols/ethereum/restore/resto
 import { isFileContentError } from '../../../../protocols/ethereum/verify-file.ts';
 import { createDamagedChainFileError, openChainFile } from '../../../../vault/chain/file.ts';
 import { getChainFileKey } from '../../../../vault/layout.ts';
+import { readGenesisJson } from '../../../verify/genesis.ts';
 import { type RestoredHead, startClientAndVerifyHead } from './check-head.ts';
 import { isTesseraMissingAllPayloads } from './check-payloads.ts';
 import { type ChainClient, importFile, initChain } from './client.ts';
-import { ClientFailed, PrivateStateMissing } from './errors.ts';
+import { PrivateStateMissing } from './errors.ts';
 import { createRunningClientImporter } from './import-running.ts';
 
 /** The blocks to restore. */
@@ -127,7 +127,7 @@ interface PreparedImport extends ChainRestore {
 }
 
 async function prepareImportMethodAndGenesis(job: ChainRestore): Promise<PreparedImport> {
-  const genesis = job.client === 'quorum' ? await readGenesis(job.places.genesis) : undefined;
+  const genesis = job.client === 'quorum' ? await readGenesisJson(job.places.genesis) : undefined;
   const places = { ...job.places, genesis: await ensurePlainUtf8Genesis(job) };
   const method = chooseImportMethod(job.client, genesis);
   const prepared = {
@@ -188,15 +188,6 @@ async function ensurePlainUtf8Genesis({ places, work }: ChainRestore): Promise<s
   if (bytes === undefined || bytes.equals(Buffer.from(text))) return places.genesis;
   await writeFile(file, text);
   return file;
-}
-
-/** Rejects with `ClientFailed` if the file cannot be read as JSON. */
-export async function readGenesis(file: string): Promise<unknown> {
-  try {
-    return JSON.parse(await readTextFile(file));
-  } catch (cause) {
-    throw new ClientFailed(`the genesis ${file} cannot be read as JSON`, cause instanceof Error ? cause.message : '');
-  }
 }
 
 async function verifyAndImportBatch(

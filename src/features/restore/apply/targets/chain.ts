@@ -6,11 +6,11 @@ import type { LoadedConfig } from '../../../shared/config.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { openPlanVault, openVault, parseVaultLocation } from '../../../shared/vaults.ts';
+import { readGenesisJson } from '../../../verify/genesis.ts';
 import { requireGenesis } from '../../chain-settings.ts';
 import { compareLiveNodesWithBackup, findChainConfig, listSurvivorConflicts, type Survey } from '../../chain-survey.ts';
 import { applyChainPlan, type ChainApplyOptions, checkChainPlan } from '../chain/apply.ts';
 import { RestoreConflict } from '../chain/errors.ts';
-import { readGenesis } from '../chain/restore.ts';
 import { hasPayloadSets } from '../chain/valid-history.ts';
 import type { ChainPreviewed, ChainRestored } from './results.ts';
 import type { ApplyRequest, RestoreTarget } from './target.ts';
@@ -73,7 +73,7 @@ async function checkPlanAndSurveyNodes(job: ChainJob) {
   const loaded = ctx.findConfig();
   const options = await openVaultAndBuildApplyOptions(job, loaded);
   const checked = await checkChainPlan(plan, options);
-  const genesis = await readGenesis(options.places.genesis);
+  const genesis = await readGenesisJson(options.places.genesis);
   const currentSurvey = await compareLiveNodesWithBackup(
     ctx,
     loaded,

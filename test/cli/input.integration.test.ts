@@ -1,0 +1,124 @@
+import { execFileSync } from 'node:child_process';
+import { ECDH, generateKeyPairSync } from 'node:crypto';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { MAX_DAMAGED_TAR_FILES } from '../../src/core/input/limits.ts';
+import { computeKeyFingerprint } from '../../src/io/signatures.ts';
+import { writeTar } from '../support/chain/tar.ts';
+import { runCli } from '../support/cli/cli.ts';
+
+let cwd: string;
+const at = (name: string) => join(cwd, name);
+beforeEach(() => {
+  cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-input-'));
+  execFileSync('tar', ['-xzf', join(import.meta.dirname, '../fixtures/released/second/vault.tar.gz'), '-C', cwd]);
+});
+afterEach(() => rmSync(cwd, { recursive: true }));
+
+const verify = (key = 'public-key.pem', depth = '--quick') =>
+  runCli(['verify', depth, '--vault', 'vault', '--public-key', key], { cwd });
+
+describe('a public key', () => {
+  const readKey = () => readFileSync(at('public-key.pem'), 'utf8');
+
+  test('is found behind another one in its file', async () => {
+    const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
+    const other = publicKey.export({ type: 'spki', format: 'pem' }).toString();
+    writeFileSync(at('keys.pem'), `# old\n${other}\n# new\n${readKey()}`);
+    expect((await verify('keys.pem')).exit).toBe(0);
+  });
+
+  test('may have a compressed point', async () => {
+    const point = Buffer.from(readKey().replace(/-----.*/g, ''), 'base64').subarray(-65);
+    const compressed = ECDH.convertKey(point, 'prime256v1', undefined, 'hex', 'compressed');
+    const der = Buffer.from(`3039301306072a8648ce3d020106082a8648ce3d030107032200${compressed}`, 'hex');
+    writeFileSync(at('short.pem'), `-----BEGIN PUBLIC KEY-----\n${der.toString('base64')}\n-----END PUBLIC KEY-----\n`);
+    expect((await verify('short.pem')).exit).toBe(0);
+  });
+
+  test('may be a fingerprint in capitals, with colons', async () => {
+    const fingerprint = computeKeyFingerprint(readKey()).toUpperCase();
+    expect((await verify(fingerprint)).exit).toBe(0);
+    expect((await verify(fingerprint.replace(/(..)(?=.)/g, '$1:'))).exit).toBe(0);
+  });
+});
+
+test.each([
+  ['a config', ['sets', '--config'], '4 MiB'],
+  ['a public key', ['verify', '--vault', 'vault', '--public-key'], '1 MiB'],
+  ['a genesis', ['verify', '--vault', 'vault', '--public-key', 'public-key.pem', '--genesis'], '64 MiB'],
+])('%s of 600 MB is refused, and the limit is named', async (_, args, limit) => {
+  writeFileSync(at('large'), '');
+  truncateSync(at('large'), 600e6);
+  const result = await runCli([...args, 'large'], { cwd });
+  expect(result).toMatchObject({ exit: 2, stderr: expect.stringContaining(`larger than the limit of ${limit}`) });
+});
+
+test('an endless config is refused', async () => {
+  const result = await runCli(['sets', '--config', '/dev/zero'], { cwd });
+  expect(result).toMatchObject({ exit: 2, stderr: expect.stringContaining('FileTooLarge') });
+});
+
+test.each([
+  ['{\n"config": {},\n}', 'is not JSON: line 3, column 1'],
+  [`{"config":${'['.repeat(100_000)}`, 'nested more than 100 levels'],
+  ['[]', 'it is not a JSON object'],
+  ['{"alloc":{}}', 'it has no `config`'],
+  ['{"config":{"qbft":{"epochLength":"30"}}}', '`config.qbft.epochLength` should be a whole number'],
+  ['{"config":{"transitions":[{"block":1},{"block":-1}]}}', '`config.transitions[1].block` should be a whole number'],
+  ['{"config":{},"extraData":"0xz"}', '`extraData` should be an even number of hexadecimal digits'],
+])('the refusal of genesis %# names the line or field', async (text, message) => {
+  writeFileSync(at('genesis.json'), text);
+  const result = await runCli(
+    ['verify', '--vault', 'vault', '--public-key', 'public-key.pem', '--genesis', 'genesis.json'],
+    { cwd },
+  );
+  expect(result).toMatchObject({ exit: 2, stderr: expect.stringContaining(message) });
+});
+
+describe('damage in a vault is a violation', () => {
+  const RECORD = 'vault/chain/consortium/records/2026-12-01T06:00:00Z-block-1-64.rlp.zst.json';
+  const DRILLS = 'vault/drills/validator-1';
+
+  test.each([
+    ['names another node', (text: string) => text.replace('"node":"c', '"node":"b')],
+    ['is too large', (text: string) => text.padEnd(5 * 2 ** 20)],
+    ['is nested too deeply', () => `${'['.repeat(50_000)}${']'.repeat(50_000)}`],
+  ])('a record that %s', async (_, damage) => {
+    writeFileSync(at(RECORD), damage(readFileSync(at(RECORD), 'utf8')));
+    expect(await verify(undefined, '--all')).toMatchObject({ exit: 1, stdout: expect.stringContaining('VIOLATED') });
+  });
+
+  function copyFirstDrillToSecond(): void {
+    for (const name of readdirSync(at(DRILLS)))
+      cpSync(at(`${DRILLS}/${name}`), at(`${DRILLS}/${name.replace('00000001', '00000002')}`));
+  }
+
+  test('a drill record that is copied to a later number', async () => {
+    copyFirstDrillToSecond();
+    expect(await verify()).toMatchObject({ exit: 1, stdout: expect.stringContaining('is a copy of') });
+  });
+
+  test('an earlier drill record that is removed', async () => {
+    copyFirstDrillToSecond();
+    rmSync(at(`${DRILLS}/00000001.json`));
+    const { exit, stdout } = await verify();
+    expect(exit).toBe(1);
+    expect(stdout).toContain('the drill record before');
+    // Its signature alone, as after a lost race for the number, makes no copy.
+    expect(stdout).not.toContain('is a copy of');
+  });
+});
+
+test('a tar archive is not read beyond 100 damaged files', async () => {
+  const entries = Array.from({ length: 1000 }, (_, n) => ({
+    name: `${n}.rlp`,
+    bytes: Uint8Array.of(0xf9, 2, 0, 0xf9),
+  }));
+  writeFileSync(at('chain.tar'), writeTar(entries));
+  const result = await runCli(['chain', 'verify', '--json', 'chain.tar'], { cwd });
+  expect(result).toMatchObject({ exit: 1, stdout: expect.stringContaining('the rest was not read') });
+  expect(result.json()['files']).toHaveLength(MAX_DAMAGED_TAR_FILES + 1);
+});

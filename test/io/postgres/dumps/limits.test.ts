@@ -1,0 +1,33 @@
+import { describe, expect, test } from '@jest/globals';
+import { MAX_DUMP_STATEMENT_BYTES, MAX_DUMP_STATEMENT_LINES } from '../../../../src/core/input/limits.ts';
+import { createCopyRowReader, unescapeCopySlice } from '../../../../src/io/postgres/dumps/copy-text.ts';
+import { createInsertRowReader } from '../../../../src/io/postgres/dumps/insert-statement.ts';
+import { splitPlainDumpIntoParts } from '../../../../src/io/postgres/imports/scan-sql.ts';
+
+const MEBIBYTE = Buffer.alloc(2 ** 20, 'a');
+const TOO_LONG = Array<Buffer>(MAX_DUMP_STATEMENT_BYTES / 2 ** 20 + 1).fill(MEBIBYTE);
+
+describe('a dump beyond the limits', () => {
+  test('is refused for a value that is needed', () => {
+    const { feed } = createCopyRowReader([0], () => {});
+    expect(() => TOO_LONG.map(feed)).toThrow('more than 67108864 bytes');
+  });
+
+  test('is read if the long value is not needed', () => {
+    const read: unknown[] = [];
+    const rows = createCopyRowReader([1], ([, value]) => read.push(value && unescapeCopySlice(value)));
+    for (const chunk of [...TOO_LONG, Buffer.from('\t7\n\\'), Buffer.from('.'), Buffer.from('\n')]) rows.feed(chunk);
+    expect([read, rows.hasEnded()]).toEqual([['7'], true]);
+  });
+
+  test('is refused for an INSERT without an end', () => {
+    expect(() => TOO_LONG.map(createInsertRowReader(() => {}).feed)).toThrow('more than 67108864 bytes');
+  });
+
+  test('is refused for a statement of too many lines', async () => {
+    async function* read() {
+      yield Buffer.from(`SELECT '${'\n'.repeat(MAX_DUMP_STATEMENT_LINES + 1)}`);
+    }
+    await expect(Array.fromAsync(splitPlainDumpIntoParts(read()))).rejects.toThrow('more than 500000 lines');
+  });
+});
