@@ -48,13 +48,22 @@ export async function checkVaultLocationSuitability(
   const target = toAbsolutePath(folder);
   await assertFileSystemSupportsVault(target);
   if ((await createFolderVault(target).stat(FORMAT_KEY)) !== undefined) return true;
-  const { current, others } = findMountStateFolders(toAbsolutePath);
-  for (const each of [current, ...others]) await assertRecordedDiskStillMounted(each, target);
+  await assertDiskStillMounted({ folder }, toAbsolutePath);
   await assertOnlyVaultFiles(target);
   // Look for a vault that an earlier version, which did not expand `~`, created in a folder literally named `~`.
   const before = toAbsolutePath(`./${folder}`);
   if (!folder.startsWith('~') || (await createFolderVault(before).stat(FORMAT_KEY)) === undefined) return true;
   throw new FolderTaken(`an earlier version created the vault in ${before}`, `Move it to ${target}.`);
+}
+
+/** For a folder without a vault: rejects with `VaultUnavailable` if it was on a disk that is not mounted now. */
+export async function assertDiskStillMounted(
+  { folder }: VaultLocation,
+  toAbsolutePath: (relative: string) => string,
+): Promise<void> {
+  if (folder === undefined) return;
+  const { current, others } = findMountStateFolders(toAbsolutePath);
+  for (const each of [current, ...others]) await assertRecordedDiskStillMounted(each, toAbsolutePath(folder));
 }
 
 /** The vault of a plan. If the config has the same vault, uses the config's settings for it. */
