@@ -12,7 +12,7 @@ export interface CommandEntry {
 export const COMMANDS: readonly CommandEntry[] = [
   {
     name: 'init',
-    summary: 'write a commented ledgerhold.yaml, or add a deployed stack’s vault and keys to yours',
+    summary: 'write a commented ledgerhold.yaml and its keys, or add a deployed stack’s vault and keys to yours',
     load: () => import('./commands/init.ts'),
   },
   {
@@ -126,5 +126,10 @@ export const COMMANDS: readonly CommandEntry[] = [
     name: 'demo',
     summary: 'back up, verify and restore a toy validator and a chain, in about a minute',
     load: () => import('./demo/command.ts'),
+  },
+  {
+    name: 'completion',
+    summary: 'print the completion script for bash, zsh or fish',
+    load: () => import('./commands/completion.ts'),
   },
 ];

@@ -31,7 +31,10 @@ async function runDoctorCommand(cli: CliContext, options: Options): Promise<Comm
   const report =
     options.beforeDeploy === true
       ? await runPreDeployChecks(
-          createContext(createBaseContext(cli), await loadConfig(cli.flags.config, cli, parseConfigForCdkDeploy)),
+          createContext(
+            createBaseContext(cli),
+            await loadConfig(cli.flags.config, cli, parseConfigForCdkDeploy, { isBeforeDeploy: true }),
+          ),
           options,
         )
       : await runDoctor(await loadContext(cli, options), options);

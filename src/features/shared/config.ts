@@ -3,6 +3,7 @@ import { ConfigMissing } from '../../config/missing.ts';
 import type { AnyNode } from '../../config/nodes.ts';
 import { parseConfig } from '../../config/parse.ts';
 import { getChainCompanionNode, listChainCompanionNodes } from '../../config/payloads.ts';
+import { assertNoPlaceholders } from '../../config/placeholders.ts';
 import type { Config } from '../../config/schema.ts';
 import type { SecretSources } from '../../config/secrets.ts';
 import { defineError } from '../../core/errors.ts';
@@ -37,6 +38,7 @@ export async function loadConfig(
   configFile: string,
   { cwd, env }: { readonly cwd: string; readonly env: SecretSources['env'] },
   parse: (file: string, text: string) => Config = parseConfig,
+  options?: { readonly isBeforeDeploy: boolean },
 ): Promise<LoadedConfig> {
   const file = resolveUserPath(cwd, configFile);
   const text = await readTextFile(file, MAX_CONFIG_BYTES).catch((cause: unknown) => {
@@ -44,6 +46,7 @@ export async function loadConfig(
     const remedy = 'Write one with `ledgerhold init`, or name it with --config FILE.';
     throw new ConfigMissing(`the configuration ${file} cannot be read`, remedy, { cause });
   });
+  assertNoPlaceholders(configFile, text, options);
   const resolveFromConfigFolder = (relative: string) => resolveUserPath(dirname(file), relative);
   const secrets: SecretSources = {
     env,
