@@ -48,6 +48,11 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('./commands/verify.ts'),
   },
   {
+    name: 'report',
+    summary: 'write a signed report for auditors: RPO, encryption, copies, restore tests, members',
+    load: () => import('./commands/report.ts'),
+  },
+  {
     name: 'restore',
     summary: 'plan and apply the restore of a node, or extract one artifact',
     load: () => import('./commands/restore/restore.ts'),

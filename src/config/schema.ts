@@ -182,6 +182,10 @@ const Aws = z.strictObject({
     .describe(
       'Restores the newest set of each node with databases in RDS, in a network without a way out, such as every 30 days',
     ),
+  reports: z
+    .strictObject({ every: z.enum(['day', 'week', 'month', 'quarter']) })
+    .optional()
+    .describe('Stores a signed report in the vault, under reports/, after each day, week, month or quarter'),
   retained: Retained.optional().describe(
     'What an earlier deployment of this network has left. The stacks use it and create none. `ledgerhold init --retained` writes it',
   ),
