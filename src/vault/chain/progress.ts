@@ -1,5 +1,6 @@
 import { toSlot } from '../../core/schedule.ts';
 import type { Lease } from '../../core/sets/manifest.ts';
+import { isLeaseValid } from '../../core/sets/slot.ts';
 import type { Vault } from '../../core/vault.ts';
 import { NotADocument } from '../documents.ts';
 import { getLeasesPrefix, getRecordsPrefix, parseKeyNumber } from '../layout.ts';
@@ -50,7 +51,7 @@ export async function findHeldLease(
   }
   for (const { key, since } of [...claims.values()].toReversed()) {
     const lease = await readUnlessDamaged(() => readLease(vault, key));
-    if (lease?.value.state === 'held' && Date.parse(lease.value.expiresAt) > now.getTime()) {
+    if (lease?.value.state === 'held' && isLeaseValid(lease.value, now)) {
       return { lease: lease.value, since };
     }
   }

@@ -240,7 +240,7 @@ export class MemberDeliverySession {
 
   async #stopIfRegistrationChanged(): Promise<void> {
     const { vault, clock } = this.#ports;
-    if (clock.now().getTime() < this.#registryPolledAt + REGISTRY_POLL_MS) return;
+    if (Math.abs(clock.now().getTime() - this.#registryPolledAt) < REGISTRY_POLL_MS) return;
     this.#registryPolledAt = clock.now().getTime();
     try {
       const now = (await readMember(vault, this.member.member))?.value;

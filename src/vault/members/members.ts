@@ -5,6 +5,7 @@ import type { MemberDestination } from '../../core/members/destination.ts';
 import { applyMemberAction, Member, type MemberAction, MemberId, TooManyActs } from '../../core/members/members.ts';
 import { type NetworkName, type Sha256, toInstant } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
+import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { type Document, NotADocument, putDocumentIfAbsent, readDocument, UnknownFormat } from '../documents.ts';
@@ -143,7 +144,7 @@ export async function registerDestination(
   if (isCurrent && !forceReregistration) return newest.value;
   let registered = 0;
   for await (const { at, what } of readVersionsNewestFirst(ports.vault, id, newest)) {
-    if (Date.parse(at) <= dayAgo) break;
+    if (Date.parse(at) <= dayAgo || isInFuture(new Date(at), ports.clock.now())) break;
     if (what === 'register') registered += 1;
   }
   if (registered >= MAX_REGISTRATIONS_PER_DAY)
@@ -189,6 +190,7 @@ export async function assertChangeRateLimit({ vault, clock }: RegistryPorts, id:
       ? undefined
       : await readAndVerifyMemberVersion(vault, id, getMemberKey(id, n - MAX_VERSIONS_PER_DAY + 1));
   if (then === undefined || Date.parse(then.value.at) <= clock.now().getTime() - DAY_MS) return;
+  if (isInFuture(new Date(then.value.at), clock.now())) return;
   throw createRateLimitError(`${id} was changed ${MAX_VERSIONS_PER_DAY} times within a day`);
 }
 

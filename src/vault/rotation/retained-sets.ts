@@ -26,7 +26,7 @@ export function createCachedRetainedSetsReader(vault: Vault, clock: Clock): () =
   let last: { readonly at: number; readonly kept: RetainedSets } | undefined;
   return async () => {
     const now = clock.now().getTime();
-    if (last === undefined || now - last.at >= CACHE_TTL_MS)
+    if (last === undefined || Math.abs(now - last.at) >= CACHE_TTL_MS)
       last = { at: now, kept: await readRetainedSetsByKmsKey(vault, keysBySet) };
     return last.kept;
   };
