@@ -21,6 +21,7 @@ export const REPORT_READS = [
   'settings/*',
   'restores/*',
   'takeovers/*',
+  'rollbacks/*',
   'members/*',
   'deliveries/*',
   'proofs/*',

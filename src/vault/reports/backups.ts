@@ -8,6 +8,7 @@ import type { Basis, Citation, ReportPolicy } from '../../core/report/report.ts'
 import type { ManifestLog } from '../../core/seen.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import { EndReceipt } from '../../core/sets/receipts.ts';
+import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { readRecoveryPoint } from '../chain/observations.ts';
@@ -35,6 +36,8 @@ export interface NodeBackups {
   readonly inPeriod: readonly Backup[];
   /** The last undamaged backup before the period. */
   readonly before: Backup | undefined;
+  /** Ids of the period's backups that are dated after one with a higher number: a clock was wrong. */
+  readonly misdated: readonly string[];
   /** Every readable manifest, also outside the period. */
   readonly manifests: readonly Citation[];
   /** What verification found, without notes. */
@@ -86,16 +89,30 @@ export async function readNodeBackups(
       ? await readChainRuns(vault, node, seals, chain?.status ?? 'unknown', period)
       : await readSets(vault, node, seals, sets, period);
     const getKey = isChain ? getChainManifestKey : getManifestKey;
+    const inPeriod = read.filter(({ sealedAt }) => sealedAt >= period.from && sealedAt < period.to);
+    const dated = isChain ? read : sets.map(({ set, sealedAt = '' }) => ({ id: set, sealedAt: Date.parse(sealedAt) }));
+    const misdated = findMisdated(dated);
     nodes.push({
       node,
       isChain,
-      inPeriod: read.filter(({ sealedAt }) => sealedAt >= period.from && sealedAt < period.to),
+      inPeriod,
+      misdated: inPeriod.flatMap(({ id }) => (misdated.has(id) ? [id] : [])),
       before: read.findLast(({ sealedAt, status }) => sealedAt < period.from && status !== 'violated'),
       manifests: seals.map(({ seq, sha256 }) => ({ key: getKey(node, seq), sha256 })),
       findings: listProblems([...(chain?.findings ?? []), ...sets.flatMap(({ findings }) => findings)]),
     });
   }
   return nodes;
+}
+
+function findMisdated(oldestFirst: readonly Pick<Backup, 'id' | 'sealedAt'>[]): Set<string> {
+  const ids = new Set<string>();
+  let earliest = Infinity;
+  for (const { id, sealedAt } of oldestFirst.toReversed()) {
+    if (isInFuture(new Date(sealedAt), new Date(earliest))) ids.add(id);
+    if (sealedAt < earliest) earliest = sealedAt;
+  }
+  return ids;
 }
 
 async function readSets(

@@ -7,10 +7,16 @@ const HEADING = {
   id: 'integrity',
   title: 'Backups are intact',
   criterion:
-    'Today, every manifest in the vault is signed by a trusted key and cites the one before it, the parts of each backup fit together, and each file has its sealed size.',
+    'When this report is made, every manifest in the vault is signed by a trusted key and cites the one before it, the parts of each backup fit together, and each file has its sealed size.',
 } as const;
 
-export function assessIntegrity({ verified, nodes }: ReportFacts): Control {
+const WITHOUT_KEY = {
+  result: 'unknown',
+  basis: 'unknown',
+  text: 'Without a public key, no signature was verified.',
+} as const;
+
+export function assessIntegrity({ verified, nodes, trust }: ReportFacts): Control {
   const problems = listProblems([...verified.findings, ...verified.members.flatMap(({ findings }) => findings)]);
   const text =
     problems.length === 0
@@ -19,7 +25,12 @@ export function assessIntegrity({ verified, nodes }: ReportFacts): Control {
   const evidence = nodes.map(({ manifests }) => manifests.at(-1));
   return buildControl(HEADING, [
     ...nodes.filter(({ manifests, findings }) => manifests.length + findings.length > 0).map(buildNodeRow),
-    buildRow('vault', { ...judgeFindings(problems), text, evidence }),
+    buildRow('vault', {
+      ...judgeFindings(problems),
+      text,
+      evidence,
+      ...(trust.size === 0 && problems.length === 0 && WITHOUT_KEY),
+    }),
   ]);
 }
 

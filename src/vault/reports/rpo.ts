@@ -12,7 +12,7 @@ import { type Backup, citeEnds, getBasis, type NodeBackups, type ReportFacts } f
 const HEADING = {
   id: 'rpo',
   title: 'Recovery point objective (RPO) kept',
-  criterion: `At every moment of the period, the newest backup’s data was at most ${RPO_FACTOR} times the backup interval old. Backups that are damaged today do not count.`,
+  criterion: `At every moment of the period, the newest backup’s data was at most ${RPO_FACTOR} times the backup interval old. Backups that are damaged now do not count.`,
 } as const;
 
 export async function assessRpo(facts: ReportFacts): Promise<Control> {
@@ -73,7 +73,7 @@ function judgeRpo(facts: ReportFacts, node: NodeBackups, objectives: readonly Ob
   const hasNoBackup = usable.length === 0 && (node.manifests.length === 0 || node.inPeriod.length > 0);
   // A chain's settings are not signed. They can excuse time only by a change in the period, or by switching it off.
   const dependsOnSettings = off > 0 || inForce.length > 1;
-  const basis = getBasis(usable);
+  const basis = node.misdated.length > 0 ? 'unknown' : getBasis(usable);
   return {
     result: exceeded > 0 || hasNoBackup ? 'not-met' : unknown > 0 || usable.length === 0 ? 'unknown' : 'met',
     basis: basis === 'verified' && (dependsOnSettings || usable.length === 0) ? 'recorded' : basis,
@@ -81,7 +81,10 @@ function judgeRpo(facts: ReportFacts, node: NodeBackups, objectives: readonly Ob
       usable.length === 0
         ? `There is no intact backup from before the end of the period. ${objective}.`
         : `${measured} ${objective}${exceeded > 0 ? `, and was exceeded for ${formatDuration(exceeded)}` : ''}.`,
-    details: gaps.map((gap) => describeGap(gap, facts)),
+    details: [
+      ...gaps.map((gap) => describeGap(gap, facts)),
+      ...node.misdated.map((id) => `${id} is dated after a later backup: a clock was wrong`),
+    ],
     figures: {
       worstLossSeconds: Math.round(worst.loss / 1000),
       objectiveSeconds: (limits.at(-1) ?? 0) / 1000,

@@ -17,7 +17,7 @@ const COPY_HOURS = 3;
 const HEADING = {
   id: 'second-copy',
   title: 'Backups have a second copy',
-  criterion: `Each backup of the period that has not expired is in the second vault today, and passes verification there. A copy may take ${COPY_HOURS} hours.`,
+  criterion: `Each backup of the period that has not expired is in the second vault now, and passes verification there. A copy may take ${COPY_HOURS} hours.`,
 } as const;
 
 export async function assessSecondCopy(facts: ReportFacts, second: Vault | undefined): Promise<Control> {

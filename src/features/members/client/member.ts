@@ -112,10 +112,11 @@ export async function listOwnFiles(
     );
   }
   const chains: OwnFiles['chains'] = [];
-  for (const { node, block, behindSince } of wanted) {
-    const files = (await readAllManifests(client, node)).flatMap(({ seq, sealedAt, files: listed }) =>
+  for (const { node, block, manifests: missing } of wanted) {
+    const manifests = await readAllManifests(client, node);
+    const files = manifests.flatMap(({ seq, sealedAt, files: listed }) =>
       listed.map(({ key, size, sha256, firstBlock, lastBlock }) => {
-        const delivered = chainFiles && lastBlock <= (block ?? -1) && (behindSince === null || sealedAt < behindSince);
+        const delivered = chainFiles && lastBlock <= (block ?? -1) && seq <= manifests.length - missing;
         return { key, size, sha256, firstBlock, lastBlock, manifest: seq, sealedAt, delivered };
       }),
     );

@@ -1,0 +1,297 @@
+import { describe, expect, test } from '@jest/globals';
+import { Report } from '../../../src/core/report/report.ts';
+import { VaultUnavailable } from '../../../src/core/vault.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { updateChainSettings } from '../../../src/vault/chain/settings.ts';
+import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
+import { readAllSetsOrThrow } from '../../../src/vault/manifests.ts';
+import { expireSet } from '../../../src/vault/sets/expire.ts';
+import { MemoryVault } from '../../fakes/memory-vault.ts';
+import {
+  CHAIN,
+  createGoodDay,
+  createReportWorld,
+  findRow,
+  HOUR,
+  listResults,
+  POLICY,
+  type ReportWorld,
+  SET_NODE,
+  START,
+  WITH_CHAIN,
+} from '../../support/reports/world.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
+import { createTwoAccounts } from '../../support/snapshots/copies.ts';
+
+const EVERY_4_HOURS = [0, 4, 8, 12, 16, 20];
+const listMetRows = ({ controls }: Report) =>
+  controls.flatMap(({ rows }) => rows.filter(({ result }) => result === 'met'));
+
+function createUnreachableVault(): MemoryVault {
+  const fail = () => {
+    throw new VaultUnavailable('no answer', 'Wait.');
+  };
+  return Object.assign(new MemoryVault(), { get: fail, list: fail });
+}
+
+async function expire({ vault, keys, registry }: ReportWorld, count: number): Promise<void> {
+  const ports = { vault, janitor: vault, signer: keys.signer, clock: registry.clock };
+  for (const stored of (await Array.fromAsync(readAllSetsOrThrow(vault, 'toy-1'))).slice(0, count))
+    await expireSet({ stored, snapshots: new Map() }, ['old'], ports);
+}
+
+describe('a report as a whole', () => {
+  test('of a good day is met, and each row cites a manifest by its true digest', async () => {
+    const world = await createGoodDay();
+    const report = Report.parse(await world.report({ policy: WITH_CHAIN }));
+    expect(report.result).toBe('met');
+    expect(Object.values(listResults(report))).toEqual(Array(6).fill('met'));
+    expect(listMetRows(report).map(({ basis }) => basis)).toEqual(Array(11).fill('verified'));
+    for (const { evidence } of report.controls.flatMap(({ rows }) => rows)) {
+      expect(evidence.some(({ key }) => key.includes('/manifests/'))).toBe(true);
+      for (const { key, sha256: digest } of evidence)
+        expect(sha256(world.vault.objects.get(key) as Uint8Array)).toBe(digest);
+    }
+  });
+
+  test.each([
+    ['no key', () => [], 'unknown'],
+    ['another key', () => [generateKeys().publicKey], 'not-met'],
+  ])('with %s has no row that is met', async (_, getKeys, result) => {
+    const report = await (await createGoodDay()).report({ policy: WITH_CHAIN, publicKeys: getKeys() });
+    expect([report.result, listMetRows(report)]).toEqual([result, []]);
+  });
+
+  test('is not met after any one signed document or backed-up file is cut', async () => {
+    const world = await createGoodDay();
+    const { objects } = world.vault;
+    const kinds = [
+      /^sets.*manifests.*1\.json/,
+      /receipts.*end/,
+      /\.bin$/,
+      /\.rlp/,
+      /records/,
+      /^drills.*json/,
+      /^deliveries.*1\.json/,
+      /^members/,
+      /^format/,
+    ];
+    for (const kind of kinds) {
+      const [key = '', bytes = new Uint8Array()] = [...objects].find(([each]) => kind.test(each)) ?? [];
+      objects.set(key, bytes.subarray(1));
+      const report = await world.report({ policy: WITH_CHAIN });
+      expect([key, report.result, listResults(report)['integrity']]).toEqual([key, 'not-met', 'not-met']);
+      objects.set(key, bytes);
+    }
+  });
+
+  test.each([
+    ['empty', undefined, undefined, 'unknown'],
+    ['empty, with a config', undefined, POLICY, 'not-met'],
+    ['of a newer format', '{"format":"ledgerhold/vault/2"}', POLICY, 'unknown'],
+  ])('of a vault that is %s shows nothing as good', async (_, format, policy, result) => {
+    const world = await createReportWorld();
+    if (format !== undefined) world.vault.objects.set('format.json', Buffer.from(format));
+    const report = await world.report({ policy });
+    expect([report.result, listMetRows(report)]).toEqual([result, []]);
+    expect(Object.values(listResults(report))).not.toContain('not-applicable');
+  });
+
+  test('is not written for an unreachable vault, or that of another network', async () => {
+    const world = await createGoodDay();
+    await expect(world.report({ vault: createUnreachableVault() })).rejects.toThrow(VaultUnavailable);
+    const policy = { ...POLICY, network: 'other' as never };
+    await expect(world.report({ policy })).rejects.toMatchObject({ name: 'ForeignVault' });
+  });
+
+  test('is unknown if backups were off and nothing else could be assessed', async () => {
+    const world = await createReportWorld();
+    await world.backUp([-5]);
+    expect((await world.report({ policy: { ...POLICY, nodes: [{ ...SET_NODE, enabled: false }] } })).result).toBe(
+      'unknown',
+    );
+  });
+});
+
+describe('the RPO', () => {
+  const assess = async (hours: number[], change?: (world: ReportWorld) => unknown) => {
+    const world = await createReportWorld();
+    await world.backUp(hours);
+    await change?.(world);
+    return findRow(await world.report(), 'rpo');
+  };
+
+  test.each([
+    ['one is missed', [0, 4, 12, 16, 20], 8, 2],
+    ['they stop', [0, 4, 8], 16, 10],
+    ['the gap began before the period', [-10, 4, 8, 12, 16, 20], 14, 4],
+    ['there is none in the period', [-1], 25, 19],
+  ])('is not met if %s', async (_, hours, worst, exceeded) => {
+    expect(await assess(hours)).toMatchObject({
+      result: 'not-met',
+      figures: { worstLossSeconds: worst * 3600, exceededSeconds: exceeded * 3600, objectiveSeconds: 6 * 3600 },
+    });
+  });
+
+  test('does not count a damaged backup, and cites the last one before the gap', async () => {
+    const row = await assess(EVERY_4_HOURS, ({ vault }) => vault.objects.delete('sets/toy-1/runs/at-8/1/app.bin'));
+    expect(row?.details).toEqual(['2026-11-01 10:00 to 2026-11-01 12:00: exceeded, after toy-1/2']);
+    expect(row?.evidence.map(({ key }) => key)).toContain('sets/toy-1/manifests/00000002.json');
+  });
+
+  test('counts backups that have expired since', async () => {
+    expect(await assess(EVERY_4_HOURS, (world) => expire(world, 4))).toMatchObject({ result: 'met' });
+  });
+
+  test.each([
+    ['before a late first backup', [12, 16, 20]],
+    ['if a gap is filled by a backup from a wrong clock', [0, 12, 4, 8, 16, 20]],
+  ])('is unknown %s', async (_, hours) => {
+    expect(await assess(hours)).toMatchObject({ result: 'unknown' });
+  });
+
+  test('begins with the first backup if no start was asked for', async () => {
+    const world = await createReportWorld();
+    await world.backUp([12, 16, 20]);
+    const report = await world.report({ skipsTimeBeforeFirstBackup: true });
+    expect([report.from, findRow(report, 'rpo')?.result]).toEqual(['2026-11-01T12:00:00.000Z', 'met']);
+  });
+
+  test('has no objective without a config', async () => {
+    const row = findRow(await (await createGoodDay()).report({ policy: undefined }), 'rpo');
+    expect(row).toMatchObject({ result: 'unknown', text: expect.stringMatching(/would have lost 4 h/) });
+  });
+
+  test('of a chain follows its settings, and is only recorded if these excuse time', async () => {
+    const world = await createReportWorld();
+    await world.runChain(0, 6);
+    const assessChain = async () => findRow(await world.report({ policy: WITH_CHAIN }), 'rpo', 'consortium');
+    expect(await assessChain()).toMatchObject({ result: 'not-met', figures: { exceededSeconds: 9 * 3600 } });
+    world.setHour(7);
+    await updateChainSettings(world.registry, 'consortium', CHAIN.chain, { enabled: false });
+    expect(await assessChain()).toMatchObject({ result: 'met', basis: 'recorded', gaps: [{ kind: 'off' }] });
+  });
+});
+
+describe('encryption and the second copy', () => {
+  test('one plain backup is named', async () => {
+    const world = await createReportWorld();
+    await world.backUp([0], ['zstd']);
+    await world.backUp([4], ['zstd', 'kms-envelope-v1']);
+    expect(findRow(await world.report(), 'encryption')).toMatchObject({
+      result: 'not-met',
+      text: '1 of 2 backups encrypted, with AWS KMS.',
+      details: ['toy-1/1 is not encrypted'],
+    });
+  });
+
+  test('a snapshot counts by its key, and by the record of its copy', async () => {
+    const rds = createTwoAccounts();
+    const { vault, second, keys } = rds;
+    const report = async () => (await createReportWorld()).report({ vault, second, publicKeys: [keys.publicKey] });
+    await rds.seal('first');
+    await copyMissingVaultObjects(vault, second);
+    const before = await report();
+    expect(findRow(before, 'encryption')?.figures).toMatchObject({ encrypted: 1, plain: 0 });
+    expect(findRow(before, 'second-copy')?.details).toEqual(['toy-1/1: the snapshot of app is not copied']);
+    await rds.seal('second', null);
+    expect(findRow(await report(), 'encryption')?.details).toEqual(['toy-1/2 is not encrypted']);
+  });
+
+  test.each([
+    ['toy-1', /manifests\/00000006\.json/, /toy-1\/6: not copied/],
+    ['toy-1', /at-4\/1\/app\.bin/, /toy-1\/2: in the second vault/],
+    ['consortium', /\.rlp/, /consortium\/1: in the second vault/],
+  ])('%s has no second copy without %s', async (node, missing, detail) => {
+    const world = await createGoodDay();
+    for (const key of world.second.objects.keys()) if (missing.test(key)) world.second.objects.delete(key);
+    const row = findRow(await world.report({ policy: WITH_CHAIN }), 'second-copy', node);
+    expect([row?.result, row?.details[0]]).toEqual(['not-met', expect.stringMatching(detail)]);
+  });
+
+  test('a fresh backup may still be on its way, and an expired one is not counted', async () => {
+    const world = await createGoodDay();
+    await world.backUp([23]);
+    await expire(world, 2);
+    const row = findRow(await world.report(), 'second-copy');
+    expect(row).toMatchObject({ result: 'met', figures: { copied: 4, pending: 1 } });
+  });
+
+  test.each([
+    ['unreachable', { second: createUnreachableVault() }, 'unknown'],
+    ['empty', { second: new MemoryVault() }, 'not-met'],
+    ['not configured', { second: undefined, policy: { ...POLICY, hasSecondVault: false } }, 'not-met'],
+    ['not known', { second: undefined, policy: undefined }, 'unknown'],
+  ])('a second vault that is %s is not good', async (_, changes, result) => {
+    expect(listResults(await (await createGoodDay()).report(changes))['second-copy']).toBe(result);
+  });
+});
+
+describe('restore tests', () => {
+  test.each([
+    ['none', [], undefined, 'not-met'],
+    [
+      'the last failed',
+      [
+        [1, {}],
+        [2, { outcome: 'failed' }],
+      ],
+      undefined,
+      'not-met',
+    ],
+    [
+      'a failure was mended',
+      [
+        [1, { outcome: 'failed' }],
+        [2, {}],
+      ],
+      undefined,
+      'met',
+    ],
+    ['it restored nothing', [[1, { rtoMilliseconds: 0 }]], undefined, 'unknown'],
+    ['only after the period', [[24.5, {}]], undefined, 'not-met'],
+    ['only before the period', [[-100, {}]], undefined, 'not-met'],
+    ['before the period, and not due again', [[-100, {}]], 30, 'met'],
+    ['before the period, and overdue', [[-100, {}]], 2, 'not-met'],
+  ] as const)('%s', async (_, tests, restoreTestDays, result) => {
+    const world = await createReportWorld();
+    await world.backUp([-101, 0]);
+    for (const [hour, changes] of tests) await world.testRestore(hour, changes);
+    expect(findRow(await world.report({ policy: { ...POLICY, restoreTestDays } }), 'restore-tests')?.result).toBe(
+      result,
+    );
+  });
+});
+
+describe('a member', () => {
+  const assess = async (story: (world: ReportWorld) => Promise<unknown>) => {
+    const world = await createReportWorld();
+    await world.join(0, 'bank-a');
+    await world.runChain(1);
+    await story(world);
+    const report = await world.report({ policy: WITH_CHAIN, now: new Date(START + 25 * HOUR) });
+    return (member = 'bank-a') => findRow(report, 'members', member);
+  };
+
+  test('who got a run late, or never, was not served', async () => {
+    expect((await assess((world) => world.deliver(9)))()).toMatchObject({
+      result: 'not-met',
+      details: ['consortium/1: late by 2 h'],
+    });
+    expect((await assess(async () => {}))()).toMatchObject({ result: 'not-met', figures: { delivered: 0, late: 1 } });
+  });
+
+  test('who pauses is not owed later runs, and one who joins later has no deadline for earlier ones', async () => {
+    const row = await assess(async (world) => {
+      await world.deliver(2);
+      await world.act(3, 'bank-a', { what: 'set', environmentBackupTarget: false });
+      await world.runChain(7);
+      await world.join(20, 'bank-b');
+      await world.deliver(21);
+      await world.join(22, 'bank-c');
+    });
+    expect(row()).toMatchObject({ result: 'met', figures: { due: 1, longestWaitSeconds: 3600 } });
+    expect(row('bank-b')).toMatchObject({ result: 'met', figures: { delivered: 2 } });
+    expect(row('bank-c')).toMatchObject({ result: 'unknown', figures: { delivered: 0 } });
+  });
+});

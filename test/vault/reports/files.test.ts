@@ -1,0 +1,115 @@
+import { beforeAll, expect, test } from '@jest/globals';
+import { run } from '../../../lambdas/write-report/run.ts';
+import { BACKUP_DOCUMENTS, REPORT_READS } from '../../../lib/reports/reads.ts';
+import { formatReportHtml } from '../../../src/core/report/html.ts';
+import type { Report } from '../../../src/core/report/report.ts';
+import { verifySignature } from '../../../src/io/signatures.ts';
+import { type ReportFiles, sealReport, storeReport, verifyReportFiles } from '../../../src/vault/reports/files.ts';
+import { isVaultKey } from '../../../src/vault/uncited.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import type { MemoryVault } from '../../fakes/memory-vault.ts';
+import { createGoodDay, type ReportWorld, WITH_CHAIN } from '../../support/reports/world.ts';
+import { generateKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
+
+let world: ReportWorld;
+let report: Report;
+let files: Record<keyof ReportFiles, Uint8Array>;
+beforeAll(async () => {
+  world = await createGoodDay();
+  report = await world.report();
+  files = (await sealReport(report, world.keys.signer)).files as typeof files;
+});
+
+const listCodes = async (changed: Partial<ReportFiles>, trusted?: string[]) => {
+  const keys = new Set(trusted ?? [await world.keys.signer.fingerprint()]);
+  return (await verifyReportFiles('r', { ...files, ...changed }, keys)).findings.map(({ code }) => code);
+};
+const replace = (bytes: Uint8Array, from: string, to: string) =>
+  Buffer.from(Buffer.from(bytes).toString().replace(from, to));
+
+test('a signed report verifies, and any change to it is found', async () => {
+  expect(await listCodes({})).toEqual([]);
+  expect(await listCodes({}, [])).toEqual(['NO_PUBLIC_KEY']);
+  expect(await listCodes({ html: replace(files.html, 'unknown', 'met') })).toEqual(['REPORT_CHANGED']);
+  expect(await listCodes({ json: replace(files.json, '"result":"unknown"', '"result":"met"') })).toEqual([
+    'SIGNATURE_WRONG',
+  ]);
+  expect(await listCodes({ json: files.json.subarray(1) })).toEqual(['DOCUMENT_DAMAGED']);
+  expect(await listCodes({ json: replace(files.json, 'report/1', 'report/2') })).toEqual(['FORMAT_UNKNOWN']);
+  expect(await listCodes({ sig: undefined })).toEqual(['SIGNATURE_MISSING']);
+  expect(await listCodes({ html: undefined })).toEqual(['REPORT_INCOMPLETE']);
+  expect(await listCodes((await sealReport(report, undefined)).files)).toEqual(['SIGNATURE_MISSING']);
+  expect(await listCodes((await sealReport(report, generateKeys().signer)).files)).toEqual(['SIGNER_UNTRUSTED']);
+});
+
+test('its signature is not one of a document, and that of a document is not one of a report', async () => {
+  expect(verifySignature(world.keys.publicKey, files.json, files.sig)).toBe(false);
+  expect(await listCodes({ sig: await world.keys.signer.sign(files.json) })).toEqual(['SIGNATURE_WRONG']);
+});
+
+test('verifying a vault covers its reports', async () => {
+  const { vault, keys } = await createGoodDay();
+  const verify = async () =>
+    (
+      await verifyVault({ vault, publicKeys: [keys.publicKey], lookupProtocol: () => toyProtocol, depth: 'structure' })
+    ).findings.map(({ code }) => code);
+  const sealed = await sealReport(report, keys.signer);
+  const page = await storeReport(vault, sealed.name, sealed.files);
+  expect([isVaultKey(page), await verify()]).toEqual([true, []]);
+  await storeReport(vault, 'report-moved', sealed.files);
+  vault.objects.set('reports/unsigned.html', files.html);
+  vault.objects.set(page, Buffer.from('all is well'));
+  expect(await verify()).toEqual(['REPORT_CHANGED', 'REPORT_FOREIGN', 'OBJECT_UNCITED']);
+});
+
+test('the scheduled step stores each report under a new key, and reads only what its role may', async () => {
+  const { vault, second, keys, registry, setHour } = await createGoodDay();
+  const forbidden: string[] = [];
+  const watch = (watched: MemoryVault, patterns: readonly string[]) => {
+    const allowed = new RegExp(`^(${patterns.join('|').replaceAll('.', '\\.').replaceAll('*', '.*')})$`);
+    const read = watched.read.bind(watched);
+    watched.read = (key, range) => {
+      if (!allowed.test(key)) forbidden.push(key);
+      return read(key, range);
+    };
+    expect(
+      [...watched.objects.keys()].filter(
+        (key) => /\.(bin|rlp(\.\w+)?)$/.test(key) && !key.endsWith('.json') && allowed.test(key),
+      ),
+    ).toEqual([]);
+  };
+  watch(vault, REPORT_READS);
+  watch(second, BACKUP_DOCUMENTS);
+  const ports = {
+    vault,
+    second,
+    clock: registry.clock,
+    signer: keys.signer,
+    policy: WITH_CHAIN,
+    lookupProtocol: () => toyProtocol,
+  };
+  setHour(31);
+  const first = await run({ last: 'day' }, ports);
+  setHour(55);
+  const next = await run({ last: 'day' }, ports);
+  expect([first.outcome, next.outcome, forbidden]).toEqual(['met', 'not-met', []]);
+  expect(await Array.fromAsync(vault.list('reports/'))).toHaveLength(6);
+});
+
+test('HTML and very long text stay short text', async () => {
+  const hostile = `</style></title><script>alert(1)</script>"><img src=x>\u202e${'😀'.repeat(100_000)}`;
+  const day = await createGoodDay();
+  await day.testRestore(23, {
+    outcome: 'failed',
+    steps: [{ name: 'x', text: hostile, outcome: 'failed', milliseconds: 1 }],
+  });
+  await day.act(23, 'bank-a', { what: 'suspend', fault: { name: 'SUSPENDED', message: hostile, remedy: '' } });
+  const built = await day.report({ createdBy: hostile });
+  const { html, json } = (await sealReport(built, day.keys.signer)).files;
+  expect(json?.length).toBeLessThan(30_000);
+  for (const page of [Buffer.from(html ?? []).toString(), formatReportHtml({ ...built, network: hostile })]) {
+    expect(page).not.toMatch(/<script|<img|\u202e/);
+    expect(page.match(/<\/(style|title)>/g)).toHaveLength(2);
+    expect(page.split('&#60;script&#62;').length).toBeGreaterThan(3);
+  }
+});
