@@ -91,7 +91,8 @@ export async function startDemo(cli: CliContext, withoutPostgres: boolean): Prom
 /** Empties the demo's folder and generates new keys in it. Resolves to the age recipient. */
 async function resetDemoFolderWithNewKeys({ cwd }: CliContext, folder: string): Promise<string> {
   await rm(folder, { recursive: true, force: true });
-  await mkdir(folder, { recursive: true, mode: 0o700 });
+  // With a state folder beside its config, the demo leaves nothing in the user's home.
+  await mkdir(join(folder, '.ledgerhold'), { recursive: true, mode: 0o700 });
   const { identity, recipient } = await generateAgeIdentity();
   await writeFile(join(cwd, DEMO_FILES.identity), `${identity}\n`, { mode: 0o600 });
   await writeFile(join(cwd, DEMO_FILES.publicKey), await generateSigningKeyFile(join(folder, 'signing-key.pem')));

@@ -3,11 +3,13 @@ import { runsOnAws } from '../../config/from-aws.ts';
 import type { AnyNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
 import { LedgerholdError } from '../../core/errors.ts';
+import { readVaultFormat } from '../../vault/format.ts';
 import type { RetentionPlan } from '../../vault/sets/retain.ts';
 import { selectNamedOrEnabledNodes } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { ErrorJson, toErrorJson } from '../shared/error-json.ts';
 import type { Json } from '../shared/json.ts';
+import { UsageError } from '../shared/usage-error.ts';
 import { logProgress, type ServeContext } from './context.ts';
 import { prepareNodeRetention, sweepUnfinishedFiles } from './retention.ts';
 import { BackupDamaged } from './slot-work.ts';
@@ -49,6 +51,12 @@ const NOTHING = { expired: [], kept: [], bytes: 0 };
 export async function pruneBackups(base: Context, { node, dryRun = false }: PruneRequest): Promise<PruneResult> {
   const selected = selectNamedOrEnabledNodes(base.config, node);
   const ctx = { ...base, vault: await base.openVault() };
+  // Perhaps its disk is not mounted, and retention must not write below the mount point.
+  if ((await readVaultFormat(ctx.vault)) === undefined)
+    throw new UsageError(
+      `${ctx.vault.url} has no backups`,
+      'Check `vault` in the config, and that its disk is mounted.',
+    );
   const nodes: PrunedNode[] = [];
   for (const each of selected) {
     try {

@@ -3,6 +3,7 @@ import { RPO_FACTOR } from '../../core/alarms/alarms.ts';
 import { getErrorMessage } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
 import { toSlot } from '../../core/schedule.ts';
+import { isInFuture } from '../../core/time/future.ts';
 import { chooseDueOrContinuationSlot, readCurrentSchedule, type ServedNode } from './node-schedule.ts';
 import { updateBlocksReplacedAlarm } from './replaced-blocks.ts';
 import { type ReplicationPorts, startReplicationWatchLoops, updateReplicationAlarms } from './replication.ts';
@@ -366,6 +367,8 @@ async function sleepWhileSlotIsDue(
     if (slot !== undefined && slot.getTime() !== due.getTime()) return;
     const seconds = Math.min(remaining, MAX_PAUSE_SECONDS, (schedule.next(now).getTime() - now.getTime()) / 1000);
     await pause(seconds, signal);
+    // After a step back within the slot, its backup is dated in the future, and another one is needed.
+    if (isInFuture(now, clock.now())) return;
     remaining -= seconds;
   }
 }

@@ -41,3 +41,7 @@ test('a damaged backup is an error of prune and of serve --once, and an intact o
     error: expect.objectContaining(error),
   });
 });
+
+test('a vault that is not there is refused', async () => {
+  await expect(pruneBackups(await folder.load([SET_NODE]), {})).rejects.toThrow('has no backups');
+});

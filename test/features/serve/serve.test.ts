@@ -227,6 +227,15 @@ describe('serving', () => {
     ).toEqual([`${day.slice(5)}T04:00`, `${day.slice(5)}T08:00`]);
   });
 
+  test('looks at its slot again when the clock goes back within it', async () => {
+    const { time, ports, runs } = server('2026-11-21T07:30Z', { isSealed: async () => false });
+    start([node('a')], ports);
+    await time.pass('2026-11-21T07:40Z');
+    time.step('2026-11-21T05:00Z');
+    await time.pass('2026-11-21T06:00Z');
+    expect(runs()).toEqual(['11-21T07:30 a 11-21T04:00', '11-21T05:00 a 11-21T04:00']);
+  });
+
   test('ends when it is told to: the run is aborted and awaited, and that is no alarm', async () => {
     const ended: string[] = [];
     const backup = async (_: string, __: string, signal: AbortSignal): Promise<RunResult> => {

@@ -36,7 +36,9 @@ behavesLikeADestination('a folder', folder, { readsBack: true });
 test('a delivery removes unfinished files that are older than a day', async () => {
   const { destination, plant, held, at, cleanup } = await folder();
   await destination.check();
-  const [old, fresh, body] = ['.ledgerhold-tmp/old', '.ledgerhold-tmp/fresh', Buffer.from('x')];
+  const old = '.ledgerhold-tmp/old';
+  const fresh = '.ledgerhold-tmp/fresh';
+  const body = Buffer.from('x');
   for (const key of [old, fresh]) await plant(key, body);
   await utimes(at(old), 0, 0);
   const item = { key: 'chain/x', size: 1, sha256: sha256(body), kind: 'file' } as const;
