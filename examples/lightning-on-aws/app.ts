@@ -2,7 +2,8 @@
  * What to do with this file:
  *   1. `npm pack` in a checkout of Ledgerhold, and put the name of the file it writes below
  *   2. `ledgerhold lightning setup --node shop` on the node's machine: it prints the pin
- *   3. put your own values below, then `npx cdk deploy` in this folder
+ *   3. put your own values below, then `npx cdk deploy --no-rollback` in this folder. If the installation fails, so does the
+ *      deployment; the instance stays, and its /var/log/cloud-init-output.log says why
  *   4. `ledgerhold lightning setup --replica HOST:9740=PIN` on the node's machine, with the host and pin that the outputs
  *      lead to
  */

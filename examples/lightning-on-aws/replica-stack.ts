@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs';
-import { CfnOutput, RemovalPolicy, Stack, type StackProps } from 'aws-cdk-lib';
+import { CfnOutput, Duration, RemovalPolicy, Stack, type StackProps } from 'aws-cdk-lib';
 import * as ec2 from 'aws-cdk-lib/aws-ec2';
 import { ManagedPolicy, Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import { BlockPublicAccess, Bucket, BucketEncryption } from 'aws-cdk-lib/aws-s3';
 import { Asset } from 'aws-cdk-lib/aws-s3-assets';
+import { CfnAssociation } from 'aws-cdk-lib/aws-ssm';
 import type { Construct } from 'constructs';
 
 export interface ReplicaStackProps extends StackProps {
@@ -68,21 +69,19 @@ export class ReplicaStack extends Stack {
         },
       ],
       requireImdsv2: true,
+      // Without the signal of a complete installation, the deployment fails.
+      resourceSignalTimeout: Duration.minutes(20),
       disableApiTermination: true,
     });
     const address = new ec2.CfnEIP(this, 'Address', { instanceId: instance.instanceId });
 
     const { name, pin } = props.node;
-    instance.userData.addCommands('set -eu');
-    const file = instance.userData.addS3DownloadCommand({
-      bucket: program.bucket,
-      bucketKey: program.s3ObjectKey,
-      localFile: '/opt/ledgerhold.tgz',
-    });
-    instance.userData.addCommands(
+    const install = [
+      'set -eu',
+      `aws s3 cp ${program.s3ObjectUrl} /opt/ledgerhold.tgz --region ${this.region}`,
       'dnf install -y nodejs24 nodejs24-npm',
-      `npm install --global --prefix /usr/local ${file}`,
-      'useradd --system --home-dir /var/lib/ledgerhold-replica ledgerhold-replica',
+      'npm install --global --prefix /usr/local /opt/ledgerhold.tgz',
+      'id ledgerhold-replica || useradd --system --home-dir /var/lib/ledgerhold-replica ledgerhold-replica',
       ...unit('ledgerhold-replica', { 'shop=PIN': `${name}=${pin}` }),
       ...unit('ledgerhold-ship', {
         '--node shop': `--node ${name}`,
@@ -90,8 +89,26 @@ export class ReplicaStack extends Stack {
         RECIPIENT: props.recipient,
       }),
       'systemctl daemon-reload',
-      'systemctl enable --now ledgerhold-replica ledgerhold-ship',
-    );
+      // One after the other, because shipping needs the folder and the key that the replica makes.
+      'for unit in ledgerhold-replica ledgerhold-ship; do',
+      '  systemctl enable "$unit"',
+      '  systemctl restart "$unit"',
+      // systemd reports success as soon as it has started a process, even one that exits at once.
+      '  sleep 15',
+      '  systemctl is-active "$unit"',
+      '  test "$(systemctl show --property NRestarts --value "$unit")" = 0',
+      'done',
+    ];
+    instance.node.addDependency(vpc.internetConnectivityEstablished);
+    instance.userData.addSignalOnExitCommand(instance);
+    instance.userData.addCommands('dnf install -y aws-cfn-bootstrap', ...install);
+    // User data runs only at the first boot. This runs whenever the package, the pin or the recipient changes.
+    new CfnAssociation(this, 'Install', {
+      name: 'AWS-RunShellScript',
+      targets: [{ key: 'InstanceIds', values: [instance.instanceId] }],
+      parameters: { commands: install },
+      waitForSuccessTimeoutSeconds: 1200,
+    }).node.addDependency(address);
 
     new CfnOutput(this, 'Host', { value: address.attrPublicIp, description: `The replica listens at port ${PORT}` });
     new CfnOutput(this, 'Instance', {

@@ -56,4 +56,16 @@ describe('the example of a replica on AWS', () => {
     expect(script).toContain('--recipient age1test');
     expect(script).not.toMatch(/shop|VAULT|RECIPIENT|=PIN/);
   });
+
+  test('fails to deploy unless the installation reports success, also after a change', () => {
+    const [instance] = Object.values(template.findResources('AWS::EC2::Instance'));
+    expect(instance?.['CreationPolicy']).toMatchObject({ ResourceSignal: { Timeout: 'PT20M' } });
+    expect(JSON.stringify(instance?.['Properties'].UserData)).toMatch(
+      /cfn-signal .* -e \$exitCode.*set -eu.*is-active/,
+    );
+    template.hasResourceProperties('AWS::SSM::Association', {
+      WaitForSuccessTimeoutSeconds: 1200,
+      Parameters: { commands: Match.arrayWith(['set -eu', Match.stringLikeRegexp(`alice=${pin}`)]) },
+    });
+  });
 });
