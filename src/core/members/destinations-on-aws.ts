@@ -1,4 +1,5 @@
-import { DeliveryRoleUnusable, type Destination, MemberRefused } from './delivery.ts';
+import { defineError } from '../errors.ts';
+import { type Destination, MemberRefused } from './delivery.ts';
 import { type BucketDestination, isAwsBucketDestination } from './destination.ts';
 import type { Member, MemberFault } from './members.ts';
 
@@ -37,14 +38,16 @@ export const createAccountMismatchFault = (member: string, account: string): Mem
   remedy: 'Ask the operator to add the account to `members` in the config and to deploy, or register another bucket.',
 });
 
+/** A member's bucket on AWS lets in a role of the operator's account, and the config does not name that account. */
+export const OperatorAccountMissing = defineError('OperatorAccountMissing', 'usage', (member: string) => [
+  `the delivery role for the bucket of ${member} is unknown: the config has no AWS account of the operator`,
+  'Write the `account` of the vault’s bucket on AWS, or deploy the network with `aws`. docs/deliver.md describes the role.',
+]);
+
 /** Creates a destination that always fails, for a config without the operator's account and so without a role. */
 export function createDestinationFailingWithMissingRole(member: string): Destination {
   const reject = async (): Promise<never> => {
-    throw new DeliveryRoleUnusable(
-      `the delivery role for the bucket of ${member} is unknown: the config has no AWS account of the operator`,
-      'Write the `account` of the vault’s bucket on AWS, or deploy the network with `aws`. docs/deliver.md describes the ' +
-        'role.',
-    );
+    throw new OperatorAccountMissing(member);
   };
   return { url: `the destination of ${member}`, put: reject, check: reject };
 }

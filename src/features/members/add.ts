@@ -1,3 +1,4 @@
+import { OperatorAccountMissing } from '../../core/members/destinations-on-aws.ts';
 import { MemberId } from '../../core/members/members.ts';
 import { checkDestinationAndRecordResult } from '../../vault/members/check.ts';
 import { readMember, registerDestination } from '../../vault/members/members.ts';
@@ -5,6 +6,7 @@ import type { Context } from '../shared/context.ts';
 import { openAwsDeliveryIfDeployed } from './deployed-delivery.ts';
 import { assertNoVaultOrMemberFolderOverlap } from './folders.ts';
 import { hasPassedCheck, type MemberResult, toCheckStartedResult, toMemberResult } from './member-result.ts';
+import { getOperatorAwsAccount } from './open-destination.ts';
 import { openOrInitializeMemberRegistry } from './registry.ts';
 import { type DestinationOptions, resolveDestination } from './resolve-destination.ts';
 import { enableDeliveries, storeMemberAction } from './update.ts';
@@ -26,6 +28,8 @@ export async function registerAndCheckMember(ctx: Context, request: AddMemberReq
   const previous = reusesDestination ? (await readMember(registry.vault, id))?.value.destination : undefined;
   const destination = previous ?? resolveDestination(ctx, id, options);
   if (destination.kind === 'folder') await assertNoVaultOrMemberFolderOverlap(registry, id, destination.path);
+  else if (destination.endpoint === undefined && getOperatorAwsAccount(ctx.config) === undefined)
+    throw new OperatorAccountMissing(id);
   let member = await registerDestination(registry, id, destination, again);
   if (chainFiles !== undefined) member = await storeMemberAction(registry, member, { what: 'set', chainFiles });
   const deployed = await openAwsDeliveryIfDeployed(registry);

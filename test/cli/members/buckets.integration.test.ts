@@ -80,7 +80,7 @@ describe('a member’s bucket on AWS, delivered to from one machine', () => {
     { s3: { ...OURS, endpoint: 'http://127.0.0.1:9' } },
   ])('from the vault %j is refused before any call: nobody knows whose role it lets in', async (vault) => {
     const destination = await opened(vault);
-    const named = { name: 'DeliveryRoleUnusable', remedy: expect.stringContaining('docs/deliver.md') };
+    const named = { name: 'OperatorAccountMissing', kind: 'usage', remedy: expect.stringContaining('docs/deliver.md') };
     await expect(destination.check()).rejects.toMatchObject(named);
     const item = { key: 'chain/x/y.rlp', size: 0, sha256: sha256(Buffer.of()), kind: 'file' } as const;
     const signal = AbortSignal.any([]);
