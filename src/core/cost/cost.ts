@@ -20,7 +20,7 @@ export interface NodeLoad {
   readonly storedBytes: number;
   /** Sizes of the databases that are captured as snapshots. */
   readonly snapshotGibibytes: readonly number[];
-  /** The subset of `snapshotGibibytes` that is on Aurora, whose backups cost less than those of RDS. */
+  /** The subset of `snapshotGibibytes` that is on Aurora, whose snapshots cost less a GiB, but are each complete. */
   readonly auroraGibibytes?: readonly number[];
   /** Number of sets that retention keeps. */
   readonly setsKept: number;
@@ -46,6 +46,8 @@ export interface Load {
   readonly deployed?: Deployed | undefined;
   readonly s3: boolean;
   readonly secondRegion: boolean;
+  /** Where the second vault gets its copies of RDS snapshots. Absent if it gets none. */
+  readonly snapshotCopies?: 'same Region' | 'other Region' | undefined;
 }
 
 export interface Cost {
@@ -83,6 +85,7 @@ export function estimateMonthlyCost({ backup, chain }: Definitions, load: Load, 
   const onAws = load.nodes.filter((node) => node.onAws);
   const lines = [
     ...(load.deployed === undefined ? [] : estimateOperatingCosts(backup, onAws, load.deployed, prices)),
+    ...(load.deployed === undefined ? [] : estimateSnapshotCopyCosts(onAws, load.snapshotCopies, prices)),
     ...(load.s3 ? estimateStorageCosts(load, prices) : []),
     ...(chain === undefined ? [] : estimateChainCosts(chain, load.chains ?? [], load, prices)),
   ];
@@ -163,21 +166,44 @@ function estimateDrillCosts(nodes: readonly NodeLoad[], prices: Prices): CostLin
   return [createCostLine('Drills', how, databases * hours * prices.rdsInstancePerHour + storage)];
 }
 
-/** The first snapshot of a database is complete. Each further one adds only what has changed. */
-function estimateSnapshotCosts(nodes: readonly NodeLoad[], prices: Prices): CostLine[] {
-  const sumRetainedGibibytes = (getSizes: (node: NodeLoad) => readonly number[]) =>
-    sum(
-      nodes,
-      (node) =>
-        sum(getSizes(node), (size) => size) * (1 + COST_ASSUMPTIONS.changedShare * Math.max(0, node.setsKept - 1)),
-    );
-  const gibibytes = sumRetainedGibibytes((node) => node.snapshotGibibytes);
-  if (gibibytes === 0) return [];
-  const auroraTotal = sumRetainedGibibytes(({ auroraGibibytes = [] }) => auroraGibibytes);
-  const how = `${formatCount(gibibytes)} GiB: each database once, plus ${COST_ASSUMPTIONS.changedShare * 100} % of it for each further set kept`;
-  const dollars =
-    (gibibytes - auroraTotal) * prices.rdsSnapshotPerGibibyteMonth + auroraTotal * prices.auroraBackupPerGibibyteMonth;
-  return [createCostLine('RDS snapshots', how, dollars)];
+/** GiB of a node's databases on Aurora, and of its others. */
+function splitByEngine({ snapshotGibibytes, auroraGibibytes = [] }: NodeLoad) {
+  const aurora = sum(auroraGibibytes, (size) => size);
+  return { aurora, other: sum(snapshotGibibytes, (size) => size) - aurora };
+}
+
+/** Every snapshot of Aurora is complete. Of other databases only the first is, and the others add what has changed. */
+function estimateSnapshotCosts(nodes: readonly NodeLoad[], prices: Prices, label = 'RDS snapshots'): CostLine[] {
+  const { changedShare } = COST_ASSUMPTIONS;
+  const aurora = sum(nodes, (node) => splitByEngine(node).aurora * node.setsKept);
+  const other = sum(nodes, (node) => splitByEngine(node).other * (1 + changedShare * Math.max(0, node.setsKept - 1)));
+  const parts = [
+    ...(other === 0
+      ? []
+      : [
+          `${formatCount(other)} GiB: each database once, plus ${changedShare * 100} % of it for each further set kept`,
+        ]),
+    ...(aurora === 0 ? [] : [`${formatCount(aurora)} GiB of Aurora: each snapshot in full`]),
+  ];
+  const dollars = other * prices.rdsSnapshotPerGibibyteMonth + aurora * prices.auroraBackupPerGibibyteMonth;
+  return parts.length === 0 ? [] : [createCostLine(label, parts.join('; '), dollars)];
+}
+
+/** The second vault keeps as many copies as there are snapshots. */
+function estimateSnapshotCopyCosts(
+  nodes: readonly NodeLoad[],
+  location: Load['snapshotCopies'],
+  prices: Prices,
+): CostLine[] {
+  if (location === undefined) return [];
+  const stored = estimateSnapshotCosts(nodes, prices, 'Snapshot copies');
+  if (stored.length === 0 || location === 'same Region') return stored;
+  const sent = sum(nodes, (node) => {
+    const { aurora, other } = splitByEngine(node);
+    return countMonthlyRuns(node) * (aurora + other * COST_ASSUMPTIONS.changedShare);
+  });
+  const how = `${formatCount(sent)} GiB sent to the second vault’s Region`;
+  return [...stored, createCostLine('Snapshot transfer', how, sent * prices.transferPerGigabyteToAnotherRegion)];
 }
 
 function estimateStorageCosts({ nodes, secondRegion }: Load, prices: Prices): CostLine[] {

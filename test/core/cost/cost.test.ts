@@ -157,6 +157,18 @@ describe('a month', () => {
     expect(found?.dollars).toBeCloseTo(20 * prices.rdsSnapshotPerGibibyteMonth + 50 * 0.021);
   });
 
+  test('has the copies in the second vault, those of Aurora in full, and their way to another Region', () => {
+    const node = { ...validator, everySeconds: 86_400, setsKept: 11, auroraGibibytes: [50] };
+    const priceCopies = (snapshotCopies: 'same Region' | 'other Region' | undefined) =>
+      estimateMonthlyCost({ backup: definition }, { ...load(node), snapshotCopies }, prices)
+        .lines.filter(({ what }) => what.startsWith('Snapshot '))
+        .map(({ dollars }) => dollars);
+    const stored = expect.closeTo(20 * 1.5 * prices.rdsSnapshotPerGibibyteMonth + 50 * 11 * 0.021);
+    expect(priceCopies(undefined)).toEqual([]);
+    expect(priceCopies('same Region')).toEqual([stored]);
+    expect(priceCopies('other Region')).toEqual([stored, expect.closeTo(30 * (50 + 20 * 0.05) * 0.02)]);
+  });
+
   test('of a node that this machine runs is its vault alone; of a second Region the copies and the way there', () => {
     const here = { ...validator, onAws: false, snapshotGibibytes: [], storedBytes: 10e9, setsKept: 10 };
     const { lines, orchestration } = estimateMonthlyCost(

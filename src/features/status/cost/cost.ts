@@ -1,12 +1,12 @@
 import * as z from 'zod';
 import { countDeployedResources } from '../../../config/deployed.ts';
 import { getDrilledNodes } from '../../../config/drilled-nodes.ts';
-import { runsOnAws } from '../../../config/from-aws.ts';
+import { isSecondVaultCopiedOnAws, runsOnAws } from '../../../config/from-aws.ts';
 import type { EthereumNode, SetNode } from '../../../config/nodes.ts';
 import type { Config } from '../../../config/schema.ts';
 import { parseAllowedMachine } from '../../../core/allowed-asl.ts';
 import { CHAIN_ASSUMPTIONS, type ChainLoad } from '../../../core/cost/chain-cost.ts';
-import { COST_ASSUMPTIONS, type Cost, estimateMonthlyCost, type NodeLoad } from '../../../core/cost/cost.ts';
+import { COST_ASSUMPTIONS, type Cost, estimateMonthlyCost, type Load, type NodeLoad } from '../../../core/cost/cost.ts';
 import { DELIVERY_ASSUMPTIONS } from '../../../core/cost/member-calls.ts';
 import type { MemberCost } from '../../../core/cost/member-cost.ts';
 import { getRegionPrices, Prices } from '../../../core/cost/prices.ts';
@@ -82,13 +82,25 @@ export async function estimateNetworkCost(
   }
   const secondRegion = config.secondVault?.s3 !== undefined;
   const deployed = config.aws === undefined ? undefined : countDeployedResources(config);
-  const load = { nodes: loads, chains: chainLoads, deployed, s3: s3 !== undefined, secondRegion };
+  const load = {
+    nodes: loads,
+    chains: chainLoads,
+    deployed,
+    s3: s3 !== undefined,
+    secondRegion,
+    snapshotCopies: locateSnapshotCopies(config),
+  };
   const backup = parseAllowedMachine(await readWorkflowDefinition('backup'));
   const chain = parseAllowedMachine(await readWorkflowDefinition('chain'));
   const cost = estimateMonthlyCost({ backup, chain }, load, prices);
   const members = await estimateMemberCosts({ config, region }, vault, overrides);
   if (members.length > 0) for (const text of listMemberAssumptions()) assumptions.add(text);
   return { ...cost, prices: source, assumptions: [...assumptions], members };
+}
+
+function locateSnapshotCopies(config: Config): Load['snapshotCopies'] {
+  if (!isSecondVaultCopiedOnAws(config)) return undefined;
+  return config.secondVault?.s3?.region === config.aws?.region ? 'same Region' : 'other Region';
 }
 
 async function estimateNodeCostInputs(
@@ -101,11 +113,15 @@ async function estimateNodeCostInputs(
   const newest = await readNewestManifestIfIntact(vault, node.name);
   const onAws = runsOnAws(config, node);
   const databases = Object.values(node.components);
-  const snapshots = new Set(listRdsSources(node).map(formatRdsAddress)).size;
+  const sources = [...new Map(listRdsSources(node).map((source) => [formatRdsAddress(source), source])).values()];
   const dumped = databases.filter(({ postgres }) => postgres !== undefined).length;
   const references = newest === undefined ? [] : await readSnapshotReferences(vault, newest);
-  const sizes = references.map(({ allocatedGibibytes }) => allocatedGibibytes);
-  if (newest === undefined || sizes.length < snapshots) {
+  // Until a set says otherwise, a cluster is taken to be Aurora.
+  const snapshots = sources.map(({ kind }, index) => ({
+    size: references[index]?.allocatedGibibytes ?? UNKNOWN_DATABASE_GB,
+    isAurora: references[index]?.engine.startsWith('aurora') ?? kind === 'cluster',
+  }));
+  if (newest === undefined || references.length < sources.length) {
     recordAssumption(`${UNKNOWN_DATABASE_GB} GB for each database of ${node.name}, which has no set yet`);
   }
   return {
@@ -116,10 +132,8 @@ async function estimateNodeCostInputs(
     hasSecrets: onAws && (getSetLedger(node.protocol).secretsOnAws ?? 0) > 0,
     storedBytes:
       newest === undefined ? dumped * UNKNOWN_DATABASE_GB * GIGABYTE * DUMPED_SHARE : sumArtifactBytes(newest),
-    snapshotGibibytes: Array.from({ length: snapshots }, (_, index) => sizes[index] ?? UNKNOWN_DATABASE_GB),
-    auroraGibibytes: references
-      .filter(({ engine }) => engine.startsWith('aurora'))
-      .map(({ allocatedGibibytes }) => allocatedGibibytes),
+    snapshotGibibytes: snapshots.map(({ size }) => size),
+    auroraGibibytes: snapshots.filter(({ isAurora }) => isAurora).map(({ size }) => size),
     setsKept: estimateRetainedSetCount(config, node, everySeconds, recordAssumption),
     drillDays: getDrilledNodes(config).some((each) => each.node === node.name) ? config.aws?.drills?.every : undefined,
   };
@@ -180,7 +194,7 @@ function estimateRetainedSetCount(
 const listBackupAssumptions = (): string[] => [
   `${COST_ASSUMPTIONS.snapshotSeconds / 60} minutes until a snapshot is available, ${COST_ASSUMPTIONS.changedShare * 100} % of a database changed between two`,
   `${COST_ASSUMPTIONS.lambdaSeconds} s for a call of a step`,
-  'without free tiers, tax, and what runs beside the backups: alarms, retention and copies',
+  'without free tiers, tax, and the Lambdas of the watchdog, of retention and of the second vault',
 ];
 
 const listMemberAssumptions = (): string[] => [
