@@ -66,6 +66,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
       listeners,
       copiedElsewhere,
       members,
+      snapshotTags: config.aws?.tags,
     };
     const remarks = [...(problemsByGroup.get(index) ?? []).map(toRemark), ...(index === 0 ? networkRemarks : [])];
     return { ...shared, ...(lock && { lock }), ...nodes, remarks, ...(index === 0 && networkProps) };

@@ -1,10 +1,10 @@
 import type { App } from 'aws-cdk-lib';
-import { getDrilledNodes } from '../src/config/drilled-nodes.ts';
 import type { Config } from '../src/config/schema.ts';
 import { getStackName } from '../src/core/deployed-names.ts';
 import { buildBackupProps, type GroupProps } from './backup-props.ts';
 import { ChainBackup, type ChainBackupProps } from './chain/backup.ts';
 import { listChainNodes } from './chain/nodes.ts';
+import { buildDrillsProps } from './drills/drills.ts';
 import { DrillStack } from './drills/stack.ts';
 import { GroupBackup } from './group-backup.ts';
 import { DeliveryStack, hasMembersWithAwsAccount } from './members/delivery-stack.ts';
@@ -44,7 +44,8 @@ export function createBackupStacks(
     (chain, n) => new ChainStack(app, config, { chain, storage, watch, group: others.length + 2 + n, members }),
   );
   const deliveries = !members ? [] : [new DeliveryStack(app, config, { storage, watch })];
-  const drills = getDrilledNodes(config).length === 0 ? [] : [new DrillStack(app, config, { storage, watch })];
+  const drilled = buildDrillsProps(config);
+  const drills = drilled === undefined ? [] : [new DrillStack(app, config, { ...drilled, storage, watch })];
   return [main, ...groups, ...chains, ...deliveries, ...drills];
 }
 

@@ -1,5 +1,6 @@
 /**
- * The module `ledgerhold/cdk`, which CDK apps import:
+ * The module `ledgerhold/cdk`, which CDK apps import. `createStacks(app, 'ledgerhold.yaml')` adds everything. Or put the
+ * constructs into stacks of your own:
  *
  *     const [first, ...others] = backupsOf('ledgerhold.yaml');
  *     const { storage, watch } = new LedgerBackup(stack, 'Backup', first);
@@ -8,15 +9,20 @@
  *     const delivery = deliveryOf('ledgerhold.yaml');
  *     if (delivery !== undefined) new Delivery(stack, 'Delivery', { ...delivery, storage, watch });
  */
+import type { App, Stack } from 'aws-cdk-lib';
+import { createAllStacks } from './all-stacks.ts';
 import { getAwsTarget } from './aws-target.ts';
 import { buildBackupProps, type GroupProps } from './backup-props.ts';
 import { ChainBackup as BackupOfChain, type ChainBackupProps } from './chain/backup.ts';
 import { listChainNodes } from './chain/nodes.ts';
+import { createSecondVaultStack, type SecondVaultStack } from './copies/second-vault-stack.ts';
+import { buildDrillsProps, type DrillsProps } from './drills/drills.ts';
 import { GroupBackup } from './group-backup.ts';
 import type { MemberApiProps } from './members/api.ts';
 import type { DeliveryProps } from './members/delivery.ts';
 import { hasMembersWithAwsAccount } from './members/delivery-stack.ts';
 import { buildMemberApiProps, getMemberAccounts, listDisabledMembers } from './members/list.ts';
+import { listRequiredParts } from './own-app.ts';
 import { withConciseConstructorErrors, withConfigFile } from './read-config.ts';
 
 export type { BackupNode } from '../src/config/backup-nodes.ts';
@@ -28,6 +34,7 @@ export type { GroupProps } from './backup-props.ts';
 export type { ChainBackupProps } from './chain/backup.ts';
 export { type SecondPlace } from './copies/second-vault-location.ts';
 export { SecondVaultStack } from './copies/second-vault-stack.ts';
+export { Drills, type DrillsProps } from './drills/drills.ts';
 export type { GroupBackupProps as LedgerBackupProps } from './group-backup.ts';
 export { MemberApi, type MemberApiProps } from './members/api.ts';
 export { MemberBucket, type MemberBucketProps } from './members/bucket.ts';
@@ -45,7 +52,25 @@ export type ChainBackup = BackupOfChain;
  * of the first backup to the others. Throws `ConfigInvalid` with all problems.
  */
 export const backupsOf = (file: string): readonly [GroupProps, ...GroupProps[]] =>
-  withConfigFile(file, buildBackupProps);
+  withConfigFile(file, (config) => {
+    const [first, ...others] = buildBackupProps(config);
+    return [{ ...first, requiredParts: listRequiredParts(config) }, ...others];
+  });
+
+/** Adds all stacks of a config to an app, with the names that docs/deploy.md lists. Throws like `backupsOf`. */
+export const createStacks = (app: App, file: string): Stack[] =>
+  withConfigFile(file, (config) => createAllStacks(app, config));
+
+/** Adds only the second vault's stack, for an app of the second account. Undefined if the config has none on AWS. */
+export const createSecondStack = (app: App, file: string): SecondVaultStack | undefined =>
+  withConfigFile(file, (config) => createSecondVaultStack(app, config));
+
+/** The props for drills. Undefined if the config has none. Add `storage` and `watch`. Throws like `backupsOf`. */
+export const drillsOf = (file: string): Omit<DrillsProps, 'storage' | 'watch'> | undefined =>
+  withConfigFile(file, (config) => {
+    const props = buildDrillsProps(config);
+    return props && { ...props, aws: getAwsTarget(config) };
+  });
 
 /** The props of a config's chains. Add `storage` and `watch` of the first backup. Throws like `backupsOf`. */
 export const chainsOf = (file: string): readonly Omit<ChainBackupProps, 'storage' | 'watch'>[] =>

@@ -1,6 +1,7 @@
 import { Annotations, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { type AwsTarget, addStackOutput, applyTagsAndWarnOfTargetMismatch } from './aws-target.ts';
+import { markPartAdded, type RequiredPart, warnOfMissingParts } from './own-app.ts';
 import { listCaptureVpcEndpoints } from './private-network.ts';
 import type { Remark } from './remarks.ts';
 import { LedgerBackup, type LedgerBackupProps } from './sets/ledger-backup.ts';
@@ -10,6 +11,8 @@ export interface GroupBackupProps extends LedgerBackupProps {
   readonly remarks?: readonly Remark[];
   /** Account, Region and tags of the config. Default: those of the stack. */
   readonly aws?: AwsTarget | undefined;
+  /** The other constructs that the config needs. `cdk` warns of each that the app lacks. Default: none. */
+  readonly requiredParts?: readonly RequiredPart[];
 }
 
 /** A `LedgerBackup` that also emits synthesis warnings, and the stack outputs that the user needs after deploying. */
@@ -21,6 +24,8 @@ export class GroupBackup extends LedgerBackup {
       else Annotations.of(this).addInfoV2(remark, text);
     }
     applyTagsAndWarnOfTargetMismatch(this, props.aws);
+    markPartAdded(this.storage, `group-${props.group ?? 1}`);
+    if (props.requiredParts !== undefined) warnOfMissingParts(this, this.storage, props.requiredParts);
     const hasDumps = Object.keys(props.fargate ?? {}).length > 0;
     if (props.vpc !== undefined)
       addStackOutput(this, 'Endpoints', listCaptureVpcEndpoints(Stack.of(this).region, hasDumps).join(', '));

@@ -17,12 +17,22 @@ export function createScheduleRole(scope: Construct, grant: Grant): Role {
 }
 
 /** Starts a state machine every hour. `because`: why the schedule's role may do so. */
-export function scheduleHourlyExecution(
+export const scheduleHourlyExecution = (scope: Construct, machine: StateMachine, purpose: SchedulePurpose): Role =>
+  scheduleHourlyCall(scope, 'states:StartExecution', machine.stateMachineArn, purpose);
+
+interface SchedulePurpose {
+  readonly description: string;
+  readonly because: string;
+}
+
+/** Calls the target `arn` every hour. `action`: the permission that this needs. */
+export function scheduleHourlyCall(
   scope: Construct,
-  { stateMachineArn: arn }: StateMachine,
-  { description, because }: { readonly description: string; readonly because: string },
+  action: string,
+  arn: string,
+  { description, because }: SchedulePurpose,
 ): Role {
-  const role = createScheduleRole(scope, { because, actions: ['states:StartExecution'], resources: [arn] });
+  const role = createScheduleRole(scope, { because, actions: [action], resources: [arn] });
   new CfnSchedule(scope, 'Schedule', {
     description,
     scheduleExpression: 'rate(1 hour)',

@@ -4,11 +4,10 @@ import type { StoreBytes } from '../../src/aws/sets/lambda-captures.ts';
 import type { CaptureOrder } from '../../src/core/ports.ts';
 import { type Captured, CaptureFailed } from '../../src/core/sets/receipts.ts';
 import type { FetchedSource } from '../../src/core/snapshots/capture-sources.ts';
-import { createGuardedHttp } from '../../src/io/http.ts';
 import { getAwsCaptures } from '../../src/protocols/captures-on-aws.ts';
 import { storeAbsentIdentitiesMarker } from '../../src/vault/sets/absent-identities.ts';
 import type { CaptureDeps } from './deps.ts';
-import { buildOutboundAllowlist } from './outbound.ts';
+import { createCaptureHttp } from './outbound.ts';
 
 /** Shorter than the Lambda's timeout (`lib/sets/start-capture.ts`), so that a slow node causes a named error. */
 const TIMEOUT_MINUTES = 4;
@@ -20,7 +19,7 @@ export async function captureComponentOverHttp(
   store: StoreBytes,
   order: CaptureOrder,
 ): Promise<Captured> {
-  const { clock, secrets, http = createGuardedHttp } = deps;
+  const { clock, secrets } = deps;
   const { component, node } = order;
   const capture = getAwsCaptures(source.protocol)[component];
   if (capture === undefined) {
@@ -31,7 +30,7 @@ export async function captureComponentOverHttp(
   const timer = setTimeout(() => controller.abort(createTimeoutError(order)), TIMEOUT_MINUTES * 60_000);
   try {
     return await capture(node, source, {
-      http: (urls, settings) => http(buildOutboundAllowlist(urls, source.private), settings),
+      http: (urls, settings) => createCaptureHttp(deps, urls, source.private, settings),
       signal: controller.signal,
       now: () => clock.now(),
       secret: ({ secretsManager = '' }) => readSecretValue(secretsManager, secrets),

@@ -11,6 +11,7 @@ import { createIdentitiesAndRdsTrackers } from '../capture-trackers.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { startCapture } from './contract.ts';
+import { readOwnerTags } from './owner-tags.ts';
 import { run } from './run.ts';
 import { createCaptureSourceByKind } from './sources.ts';
 
@@ -23,6 +24,7 @@ export const handler = serve(startCapture, run, (env) => {
   const deps = {
     ...ports,
     rds: createRdsClient(),
+    ownerTags: readOwnerTags(import.meta.dirname),
     ecs,
     encryption: createKmsEncryption(kms, env.ENVELOPE_KEY),
     secrets: new SecretsManagerClient(),

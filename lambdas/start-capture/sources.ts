@@ -18,13 +18,12 @@ import {
   type KeptIdentities,
 } from '../../src/core/snapshots/capture-sources.ts';
 import { toRdsRef } from '../../src/core/snapshots/snapshots.ts';
-import { createGuardedHttp } from '../../src/io/http.ts';
 import { captureIdentities, getIdentitiesEndpoint } from '../../src/protocols/splice/identities.ts';
 import { fetchScanFacts } from '../../src/protocols/splice/scan.ts';
 import { storeAbsentIdentitiesMarker } from '../../src/vault/sets/absent-identities.ts';
 import { type CaptureDeps } from './deps.ts';
 import { captureComponentOverHttp } from './fetched.ts';
-import { buildOutboundAllowlist } from './outbound.ts';
+import { createCaptureHttp } from './outbound.ts';
 import { captureWithSecretsManagerCopy } from './secret-copy.ts';
 
 export function createCaptureSourceByKind(
@@ -86,9 +85,9 @@ async function captureNodeIdentities(
   store: StoreBytes,
   order: CaptureOrder,
 ): Promise<Captured> {
-  const { clock, secrets, http: createHttp = createGuardedHttp } = deps;
+  const { clock, secrets } = deps;
   const { url, auth, participant } = source;
-  const http = createHttp(buildOutboundAllowlist([url, auth.tokenUrl], source.private));
+  const http = createCaptureHttp(deps, [url, auth.tokenUrl], source.private);
   const { clientSecretArn, ...client } = auth;
   const credentials = { ...client, clientSecret: () => readSecretValue(clientSecretArn, secrets) };
   const calls = { http, now: () => clock.now() };
@@ -108,6 +107,6 @@ async function fetchAndAddScanNotes(
   deps: CaptureDeps,
 ): Promise<Captured> {
   if (source.scan === undefined) return captured;
-  const http = (deps.http ?? createGuardedHttp)(buildOutboundAllowlist([source.scan], source.private));
+  const http = createCaptureHttp(deps, [source.scan], source.private);
   return { ...captured, notes: { ...captured.notes, ...(await fetchScanFacts(source.scan, http)) } };
 }

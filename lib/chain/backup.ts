@@ -10,6 +10,7 @@ import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { type AwsTarget, addStackOutput, applyTagsAndWarnOfTargetMismatch } from '../aws-target.ts';
 import { buildStateMachineArn } from '../machine-arn.ts';
+import { markPartAdded } from '../own-app.ts';
 import { listChainVpcEndpoints } from '../private-network.ts';
 import { Schedules } from '../sets/schedules.ts';
 import type { Storage } from '../storage.ts';
@@ -45,6 +46,7 @@ export class ChainBackup extends Construct {
   constructor(scope: Construct, id: string, props: ChainBackupProps) {
     super(scope, id);
     const { network, chain, storage, watch, group, members = false, timeZone = 'UTC' } = props;
+    markPartAdded(storage, `chain-${chain.node}`);
     const deliveries = members ? buildStateMachineArn(this, getDeliveryDispatchMachineName(network)) : undefined;
     const { node, protocol, everySeconds, enabled, vpc, genesis } = chain;
     const initial = ChainSettings.parse({ enabled, timesADay: DAY_SECONDS / everySeconds });

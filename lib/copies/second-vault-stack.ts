@@ -2,6 +2,7 @@ import { type App, CfnOutput } from 'aws-cdk-lib';
 import { AccountPrincipal, AnyPrincipal, Effect, PolicyStatement, type Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import type { Bucket } from 'aws-cdk-lib/aws-s3';
+import { getSnapshotRetention, listRdsNodes } from '../../src/config/aws/snapshots.ts';
 import { getRegionIfUsedInNames } from '../../src/config/named-region.ts';
 import type { Config } from '../../src/config/schema.ts';
 import {
@@ -14,6 +15,7 @@ import { NetworkStack } from '../network-stack.ts';
 import { createOrImportRetainedKey } from '../retained-key.ts';
 import { createVaultBucket, importRetainedBucket } from '../vault-bucket.ts';
 import { COPY_RECORDS_PATTERN } from './copy-snapshots.ts';
+import { PruneCopies } from './prune-copies.ts';
 import { getSecondVaultLocation, type SecondPlace } from './second-vault-location.ts';
 import { createSnapshotCopyRole, type SnapshotOrigin } from './snapshot-keeper.ts';
 
@@ -79,6 +81,8 @@ export class SecondVaultStack extends NetworkStack {
     });
     denyDeletionByOtherAccount(this.bucket, from.account, account);
     this.keeper = createSnapshotCopyRole(this, this.key, { network, ...from, namedRegion: regionInNames });
+    const keep = listRdsNodes(config).length > 0 ? getSnapshotRetention(config) : undefined;
+    if (keep !== undefined) new PruneCopies(this, network, { keep, timeZone: config.timeZone });
     new CfnOutput(this, 'Url', { value: this.bucket.s3UrlForObject(prefix) });
   }
 }

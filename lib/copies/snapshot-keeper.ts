@@ -23,7 +23,8 @@ export interface SnapshotOrigin {
 
 /**
  * The role that copies snapshots into the second account. Only one role of the first account may assume it. It cannot
- * delete, share, change or restore snapshots, so an attacker in the first account cannot remove the copies.
+ * delete, share, change or restore snapshots, so an attacker in the first account cannot remove the copies. Only
+ * the second account's own retention does (`PruneCopies`).
  */
 export function createSnapshotCopyRole(scope: Construct, key: Key, origin: SnapshotOrigin): Role {
   const { network, account, namedRegion } = origin;

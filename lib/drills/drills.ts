@@ -2,10 +2,13 @@ import { CfnOutput } from 'aws-cdk-lib';
 import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import { Construct } from 'constructs';
 import type { DrillRequest } from '../../lambdas/drill-begin/contract.ts';
-import type { DrilledNode } from '../../src/config/drilled-nodes.ts';
+import { type DrilledNode, getDrilledNodes } from '../../src/config/drilled-nodes.ts';
+import type { Config } from '../../src/config/schema.ts';
 import { getDrillMachineName } from '../../src/core/deployed-names.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
+import { type AwsTarget, applyTagsAndWarnOfTargetMismatch } from '../aws-target.ts';
+import { markPartAdded } from '../own-app.ts';
 import { createScheduleRole } from '../schedule-starts.ts';
 import type { Storage } from '../storage.ts';
 import { IsolatedNetwork } from './isolated-network.ts';
@@ -19,6 +22,26 @@ export interface DrillsProps {
   readonly everyDays: number;
   /** Whether drills may decrypt dumps and identities. Default: no. */
   readonly decrypts?: boolean;
+  /** Account, Region and tags of the config. Default: those of the stack. */
+  readonly aws?: AwsTarget | undefined;
+}
+
+/** The props that a config gives. Undefined if it has no `aws.drills`, or no node to drill. */
+export function buildDrillsProps(config: Config): Omit<DrillsProps, 'storage' | 'watch' | 'aws'> | undefined {
+  const nodes = getDrilledNodes(config);
+  const drills = config.aws?.drills;
+  if (drills === undefined || nodes.length === 0) return undefined;
+  return { nodes, everyDays: drills.every, decrypts: drills.open ?? false };
+}
+
+const DAY_MINUTES = 1440;
+/** 01:00 UTC, when the backups of midnight have usually ended. */
+const FIRST_START_MINUTE = 60;
+
+/** Spreads the nodes over the day: each drill restores databases, and an account may have only 40 by default. */
+function buildDailyCron(index: number, count: number): string {
+  const minute = (FIRST_START_MINUTE + Math.floor((index * DAY_MINUTES) / count)) % DAY_MINUTES;
+  return `cron(${minute % 60} ${Math.floor(minute / 60)} * * ? *)`;
 }
 
 /** Drills on AWS: the isolated network, the steps, the state machine, a schedule for each node, and alarms. */
@@ -28,8 +51,11 @@ export class Drills extends Construct {
   readonly workflow: DrillWorkflow;
   readonly alarms: Alarms;
 
-  constructor(scope: Construct, id: string, { storage, watch, nodes, everyDays, decrypts = false }: DrillsProps) {
+  constructor(scope: Construct, id: string, props: DrillsProps) {
     super(scope, id);
+    const { storage, watch, nodes, everyDays, decrypts = false } = props;
+    applyTagsAndWarnOfTargetMismatch(this, props.aws);
+    markPartAdded(storage, 'drills');
     this.network = new IsolatedNetwork(this, 'Network', { zones: nodes.some(({ clusters }) => clusters) ? 3 : 2 });
     this.steps = new DrillSteps(this, 'Steps', { storage, network: this.network, everyDays, decrypts });
     this.workflow = new DrillWorkflow(this, 'Workflow', this.steps, getDrillMachineName(storage.network));
@@ -39,11 +65,11 @@ export class Drills extends Construct {
       actions: ['states:StartExecution'],
       resources: [stateMachine.stateMachineArn],
     });
-    for (const { node } of nodes) {
+    for (const [index, { node }] of nodes.entries()) {
       const asked: DrillRequest = { node, by: 'schedule' };
       new CfnSchedule(this, `Schedule-${node}`, {
         description: `Ledgerhold: drills of ${node} in ${storage.network}. It asks every day whether one is due`,
-        scheduleExpression: 'rate(1 day)',
+        scheduleExpression: buildDailyCron(index, nodes.length),
         flexibleTimeWindow: { mode: 'OFF' },
         target: {
           arn: stateMachine.stateMachineArn,

@@ -21,6 +21,7 @@ import type { MemberAccounts } from '../../src/core/members/list.ts';
 import { type AwsTarget, applyTagsAndWarnOfTargetMismatch } from '../aws-target.ts';
 import { addRolePermission } from '../grants.ts';
 import { buildStateMachineArn } from '../machine-arn.ts';
+import { markPartAdded } from '../own-app.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 
@@ -53,6 +54,7 @@ export class MemberApi extends Construct {
 
   constructor(scope: Construct, id: string, { storage, members, chains, aws }: MemberApiProps) {
     super(scope, id);
+    markPartAdded(storage, 'member-api');
     applyTagsAndWarnOfTargetMismatch(this, aws);
     const deliveries = buildStateMachineArn(this, getDeliveryDispatchMachineName(storage.network));
     this.step = new StepLambda(this, 'Answer', {

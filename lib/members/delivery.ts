@@ -8,6 +8,7 @@ import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { type AwsTarget, applyTagsAndWarnOfTargetMismatch } from '../aws-target.ts';
 import { buildStateMachineArn } from '../machine-arn.ts';
+import { markPartAdded } from '../own-app.ts';
 import { scheduleHourlyExecution } from '../schedule-starts.ts';
 import type { Storage } from '../storage.ts';
 import { DeliverMember } from './deliver-member.ts';
@@ -41,6 +42,7 @@ export class Delivery extends Construct {
 
   constructor(scope: Construct, id: string, { storage, watch, accounts, off: none = [], aws }: DeliveryProps) {
     super(scope, id);
+    markPartAdded(storage, 'delivery');
     const { network } = storage;
     applyTagsAndWarnOfTargetMismatch(this, aws);
     const off = [...none];

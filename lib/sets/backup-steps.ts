@@ -15,9 +15,9 @@ import { FailRun } from './fail-run.ts';
 import type { IdentitiesSecrets } from './identities-secrets.ts';
 import { Preflight } from './preflight.ts';
 import { allowDescribingSnapshots, buildRdsArns } from './rds-permissions.ts';
-import { StartCapture } from './start-capture.ts';
+import { StartCapture, type StartCaptureProps } from './start-capture.ts';
 
-export interface BackupStepsProps {
+export interface BackupStepsProps extends Pick<StartCaptureProps, 'snapshotTags'> {
   readonly captures: CaptureSources;
   readonly secrets: IdentitiesSecrets;
   /** The private network of the nodes. */
@@ -42,11 +42,11 @@ export class BackupSteps extends Construct {
 
   constructor(scope: Construct, id: string, storage: Storage, props: BackupStepsProps) {
     super(scope, id);
-    const { captures, secrets, vpc, dumps, copiedElsewhere } = props;
+    const { captures, secrets, dumps, copiedElsewhere } = props;
     this.claimSlot = new ClaimSlot(this, storage);
     this.preflight = new Preflight(this, { network: storage.network, captures, copiedElsewhere });
     this.planWaves = new PlanWaves(this);
-    this.startCapture = new StartCapture(this, storage, { captures, secrets, vpc, dumps, copiedElsewhere });
+    this.startCapture = new StartCapture(this, storage, props);
     this.pollCapture = new PollCapture(this, storage, captures, dumps);
     this.finishCapture = new FinishCapture(this, storage, captures, dumps);
     this.sealManifest = new SealManifest(this, storage);

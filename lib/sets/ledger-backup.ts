@@ -64,6 +64,8 @@ export interface LedgerBackupProps {
   readonly secondVault?: SecondPlace | undefined;
   /** Whether snapshots are copied to the network's second vault. Default: whether `secondVault` is given. */
   readonly copiedElsewhere?: boolean;
+  /** Tags for the RDS snapshots, which also get their database's tags. Default: none. */
+  readonly snapshotTags?: Readonly<Record<string, string>> | undefined;
   /** Whether `DeliveryStack` delivers files to members, so that the dashboard shows them. Default: false. */
   readonly members?: boolean;
 }
@@ -97,7 +99,7 @@ export class LedgerBackup extends Construct {
     this.dumps = Object.keys(fargate).length === 0 ? undefined : new DumpTasks(this, 'Dumps', places);
     const copiedElsewhere = props.copiedElsewhere ?? props.secondVault !== undefined;
     const steps = { captures, secrets: this.identities, vpc, dumps: this.dumps, copiedElsewhere };
-    this.steps = new BackupSteps(this, 'Steps', this.storage, steps);
+    this.steps = new BackupSteps(this, 'Steps', this.storage, { ...steps, snapshotTags: props.snapshotTags });
     this.workflow = new BackupWorkflow(this, 'Backup', this.steps, getBackupMachineName(network, group));
     const { stateMachine } = this.workflow;
     this.schedules = new Schedules(this, 'Schedules', { stateMachine, nodes, timeZone });

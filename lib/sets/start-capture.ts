@@ -25,13 +25,15 @@ export interface StartCaptureProps {
   readonly vpc?: VpcPlacement | undefined;
   /** The Fargate tasks that dump databases. Undefined if no node has `fargate` in the config. */
   readonly dumps?: DumpTasks | undefined;
+  /** Tags for each RDS snapshot. */
+  readonly snapshotTags?: Readonly<Record<string, string>> | undefined;
 }
 
 export class StartCapture extends StepLambda<typeof startCapture> {
   constructor(
     scope: Construct,
     storage: Storage,
-    { captures, secrets, copiedElsewhere, vpc, dumps }: StartCaptureProps,
+    { captures, secrets, copiedElsewhere, vpc, dumps, snapshotTags }: StartCaptureProps,
   ) {
     super(scope, 'StartCapture', {
       step: startCapture,
@@ -39,6 +41,7 @@ export class StartCapture extends StepLambda<typeof startCapture> {
       // identities and Scan. A ledger-specific capture times out one minute before the Lambda does.
       timeout: Duration.minutes(5),
       vpc,
+      ...(snapshotTags && { list: { tags: snapshotTags } }),
       environment: {
         ...storage.lockingEnvironment,
         CAPTURES: stringifyCapturesWithinEnvLimit(storage.network, captures, dumps?.places),

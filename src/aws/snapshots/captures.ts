@@ -14,6 +14,7 @@ import {
   STALL_WARNING_SECONDS,
 } from '../../core/snapshots/rds.ts';
 import {
+  addOwnerTags,
   buildSnapshotTags,
   formatRdsAddress,
   isLedgerholdTag,
@@ -91,13 +92,16 @@ async function ensureSnapshotStarted(
     startedAt: toInstant(earlier?.createdAt ?? deps.clock.now()),
     settings: facts.settings,
   };
-  if (earlier === undefined) await createSnapshot(handle, deps.rds);
+  if (earlier === undefined) await createSnapshot(handle, deps);
   return handle;
 }
 
 /** The snapshot name is unique to this attempt. If it already exists, its tags must show that it is ours. */
-async function createSnapshot({ kind, id, source, tags }: Handle, rds: RDSClient): Promise<void> {
-  const Tags = toRdsTags(tags);
+async function createSnapshot(
+  { kind, id, source, tags, settings }: Handle,
+  { rds, ownerTags }: RdsDeps,
+): Promise<void> {
+  const Tags = toRdsTags(addOwnerTags(tags, { ...ownerTags, ...settings.tags }));
   try {
     await callRds(source, () =>
       kind === 'cluster'

@@ -34,7 +34,8 @@ export function createRdsCopier(deps: CopierDeps): SnapshotCopier {
       shareWith === undefined || updateSnapshotSharingUnlessBusy(here, order, { ValuesToAdd: [shareWith] }),
     unshare: async (order) =>
       shareWith === undefined || updateSnapshotSharingUnlessBusy(here, order, { ValuesToRemove: [shareWith] }),
-    begin: (order, now) => startSnapshotCopyUnlessBusy(order, now, deps),
+    begin: (order, now, originalTags) =>
+      startSnapshotCopyUnlessBusy(order, buildCopyTags(order, now, originalTags), deps),
     quotas: () => fetchSnapshotQuotas(there),
   };
 }
@@ -66,11 +67,11 @@ async function updateSnapshotSharingUnlessBusy(
 
 async function startSnapshotCopyUnlessBusy(
   order: CopyOrder,
-  now: Date,
+  tags: CopyOrder['tags'],
   { there, key: KmsKeyId }: CopierDeps,
 ): Promise<boolean> {
   const { kind, id, source } = order;
-  const common = { KmsKeyId, Tags: toRdsTags(buildCopyTags(order, now)), CopyTags: false };
+  const common = { KmsKeyId, Tags: toRdsTags(tags), CopyTags: false };
   const outcome = await callRdsAndClassifyOutcome(source.id, () =>
     kind === 'cluster'
       ? there.send(

@@ -1,4 +1,6 @@
 import {
+  type DBClusterSnapshot,
+  type DBSnapshot,
   DeleteDBClusterSnapshotCommand,
   DeleteDBSnapshotCommand,
   paginateDescribeDBClusterSnapshots,
@@ -35,7 +37,13 @@ export function createSnapshotJanitor(client: RDSClient, network: string): Snaps
       }
       return found;
     },
-    remove: (snapshot) => deleteSnapshot(client, network, snapshot),
+    remove: async ({ kind, id, name = id }) => {
+      // IAM also denies deleting other snapshots. This check catches a wrong call earlier.
+      if (!name.startsWith(getSnapshotPrefix(network))) {
+        throw new SnapshotsUnavailable(`${name} is not a snapshot of ${network}`, 'This is a bug: report it.');
+      }
+      return deleteSnapshot(client, kind, name);
+    },
   };
 }
 
@@ -45,6 +53,11 @@ interface ManualSnapshot {
   readonly status: string | undefined;
   readonly key: string | undefined;
   readonly tags: readonly Tag[];
+  /** The database that it was taken from. */
+  readonly source?: string | undefined;
+  readonly createdAt?: Date | undefined;
+  /** For a copy of an instance's snapshot: when the original was taken. */
+  readonly originalCreatedAt?: Date | undefined;
 }
 
 /** All manual snapshots of the account, 100 a call: RDS cannot filter by tag or prefix. Throws `SnapshotsUnavailable`. */
@@ -52,22 +65,34 @@ export async function* listManualSnapshots(client: RDSClient): AsyncGenerator<Ma
   const filter = { SnapshotType: 'manual', MaxRecords: 100 };
   try {
     for await (const { DBSnapshots = [] } of paginateDescribeDBSnapshots({ client }, filter)) {
-      for (const { DBSnapshotIdentifier: id, Status: status, KmsKeyId: key, TagList: tags = [] } of DBSnapshots)
-        yield { kind: 'instance', id, status, key, tags };
+      for (const each of DBSnapshots) {
+        const { DBSnapshotIdentifier: id, DBInstanceIdentifier: source, OriginalSnapshotCreateTime } = each;
+        yield {
+          kind: 'instance',
+          id,
+          source,
+          originalCreatedAt: OriginalSnapshotCreateTime,
+          ...pickCommonFields(each),
+        };
+      }
     }
     for await (const { DBClusterSnapshots = [] } of paginateDescribeDBClusterSnapshots({ client }, filter)) {
-      for (const {
-        DBClusterSnapshotIdentifier: id,
-        Status: status,
-        KmsKeyId: key,
-        TagList: tags = [],
-      } of DBClusterSnapshots)
-        yield { kind: 'cluster', id, status, key, tags };
+      for (const each of DBClusterSnapshots) {
+        const { DBClusterSnapshotIdentifier: id, DBClusterIdentifier: source } = each;
+        yield { kind: 'cluster', id, source, ...pickCommonFields(each) };
+      }
     }
   } catch (error) {
     throw createUnavailableError('list the snapshots', error);
   }
 }
+
+const pickCommonFields = ({ Status, KmsKeyId, TagList = [], SnapshotCreateTime }: DBSnapshot | DBClusterSnapshot) => ({
+  status: Status,
+  key: KmsKeyId,
+  tags: TagList,
+  createdAt: SnapshotCreateTime,
+});
 
 /** Reads the backup attempt from a snapshot's tags. Undefined unless the snapshot's name matches those tags. */
 export function parseAttemptFromTags({ kind, id, tags }: ManualSnapshot): Attempt | undefined {
@@ -95,12 +120,7 @@ function toManagedSnapshotIfOwned(found: ManualSnapshot, network: string, node: 
   return { kind, id, ...(name === id ? {} : { name }), status, slot, fence };
 }
 
-async function deleteSnapshot(client: RDSClient, network: string, snapshot: ManagedSnapshot): Promise<SnapshotRemoval> {
-  const { kind, name: id = snapshot.id } = snapshot;
-  // IAM also denies deleting other snapshots. This check catches a wrong call earlier.
-  if (!id.startsWith(getSnapshotPrefix(network))) {
-    throw new SnapshotsUnavailable(`${id} is not a snapshot of ${network}`, 'This is a bug: report it.');
-  }
+export async function deleteSnapshot(client: RDSClient, kind: SnapshotKind, id: string): Promise<SnapshotRemoval> {
   const command =
     kind === 'instance'
       ? new DeleteDBSnapshotCommand({ DBSnapshotIdentifier: id })

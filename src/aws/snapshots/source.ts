@@ -15,6 +15,8 @@ export interface RdsDeps {
   readonly rds: RDSClient;
   readonly vault: Vault;
   readonly clock: Clock;
+  /** `aws.tags` of the config. Snapshots get them, and their database's tags, which win. */
+  readonly ownerTags?: Readonly<Record<string, string>>;
   /** Set if snapshots are copied elsewhere. Checks for the default RDS key, which other accounts cannot use. */
   readonly isDefaultKey?: (kmsKey: string) => Promise<boolean>;
 }

@@ -5,7 +5,7 @@ import { formatCount } from '../format-count.ts';
 import { attemptFields, ComponentName, Instant, NodeName, Seq, Sha256 } from '../names.ts';
 import type { SnapshotQuotas } from './quota.ts';
 import { MAX_SNAPSHOT_SECONDS } from './rds.ts';
-import { isLedgerholdTag, SnapshotKind, type SnapshotReference } from './snapshots.ts';
+import { addOwnerTags, isLedgerholdTag, SnapshotKind, type SnapshotReference } from './snapshots.ts';
 
 /** A snapshot of a set in the first vault that has no copy in the second one. */
 export const UncopiedSnapshot = z.strictObject({ node: NodeName, seq: Seq, component: ComponentName });
@@ -48,11 +48,24 @@ const TAG = { set: 'ledgerhold:set', receipt: 'ledgerhold:receipt', copyOf: 'led
 /** When the copy was requested, by the clock of the requesting machine. A second attempt may have another time. */
 const REQUESTED_AT_TAG = 'ledgerhold:asked-at';
 
-/** Builds the tags for the copy request: the order's tags, and the request time. */
-export const buildCopyTags = ({ tags }: CopyOrder, now: Date): Record<string, string> => ({
-  ...tags,
-  [REQUESTED_AT_TAG]: now.toISOString(),
-});
+/** Builds the tags for the copy request: the order's tags, the request time, and the owner's tags of the original. */
+export const buildCopyTags = ({ tags }: CopyOrder, now: Date, originalTags: CopyOrder['tags']) =>
+  addOwnerTags({ ...tags, [REQUESTED_AT_TAG]: now.toISOString() }, originalTags);
+
+/** The set that a copy belongs to. Undefined if its tags name none. */
+export function parseCopiedSetFromTags(tags: CopyOrder['tags']): { node: string; seq: number } | undefined {
+  const [, node, seq] = /^(.+)\/(\d+)$/.exec(tags[TAG.set] ?? '') ?? [];
+  return node === undefined ? undefined : { node, seq: Number(seq) };
+}
+
+/** Why RDS cannot copy the snapshots of a database, and what to do. Undefined if it can. */
+export function explainWhyNotCopyable(database: { kind: SnapshotKind; source: string; engine: string }) {
+  if (database.kind === 'instance' || database.engine.startsWith('aurora')) return undefined;
+  return {
+    message: `${database.source} is a Multi-AZ DB cluster, and RDS cannot copy its snapshots to the second vault`,
+    remedy: 'Dump it instead (`postgres` with `fargate`), or move it to a Multi-AZ instance or to Aurora.',
+  };
+}
 
 /** When the copy was requested. Undefined if it has no such tag. */
 export function getCopyRequestTime({ tags }: Pick<FoundSnapshot, 'tags'>): Date | undefined {
@@ -106,7 +119,7 @@ export interface SnapshotCopier {
   /** Ends the sharing. Does nothing if the original is gone. */
   unshare(order: CopyOrder): Promise<boolean>;
   /** Starts the copy. Resolves to false if RDS cannot copy now. If the name is taken, `copy` returns that snapshot. */
-  begin(order: CopyOrder, now: Date): Promise<boolean>;
+  begin(order: CopyOrder, now: Date, originalTags: CopyOrder['tags']): Promise<boolean>;
   /** Quotas for manual snapshots in the second account. */
   quotas(): Promise<SnapshotQuotas>;
 }
@@ -186,7 +199,7 @@ export function assertCopyQuotaAvailable(kind: SnapshotKind, startedCopyCount: n
   if (used + startedCopyCount < max) return;
   throw new SnapshotNotCopied(
     `the second account may have ${max} manual snapshots of ${kind}s in that Region, and already has ${used + startedCopyCount}`,
-    'Delete copies there that nobody needs, or ask for more in Service Quotas of that account.',
+    'Deploy the second vault’s stack, whose retention deletes old copies. Or ask for more in Service Quotas of that account.',
   );
 }
 

@@ -1,5 +1,6 @@
 import type { Calendar } from '../time/calendar.ts';
 import type { RetentionCounts } from './budget.ts';
+import type { SnapshotRemoval } from './janitor.ts';
 import type { SnapshotKind } from './snapshots.ts';
 
 /** A copy of a snapshot in the second vault's account. */
@@ -16,6 +17,12 @@ export interface StoredCopy {
   readonly seq: number;
   /** Whether it has `KEEP_TAG`. */
   readonly isPinned: boolean;
+}
+
+/** The finished copies of one network. Rejects with `SnapshotsUnavailable`. */
+export interface CopyStore {
+  list(): Promise<readonly StoredCopy[]>;
+  remove(copy: StoredCopy): Promise<SnapshotRemoval>;
 }
 
 /** The owner of the second account protects a backup's copies with this tag on any of them. */

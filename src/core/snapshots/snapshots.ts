@@ -109,6 +109,25 @@ export const AFTER_TAG = 'ledgerhold:after:';
 /** Whether Ledgerhold set this tag. Others, such as an organisation's tag policies, may tag our snapshots too. */
 export const isLedgerholdTag = (name: string): boolean => name.startsWith('ledgerhold:');
 
+/** RDS allows 50 tags on a snapshot. One is left for the tag that protects a copy from retention. */
+const MAX_TAGS = 49;
+/** The characters that RDS accepts in tags. CloudFormation accepts more. */
+const TAG_TEXT = /^[\p{L}\p{Z}\p{N}_.:/=+@-]*$/u;
+
+/**
+ * Adds the owner's tags, such as those for cost allocation, to ours. Leaves out any that RDS would refuse or has no room
+ * for, because a tag must never cost a backup.
+ */
+export function addOwnerTags(
+  ours: Readonly<Record<string, string>>,
+  owners: Readonly<Record<string, string>>,
+): Record<string, string> {
+  const accepted = Object.entries(owners).filter(
+    ([name, value]) => !isLedgerholdTag(name) && !/^(aws|rds):/i.test(name) && TAG_TEXT.test(name + value),
+  );
+  return { ...ours, ...Object.fromEntries(accepted.slice(0, Math.max(0, MAX_TAGS - Object.keys(ours).length))) };
+}
+
 /**
  * Tags for the call that creates a snapshot. Nobody can know the digests before the predecessors have ended, so the
  * snapshot itself proves its order. An existing snapshot is accepted only if it has exactly these tags.

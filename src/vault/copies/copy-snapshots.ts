@@ -7,6 +7,7 @@ import {
   assertCopyWithinTimeLimit,
   assertSourceMatchesReference,
   type CopyOrder,
+  explainWhyNotCopyable,
   type FoundSnapshot,
   getCopyRequestTime,
   isSnapshotCompleteOrThrow,
@@ -188,14 +189,14 @@ async function shareSnapshotAndStartCopy(
 ): Promise<CopyStatus> {
   const { order, reference } = wanted;
   const { copier, clock, journal } = ports;
-  const source = await requireEncryptedSourceSnapshot(wanted, copier);
+  const source = await requireCopyableSourceSnapshot(wanted, copier);
   if (!isSnapshotCompleteOrThrow(`snapshot ${order.source.id}`, source.status)) return { is: 'waiting', wanted };
   const sameKind = startedCopies.filter((each) => 'wanted' in each && each.wanted.order.kind === order.kind);
   assertCopyQuotaAvailable(order.kind, sameKind.length, quotas);
   const requested = await withUnshareOnFailure(
     order,
     ports,
-    async () => (await copier.share(order)) && copier.begin(order, clock.now()),
+    async () => (await copier.share(order)) && copier.begin(order, clock.now(), source.tags),
   );
   if (!requested) return { is: 'waiting', wanted };
   const { node, component } = reference;
@@ -203,11 +204,13 @@ async function shareSnapshotAndStartCopy(
   return { is: 'going', wanted, lookAgainSeconds: SHORT_POLL_SECONDS };
 }
 
-async function requireEncryptedSourceSnapshot(
+async function requireCopyableSourceSnapshot(
   { order, reference }: PendingCopy,
   copier: SnapshotCopier,
 ): Promise<FoundSnapshot> {
   const { id } = order.source;
+  const refusal = explainWhyNotCopyable(reference);
+  if (refusal !== undefined) throw new SnapshotNotCopied(refusal.message, refusal.remedy);
   if (reference.kmsKey === null) {
     throw new SnapshotNotCopied(
       `snapshot ${id} is not encrypted, and the second vault accepts only encrypted ones`,

@@ -61,6 +61,20 @@ async function taken(address?: RdsSource) {
 }
 
 describe('a snapshot', () => {
+  test('has the tags of the config and of its database, as far as RDS takes them', async () => {
+    const many = Array.from({ length: 48 }, (_, n) => ({ Key: `tag-${n}`, Value: '' }));
+    rds.addInstance('ledger', { TagList: [{ Key: 'team', Value: 'db' }, { Key: 'aws:stack', Value: 'x' }, ...many] });
+    const ownerTags = { team: 'all', 'cost-center': '7', odd: 'a, b', 'ledgerhold:node': 'other' };
+    const handle = await start(undefined, { ownerTags });
+    const owners = [{ Key: 'team', Value: 'db' }, { Key: 'cost-center', Value: '7' }, ...many];
+    expect(created()).toMatchObject([
+      { params: { Tags: [...TAGS, ...owners].slice(0, 49).map(({ Key }) => ({ Key })) } },
+    ]);
+    expect(rds.world.snapshots.get(ID)?.shape.TagList?.slice(0, 8)).toEqual([...TAGS, ...owners.slice(0, 2)]);
+    pass(120);
+    expect(await ends().poll(handle, 0)).toMatchObject({ ended: true });
+  });
+
   test('is asked for by its name with the proof of its order, polled, and cited by a reference in the vault', async () => {
     const captured = await taken();
     expect(created()).toMatchObject([

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { buildOutboundAllowlist } from '../../../lambdas/start-capture/outbound.ts';
+import { buildOutboundAllowlist, createCaptureHttp } from '../../../lambdas/start-capture/outbound.ts';
 import { parseAllowedUrl } from '../../../src/io/http-guard.ts';
 
 test('a Lambda calls the hosts that the config names, and private addresses only inside a private network', () => {
@@ -9,4 +9,12 @@ test('a Lambda calls the hosts that the config names, and private addresses only
   const origins = hosts.map((host) => `https://${host}`);
   expect(buildOutboundAllowlist(urls, true)).toEqual({ origins, hosts });
   expect(() => parseAllowedUrl('http://wallet.internal/api', buildOutboundAllowlist(urls, true))).toThrow();
+});
+
+test('a private address without `vpc` is refused before any call, and the remedy names `vpc`', async () => {
+  const call = (url: string) => createCaptureHttp({}, [url], false, { resolve: async () => [loopback] })(url);
+  const loopback = { address: '127.0.0.1', family: 4 };
+  const remedy = expect.stringContaining('`vpc`');
+  await expect(call('https://127.0.0.1:9/api')).rejects.toMatchObject({ name: 'OriginNotAllowed', remedy });
+  await expect(call('https://wallet.localhost:9/api')).rejects.toMatchObject({ name: 'AddressRefused', remedy });
 });

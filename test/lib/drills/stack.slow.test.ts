@@ -64,7 +64,7 @@ describe('drills on AWS', () => {
     const schedules = Object.values(template.findResources('AWS::Scheduler::Schedule'));
     expect(
       schedules.map(({ Properties }) => [Properties.ScheduleExpression, JSON.parse(Properties.Target.Input)]),
-    ).toEqual([['rate(1 day)', { asked: { node: 'one', by: 'schedule' } }]]);
+    ).toEqual([['cron(0 1 * * ? *)', { asked: { node: 'one', by: 'schedule' } }]]);
   });
 
   test('have alarms for a drill that failed, is overdue or was not finished', () => {

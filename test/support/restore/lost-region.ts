@@ -34,7 +34,7 @@ export async function startNetworkWithSecondVault() {
       await takeSnapshot(rds, wanted.reference);
       await copier.share(wanted.order);
       there.world.course = () => holdStatus('available', 100);
-      await copier.begin(wanted.order, new Date(clock.now));
+      await copier.begin(wanted.order, new Date(clock.now), {});
       const copy = await copier.copy(wanted.order);
       if (copy === undefined) throw new Error('RDS has made the copy');
       await writeSnapshotCopyRecord(wanted, copy, second);

@@ -1,0 +1,58 @@
+import { Annotations, Aspects } from 'aws-cdk-lib';
+import type { Construct } from 'constructs';
+import { getDrilledNodes } from '../src/config/drilled-nodes.ts';
+import { groupNodesIntoStacks } from '../src/config/node-groups.ts';
+import { isChainNode } from '../src/config/order.ts';
+import type { Config } from '../src/config/schema.ts';
+import type { Storage } from './storage.ts';
+
+/** A construct that a config needs beside its first `LedgerBackup`. */
+export interface RequiredPart {
+  /** Such as `drills` or `chain-NODE`. An app acknowledges its warning as `ledgerhold:missing-<id>`. */
+  readonly id: string;
+  /** What is lost without it, and how to add it. */
+  readonly warning: string;
+}
+
+const addedParts = new WeakMap<Storage, Set<string>>();
+
+/** Records that the app has this part for the network of `storage`. */
+export function markPartAdded(storage: Storage, id: string): void {
+  addedParts.set(storage, (addedParts.get(storage) ?? new Set()).add(id));
+}
+
+export function listRequiredParts(config: Config): RequiredPart[] {
+  const hasAccounts = config.members?.some((member) => 'account' in member) === true;
+  const describe = (id: string, loss: string, construct: string, props: string): RequiredPart => ({
+    id,
+    warning: `${loss}: add \`${construct}\` with the props of \`${props}\`, or use \`createStacks\``,
+  });
+  return [
+    ...groupNodesIntoStacks(config)
+      .map(({ captures }, index) =>
+        describe(`group-${index + 1}`, `no backup of ${Object.keys(captures).join(', ')}`, 'LedgerBackup', 'backupsOf'),
+      )
+      .slice(1),
+    ...config.nodes
+      .filter(isChainNode)
+      .map(({ name }) => describe(`chain-${name}`, `no backup of the chain ${name}`, 'ChainBackup', 'chainsOf')),
+    ...(hasAccounts ? [describe('delivery', 'no deliveries to members', 'Delivery', 'deliveryOf')] : []),
+    ...(hasAccounts && config.aws !== undefined
+      ? [describe('member-api', 'no API for members', 'MemberApi', 'memberApiOf')]
+      : []),
+    ...(getDrilledNodes(config).length > 0 ? [describe('drills', 'no drills', 'Drills', 'drillsOf')] : []),
+  ];
+}
+
+/** Warns at synthesis, when the app is complete, of each part that it lacks. No alarm would report that. */
+export function warnOfMissingParts(scope: Construct, storage: Storage, parts: readonly RequiredPart[]): void {
+  Aspects.of(scope).add({
+    visit: (node) => {
+      if (node !== scope) return;
+      for (const { id, warning } of parts) {
+        if (addedParts.get(storage)?.has(id) === true) continue;
+        Annotations.of(scope).addWarningV2(`ledgerhold:missing-${id}`, `this app has ${warning}`);
+      }
+    },
+  });
+}

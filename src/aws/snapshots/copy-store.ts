@@ -1,0 +1,28 @@
+import type { RDSClient } from '@aws-sdk/client-rds';
+import { getSnapshotCopyPattern } from '../../core/deployed-names.ts';
+import { parseCopiedSetFromTags } from '../../core/snapshots/copies.ts';
+import { type CopyStore, KEEP_TAG, type StoredCopy } from '../../core/snapshots/copy-retention.ts';
+import { TAG } from '../../core/snapshots/snapshots.ts';
+import { toTagRecord } from './describe.ts';
+import { deleteSnapshot, listManualSnapshots } from './janitor.ts';
+
+/** Lists and deletes one network's copies in the second vault's account and Region. Both name and tags must match. */
+export function createCopyStore(client: RDSClient, network: string): CopyStore {
+  const namePattern = new RegExp(`^${getSnapshotCopyPattern(network).replaceAll('?', '[0-9a-f]')}$`);
+  return {
+    list: async () => {
+      const copies: StoredCopy[] = [];
+      for await (const snapshot of listManualSnapshots(client)) {
+        const { kind, id = '', status, source, createdAt, originalCreatedAt } = snapshot;
+        const tags = toTagRecord(snapshot.tags);
+        const set = parseCopiedSetFromTags(tags);
+        if (!namePattern.test(id) || tags[TAG.network] !== network || set === undefined) continue;
+        if (status !== 'available' || source === undefined || createdAt === undefined) continue;
+        const takenAt = originalCreatedAt ?? createdAt;
+        copies.push({ kind, id, source, copiedAt: createdAt, takenAt, ...set, isPinned: KEEP_TAG in tags });
+      }
+      return copies;
+    },
+    remove: ({ kind, id }) => deleteSnapshot(client, kind, id),
+  };
+}

@@ -1,0 +1,67 @@
+import { expect, test } from '@jest/globals';
+import { countMaxSets, type RetentionCounts } from '../../../src/core/snapshots/budget.ts';
+import { explainWhyNotCopyable } from '../../../src/core/snapshots/copies.ts';
+import { type StoredCopy, selectExpiredCopies } from '../../../src/core/snapshots/copy-retention.ts';
+import { createCalendar } from '../../../src/core/time/calendar.ts';
+
+const atHour = (hour: number) => new Date(Date.UTC(2026, 0, 5, hour));
+const calendar = createCalendar('UTC');
+
+const copy = (seq: number, source: string, hour = 4 * seq, more: Partial<StoredCopy> = {}): StoredCopy => ({
+  kind: 'instance',
+  id: `${source}${seq}`,
+  source,
+  copiedAt: atHour(hour),
+  takenAt: atHour(hour),
+  node: 'n',
+  seq,
+  isPinned: false,
+  ...more,
+});
+
+function prune(copies: readonly StoredCopy[], keep: RetentionCounts, hour = 10_000): StoredCopy[] {
+  const expired = new Set(selectExpiredCopies(copies, keep, calendar, atHour(hour)));
+  return copies.filter((each) => !expired.has(each));
+}
+const listKept = (...args: Parameters<typeof prune>) => prune(...args).map(({ id }) => id);
+
+test('copies stay within the budget, and a replaced database ages out but for its last backup', () => {
+  const keep = { keepLast: 6, daily: 3, weekly: 2 };
+  let copies: StoredCopy[] = [];
+  for (let seq = 0; seq < 6 * 40; seq++) {
+    const sources = seq < 6 * 20 ? ['a', 'b'] : ['new-a', 'new-b'];
+    copies = prune([...copies, ...sources.map((source) => copy(seq, source))], keep, 4 * seq);
+    if (seq < 6 * 20) expect(copies.length).toBeLessThanOrEqual(2 * countMaxSets(4 * 3600, keep));
+  }
+  const seqs = [119, 209, 227, 233, 234, 235, 236, 237, 238, 239];
+  expect(copies.map(({ seq }) => seq)).toEqual(seqs.flatMap((seq) => [seq, seq]));
+});
+
+test('the last complete backup stays while a newer one lacks a copy', () => {
+  const copies = [copy(1, 'a'), copy(1, 'b'), copy(2, 'a'), copy(2, 'b'), copy(3, 'a')];
+  expect(listKept(copies, { keepLast: 1 })).toEqual(['a2', 'b2', 'a3']);
+});
+
+test('the newest backup stays if it was copied first', () => {
+  expect(listKept([copy(3, 'a', 1), copy(2, 'a', 2), copy(1, 'a', 3)], { keepLast: 1 })).toEqual(['a3', 'a1']);
+});
+
+test('a pinned backup and a copy that is not yet recorded stay', () => {
+  const pinned = [copy(1, 'a', 4, { isPinned: true }), copy(1, 'b')];
+  const late = copy(3, 'a', 12, { copiedAt: atHour(99) });
+  const copies = [...pinned, copy(2, 'a'), late, copy(4, 'a'), copy(4, 'b')];
+  expect(listKept(copies, { keepLast: 1 }, 100)).toEqual(['a1', 'b1', 'a3', 'a4', 'b4']);
+});
+
+test('neither changed tags nor a flood of new copies push out earlier days', () => {
+  const days = [0, 24].flatMap((hour) => [copy(hour, 'a', hour), copy(hour, 'b', hour)]);
+  const retagged = days.map((each, index) => ({ ...each, node: 'other', seq: index }));
+  const flood = Array.from({ length: 50 }, (_, n) => copy(100 + n, 'a', 48));
+  expect(listKept([...retagged, ...flood], { keepLast: 2, daily: 3 }).slice(0, 4)).toEqual(['a0', 'b0', 'a24', 'b24']);
+});
+
+test('of all kinds of database, only a Multi-AZ cluster cannot be copied', () => {
+  expect(explainWhyNotCopyable({ kind: 'instance', source: 'db', engine: 'postgres' })).toBeUndefined();
+  expect(explainWhyNotCopyable({ kind: 'cluster', source: 'db', engine: 'aurora-postgresql' })).toBeUndefined();
+  expect(explainWhyNotCopyable({ kind: 'cluster', source: 'db', engine: 'postgres' })?.message).toMatch(/Multi-AZ/);
+});
