@@ -1,0 +1,24 @@
+# A Canton synchronizer, backed up on AWS (docs/deploy.md).
+# `cdk deploy` creates the vault and its keys. `ledgerhold init --outputs outputs.json` then writes them here.
+
+network: my-synchronizer
+
+# Where the stacks are deployed. Check both.
+aws: { account: '111111111111', region: eu-central-1 }
+
+timeZone: UTC
+
+nodes:
+  - name: synchronizer-1
+    protocol: canton
+    every: 4 hours
+    # Identifiers of RDS instances. For Aurora, write rdsCluster instead of rds.
+    components:
+      participant: { rds: put-your-participant-database-here }
+      mediator: { rds: put-your-mediator-database-here }
+      sequencer: { rds: put-your-sequencer-database-here }
+    # If it is only reachable in a private network:
+    # vpc: { id: vpc-…, subnets: [subnet-…], securityGroups: [sg-…] }
+
+# Who gets the alarms:
+# notify: { emails: [ops@example.com] }

@@ -1,0 +1,25 @@
+# The chain of a consortium, backed up on AWS (docs/deploy.md).
+# `cdk deploy` creates the vault and its keys. `ledgerhold init --outputs outputs.json` then writes them here.
+
+network: my-consortium
+
+# Where the stacks are deployed. Check both.
+aws: { account: '111111111111', region: eu-central-1 }
+
+timeZone: UTC
+
+nodes:
+  - name: consortium
+    protocol: ethereum
+    client: besu
+    enabled: true
+    timesADay: 4
+    # The node that blocks are read from, and those that must agree with it.
+    monitor: { rpc: 'https://put-your-monitor-here.example.com' }
+    validators:
+      - { name: bank-a, rpc: 'https://put-your-validator-here.example.com' }
+    # If it is only reachable in a private network:
+    # vpc: { id: vpc-…, subnets: [subnet-…], securityGroups: [sg-…] }
+
+# Who gets the alarms:
+# notify: { emails: [ops@example.com] }

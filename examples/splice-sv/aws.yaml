@@ -1,0 +1,33 @@
+# A Splice super validator, backed up on AWS (docs/deploy.md).
+# `cdk deploy` creates the vault and its keys. `ledgerhold init --outputs outputs.json` then writes them here.
+
+network: my-super-validator
+
+# Where the stacks are deployed. Check both.
+aws: { account: '111111111111', region: eu-central-1 }
+
+timeZone: UTC
+
+nodes:
+  - name: sv-1
+    protocol: splice-sv
+    every: 4 hours
+    identities:
+      url: https://put-your-sv-host-here.example.com/api/sv
+      auth:
+        tokenUrl: https://put-your-token-host-here.example.com/oauth/token
+        clientId: put-your-client-id-here
+        # The whole ARN, with the six characters at its end.
+        clientSecret: { secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:put-your-secret-here-AbCdEf' }
+        audience: https://canton.network.global
+    # Identifiers of RDS instances. For Aurora, write rdsCluster instead of rds.
+    components:
+      apps: { role: app, rds: put-your-apps-database-here }
+      participant: { rds: put-your-participant-database-here }
+      mediator: { rds: put-your-mediator-database-here }
+      sequencer: { rds: put-your-sequencer-database-here }
+    # If it is only reachable in a private network:
+    # vpc: { id: vpc-…, subnets: [subnet-…], securityGroups: [sg-…] }
+
+# Who gets the alarms:
+# notify: { emails: [ops@example.com] }

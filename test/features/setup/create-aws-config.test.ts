@@ -1,0 +1,47 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { findAwsProblems } from '../../../src/config/aws/problems.ts';
+import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
+import { writeAwsConfigAndCdkApp } from '../../../src/features/setup/create-aws-config.ts';
+
+let folder: string;
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'ledgerhold-init-aws-'));
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+const childEnv = { AWS_ACCOUNT_ID: '123456789012', AWS_REGION: 'us-east-2' };
+const init = (protocol: string) =>
+  writeAwsConfigAndCdkApp({ resolvePath: (path) => join(folder, path), childEnv }, { configFile: 'c.yaml', protocol });
+const read = (name: string) => readFileSync(join(folder, name), 'utf8');
+
+test.each(['splice', 'splice-sv', 'canton', 'ethereum', 'multichain'])(
+  '%s: every run can succeed',
+  async (protocol) => {
+    await init(protocol);
+    const config = parseConfigForCdkDeploy('c.yaml', read('c.yaml').replaceAll(/put-your-([\w-]+)-here/g, '$1'));
+    expect(config).toMatchObject({
+      aws: { account: '123456789012', region: 'us-east-2' },
+      nodes: [{ protocol, enabled: true }],
+    });
+    expect(findAwsProblems(config, { isDeploying: true })).toEqual([]);
+    expect(read('c.yaml')).not.toMatch(/111111111111|eu-central-1/);
+    expect(JSON.parse(read('cdk.json'))).toMatchObject({
+      app: 'node ledgerhold-app.cjs',
+      context: { config: 'c.yaml' },
+    });
+  },
+);
+
+test('an existing CDK app and an existing config stay as they are', async () => {
+  writeFileSync(join(folder, 'cdk.json'), '{}');
+  expect(await init('canton')).toMatchObject({ cdkFiles: [] });
+  await expect(init('splice')).rejects.toMatchObject({ name: 'FileExists' });
+  expect([read('cdk.json'), read('c.yaml')]).toEqual(['{}', expect.stringContaining('protocol: canton')]);
+});
+
+test('a ledger that AWS cannot back up is refused', async () => {
+  await expect(init('lightning')).rejects.toMatchObject({ name: 'UsageError' });
+});
