@@ -84,10 +84,19 @@ const Retention = z
   .partial()
   .refine((policy) => Object.keys(policy).length > 0, { error: 'give at least one of keepLast, daily, weekly' });
 
+/** Whoever knows the address of a chat's webhook can post there, so it may be a secret. */
+const Chat = z.strictObject({ url: z.union([ServiceUrl, Secret]) });
+
 const Notify = z
   .strictObject({
     command: z.array(z.string().min(1)).min(1).describe('Program and arguments. It gets the report on stdin'),
     webhook: z.strictObject({ url: ServiceUrl, secret: Secret.optional() }),
+    slack: Chat.describe('An incoming webhook of Slack, or of a chat that takes its format'),
+    teams: Chat.describe('A webhook of Microsoft Teams, from its Workflows app'),
+    pagerDuty: z.strictObject({
+      routingKey: Secret.describe('The integration key of an Events API v2 integration'),
+      url: ServiceUrl.optional().describe('Default: https://events.pagerduty.com/v2/enqueue'),
+    }),
     deadMansSwitch: z.strictObject({ url: ServiceUrl, every: Seconds.optional() }),
     emails: z
       .array(z.email())

@@ -3,12 +3,20 @@ import { createHmac } from 'node:crypto';
 import { defineError, LedgerholdError } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Http, HttpCall } from '../../io/http.ts';
+import { RequestTimedOut } from '../../io/http-errors.ts';
 import { withRetry } from '../../io/retry.ts';
 import { startAbortTimer } from '../../local/timers.ts';
-import { type Channel, type Notification, NotificationRefused } from './alarm-board.ts';
+import { NotificationRefused } from './alarm-board.ts';
+import type { Message } from './notifications/formats.ts';
 
 /** A notification was not accepted. It is sent again later. */
 export const NotificationFailed = defineError('NotificationFailed', 'external');
+
+export interface Receiver {
+  readonly name: string;
+  /** Rejects with a `LedgerholdError`; with `NotificationRefused` if sending the same again will not help. */
+  readonly send: (message: Message, signal: AbortSignal) => Promise<void>;
+}
 
 /** After this time a command is killed. */
 const COMMAND_TIMEOUT_SECONDS = 60;
@@ -27,7 +35,7 @@ export interface CommandOptions {
  * Runs a program with the notification as one line of JSON on its stdin, and as LEDGERHOLD_ALARM, _STATE, _NETWORK, _NODE
  * and _WHAT in its environment. The program must exit with status 0 within a minute.
  */
-export function createCommandChannel({ argv: [program = '', ...args], cwd, env }: CommandOptions): Channel {
+export function createCommandChannel({ argv: [program = '', ...args], cwd, env }: CommandOptions): Receiver {
   const inherited = Object.fromEntries(
     INHERITED_VARIABLES.flatMap((name) => (env[name] === undefined ? [] : [[name, env[name]]])),
   );
@@ -57,7 +65,7 @@ export function createCommandChannel({ argv: [program = '', ...args], cwd, env }
 
 const CHECK_COMMAND = 'Run the command of `notify.command` by hand, with a line of JSON on its stdin.';
 
-const toCommandEnvironment = ({ alarm, state, network, node, what }: Notification): Record<string, string> => ({
+const toCommandEnvironment = ({ alarm, state, network, node, what }: Message): Record<string, string> => ({
   LEDGERHOLD_ALARM: alarm,
   LEDGERHOLD_STATE: state,
   LEDGERHOLD_NETWORK: network,
@@ -70,7 +78,7 @@ async function runNotifyCommand(
   program: string,
   args: readonly string[],
   options: { readonly cwd: string; readonly env: Record<string, string> },
-  notification: Notification,
+  notification: Message,
   signal: AbortSignal,
 ): Promise<void> {
   signal.throwIfAborted();
@@ -108,13 +116,13 @@ export interface WebhookOptions {
  * Posts the notification as JSON. With a secret, `ledgerhold-signature` is the HMAC-SHA256, in hex, over the value of
  * `ledgerhold-timestamp` (Unix time, seconds), a full stop, and the body.
  */
-export function createWebhookChannel({ url, secret, http, clock, pause }: WebhookOptions): Channel {
+export function createWebhookChannel({ url, secret, http, clock, pause }: WebhookOptions): Receiver {
   return {
     name: 'the webhook',
     send: async (notification, signal) => {
       const body = JSON.stringify(notification);
       const key = await secret?.();
-      await callHttpWithRetry({ http, pause, url }, signal, () => {
+      await callHttpWithRetry({ http, pause, url, key: 'webhook' }, signal, () => {
         const timestamp = String(Math.floor(clock.now().getTime() / 1000));
         const headers = { 'content-type': 'application/json', 'ledgerhold-timestamp': timestamp };
         const signature = key === undefined ? {} : { 'ledgerhold-signature': signWebhookBody(key, timestamp, body) };
@@ -129,48 +137,75 @@ export const signWebhookBody = (secret: string, timestamp: string, body: string)
   createHmac('sha256', secret).update(`${timestamp}.${body}`).digest('hex');
 
 /** Fetches the URL of a dead man's switch, whose server raises an alarm if no call comes. */
-export const pingDeadMansSwitch = (options: CallOptions, signal: AbortSignal): Promise<void> =>
-  callHttpWithRetry(options, signal, () => ({}));
+export const pingDeadMansSwitch = (options: Omit<CallOptions, 'key'>, signal: AbortSignal): Promise<void> =>
+  callHttpWithRetry({ ...options, key: 'deadMansSwitch' }, signal, () => ({}));
+
+export const postJson = (options: CallOptions, body: unknown, signal: AbortSignal): Promise<void> =>
+  callHttpWithRetry(options, signal, () => ({
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify(body),
+  }));
 
 export interface CallOptions {
+  /** The receiver's key under `notify`, for errors. */
+  readonly key: string;
   readonly url: string;
   readonly http: Http;
   readonly pause: (seconds: number, signal: AbortSignal) => Promise<void>;
 }
 
-/** Seconds between attempts. Three calls of at most 30 s take at most 96 s in all. */
+/** Seconds between attempts. */
 const RETRY_DELAYS = [1, 5] as const;
 
-const callHttpWithRetry = (options: CallOptions, signal: AbortSignal, buildCall: () => HttpCall): Promise<void> =>
-  withRetry(() => callHttpOnceOrThrow(options, { ...buildCall(), signal }, signal), {
+/** Does not repeat a call that timed out, because `serve` would wait three times as long. Its queue tries again later. */
+async function callHttpWithRetry(options: CallOptions, signal: AbortSignal, buildCall: () => HttpCall): Promise<void> {
+  let failure: CallFailure | undefined;
+  const callOnce = async () => {
+    failure = await findCallFailure(options, buildCall(), signal);
+    if (failure === undefined) return;
+    // The message leaves out the URL's path, which is often a secret.
+    const message = `${new URL(options.url).origin} did not accept a call: ${failure.why}`;
+    throw new (failure.kind === 'refused' ? NotificationRefused : NotificationFailed)(message, failure.remedy);
+  };
+  await withRetry(callOnce, {
     delays: RETRY_DELAYS,
     pause: (seconds) => options.pause(seconds, signal),
-    isRetryable: (error) => error instanceof NotificationFailed,
+    isRetryable: (error) => error instanceof NotificationFailed && failure?.kind === 'transient',
   });
+}
 
-/** Rejects with `NotificationFailed` if a retry may succeed, and else with `NotificationRefused`. */
-async function callHttpOnceOrThrow({ url, http }: CallOptions, call: HttpCall, signal: AbortSignal): Promise<void> {
-  const failure = await findCallFailure(url, http(url, call), signal);
-  if (failure === undefined) return;
-  // The message leaves out the URL's path, which is often a secret.
-  const message = `${new URL(url).origin} did not accept a call: ${failure.why}`;
-  const Failure = failure.isRetryable ? NotificationFailed : NotificationRefused;
-  throw new Failure(message, 'Check the address under `notify`, and that it can be reached from here.');
+interface CallFailure {
+  readonly kind: 'refused' | 'transient' | 'timeout';
+  readonly why: string;
+  readonly remedy: string;
 }
 
 async function findCallFailure(
-  url: string,
-  response: ReturnType<Http>,
+  { url, http, key }: CallOptions,
+  call: HttpCall,
   signal: AbortSignal,
-): Promise<{ why: string; isRetryable: boolean } | undefined> {
+): Promise<CallFailure | undefined> {
   try {
-    const { status } = await response;
+    const { status, body } = await http(url, { ...call, signal, name: 'it' });
     if (status >= 200 && status < 300) return undefined;
-    return { why: `it answered ${status}`, isRetryable: status >= 500 || status === 429 || status === 408 };
+    const why = `it answered ${status}${quoteErrorCode(body)}`;
+    if (status >= 500 || status === 429 || status === 408) {
+      return { kind: 'transient', why, remedy: `Check the state of the service of \`notify.${key}\`, and try again.` };
+    }
+    const remedy = `Check that the address and secret of \`notify.${key}\` are current, and that the receiver takes this format. Then run \`ledgerhold notify test\`.`;
+    return { kind: 'refused', why, remedy };
   } catch (error) {
     signal.throwIfAborted();
     if (!(error instanceof LedgerholdError)) throw error;
-    const { origin, pathname } = new URL(url);
-    return { why: error.message.replaceAll(`${origin}${pathname}`, 'it'), isRetryable: error.kind === 'external' };
+    const remedy = `Check the address of \`notify.${key}\`, and that it can be reached from here.`;
+    const kind = error.kind === 'external' ? 'transient' : 'refused';
+    return { kind: error instanceof RequestTimedOut ? 'timeout' : kind, why: error.message, remedy };
   }
+}
+
+/** Quotes only an answer of a few plain words, such as Slack's `no_service`: another may repeat the secret address. */
+function quoteErrorCode(body: Buffer): string {
+  const text = body.toString('utf8', 0, 100).trim();
+  return /^[a-z][a-z_ ]{0,59}$/i.test(text) ? ` (${text})` : '';
 }

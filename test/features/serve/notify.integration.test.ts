@@ -210,7 +210,7 @@ describe('the board of alarms', () => {
     await alarms.clear('RUN_FAILED', 'a', 'sealed', signal);
     expect(told).toEqual([]);
     expect(warnings[1]).toBe(
-      'test did not accept a notification, which is sent again later: a: RUN_FAILED raised: down',
+      'test did not accept a notification, which is sent again later: a: RUN_FAILED raised: down. wait',
     );
     // One that hangs is not waited for again and again.
     expect(state.calls).toBe(1);

@@ -1,0 +1,82 @@
+import * as z from 'zod';
+import { LedgerholdError } from '../../../core/errors.ts';
+import type { Context } from '../../shared/context.ts';
+import { ErrorJson, toErrorJson } from '../../shared/error-json.ts';
+import type { Json } from '../../shared/json.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import type { Receiver } from '../notify.ts';
+import type { Message } from './formats.ts';
+import { createReceivers } from './receivers.ts';
+
+export const NotifyTestJson = z.object({
+  receivers: z.array(
+    z.object({
+      /** Its key under `notify`. */
+      receiver: z.string(),
+      status: z.enum(['sent', 'failed', 'skipped']),
+      /** Why it was skipped. */
+      reason: z.string().optional(),
+      error: ErrorJson.optional(),
+    }),
+  ),
+});
+
+export interface ReceiverTest {
+  readonly receiver: string;
+  readonly status: 'sent' | 'failed' | 'skipped';
+  readonly reason?: string;
+  readonly error?: LedgerholdError;
+}
+
+const SENT_BY_SNS = 'SNS sends it, not this machine: publish a message to the stack’s topic to test it';
+
+const SKIP_REASONS: Readonly<Record<string, string>> = {
+  deadMansSwitch: 'a ping would report that backups work',
+  emails: SENT_BY_SNS,
+  pager: SENT_BY_SNS,
+};
+
+/** Raises and clears the alarm `TEST` at all receivers at once, or only at one. Queues and stores nothing. */
+export async function sendTestNotifications(ctx: Context, only?: string): Promise<ReceiverTest[]> {
+  const isChosen = (key: string) => only === undefined || key === only;
+  const receivers = createReceivers(ctx).filter(([key]) => isChosen(key));
+  if (receivers.length === 0) {
+    throw new UsageError(
+      `${ctx.configFile} has no ${only === undefined ? 'receiver that this machine sends to' : `notify.${only}`}`,
+      'Add slack, teams, pagerDuty, webhook or command under `notify`: see docs/notifications.md.',
+    );
+  }
+  ctx.report({ type: 'progress', message: `sending to ${receivers.map(([key]) => key).join(', ')}` });
+  const tested = await Promise.all(receivers.map(([key, receiver]) => testReceiver(ctx, key, receiver)));
+  const skipped = Object.keys(ctx.config.notify ?? {}).flatMap((receiver): ReceiverTest[] => {
+    const reason = SKIP_REASONS[receiver];
+    return reason === undefined || !isChosen(receiver) ? [] : [{ receiver, status: 'skipped', reason }];
+  });
+  return [...tested, ...skipped];
+}
+
+async function testReceiver(ctx: Context, key: string, receiver: Receiver): Promise<ReceiverTest> {
+  const createMessage = (state: Message['state'], what: string): Message => ({
+    format: 'ledgerhold/notice/1',
+    network: ctx.config.network,
+    node: 'ledgerhold',
+    alarm: 'TEST',
+    state,
+    at: ctx.clock.now().toISOString(),
+    means: 'Notifications reach you. Nothing is wrong.',
+    what,
+    runbook: 'docs/notifications.md',
+  });
+  try {
+    await receiver.send(createMessage('raised', `${ctx.actor} ran \`ledgerhold notify test\``), ctx.signal);
+    await receiver.send(createMessage('cleared', 'the test is over'), ctx.signal);
+    return { receiver: key, status: 'sent' };
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    return { receiver: key, status: 'failed', error };
+  }
+}
+
+export const toNotifyTestJson = (tests: readonly ReceiverTest[]): Json<typeof NotifyTestJson> => ({
+  receivers: tests.map(({ error, ...test }) => ({ ...test, ...(error && { error: toErrorJson(error) }) })),
+});
