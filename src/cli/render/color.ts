@@ -2,9 +2,9 @@ import { styleText } from 'node:util';
 
 /** The words for a state, by color. Color only repeats what the word says, so nothing is lost without it. */
 const STATE_WORDS = {
-  red: ['fail', 'failed', 'error', 'critical', 'FAIL', 'FAILED', 'VIOLATED', 'OVERDUE', 'TAMPERED'],
-  yellow: ['warn', 'warning', 'unknown', 'WARN', 'UNKNOWN', 'INCOMPLETE', 'UNPROVEN'],
-  green: ['ok', 'sent', 'OK', 'PROVEN', 'ON_TIME'],
+  red: ['fail', 'failed', 'error', 'critical', 'violated', 'FAIL', 'FAILED', 'VIOLATED', 'OVERDUE', 'TAMPERED'],
+  yellow: ['warn', 'warning', 'unknown', 'unproven', 'WARN', 'UNKNOWN', 'INCOMPLETE', 'UNPROVEN'],
+  green: ['ok', 'sent', 'passed', 'proven', 'OK', 'PROVEN', 'ON_TIME'],
 } as const;
 
 type Color = keyof typeof STATE_WORDS;

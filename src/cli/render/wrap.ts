@@ -17,14 +17,16 @@ const COMMENT = /^ *# /;
 
 /**
  * Wraps lines at spaces, for a terminal of `width` columns. Never breaks a word, text in backticks or a command, so that
- * what is copied still runs; the terminal folds those itself. After a `# comment`, everything up to the next empty line
+ * what is copied still runs; the terminal folds those itself. After a `# comment`, every line of the same block
  * is a command or a comment.
  */
 export function wrapLines(lines: readonly string[], width: number): string[] {
-  let isScript = false;
+  let scriptIndent = Infinity;
   return lines.flatMap((line) => {
     const comment = COMMENT.exec(line)?.[0];
-    isScript = comment !== undefined || (isScript && line !== '');
+    const indent = line.search(/\S/);
+    const isScript = comment !== undefined || (indent >= scriptIndent && !line.startsWith('- ', indent));
+    if (comment !== undefined || !isScript) scriptIndent = isScript ? indent : Infinity;
     if (line.length <= width) return [line];
     if (comment !== undefined) return fillLines(line.match(WORD) ?? [], width, comment);
     return isScript ? [line] : fillLines(splitIntoWords(line), width, ' '.repeat(findHangingIndent(line, width)));
@@ -55,7 +57,9 @@ function fillLines([first = '', ...words]: readonly string[], width: number, pre
       line += word;
     } else {
       full.push(line);
-      line = prefix + word.trimStart();
+      // A hash or path may fit only with less indentation.
+      const room = width - word.trimStart().length;
+      line = (prefix.trim() === '' && room >= 0 ? prefix.slice(0, room) : prefix) + word.trimStart();
     }
   }
   return [...full, line];

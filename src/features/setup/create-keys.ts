@@ -1,9 +1,10 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { identityToRecipient } from 'age-encryption';
 import { getErrorCode } from '../../core/errors.ts';
 import { generateAgeIdentity } from '../../io/age.ts';
+import { getWriteRemedy } from '../../io/file-errors.ts';
+import { createFile } from '../../io/system/replace-file.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import { createKeyFileSigner } from '../../local/key-file-signer.ts';
 import type { BaseContext } from '../shared/context.ts';
@@ -64,13 +65,17 @@ async function readRecipient(file: string): Promise<string> {
   }
 }
 
-/** Writes a new file through to the disk. Resolves to false if it exists. */
+/** Writes a new file. Resolves to false if it exists. */
 export async function writeIfAbsent(file: string, text: string | Uint8Array, mode = 0o666): Promise<boolean> {
   try {
-    await writeFile(file, text, { flag: 'wx', mode, flush: true });
+    await createFile(file, text, mode);
     return true;
   } catch (cause) {
     if (getErrorCode(cause) === 'EEXIST') return false;
-    throw new FileNotWritten(`${file} cannot be written`, 'Choose a folder that you may write to.', { cause });
+    throw new FileNotWritten(
+      `${file} cannot be written`,
+      getWriteRemedy(cause, 'Choose a folder that you may write to.'),
+      { cause },
+    );
   }
 }

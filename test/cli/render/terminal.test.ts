@@ -19,6 +19,7 @@ describe('wrapping', () => {
     ['a sentence', 'One two three four five six seven.', ['One two three four five', 'six seven.']],
     ['a list item', '  - one two three four five six', ['  - one two three four', '    five six']],
     ['a last column', 'ok  vault  one two three four', ['ok  vault  one two three', '           four']],
+    ['a hash', 'ok  head  at 0123456789abcdef0123', ['ok  head  at', '    0123456789abcdef0123']],
     ['a comment', '  # one two three four five six', ['  # one two three four', '  # five six']],
     ['backticks', 'Then run `ledgerhold verify --deep` again.', ['Then run', '`ledgerhold verify --deep`', 'again.']],
     ['options in prose', 'Name it with --config FILE, or not.', ['Name it with --config', 'FILE, or not.']],
@@ -36,6 +37,10 @@ describe('wrapping', () => {
     for (const line of [`  ${command}`, `To go on, run: ${command}`, `old_app  tomorrow  ${command}`]) {
       expect(wrapLines([line], 24).at(-1)).toContain(command);
     }
+  });
+
+  test.each(['  - one two three four five six', 'One two three four five six'])('ends a script at %s', (line) => {
+    expect(wrapLines(['  # why', '  true', line], 24)).toHaveLength(4);
   });
 
   test('leaves what follows a comment whole, up to the next empty line', () => {
