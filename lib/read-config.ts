@@ -1,10 +1,12 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseConfigForCdkDeploy } from '../src/config/for-deployment.ts';
 import { ConfigMissing } from '../src/config/missing.ts';
 import type { Config } from '../src/config/schema.ts';
 import { decodeText } from '../src/core/decode-text.ts';
 import { LedgerholdError } from '../src/core/errors.ts';
+import { MAX_CONFIG_BYTES } from '../src/core/input/limits.ts';
+import { FileTooLarge } from '../src/io/file-errors.ts';
 
 /** Reads and parses a config file, and passes it to `make`. Throws like `withConciseErrors`. */
 export const withConfigFile = <T>(file: string, make: (config: Config) => T): T =>
@@ -12,11 +14,12 @@ export const withConfigFile = <T>(file: string, make: (config: Config) => T): T 
 
 function readConfigFile(file: string): Uint8Array {
   try {
-    return readFileSync(file);
+    if (statSync(file).size <= MAX_CONFIG_BYTES) return readFileSync(file);
   } catch (cause) {
     const remedy = 'Write one with `ledgerhold init`, or correct its path, which starts where `cdk` runs.';
     throw new ConfigMissing(`the configuration ${resolve(file)} cannot be read`, remedy, { cause });
   }
+  throw new FileTooLarge(resolve(file), MAX_CONFIG_BYTES);
 }
 
 /**

@@ -20,7 +20,9 @@ export function define(command: Command, act: HandlerFactory): void {
     .option('--deep', 'also open every artifact and read its positions again')
     .option('--genesis <file...>', 'as --all, and verify who committed the blocks; with several chains: CHAIN=FILE')
     .option(...IDENTITY_OPTION)
-    .option('--expect-head <sha256>', 'a manifest that must exist; finds removed newest sets')
+    .option('--expect-head <sha256>', 'a manifest that must exist; finds removed newest sets', (hash) =>
+      hash.toLowerCase(),
+    )
     .option(
       '--remember <file>',
       'save the vault’s state here, so that the next run detects removed parts; default: none',

@@ -1,6 +1,7 @@
 import { isNativeError } from 'node:util/types';
 import type { EthereumNode } from '../../config/nodes.ts';
-import { tryParseJson } from '../../core/json.ts';
+import { MAX_JSON_FILE_BYTES } from '../../core/input/limits.ts';
+import { describeJsonError, tryParseJson } from '../../core/json.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import type { ChainNode } from '../../protocols/ethereum/nodes/chain-node.ts';
@@ -8,6 +9,7 @@ import {
   findGenesisDifferences,
   findUnsupportedConsensusProblem,
 } from '../../protocols/ethereum/restore/genesis-check.ts';
+import { describeGenesisFormError } from '../../protocols/ethereum/seals/consensus.ts';
 import {
   compareGenesisWithNodeRules,
   listMonitorAndValidatorNodes,
@@ -40,11 +42,15 @@ export async function checkGenesis(
     ...toFailFinding(`${name}: the genesis ${file} ${problemText}`, KEEP_GENESIS_REMEDY),
     kind: 'usage',
   });
-  const text = await readTextFile(ctx.path(file)).catch((error: NodeJS.ErrnoException) => error);
-  if (isNativeError(text))
-    return [toGenesisFileFailure(text.code === 'ENOENT' ? 'is missing' : `cannot be read: ${text.code}`)];
+  const text = await readTextFile(ctx.path(file), MAX_JSON_FILE_BYTES).catch((error: NodeJS.ErrnoException) => error);
+  if (isNativeError(text)) {
+    const why = text.code === 'ENOENT' ? 'is missing' : `cannot be read: ${text.code ?? text.message}`;
+    return [toGenesisFileFailure(why)];
+  }
   const genesis = tryParseJson(text);
-  if (genesis === undefined) return [toGenesisFileFailure('is not JSON')];
+  if (genesis === undefined) return [toGenesisFileFailure(`is not JSON: ${describeJsonError(text)}`)];
+  const formError = describeGenesisFormError(genesis);
+  if (formError !== undefined) return [toGenesisFileFailure(`is not a genesis: ${formError}`)];
   if (!hasGenesisConfigObject(genesis)) return [toGenesisFileFailure('is not a genesis: it has no `config`')];
   const engine = findUnsupportedConsensusProblem(genesis, client);
   if (engine !== undefined) return [toGenesisFileFailure(engine)];
