@@ -107,26 +107,28 @@ export interface UnreadableSet {
 
 export const isReadable = (set: StoredSet | UnreadableSet): set is StoredSet => !('fault' in set);
 
-/** A node's sets, oldest first, including those that cannot be read. */
+/** A node's sets (default: all), oldest first, including those that cannot be read. */
 export async function* readSetsIncludingUnreadable(
   vault: Vault,
   node: string,
+  seqs?: readonly number[],
 ): AsyncIterable<StoredSet | UnreadableSet> {
   const readSetOrCaptureError = (seq: number): Promise<StoredSet | UnreadableSet> =>
     readSet(vault, node, seq).catch((error: unknown) => {
       if (!(error instanceof NotADocument || error instanceof UnknownFormat)) throw error;
       return { id: formatSetId(node, seq), fault: error };
     });
-  yield* mapLazilyInGrowingBatches(await listManifestSeqs(vault, node), readSetOrCaptureError);
+  yield* mapLazilyInGrowingBatches(seqs ?? (await listManifestSeqs(vault, node)), readSetOrCaptureError);
 }
 
 /** Like `readSetsIncludingUnreadable`, but rejects with `NotADocument` or `UnknownFormat` if a set cannot be read. */
-export async function* readAllSetsOrThrow(vault: Vault, node: string): AsyncIterable<StoredSet> {
-  yield* readSetsOrThrow(vault, node, await listManifestSeqs(vault, node));
+export async function* readAllSetsOrThrow(
+  vault: Vault,
+  node: string,
+  seqs?: readonly number[],
+): AsyncIterable<StoredSet> {
+  yield* mapLazilyInGrowingBatches(seqs ?? (await listManifestSeqs(vault, node)), (seq) => readSet(vault, node, seq));
 }
-
-export const readSetsOrThrow = (vault: Vault, node: string, seqs: readonly number[]): AsyncIterable<StoredSet> =>
-  mapLazilyInGrowingBatches(seqs, (seq) => readSet(vault, node, seq));
 
 async function readSet(vault: Vault, node: string, seq: number): Promise<StoredSet> {
   const manifest = await readManifest(vault, node, seq);

@@ -3,8 +3,9 @@ import type { Clock } from '../../core/ports.ts';
 import { listSetKmsKeys } from '../../core/rotation/node-keys.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../concurrency.ts';
-import { getManifestKey, getTombstonesPrefix, parseKeyNumber } from '../layout.ts';
-import { listManifestSeqs, listVaultSubfolderNames, readManifest } from '../manifests.ts';
+import { getManifestKey } from '../layout.ts';
+import { listVaultSubfolderNames, readManifest } from '../manifests.ts';
+import { listKeptSeqs } from '../sets/kept.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 /** The sets that retention keeps, oldest first for each node, as `<node>/<seq>`. */
@@ -39,9 +40,7 @@ async function readRetainedSetsByKmsKey(
   const all: string[] = [];
   const byKey = new Map<string, string[]>();
   for (const node of await listVaultSubfolderNames(vault)) {
-    const expired = new Set<number | undefined>();
-    for await (const { key } of vault.list(getTombstonesPrefix(node))) expired.add(parseKeyNumber(key));
-    const kept = (await listManifestSeqs(vault, node)).filter((seq) => !expired.has(seq));
+    const kept = await listKeptSeqs(vault, node);
     await mapConcurrent(kept, async (seq) => {
       const id = formatSetId(node, seq);
       if (keysBySet.has(id)) return;

@@ -1,12 +1,32 @@
 import { type BackupGuard, deriveBackupRestrictions } from '../../core/restore/backup-guard.ts';
-import type { RestoreEntry } from '../../core/restore/restore-log.ts';
-import type { Vault } from '../../core/vault.ts';
-import { readRestoresNewestFirst } from '../restores.ts';
+import { RestoreEntry } from '../../core/restore/restore-log.ts';
+import type { StoredObject, Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../concurrency.ts';
+import { readDocument } from '../documents.ts';
+import { getRestoreKey, getRestoresPrefix, parseKeyNumber } from '../layout.ts';
+import { readOrAddFinding } from '../verify-log.ts';
 import { readManifestsNewestFirst } from './newest.ts';
 
-/** Reads a node's restore entries, oldest first. Leaves signatures to `verify`, because a run has no trusted key. */
+/** The entries that were read before, by key, size and time. Each capture of a run asks for the log. */
+const knownEntries = new WeakMap<Vault, Map<string, RestoreEntry>>();
+
+/**
+ * Reads a node's restore entries, oldest first, and skips unreadable ones. Leaves signatures to `verify`, because a run
+ * has no trusted key.
+ */
 export async function readRestoreLog(vault: Vault, node: string): Promise<RestoreEntry[]> {
-  return (await Array.fromAsync(readRestoresNewestFirst(vault, node), ({ value }) => value)).toReversed();
+  const known = knownEntries.get(vault) ?? new Map<string, RestoreEntry>();
+  knownEntries.set(vault, known);
+  const readEntry = async ({ key, size, modifiedAt }: StoredObject): Promise<RestoreEntry[]> => {
+    if (parseKeyNumber(key) === undefined) return [];
+    const version = `${key} ${size} ${modifiedAt.getTime()}`;
+    const entry =
+      known.get(version) ?? (await readOrAddFinding([], key, () => readDocument(vault, key, RestoreEntry)))?.value;
+    if (entry === undefined || getRestoreKey(entry.node, entry.n) !== key) return [];
+    known.set(version, entry);
+    return [entry];
+  };
+  return (await mapConcurrent(await Array.fromAsync(vault.list(getRestoresPrefix(node))), readEntry)).flat();
 }
 
 export async function buildBackupGuardFromRestoreLog(vault: Vault, node: string): Promise<BackupGuard> {

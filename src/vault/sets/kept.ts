@@ -3,7 +3,7 @@ import type { Finding } from '../../core/proof.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent, mapLazilyInGrowingBatches } from '../concurrency.ts';
-import { getManifestKey, getManifestsPrefix, getTombstoneKey, parseKeyNumber } from '../layout.ts';
+import { getManifestKey, getManifestsPrefix, getTombstoneKey, getTombstonesPrefix, parseKeyNumber } from '../layout.ts';
 import { readManifest, readTombstone, type StoredSet } from '../manifests.ts';
 import type { Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
@@ -29,8 +29,37 @@ interface KeptOptions {
 /** Numbers of a node's kept backups, ascending. Verifies neither manifests nor tombstones. */
 export async function listKeptSeqs(vault: Vault, node: string, options: KeptOptions = {}): Promise<number[]> {
   const seqs = await listOpenSeqs(vault, node, await readRetentionSummary(vault, node, options));
-  const kept = await mapConcurrent(seqs, (seq) => isKept(vault, node, seq, options));
+  const listed = await mapConcurrent(groupNeighbours(seqs), (group) => listTombstoneSeqs(vault, node, group));
+  const candidates = new Set(listed.flat());
+  const kept = await mapConcurrent(seqs, async (seq) => !candidates.has(seq) || isKept(vault, node, seq, options));
   return seqs.filter((_, index) => kept[index]);
+}
+
+/** Backups whose numbers differ by at most this much share a listing of tombstones. */
+const MAX_NEIGHBOUR_DISTANCE = 16;
+
+function groupNeighbours(seqs: readonly number[]): number[][] {
+  const groups: number[][] = [];
+  for (const seq of seqs) {
+    const group = groups.at(-1);
+    if (group !== undefined && seq - (group.at(-1) ?? 0) <= MAX_NEIGHBOUR_DISTANCE) group.push(seq);
+    else groups.push([seq]);
+  }
+  return groups;
+}
+
+/** The numbers that may have a tombstone, from the first of a group to its last. */
+async function listTombstoneSeqs(vault: Vault, node: string, group: readonly number[]): Promise<readonly number[]> {
+  const [first = 0] = group;
+  if (group.length === 1) return group;
+  const lastKey = getTombstoneKey(node, group.at(-1) ?? first);
+  const found: number[] = [];
+  for await (const { key } of vault.list(getTombstonesPrefix(node), getTombstoneKey(node, Math.max(0, first - 1)))) {
+    if (key > lastKey) break;
+    const seq = parseKeyNumber(key);
+    if (seq !== undefined) found.push(seq);
+  }
+  return found;
 }
 
 /** Lazily yields a node's kept backups, newest first. Skips unreadable manifests, and verifies nothing. */

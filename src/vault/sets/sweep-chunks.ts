@@ -5,7 +5,7 @@ import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import { readChunkList } from '../artifact.ts';
 import { getAttemptPrefix, getChunksPrefix } from '../layout.ts';
 import { readLatestLease } from '../leases.ts';
-import { readSetsOrThrow } from '../manifests.ts';
+import { readAllSetsOrThrow } from '../manifests.ts';
 import { listOpenSeqs } from './kept.ts';
 
 /**
@@ -36,7 +36,7 @@ async function listCitedChunksAndRuns(vault: Vault, node: string, summary: Reten
   const pieces = new Set<string>();
   const runs = new Set<string>();
   try {
-    for await (const { manifest, tombstone } of readSetsOrThrow(
+    for await (const { manifest, tombstone } of readAllSetsOrThrow(
       vault,
       node,
       await listOpenSeqs(vault, node, summary),

@@ -11,11 +11,13 @@ import { getSignatureExitCode } from './signature-exit.ts';
 
 interface Options extends VaultAccess {
   readonly node?: string;
+  readonly kept?: boolean;
 }
 
 export function define(command: Command, act: HandlerFactory): void {
   command
     .option('--node <name>', 'only this node')
+    .option('--kept', 'only backups that have not expired')
     .option(...VAULT_OPTION)
     .option(...PUBLIC_KEY_OPTION)
     .action(act<Options>(runListSets));

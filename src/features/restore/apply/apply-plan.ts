@@ -12,7 +12,7 @@ import type { Renaming } from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { openDecodedArtifactStream } from '../../../vault/artifact.ts';
 import { NotADocument } from '../../../vault/documents.ts';
-import { listManifestSeqs, readManifest, toRecordedPosition } from '../../../vault/manifests.ts';
+import { listManifestSeqsNewestFirst, readManifest, toRecordedPosition } from '../../../vault/manifests.ts';
 import {
   type VerifiedSet,
   type VerifySetOptions,
@@ -156,8 +156,8 @@ const acceptsUnproven = ({ accepted }: RestorePlan): boolean => accepted.some(({
 
 /** Rejects if a set was sealed after the plan was made: then the node has continued to work. */
 export async function assertNoNewerSet(plan: RestorePlan, { vault }: VerifySetOptions): Promise<void> {
-  const newer = (await listManifestSeqs(vault, plan.node)).filter((seq) => seq > plan.seq);
-  for (const seq of newer.toReversed()) {
+  for await (const seq of listManifestSeqsNewestFirst(vault, plan.node)) {
+    if (seq <= plan.seq) return;
     const sealedAt = await readSealTime(vault, plan.node, seq);
     if (sealedAt === undefined) continue;
     if (Date.parse(sealedAt) <= Date.parse(plan.createdAt)) return;

@@ -3,7 +3,7 @@ import { type ErrorKind, LedgerholdError } from '../../../core/errors.ts';
 import type { Client } from '../../../protocols/ethereum/clients.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import { resolveChainManifestSelector } from '../../../vault/chain/chain-set.ts';
-import { getCanonicalRecords, readHistory } from '../../../vault/chain/history.ts';
+import { readChainState } from '../../../vault/chain/state.ts';
 import { requireSetBySelector } from '../../../vault/manifests.ts';
 import { recordDrill } from '../../../vault/sets/drills.ts';
 import { withSetProtectedFromRetention } from '../../backup/hold-set.ts';
@@ -117,7 +117,7 @@ async function runChainDrill(
   if (request.start !== undefined) {
     throw new UsageError(`${node} is a chain, whose drill starts its client anyway`, 'Leave out --start.');
   }
-  const readNewestChainRecord = async () => getCanonicalRecords(await readHistory(options.vault, node)).at(-1);
+  const readNewestChainRecord = async () => (await readChainState(options.vault, node)).last?.value;
   const { client, ...settings } = await resolveClientSettings(
     ctx,
     request,

@@ -5,6 +5,7 @@ import {
   type StoredSet,
   type UnreadableSet,
 } from '../../../vault/manifests.ts';
+import { listKeptSeqs } from '../../../vault/sets/kept.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { checkSignaturesIfKeysGiven, type SignatureStatus } from './signatures.ts';
 
@@ -27,12 +28,19 @@ export interface SetList {
   readonly chains: readonly string[];
 }
 
+interface SetListRequest {
+  readonly node?: string;
+  /** Leaves out expired backups, and does not read them. */
+  readonly kept?: boolean;
+}
+
 /** Lists the sets of one node, or of all. Verifies only their signatures, and only if public keys are given. */
-export async function listVaultSets(ctx: VaultContext, request: { readonly node?: string } = {}): Promise<SetList> {
+export async function listVaultSets(ctx: VaultContext, request: SetListRequest = {}): Promise<SetList> {
   const vault = await ctx.openVault();
   const stored: (StoredSet | UnreadableSet)[] = [];
   for (const node of request.node === undefined ? await listVaultSubfolderNames(vault) : [request.node]) {
-    for await (const set of readSetsIncludingUnreadable(vault, node)) stored.push(set);
+    const seqs = request.kept === true ? await listKeptSeqs(vault, node) : undefined;
+    for await (const set of readSetsIncludingUnreadable(vault, node, seqs)) stored.push(set);
   }
   const signatures = await checkSignaturesIfKeysGiven(ctx, stored.filter(isReadable));
   const sets = stored.map((set): ListedSet => {

@@ -1,0 +1,185 @@
+import { beforeAll, describe, expect, test } from '@jest/globals';
+import { toCanonicalBytes } from '../../../src/core/canonical.ts';
+import { toSlot } from '../../../src/core/schedule.ts';
+import type { RetentionSummary } from '../../../src/core/sets/summary.ts';
+import { chooseStoredSet } from '../../../src/features/restore/plan/choose-set.ts';
+import { readStoredSets } from '../../../src/features/restore/plan/network/stored-sets.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
+import { putSigned } from '../../../src/vault/documents.ts';
+import { getManifestKey, getTombstoneKey } from '../../../src/vault/layout.ts';
+import { claimSlotLease } from '../../../src/vault/leases.ts';
+import { SETS } from '../../../src/vault/manifest-log.ts';
+import { readManifest } from '../../../src/vault/manifests.ts';
+import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
+import { listKeptSeqs, readKeptSetsNewestFirst } from '../../../src/vault/sets/kept.ts';
+import { RetentionRefused } from '../../../src/vault/sets/retain.ts';
+import { listNewestLeaseKeys } from '../../../src/vault/sets/slots.ts';
+import { getSummaryKey, readRetentionSummary } from '../../../src/vault/sets/summary.ts';
+import { storeSignerPublicKey } from '../../../src/vault/trust.ts';
+import { isVaultKey } from '../../../src/vault/uncited.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import { CountingVault } from '../../fakes/counting-vault.ts';
+import { listTimesUpTo, runRetention, sealBackups } from '../../support/growth/long-lives.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
+
+const keys = generateKeys();
+const node = 'node-1';
+const NOW = new Date('2026-11-01T00:00:00Z');
+const KEPT = 3;
+const addHours = (hours: number) => new Date(NOW.getTime() + hours * 3_600_000);
+const retain = (vault: CountingVault, now = NOW) => runRetention({ vault, keys, node }, vault, KEPT, now);
+const trusted = { publicKeys: [keys.publicKey], lookupProtocol: getProtocol };
+const choose = (vault: CountingVault, set?: string) =>
+  chooseStoredSet(node, { accept: [], ...(set && { set }) }, NOW, { vault, ...trusted, full: false, note: () => {} });
+
+/** The ledger end falls at backup 10, without a restore. */
+async function buildVault(count: number): Promise<CountingVault> {
+  const vault = new CountingVault();
+  const times = listTimesUpTo(NOW, count, 4);
+  const getLedgerEnd = (time: Date) => times.indexOf(time) + (times.indexOf(time) < 9 ? 1000 : 0);
+  await sealBackups({ vault, keys, node }, times, { getLedgerEnd });
+  await retain(vault);
+  return vault;
+}
+
+async function requireSummary(vault: CountingVault): Promise<RetentionSummary> {
+  const summary = await readRetentionSummary(vault, node);
+  if (summary === undefined) throw new Error('the vault has no summary');
+  return summary;
+}
+
+let small: CountingVault;
+let large: CountingVault;
+beforeAll(async () => {
+  small = await buildVault(40);
+  large = await buildVault(400);
+});
+
+test.each<[string, (vault: CountingVault) => Promise<unknown>]>([
+  ['idle retention', retain],
+  ['the list of kept backups', (vault) => listKeptSeqs(vault, node)],
+  ['the newest kept backup', (vault) => readKeptSetsNewestFirst(vault, node).next()],
+  ['the choice of a backup to restore', choose],
+  [
+    'a comparison of nodes',
+    (vault) => readStoredSets(new Set([node]), { vault, ...trusted, accept: [], now: NOW }, undefined),
+  ],
+])('%s takes about as many requests after ten times as many backups', async (_, work) => {
+  expect(await large.count(() => work(large))).toBeLessThanOrEqual(1.5 * (await small.count(() => work(small))));
+});
+
+test('the newest attempts are found without listing all, also one with a name and one from the future', async () => {
+  const vault = large.copy();
+  const ports = { vault, clock: { now: () => NOW }, isHolderGone: () => false };
+  for (const slot of [toSlot(addHours(1000)), 'by-hand']) await claimSlotLease(ports, SETS, 'test', { node, slot });
+  const newest = await listNewestLeaseKeys(vault, node, addHours(500), 3);
+  expect(newest.map((key) => key.split('/')[2])).toEqual(['by-hand', toSlot(addHours(1000)), toSlot(NOW)]);
+  expect(await large.count(() => listNewestLeaseKeys(large, node, NOW, 8))).toBe(2);
+});
+
+test('a vault with a summary verifies, and has only keys of the layout', async () => {
+  expect(await requireSummary(small)).toMatchObject({ seq: 40, open: [38, 39, 40], breaks: [9, 10] });
+  const { status, findings } = await verifyVault({ vault: small, ...trusted, depth: 'bytes' });
+  expect({ status, findings }).toEqual({ status: 'proven', findings: [] });
+  expect([...small.objects.keys()].filter((key) => !isVaultKey(key))).toEqual([]);
+});
+
+describe('a summary is ignored', () => {
+  test('if another key has signed it', async () => {
+    const vault = small.copy();
+    const { signer } = generateKeys();
+    const forged = { ...(await requireSummary(vault)), open: [], signer: await storeSignerPublicKey(vault, signer) };
+    await putSigned(vault, signer, getSummaryKey(forged), forged);
+    expect(await listKeptSeqs(vault, node)).toEqual([38, 39, 40]);
+    expect((await choose(vault)).chosen.id).toBe('node-1/40');
+  });
+
+  test.each([
+    ['changed', (summary: RetentionSummary) => toCanonicalBytes({ ...summary, open: [1, 2, 3] })],
+    ['no document', () => Buffer.from('{')],
+    ['too large', () => Buffer.alloc(5 * 2 ** 20)],
+  ])('if it is %s', async (_, spoil) => {
+    const vault = small.copy();
+    const summary = await requireSummary(vault);
+    vault.overwrite(getSummaryKey(summary), spoil(summary));
+    expect(await listKeptSeqs(vault, node)).toEqual([38, 39, 40]);
+    expect((await retain(vault)).expired).toEqual([]);
+  });
+
+  test('if the vault has gone back, and has other manifests now', async () => {
+    const vault = small.copy();
+    await vault.remove(getManifestKey(node, 40));
+    await sealBackups({ vault, keys, node }, [addHours(4)]);
+    expect(await readRetentionSummary(vault, node)).toBeUndefined();
+  });
+
+  test('by retention in a copy of the vault, which may still have the deleted files', async () => {
+    const vault = Object.assign(small.copy(), { url: 'memory:copy' });
+    const [artifact] = (await readManifest(vault, node, 5))?.value.components[0]?.artifacts ?? [];
+    vault.overwrite(artifact?.key ?? '', Buffer.alloc(artifact?.size ?? 0));
+    expect((await retain(vault)).bytes).toBe(artifact?.size);
+  });
+});
+
+describe('after a summary', () => {
+  test('newer backups count, and older ones expire', async () => {
+    const vault = small.copy();
+    await sealBackups({ vault, keys, node }, [addHours(4), addHours(8)]);
+    expect((await retain(vault, addHours(8))).expired).toEqual(['node-1/38', 'node-1/39']);
+    expect(await Array.fromAsync(readKeptSetsNewestFirst(vault, node), ({ id }) => id)).toEqual([
+      'node-1/42',
+      'node-1/41',
+      'node-1/40',
+    ]);
+  });
+
+  test('a hold lasts through the next one, which also sweeps an old failed run', async () => {
+    const vault = large.copy();
+    const clock = { now: () => NOW };
+    await placeRetentionHold({ node, seq: 398, by: 'a test', until: addHours(300) }, { vault, clock });
+    const slot = toSlot(addHours(-1001));
+    await claimSlotLease({ vault, clock, isHolderGone: () => false }, SETS, 'test', { node, slot });
+    vault.overwrite(`sets/${node}/runs/${slot}/1/app.bin`, Buffer.from('half a dump'));
+    await sealBackups({ vault, keys, node }, [addHours(200)]);
+    expect(await retain(vault, addHours(200))).toMatchObject({ expired: [], swept: 1 });
+    expect(await requireSummary(vault)).toMatchObject({ seq: 401, holds: { n: 1, active: [1] } });
+    expect((await retain(vault, addHours(299))).expired).toEqual([]);
+    expect((await retain(vault, addHours(301))).expired).toEqual(['node-1/398']);
+  });
+
+  test.each<[string, (vault: CountingVault) => unknown]>([
+    ['a kept manifest is missing', (vault) => vault.remove(getManifestKey(node, 39))],
+    ['a newer manifest is missing', (vault) => vault.remove(getManifestKey(node, 41))],
+    ['a tombstone has no manifest', (vault) => vault.overwrite(getTombstoneKey(node, 50), Buffer.from('{}'))],
+  ])('retention refuses if %s', async (_, spoil) => {
+    const vault = small.copy();
+    await sealBackups({ vault, keys, node }, [addHours(4), addHours(8)]);
+    await spoil(vault);
+    await expect(retain(vault, addHours(8))).rejects.toThrow(RetentionRefused);
+  });
+
+  test('a restore refuses a backup that does not cite the expired one before it', async () => {
+    const vault = small.copy();
+    const before = await readManifest(vault, node, 37);
+    vault.overwrite(getManifestKey(node, 37), toCanonicalBytes({ ...before?.value, spreadSeconds: 1 }));
+    await expect(choose(vault, 'node-1/38')).rejects.toThrow('does not cite the manifest before it');
+  });
+
+  test('a restore refuses a second backup of an expired one’s slot', async () => {
+    const vault = small.copy();
+    const [expired, newest] = await Promise.all([5, 40].map((seq) => readManifest(vault, node, seq)));
+    const twin = { ...expired?.value, fence: 2, seq: 41, previous: newest?.sha256 };
+    await putSigned(vault, keys.signer, getManifestKey(node, 41), twin);
+    await expect(choose(vault, 'node-1/41')).rejects.toThrow('was sealed twice');
+  });
+
+  test('a restore says that a named backup has expired', async () => {
+    await expect(choose(small, 'node-1/5')).rejects.toThrow('retention has removed its files');
+  });
+
+  test('nodes are still compared by the expired backups between which a position fell', async () => {
+    const options = { vault: small, ...trusted, accept: [], now: NOW };
+    const sets = (await readStoredSets(new Set([node]), options, undefined)).get(node);
+    expect(sets?.map(({ candidate }) => candidate.seq)).toEqual([9, 10, 38, 39, 40]);
+  });
+});
