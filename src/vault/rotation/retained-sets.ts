@@ -5,7 +5,7 @@ import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import { getManifestKey } from '../layout.ts';
 import { listVaultSubfolderNames, readManifest } from '../manifests.ts';
-import { listKeptSeqs } from '../sets/kept.ts';
+import { listOpenSeqsAndTombstones } from '../sets/kept.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 /** The sets that retention keeps, oldest first for each node, as `<node>/<seq>`. */
@@ -40,7 +40,8 @@ async function readRetainedSetsByKmsKey(
   const all: string[] = [];
   const byKey = new Map<string, string[]>();
   for (const node of await listVaultSubfolderNames(vault)) {
-    const kept = await listKeptSeqs(vault, node);
+    const { seqs, tombstones } = await listOpenSeqsAndTombstones(vault, node);
+    const kept = seqs.filter((seq) => !tombstones.has(seq));
     await mapConcurrent(kept, async (seq) => {
       const id = formatSetId(node, seq);
       if (keysBySet.has(id)) return;

@@ -28,11 +28,16 @@ interface KeptOptions {
 
 /** Numbers of a node's kept backups, ascending. Verifies neither manifests nor tombstones. */
 export async function listKeptSeqs(vault: Vault, node: string, options: KeptOptions = {}): Promise<number[]> {
-  const seqs = await listOpenSeqs(vault, node, await readRetentionSummary(vault, node, options));
-  const listed = await mapConcurrent(groupNeighbours(seqs), (group) => listTombstoneSeqs(vault, node, group));
-  const candidates = new Set(listed.flat());
-  const kept = await mapConcurrent(seqs, async (seq) => !candidates.has(seq) || isKept(vault, node, seq, options));
+  const { seqs, tombstones } = await listOpenSeqsAndTombstones(vault, node, options.trust);
+  const kept = await mapConcurrent(seqs, async (seq) => !tombstones.has(seq) || isKept(vault, node, seq, options));
   return seqs.filter((_, index) => kept[index]);
+}
+
+/** Like `listOpenSeqs` with the newest summary, and the numbers among them that have a tombstone. Reads none. */
+export async function listOpenSeqsAndTombstones(vault: Vault, node: string, trust?: Trust) {
+  const seqs = await listOpenSeqs(vault, node, await readRetentionSummary(vault, node, { trust }));
+  const listed = await mapConcurrent(groupNeighbours(seqs), (group) => listTombstoneSeqs(vault, node, group));
+  return { seqs, tombstones: new Set(listed.flat()) };
 }
 
 /** Backups whose numbers differ by at most this much share a listing of tombstones. */
@@ -48,11 +53,12 @@ function groupNeighbours(seqs: readonly number[]): number[][] {
   return groups;
 }
 
-/** The numbers that may have a tombstone, from the first of a group to its last. */
+/** The numbers that have a tombstone, from the first of a group to its last. */
 async function listTombstoneSeqs(vault: Vault, node: string, group: readonly number[]): Promise<readonly number[]> {
   const [first = 0] = group;
-  if (group.length === 1) return group;
   const lastKey = getTombstoneKey(node, group.at(-1) ?? first);
+  // In a folder, a listing reads the names of all tombstones.
+  if (group.length === 1) return (await vault.stat(lastKey)) === undefined ? [] : group;
   const found: number[] = [];
   for await (const { key } of vault.list(getTombstonesPrefix(node), getTombstoneKey(node, Math.max(0, first - 1)))) {
     if (key > lastKey) break;
