@@ -40,6 +40,7 @@ export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['Also decrypt it and read its contents', `verify --deep ${IDENTITY}`],
     ['Verify a whole vault, without a config', 'verify --all --vault s3://my-backups --public-key public-key.pem'],
   ],
+  report: [['Write the signed report of last month', 'report --last month --out ./reports']],
   restore: [
     ['Plan a restore', `restore plan ${IDENTITY} --out plan.json`],
     ['Extract one database as a file', `restore --only participant --to participant.dump ${IDENTITY}`],
