@@ -57,9 +57,12 @@ export const backupsOf = (file: string): readonly [GroupProps, ...GroupProps[]] 
     return [{ ...first, requiredParts: listRequiredParts(config) }, ...others];
   });
 
-/** Adds all stacks of a config to an app, with the names that docs/deploy.md lists. Throws like `backupsOf`. */
+/**
+ * Adds all stacks of a config to an app, with the names that docs/deploy.md lists. Throws like `backupsOf`, also for
+ * placeholders that `init --aws` has written.
+ */
 export const createStacks = (app: App, file: string): Stack[] =>
-  withConfigFile(file, (config) => createAllStacks(app, config));
+  withConfigFile(file, (config) => createAllStacks(app, config), { refusePlaceholders: true });
 
 /** Adds only the second vault's stack, for an app of the second account. Undefined if the config has none on AWS. */
 export const createSecondStack = (app: App, file: string): SecondVaultStack | undefined =>

@@ -2,6 +2,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseConfigForCdkDeploy } from '../src/config/for-deployment.ts';
 import { ConfigMissing } from '../src/config/missing.ts';
+import { assertNoPlaceholders } from '../src/config/placeholders.ts';
 import type { Config } from '../src/config/schema.ts';
 import { decodeText } from '../src/core/decode-text.ts';
 import { LedgerholdError } from '../src/core/errors.ts';
@@ -9,8 +10,12 @@ import { MAX_CONFIG_BYTES } from '../src/core/input/limits.ts';
 import { FileTooLarge } from '../src/io/file-errors.ts';
 
 /** Reads and parses a config file, and passes it to `make`. Throws like `withConciseErrors`. */
-export const withConfigFile = <T>(file: string, make: (config: Config) => T): T =>
-  withConciseErrors(() => make(parseConfigForCdkDeploy(file, decodeText(readConfigFile(file)))));
+export const withConfigFile = <T>(file: string, make: (config: Config) => T, { refusePlaceholders = false } = {}): T =>
+  withConciseErrors(() => {
+    const text = decodeText(readConfigFile(file));
+    if (refusePlaceholders) assertNoPlaceholders(file, text, { isBeforeDeploy: true });
+    return make(parseConfigForCdkDeploy(file, text));
+  });
 
 function readConfigFile(file: string): Uint8Array {
   try {

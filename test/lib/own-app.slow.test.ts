@@ -62,6 +62,13 @@ test('`createStacks` adds every stack', () => {
   expect(names).toEqual(expect.arrayContaining(expected));
 });
 
+test('`createStacks` refuses a config with placeholders', () => {
+  const unedited = join(folder, 'unedited.yaml');
+  const node = { ...NODE, components: { participant: { rds: 'put-your-database-here' } } };
+  writeFileSync(unedited, JSON.stringify({ ...BASE_CONFIG, nodes: [node] }));
+  expect(() => createStacks(createApp(), unedited)).toThrow(/put-your-database-here is a placeholder/);
+});
+
 test('the second account deletes expired copies itself, and only those', () => {
   const app = createApp();
   createSecondStack(app, file);

@@ -1,4 +1,4 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import * as z from 'zod';
 import { getErrorCode } from '../../core/errors.ts';
@@ -6,9 +6,10 @@ import { getRegionPartition, REGION_NAME } from '../../core/partitions.ts';
 import { ledgers } from '../../protocols/ledgers.ts';
 import type { BaseContext } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
-import { FileExists, FileNotWritten } from '../shared/new-file.ts';
+import { FileExists } from '../shared/new-file.ts';
 import { PACKAGE_ROOT } from '../shared/package-root.ts';
 import { UsageError } from '../shared/usage-error.ts';
+import { writeIfAbsent } from './create-keys.ts';
 
 export const NewAwsConfigJson = z.object({
   file: z.string(),
@@ -73,13 +74,3 @@ const { createStacks } = require('ledgerhold/cdk');
 const app = new App();
 createStacks(app, app.node.getContext('config'));
 `;
-
-async function writeIfAbsent(file: string, text: string): Promise<boolean> {
-  try {
-    await writeFile(file, text, { flag: 'wx' });
-    return true;
-  } catch (cause) {
-    if (getErrorCode(cause) === 'EEXIST') return false;
-    throw new FileNotWritten(`${file} cannot be written`, 'Choose a folder that you may write to.', { cause });
-  }
-}
