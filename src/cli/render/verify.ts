@@ -15,6 +15,7 @@ export function formatVerifyResult(result: VerifyResult): string[] {
     ...sets.flatMap((set) => formatSetReport(set, mode === 'structure')),
     ...chains.flatMap((chain) => formatChainReport(chain, mode === 'structure' || mode === 'without-chain-files')),
     ...members.flatMap(formatMemberReport),
+    ...formatSecondVaultLine(result),
     ...findings.map(formatFinding),
     ...(sets.length + chains.length + findings.length === 0 ? [] : ['']),
     ...heads.map(({ node, seq, sha256 }) => `head of ${node}: ${seq}, ${sha256}`),
@@ -23,6 +24,13 @@ export function formatVerifyResult(result: VerifyResult): string[] {
     ...formatVerificationCaveats('not looked at', skipped),
     formatOverallVerdictLine(result),
   ];
+}
+
+function formatSecondVaultLine({ secondVault, mode }: VerifyResult): string[] {
+  if (secondVault === undefined) return [];
+  const { vault, status, bytes } = secondVault;
+  const state = status === 'proven' && mode === 'structure' ? 'in order' : status;
+  return [`${state.padEnd(8)}  second vault ${vault}  ${formatBytes(bytes)} read`];
 }
 
 function formatComparedAndRememberedLines({ compared, remembered }: VerifyResult): string[] {
@@ -42,7 +50,12 @@ const SUCCESS_LABELS = {
   deep: 'PROVEN',
 } as const;
 
-function formatOverallVerdictLine({ vault, mode, report: { status, sets, chains, members } }: VerifyResult): string {
+function formatOverallVerdictLine({
+  vault,
+  mode,
+  secondVault,
+  report: { status, sets, chains, members },
+}: VerifyResult): string {
   const bytes = formatBytes([...sets, ...chains].reduce((sum, each) => sum + each.bytes, 0));
   const extent = {
     structure: 'no bytes were read: run it without --quick',
@@ -57,7 +70,8 @@ function formatOverallVerdictLine({ vault, mode, report: { status, sets, chains,
   ];
   // Findings about an earlier manifest, a key or a lease belong to none of the checked sets.
   const countedStatus = getWorstFindingStatus([...sets, ...chains, ...members].flatMap((each) => each.findings));
-  const rest = status === countedStatus ? '' : ', but not other parts of the vault,';
+  const other = secondVault?.status === status ? 'its second vault' : 'other parts of the vault';
+  const rest = status === countedStatus ? '' : `, but not ${other},`;
   const label = status === 'proven' ? SUCCESS_LABELS[mode] : status.toUpperCase();
   return `${label}: ${counts.join(', ')}${rest} in ${vault} (${extent})`;
 }

@@ -54,11 +54,20 @@ export const VerifyJson = z.object({
   claimed: z.array(Limit),
   skipped: z.array(Limit),
   checkpoint: z.object({ at: z.string(), objects: z.int() }).nullable(),
+  secondVault: z
+    .object({ vault: z.string(), status: VerifyStatusJson, bytes: z.int(), findings: z.array(FindingJson) })
+    .optional(),
   compared: z.array(z.object({ with: z.string(), chains: z.array(Head) })).optional(),
   remembered: z.object({ file: z.string(), written: z.boolean() }).optional(),
 });
 
-export function toVerifyJson({ vault, report, compared, remembered }: VerifyResult): Json<typeof VerifyJson> {
+export function toVerifyJson({
+  vault,
+  report,
+  compared,
+  remembered,
+  secondVault,
+}: VerifyResult): Json<typeof VerifyJson> {
   const { status, heads, sets, chains, members, findings, claimed, skipped, checkpoint = null } = report;
   return {
     vault,
@@ -72,6 +81,7 @@ export function toVerifyJson({ vault, report, compared, remembered }: VerifyResu
     skipped,
     checkpoint,
     ...(compared.length > 0 && { compared }),
+    ...(secondVault && { secondVault }),
     ...(remembered && { remembered }),
   };
 }

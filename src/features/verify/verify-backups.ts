@@ -20,6 +20,7 @@ import {
   readSavedStateAndOtherCopies,
 } from './comparison.ts';
 import { readGenesisFiles } from './genesis.ts';
+import { type SecondVaultReport, verifySecondVault } from './second-vault.ts';
 import type { TrackFiles } from './threads.ts';
 import { listNetworkUpgradesSinceNewestSets } from './upgrade-notes.ts';
 import { createSnapshotExistenceVerifier } from './volume-snapshots.ts';
@@ -53,6 +54,8 @@ export interface VerifyResult extends ComparisonSummary {
   readonly vault: string;
   readonly mode: VerifyMode;
   readonly report: VerifyReport;
+  /** Its findings are also in `report`. */
+  readonly secondVault?: SecondVaultReport;
 }
 
 /** Verifies the sets, chains and member deliveries in a vault. Damage is a finding in the report, not an error. */
@@ -80,11 +83,13 @@ export async function verifyBackups(ctx: VaultContext, request: VerifyRequest): 
   const checkpoints = canCheckpoint ? await openCheckpointsIfOwnVault(ctx, vault, { resume }) : undefined;
   const verified = await (checkpoints ? verifyVaultUsingCheckpoints(options, checkpoints) : verifyVault(options));
   const { findings, ...summary } = await compareWithBaselinesAndSaveState(ctx, baselines, verified);
+  const secondVault = await verifySecondVault(ctx, options);
   const report = addFindingsAndRecomputeStatus(verified, [
     ...findings,
+    ...(secondVault?.findings ?? []),
     ...(await listNetworkUpgradesSinceNewestSets(ctx, vault, verified.heads)),
   ]);
-  return { vault: vault.url, mode, report, ...summary };
+  return { vault: vault.url, mode, report, ...summary, ...(secondVault && { secondVault }) };
 }
 
 async function resolveSetSelectionOptions(

@@ -1,0 +1,70 @@
+import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
+import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
+import { type Vault, VaultUnavailable } from '../../core/vault.ts';
+import { mapConcurrent } from '../../vault/concurrency.ts';
+import { compareLog, getNodeLogs, isBehindOrForked, VaultOutdated } from '../../vault/copies/compare-logs.ts';
+import { listNamesInFolders } from '../../vault/copies/copy-vault.ts';
+import { FORMAT_KEY } from '../../vault/layout.ts';
+import { type Status, type VerifyOptions, verifyVault } from '../../vault/verify/verify.ts';
+import type { VaultContext } from '../shared/context.ts';
+import { assertDiskStillMounted, openVault } from '../shared/vaults.ts';
+
+export interface SecondVaultReport {
+  readonly vault: string;
+  readonly status: Status;
+  readonly bytes: number;
+  readonly findings: readonly Finding[];
+}
+
+/**
+ * Verifies the config's second vault like the first, and compares the two. Opens no artifacts or blocks: bytes that
+ * match their digests are those of the first vault. Undefined without a second vault, or if another vault was named.
+ */
+export async function verifySecondVault(
+  ctx: VaultContext,
+  { deep: _, deepChain: __, expectHead: ___, ...options }: VerifyOptions,
+): Promise<SecondVaultReport | undefined> {
+  const loaded = ctx.access.vault === undefined ? ctx.findConfig() : undefined;
+  const location = loaded?.config.secondVault;
+  if (loaded === undefined || location === undefined) return undefined;
+  const second = await openVault(location, loaded.path);
+  const about = second.url;
+  const skip = (level: Finding['level'], code: string, text: string): SecondVaultReport => {
+    return { vault: about, status: 'unknown', bytes: 0, findings: [{ level, code, about, text }] };
+  };
+  try {
+    if ((await second.stat(FORMAT_KEY)) === undefined) {
+      await assertDiskStillMounted(location, loaded.path);
+      return skip('note', 'SECOND_VAULT_EMPTY', `nothing has been copied to the second vault ${about} yet`);
+    }
+    const { findings, sets, chains, members } = await verifyVault({ ...options, vault: second });
+    const inSecond = [findings, ...[...sets, ...chains, ...members].map((each) => each.findings)].flat();
+    const all = [
+      ...inSecond
+        .filter(({ level, code }) => level !== 'note' && code !== 'NOTHING_TO_PROVE')
+        .map((finding) => ({ ...finding, text: `in the second vault ${about}: ${finding.text}` })),
+      ...(await compareHeads(options.vault, second)),
+    ];
+    const bytes = [...sets, ...chains].reduce((sum, each) => sum + each.bytes, 0);
+    return { vault: about, status: getWorstFindingStatus(all), bytes, findings: all };
+  } catch (error) {
+    if (!(error instanceof VaultUnavailable)) throw error;
+    // On AWS it usually belongs to another account, which this user is not meant to reach.
+    const level = isSecondVaultCopiedOnAws(loaded.config) ? 'note' : 'unknown';
+    return skip(level, 'SECOND_VAULT_UNREACHABLE', `the second vault was not verified: ${error.message}`);
+  }
+}
+
+async function compareHeads(vault: Vault, second: Vault): Promise<Finding[]> {
+  const nodes = await listNamesInFolders([vault, second], ['sets', 'chain']);
+  const logs = nodes.map(getNodeLogs).flatMap(({ sets, chain }) => [sets, chain]);
+  return (await mapConcurrent(logs, (log) => compareLog(vault, second, log))).flatMap((compared): Finding[] => {
+    const { key, log, ours, theirs } = compared;
+    if (isBehindOrForked(compared)) {
+      const { message, remedy } = new VaultOutdated(second.url, key);
+      return [createViolation('VAULT_BEHIND', key, `${message}. ${remedy}`)];
+    }
+    const text = `the second vault has ${theirs} of the ${ours} manifests in ${log.prefix}`;
+    return theirs < ours ? [{ level: 'note', code: 'SECOND_VAULT_LAGGING', about: log.prefix, text }] : [];
+  });
+}
