@@ -34,8 +34,9 @@ table { width: 100%; margin-top: 8px; border-collapse: collapse; table-layout: f
 th, td { padding: 7px 12px 7px 0; text-align: left; vertical-align: top; border-bottom: 1px solid var(--line); }
 thead th { border-bottom: 1.5px solid var(--brand); }
 tbody th { font-weight: 600; }
+td .result.not-applicable { font-weight: 400; white-space: normal; }
 td ul { margin: 2px 0 0; font-size: .93em; }
-.subject { width: 17%; } .outcome { width: 16%; } .grade { width: 11%; }
+.subject { width: 17%; } .outcome { width: 16%; } .grade { width: 12%; }
 .cited { margin: 4px 0 0; font-size: .86em; color: var(--soft); }
 .cited code { display: block; }
 .timeline { display: block; width: 100%; height: 10px; margin: 6px 0 2px; }
@@ -52,9 +53,9 @@ td ul { margin: 2px 0 0; font-size: .93em; }
 @page { size: A4; margin: 17mm 16mm 19mm;
   @bottom-right { content: "Page " counter(page) " of " counter(pages); font: 8pt Arial, sans-serif; color: #505c6c; } }
 @media print {
-  body { background: none; font-size: 9.5pt; }
+  body { background: none; font-size: 9pt; }
   main { max-width: none; margin: 0; padding: 12px 0 0; }
-  tr, pre, dl, li, .verdict { break-inside: avoid; }
+  tr, pre, dl, li, .verdict, .criterion { break-inside: avoid; }
   h2, .criterion, thead { break-after: avoid; }
 }
 `;

@@ -9,7 +9,7 @@ import { mapConcurrent } from '../../vault/concurrency.ts';
 import { MAX_REPORT_BYTES, REPORT_EXTENSIONS, verifyReportFiles } from '../../vault/reports/files.ts';
 import { loadPinnedAndEndorsedKeys, toFingerprint } from '../../vault/trust.ts';
 import type { BaseContext, VaultContext } from '../shared/context.ts';
-import { readPublicKey } from '../shared/signing-keys.ts';
+import { readPublicKeys } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { FindingJson, VerifyStatusJson } from '../verify/finding-json.ts';
 
@@ -31,7 +31,7 @@ export async function verifyReportOffline(
   ctx: BaseContext,
   { file, publicKey }: { readonly file: string; readonly publicKey: readonly string[] },
 ): Promise<VerifiedReport> {
-  const keys = await Promise.all(publicKey.map((key) => readPublicKey(key, ctx.resolvePath)));
+  const keys = await readPublicKeys(publicKey, ctx.resolvePath);
   const { document, findings } = await readAndVerifyFiles(ctx, file, new Set(keys.map(toFingerprint)));
   return summarize(document, findings, null);
 }

@@ -1,0 +1,81 @@
+import { Duration } from 'aws-cdk-lib';
+import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
+import { Construct } from 'constructs';
+import { type ReportSettings, writeReport } from '../../lambdas/write-report/contract.ts';
+import { getReportPolicy } from '../../src/config/reports/policy.ts';
+import type { Config } from '../../src/config/schema.ts';
+import { getReportRoleName } from '../../src/core/deployed-names.ts';
+import type { PeriodUnit } from '../../src/core/report/period.ts';
+import { type AwsTarget, applyTagsAndWarnOfTargetMismatch, getAwsTarget } from '../aws-target.ts';
+import { getSecondVaultLocation } from '../copies/second-vault-location.ts';
+import { markPartAdded } from '../own-app.ts';
+import { createScheduleRole } from '../schedule-starts.ts';
+import { StepLambda } from '../step-lambda.ts';
+import type { Storage } from '../storage.ts';
+import { REPORT_READS } from './reads.ts';
+import { allowReadingSecondVault } from './second-vault.ts';
+
+export interface ReportsProps extends ReportSettings {
+  readonly storage: Storage;
+  readonly every: PeriodUnit;
+  /** Account, Region and tags of the config. Default: those of the stack. */
+  readonly aws?: AwsTarget | undefined;
+}
+
+/** At 07:00 after each period, when the copies and deliveries of its last backups are overdue if they are missing. */
+const SCHEDULES: Readonly<Record<PeriodUnit, string>> = {
+  day: 'cron(0 7 * * ? *)',
+  week: 'cron(0 7 ? * MON *)',
+  month: 'cron(0 7 1 * ? *)',
+  quarter: 'cron(0 7 1 1,4,7,10 ? *)',
+};
+
+/** Stores a signed report in the vault after each period. */
+export class Reports extends Construct {
+  readonly step: StepLambda<typeof writeReport>;
+
+  constructor(scope: Construct, id: string, { storage, every, policy, second, aws }: ReportsProps) {
+    super(scope, id);
+    applyTagsAndWarnOfTargetMismatch(this, aws);
+    markPartAdded(storage, 'reports');
+    this.step = new StepLambda(this, 'WriteReport', {
+      step: writeReport,
+      roleName: getReportRoleName(storage.network, storage.namedRegion),
+      timeout: Duration.minutes(15),
+      // One full CPU, for the signatures of all documents.
+      memoryMiB: 1769,
+      environment: { ...storage.lockingEnvironment, SIGNING_KEY: storage.signingKey.keyArn },
+      list: { policy, second } satisfies ReportSettings,
+      grant: (role) => {
+        storage.grant(role, { read: REPORT_READS, writeOnce: ['reports/*'] });
+        storage.grantSigning(role, 'It signs reports, and verifies the vault with the public key from KMS.');
+        if (second !== undefined) allowReadingSecondVault(role, second);
+      },
+    });
+    const arn = this.step.lambda.functionArn;
+    const role = createScheduleRole(this, {
+      because: 'The schedule has a report written.',
+      actions: ['lambda:InvokeFunction'],
+      resources: [arn],
+    });
+    new CfnSchedule(this, 'Schedule', {
+      description: `Writes the report of ${storage.network} for the last ${every}`,
+      scheduleExpression: SCHEDULES[every],
+      scheduleExpressionTimezone: policy.timeZone,
+      flexibleTimeWindow: { mode: 'OFF' },
+      target: {
+        arn,
+        roleArn: role.roleArn,
+        input: JSON.stringify({ last: every }),
+        retryPolicy: { maximumRetryAttempts: 3, maximumEventAgeInSeconds: 3600 },
+      },
+    });
+  }
+}
+
+/** Undefined unless the config has `aws.reports`. */
+export function buildReportsProps(config: Config): Omit<ReportsProps, 'storage'> | undefined {
+  const every = config.aws?.reports?.every;
+  if (every === undefined) return undefined;
+  return { every, policy: getReportPolicy(config), second: getSecondVaultLocation(config), aws: getAwsTarget(config) };
+}
