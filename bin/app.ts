@@ -1,9 +1,7 @@
 import { existsSync } from 'node:fs';
 import { App, Validations } from 'aws-cdk-lib';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { createBackupStacks } from '../lib/backup-stacks.ts';
-import { createSecondVaultStack } from '../lib/copies/second-vault-stack.ts';
-import { createMemberApiStack } from '../lib/members/api-stack.ts';
+import { createAllStacks } from '../lib/all-stacks.ts';
 import { withConfigFile } from '../lib/read-config.ts';
 import { LedgerholdError } from '../src/core/errors.ts';
 
@@ -15,11 +13,7 @@ const file: string =
   ['ledgerhold.yaml', 'examples/splice-validator/ledgerhold.yaml'].find((each) => existsSync(each));
 
 try {
-  withConfigFile(file, (config) => {
-    const [{ backup }] = createBackupStacks(app, config);
-    createMemberApiStack(app, config, backup.storage);
-    createSecondVaultStack(app, config);
-  });
+  withConfigFile(file, (config) => createAllStacks(app, config));
 } catch (error) {
   if (!(error instanceof LedgerholdError)) throw error;
   process.stderr.write(`${error.stack}\n`);

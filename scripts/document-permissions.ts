@@ -1,9 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { App } from 'aws-cdk-lib';
-import { createBackupStacks } from '../lib/backup-stacks.ts';
-import { createSecondVaultStack } from '../lib/copies/second-vault-stack.ts';
-import { createMemberApiStack } from '../lib/members/api-stack.ts';
+import { createAllStacks } from '../lib/all-stacks.ts';
 import { UNBUNDLED } from '../lib/step-lambda.ts';
 import { parseConfig } from '../src/config/parse.ts';
 import { listRolePermissions, mapPathsByLogicalId, type RolePermissions, type Statement } from './role-permissions.ts';
@@ -15,9 +13,7 @@ export const EXAMPLE = 'examples/on-aws/ledgerhold.yaml';
 export function createExampleApp(): App {
   const app = new App({ context: { [UNBUNDLED]: true } });
   const config = parseConfig(EXAMPLE, readFileSync(join(ROOT, EXAMPLE), 'utf8'));
-  const [{ backup }] = createBackupStacks(app, config);
-  createMemberApiStack(app, config, backup.storage);
-  createSecondVaultStack(app, config);
+  createAllStacks(app, config);
   return app;
 }
 
