@@ -69,11 +69,20 @@ async function runDemoParts(setup: DemoSetup): Promise<Omit<DemoResults, 'millis
 }
 
 function createPrintingStepRunner(cli: CliContext): RunStep {
+  let hasShownVerify = false;
+  /** Later verifications would repeat the first, and `restore apply` repeats the steps of its plan. */
+  const shorten = (title: string, text: readonly string[]) => {
+    if (title.startsWith('restore plan')) return text.slice(0, text.indexOf(''));
+    if (!title.startsWith('verify')) return text;
+    const shown = hasShownVerify ? text.slice(-1) : text;
+    hasShownVerify = true;
+    return shown;
+  };
   return async (title, exit, command) => {
     cli.note('');
     cli.note(`— ${title}`);
     const result = await command();
-    for (const line of result.text) cli.note(`  ${line}`);
+    for (const line of shorten(title, result.text)) cli.note(`  ${line}`);
     return assertExitCode(title, exit, result);
   };
 }

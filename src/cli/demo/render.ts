@@ -104,10 +104,10 @@ export function formatDemoSummary({
     ...(chain === undefined
       ? []
       : [
-          `  npx ledgerhold verify --vault ${getMemberVaultFolder('bank-c')} --public-key ${DEMO_FILES.publicKey} --remember seen.json   as a member does`,
+          `  npx ledgerhold verify --vault ${getMemberVaultFolder('bank-c')} --public-key ${DEMO_FILES.publicKey} --remember seen.json`,
         ]),
     'Then try it with your own node:',
-    '  npx ledgerhold init      writes a ledgerhold.yaml to fill in',
+    '  npx ledgerhold init      writes keys, and a ledgerhold.yaml to fill in',
     '  npx ledgerhold doctor    checks it without changing anything',
     '  npx ledgerhold backup    takes the first set',
   ];

@@ -25,9 +25,7 @@ export async function runDamageAndRestoreDemo(
   for (const line of formatDroppedTablesNotice(damage)) cli.note(line);
   const file = `${DEMO_FOLDER}/restore.json`;
   const { identity } = DEMO_FILES;
-  const plan = await runStep('restore plan: what is restored, what is lost, and the steps', 0, () =>
-    runRestorePlan(cli, { identity, out: file }),
-  );
+  const plan = await runStep('restore plan: choose the backup', 0, () => runRestorePlan(cli, { identity, out: file }));
   const apply = await runStep('restore apply: over the damaged node', 0, () =>
     runApply(cli, { identity, fenced: true }, [file]),
   );

@@ -28,7 +28,9 @@ export function formatChainBackup(backup: ChainBackup): string[] {
       ...(head === null ? [] : [['  head', head.hash]]),
       ['  manifest', manifest.sha256],
     ]),
-    ...(left === 0 ? [] : [formatRemainingBlocks(left, head?.number ?? 0)]),
+    left === 0
+      ? 'The node may be further: a block is exported once it is final and the validators agree on it.'
+      : formatRemainingBlocks(left, head?.number ?? 0),
   ];
 }
 

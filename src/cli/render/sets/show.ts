@@ -26,7 +26,10 @@ export function formatSetDetails(set: SetDetails, now: Date): string[] {
       ...buildAbsentIdentitiesRows(value),
       ['manifest', sha256],
       ['signer', `${value.signer}${signature === undefined ? '' : `, signature ${signature}`}`],
-      ...listFactsWithoutAbsenceFields(value.facts, areIdentitiesAbsent).map(([name, fact]) => [name, fact]),
+      // The facts of a component, `component.name`, are shown with its receipt.
+      ...listFactsWithoutAbsenceFields(value.facts, areIdentitiesAbsent).filter(
+        ([name]) => receipts.get(name.split('.')[0] ?? '')?.end === undefined,
+      ),
     ]),
     ...value.components.flatMap(({ component, role }) => formatComponent(component, role, receipts)),
     ...formatComparisonsAndVerdictReasons(value.verdict),

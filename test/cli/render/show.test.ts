@@ -1,0 +1,18 @@
+import { expect, test } from '@jest/globals';
+import { formatSetDetails } from '../../../src/cli/render/sets/show.ts';
+import type { SetDetails } from '../../../src/features/status/sets/details.ts';
+
+test('show prints a fact once: with its receipt, or from the manifest if the receipt is missing', () => {
+  const at = '2026-11-21T04:00:00Z';
+  const value = {
+    sealedAt: at,
+    waves: [['app', 'ledger']],
+    verdict: { status: 'proven', comparisons: [] },
+    components: ['app', 'ledger'].map((component) => ({ component, role: component, artifacts: [] })),
+    facts: { 'app.pg_dump': '16.1', 'ledger.pg_dump': '17.2' },
+  };
+  const end = { value: { startedAt: at, endedAt: at, artifacts: [], versions: { pg_dump: '16.1' }, notes: {} } };
+  const set = { manifest: { value, sha256: '' }, receipts: new Map([['app', { end }]]) } as unknown as SetDetails;
+  const lines = formatSetDetails(set, new Date(at)).filter((line) => line.includes('pg_dump'));
+  expect(lines.map((line) => line.split(/ +/).join(' '))).toEqual(['ledger.pg_dump 17.2', ' pg_dump 16.1']);
+});
