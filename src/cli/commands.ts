@@ -58,6 +58,16 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('./commands/restore/restore.ts'),
   },
   {
+    name: 'catch-up',
+    summary: 'bring an older vault up to date from its second vault or members',
+    load: () => import('./commands/restore/catch-up.ts'),
+  },
+  {
+    name: 'accept-rollback',
+    summary: 'end the alarm about a node whose position fell',
+    load: () => import('./commands/restore/accept-rollback.ts'),
+  },
+  {
     name: 'drill',
     summary: 'test a restore in a temporary server and time it',
     load: () => import('./commands/restore/drill.ts'),

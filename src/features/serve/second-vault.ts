@@ -1,8 +1,14 @@
 import type { VaultLocation } from '../../config/schema.ts';
+import { LedgerholdError } from '../../core/errors.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
+import type { Vault } from '../../core/vault.ts';
 import { withHangingDiskGuard } from '../../local/hanging-disk.ts';
-import { copyMissingVaultObjects } from '../../vault/copies/copy-vault.ts';
+import { isVaultDiskFullError, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
+import { CopyDamaged, CopyRefused, copyMissingVaultObjects } from '../../vault/copies/copy-vault.ts';
+import { listVaultSubfolderNames } from '../../vault/manifests.ts';
+import { selectNamedOrEnabledNodes } from '../shared/config.ts';
+import { createStateStore } from '../shared/state.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openVault, openWritableVault } from '../shared/vaults.ts';
 import type { ServeContext } from './context.ts';
@@ -19,17 +25,73 @@ export async function createSecondVaultCopyStep(ctx: ServeContext): Promise<Slot
     throw new UsageError(`vault and secondVault are both ${vault.url}`, 'Use another place for secondVault.');
   }
   const { folder } = secondVault;
-  const copy = (signal: AbortSignal) => copyToSecondVaultAndExpireSets(ctx, secondVault, signal);
-  return folder === undefined ? copy : (signal) => withHangingDiskGuard(ctx.path(folder), signal, copy);
+  const withWeeklyRecheck = createWeeklyRecheck(ctx);
+  return (signal, due) =>
+    withWeeklyRecheck((isRecheck) => {
+      const nodes = due.flatMap((each) => selectNamedOrEnabledNodes(ctx.config, each)).map(({ name }) => name);
+      const copy = (signal: AbortSignal) => copyAndExpire(ctx, secondVault, signal, isRecheck ? undefined : nodes);
+      return folder === undefined ? copy(signal) : withHangingDiskGuard(ctx.path(folder), signal, copy);
+    });
 }
 
-async function copyToSecondVaultAndExpireSets(
+const RECHECK_INTERVAL_MS = 7 * 86_400_000;
+
+/** Tells `work` when a week has passed since the last recheck that succeeded. The first copy starts the first week. */
+function createWeeklyRecheck(ctx: ServeContext) {
+  const store = createStateStore<{ readonly at: number }>(ctx, 'second-vault-recheck.json');
+  let last: number | undefined;
+  // Without a state folder, only a process that runs for a week rechecks.
+  const ignoreStateError = (error: unknown): undefined => {
+    if (!(error instanceof LedgerholdError)) throw error;
+  };
+  return async <T>(work: (isRecheck: boolean) => Promise<T>): Promise<T> => {
+    last ??= (await store.read().catch(ignoreStateError))?.at;
+    const at = ctx.clock.now().getTime();
+    const isRecheck = last !== undefined && Math.abs(at - last) >= RECHECK_INTERVAL_MS;
+    const result = await work(isRecheck);
+    if (last !== undefined && !isRecheck) return result;
+    last = at;
+    await store.write({ at }).catch(ignoreStateError);
+    return result;
+  };
+}
+
+/** Without `nodes`, copies all nodes and reads every byte of the second vault. */
+async function copyAndExpire(
   ctx: ServeContext,
   location: VaultLocation,
   signal: AbortSignal,
+  nodes: readonly string[] | undefined,
 ): Promise<string[]> {
   const second = await openWritableVault(location, ctx.path);
-  const { objects, bytes } = await copyMissingVaultObjects(ctx.vault, second, { signal });
-  const lines = objects === 0 ? [] : [`${formatCount(objects, 'object')} copied, ${formatBytes(bytes)}`];
-  return [...lines, ...(await expireBackupsInSecondVault(ctx, second, location, signal))];
+  const total = { objects: 0, bytes: 0 };
+  const onObject = (_: string, size: number) => {
+    total.objects += 1;
+    total.bytes += size;
+  };
+  const copy = (to: Vault, only: readonly string[] | undefined) =>
+    copyMissingVaultObjects(ctx.vault, to, { signal, onObject, ...(only ? { nodes: only } : { recheck: 'bytes' }) });
+  const expire = (only?: readonly string[]) => expireBackupsInSecondVault(ctx, second, location, signal, only);
+  const lines: string[] = [];
+  for (let isCopied = false; !isCopied; ) {
+    try {
+      await copy(second, nodes);
+      isCopied = true;
+    } catch (error) {
+      // Damage stops no other backup from being copied, so the disk would fill up.
+      if (error instanceof CopyDamaged || error instanceof CopyRefused) await expire(nodes);
+      if (location.folder === undefined || !isVaultDiskFullError(error)) throw error;
+      // Each node's tombstones come before its new files, so even a copy that fails brings them.
+      const reserved = withReserveReleaseOnDiskFull(second, ctx.path(location.folder));
+      for (const node of await listVaultSubfolderNames(ctx.vault))
+        await copy(reserved, [node]).catch((failure: unknown) => {
+          if (!(failure instanceof LedgerholdError)) throw failure;
+        });
+      const freed = await expire();
+      if (freed.length === 0) throw error;
+      lines.push(...freed);
+    }
+  }
+  if (total.objects > 0) lines.push(`${formatCount(total.objects, 'object')} copied, ${formatBytes(total.bytes)}`);
+  return [...lines, ...(await expire(nodes))];
 }

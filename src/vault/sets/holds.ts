@@ -7,6 +7,7 @@ import { mapConcurrent } from '../concurrency.ts';
 import { NotADocument, putDocumentIfAbsent, readDocument } from '../documents.ts';
 import { getHoldKey, getHoldsPrefix } from '../layout.ts';
 import { findNewestNumber } from '../numbered.ts';
+import { readOpenRollbacks } from '../rollbacks.ts';
 
 interface HoldRequest {
   readonly node: string;
@@ -40,7 +41,10 @@ export async function readActiveHolds(
   summary?: RetentionSummary,
 ): Promise<ReadonlyMap<number, string>> {
   const { active } = await readHolds(vault, node, now, summary);
-  return new Map(active.map(({ seq, by, until }) => [seq, `${by}, until ${until}`]));
+  const holders = new Map(active.map(({ seq, by, until }) => [seq, `${by}, until ${until}`]));
+  for (const { seq } of await readOpenRollbacks(vault, node))
+    holders.set(seq, 'the last backup before a rollback, until `ledgerhold accept-rollback`');
+  return holders;
 }
 
 /** What the next summary says about holds. */
