@@ -7,8 +7,6 @@ import type { Config } from '../src/config/schema.ts';
 import { decodeText } from '../src/core/decode-text.ts';
 import { LedgerholdError } from '../src/core/errors.ts';
 import { MAX_CONFIG_BYTES } from '../src/core/input/limits.ts';
-import { FileTooLarge } from '../src/io/file-errors.ts';
-
 /** Reads and parses a config file, and passes it to `make`. Throws like `withConciseErrors`. */
 export const withConfigFile = <T>(file: string, make: (config: Config) => T, { refusePlaceholders = false } = {}): T =>
   withConciseErrors(() => {
@@ -24,7 +22,8 @@ function readConfigFile(file: string): Uint8Array {
     const remedy = 'Write one with `ledgerhold init`, or correct its path, which starts where `cdk` runs.';
     throw new ConfigMissing(`the configuration ${resolve(file)} cannot be read`, remedy, { cause });
   }
-  throw new FileTooLarge(resolve(file), MAX_CONFIG_BYTES);
+  const problem = `the configuration ${resolve(file)} is larger than the limit of ${MAX_CONFIG_BYTES / 2 ** 20} MiB`;
+  throw new ConfigMissing(problem, 'Check that this is the right file.');
 }
 
 /**
