@@ -119,7 +119,14 @@ async function measureBackups(bench: Bench, size: number): Promise<Counts> {
     'restore plan': await site.countCommand('restore', 'plan'),
     plan: await site.countCommand('plan'),
     doctor: await site.countCommand('doctor'),
+    'sets --kept': await site.countCommand('sets', '--kept'),
+    'idle tick, second vault': await countTickWithSecondBucket(bench, `backups-${size}`, vault, config),
   };
+}
+
+function countTickWithSecondBucket(bench: Bench, bucket: string, vault: CountingVault, config: object) {
+  const second = createSite(bench, `second-${bucket}`, vault.copy(), config);
+  return createSite(bench, bucket, vault, { ...config, secondVault: { s3: second.address } }).countIdleTick();
 }
 
 async function measureChain(bench: Bench, size: number): Promise<Counts> {
@@ -140,6 +147,7 @@ async function measureChain(bench: Bench, size: number): Promise<Counts> {
     'restore plan': await site.countCommand('restore', 'plan'),
     plan: await site.countCommand('plan'),
     doctor: await site.countCommand('doctor'),
+    'idle tick, second vault': await countTickWithSecondBucket(bench, `chain-${size}`, vault, config),
   };
 }
 
