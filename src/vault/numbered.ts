@@ -57,27 +57,22 @@ async function findNewestAfter(vault: Vault, numbered: NumberedKeys, start: numb
 }
 
 /**
- * Finds a number at most one page before the newest: doubles the step until nothing follows, then halves it. Takes 6
- * listings for 2,000 documents, 13 for 20,000.
+ * Finds a number at most one page before the newest, or before a gap: doubles the step until a document is missing,
+ * then halves it. Takes 6 requests for 2,000 documents, 13 for 20,000.
  */
-async function findLastPageStart(vault: Vault, numbered: NumberedKeys, existing: number): Promise<number> {
+async function findLastPageStart(vault: Vault, { keyOf }: NumberedKeys, existing: number): Promise<number> {
+  const exists = async (n: number) => (await vault.stat(keyOf(n))) !== undefined;
   let low = existing;
   let step = DOCUMENTS_PER_PAGE;
   // Keys have eight digits. A longer number would sort before them, and the loop would not end.
-  while (low + step < MAX_SEQ && (await hasLaterDocument(vault, numbered, low + step))) {
+  while (low + step < MAX_SEQ && (await exists(low + step))) {
     low += step;
     step *= 2;
   }
   for (let high = Math.min(low + step, MAX_SEQ); high - low > DOCUMENTS_PER_PAGE; ) {
     const middle = low + Math.floor((high - low) / 2);
-    if (await hasLaterDocument(vault, numbered, middle)) low = middle;
+    if (await exists(middle)) low = middle;
     else high = middle;
   }
   return low;
-}
-
-/** Whether a document follows number `n`. A signature without its document does not count. */
-async function hasLaterDocument(vault: Vault, { prefix, keyOf }: NumberedKeys, n: number): Promise<boolean> {
-  for await (const { key } of vault.list(prefix, keyOf(n))) if (parseKeyNumber(key) !== undefined) return true;
-  return false;
 }

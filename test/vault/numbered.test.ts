@@ -15,7 +15,12 @@ function filled(numbers: readonly number[]) {
     new Uint8Array(),
   );
   let listings = 0;
-  const { list } = vault;
+  const { list, stat } = vault;
+  // In a bucket, `stat` is a listing too.
+  vault.stat = (key) => {
+    listings += 1;
+    return stat.call(vault, key);
+  };
   vault.list = (...asked) => {
     listings += 1;
     return list.apply(vault, asked);
@@ -40,7 +45,7 @@ test('the highest numbers that a key can have are found, too, and end the search
 });
 
 test('it takes one listing from where it was seen before, and few for a chain of ten years', async () => {
-  const { vault, listings } = filled([1, 500, 21_899, 21_900]);
+  const { vault, listings } = filled(Array.from({ length: 21_900 }, (_, n) => n + 1));
   await findNewestNumber(vault, numbered);
   expect(listings()).toBeLessThanOrEqual(16);
   const before = listings();
