@@ -14,7 +14,7 @@ import {
   NOT_FOUND_CODES,
   resolveKeyPathIfFolderExists,
 } from './folder-tree.ts';
-import { writeObjectIfAbsent } from './folder-write.ts';
+import { OWN_TEMPORARY_PREFIX, writeObjectIfAbsent } from './folder-write.ts';
 import { RESERVE } from './reserve.ts';
 
 /**
@@ -70,7 +70,7 @@ export async function removeAbandonedTempFiles(tree: FolderTree, modifiedBefore:
   const folder = join(tree.root, UNFINISHED);
   let swept = 0;
   for (const name of (await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, readdir(folder))) ?? []) {
-    if (name === RESERVE) continue;
+    if (name === RESERVE || name.startsWith(OWN_TEMPORARY_PREFIX)) continue;
     const path = join(folder, name);
     // An active writer updates its file with every block, so an old file is abandoned.
     const stats = await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, lstat(path));

@@ -16,6 +16,9 @@ import {
 
 const NEW_FILE = constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL | constants.O_NOFOLLOW;
 
+/** Starts the names of this process's temporary files. They are in use, whatever a wrong clock makes of their age. */
+export const OWN_TEMPORARY_PREFIX = `${randomUUID().slice(0, 8)}.`;
+
 /** Writes the content of a new file durably. */
 export type ContentWriter<T extends object> = (file: FileHandle, path: string) => Promise<T>;
 
@@ -47,7 +50,7 @@ export async function probeWriteAccess(tree: FolderTree): Promise<void> {
 }
 
 async function createTemporaryFile(tree: FolderTree): Promise<{ temporary: string; file: FileHandle }> {
-  const temporary = join(await ensureTempWritesFolder(tree), randomUUID());
+  const temporary = join(await ensureTempWritesFolder(tree), OWN_TEMPORARY_PREFIX + randomUUID());
   return { temporary, file: await translateDiskErrors(tree.root, open(temporary, NEW_FILE, 0o600)) };
 }
 

@@ -7,6 +7,7 @@ import {
   toEpochDay,
 } from '../../src/core/members/read-back.ts';
 import { isRetryDue, scheduleNextRetry } from '../../src/core/members/retry.ts';
+import { verifyReadBackFollowsPrevious } from '../../src/core/members/verify-receipts.ts';
 import type { Lease } from '../../src/core/sets/manifest.ts';
 import { decideRetention } from '../../src/core/sets/retention.ts';
 import { decideSlotClaim, needsRenewal } from '../../src/core/sets/slot.ts';
@@ -37,6 +38,14 @@ describe('after the clock was a year ahead', () => {
     const newest = { day: toEpochDay(FUTURE), whole: true, at: FUTURE.toISOString() } as ReadBack;
     expect(isReadBackDue(newest, NOW)).toBe(true);
     expect(findNextReadBackPosition(newest, NOW)?.day).toBe(toEpochDay(NOW));
+  });
+
+  test('verify accepts that the day of read-back goes back from the future, and from no other day', () => {
+    const upTo = [0, 0, 0, 0, 0, 0, 0];
+    const on = (date: Date) =>
+      ({ day: toEpochDay(date), at: NOW.toISOString(), receipts: 0, proven: 0, upTo }) as ReadBack;
+    expect(verifyReadBackFollowsPrevious('key', on(NOW), on(FUTURE))).toEqual([]);
+    expect(verifyReadBackFollowsPrevious('key', on(inDays(-1)), on(NOW))).toMatchObject([{ code: 'READ_BACK_WRONG' }]);
   });
 
   test('a delivery is retried, but the longest ordinary backoff still holds', () => {

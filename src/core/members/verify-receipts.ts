@@ -11,7 +11,7 @@ import {
   getDeliveredFilesPosition,
   NOTHING_DELIVERED,
 } from './delivery.ts';
-import { READ_BACK_DAYS, type ReadBack } from './read-back.ts';
+import { READ_BACK_DAYS, type ReadBack, toEpochDay } from './read-back.ts';
 
 /** An object that the vault delivers to members. Size and digest are undefined if no manifest records them. */
 export interface DeliverableObject extends Pick<Delivered, 'key' | 'kind'> {
@@ -228,8 +228,10 @@ export function verifyReadBackFollowsPrevious(
 ): Finding[] {
   const upTo = [...(previousReadBack?.upTo ?? Array.from({ length: READ_BACK_DAYS }, () => 0))];
   if (readBack.whole) upTo[readBack.day % READ_BACK_DAYS] = readBack.receipts;
+  // After a day that a wrong clock has recorded, reading goes on with the real one.
+  const mayDayGoBack = (previousReadBack?.day ?? 0) > toEpochDay(new Date(readBack.at));
   const regressed = (['day', 'receipts', 'proven'] as const).filter(
-    (name) => readBack[name] < (previousReadBack?.[name] ?? 0),
+    (name) => readBack[name] < (previousReadBack?.[name] ?? 0) && !(name === 'day' && mayDayGoBack),
   );
   const names = [...regressed, ...(upTo.every((n, day) => n === readBack.upTo[day]) ? [] : ['upTo'])];
   if (names.length === 0) return [];
