@@ -24,6 +24,9 @@ const LISTS = {
   'member-api': { members: {}, chains: {} },
   'deliver-member': { members: { 'bank-a': '333333333333' }, off: [] },
   'list-members': { off: [] },
+  'write-report': {
+    policy: { network: 'acme', timeZone: 'UTC', nodes: [], hasSecondVault: false, disabledMembers: [] },
+  },
 };
 
 beforeAll(() => {
@@ -87,7 +90,12 @@ const lastLine = (stdout: string): unknown => JSON.parse(stdout.trim().split('\n
 const told = 'catch (e) { return [e.name, e.constructor.name, e.message] }';
 
 /** Larger: it also has libsecp256k1 in WebAssembly, to check the validators' seals. */
-const LARGEST: Readonly<Record<string, number>> = { 'export-range': 800_000, 'start-capture': 625_000 };
+const LARGEST: Readonly<Record<string, number>> = {
+  'export-range': 800_000,
+  'start-capture': 625_000,
+  // It has the whole verifier and the page, and starts once a day at most.
+  'write-report': 650_000,
+};
 
 test.each(steps)('the bundle of %s loads by itself and is not larger than it has to be', async (step) => {
   expect(await inNode(step, 'return typeof (await bundle()).handler')).toBe('function');

@@ -2,7 +2,7 @@ import type { MemberAction } from '../../../src/core/members/members.ts';
 import { Instant, NetworkName, NodeName } from '../../../src/core/names.ts';
 import type { Control, Report, ReportPolicy } from '../../../src/core/report/report.ts';
 import type { DrillRecord } from '../../../src/core/sets/drill.ts';
-import type { Encoding } from '../../../src/core/sets/receipts.ts';
+import type { Captured, Encoding } from '../../../src/core/sets/receipts.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { readManifest } from '../../../src/vault/manifests.ts';
@@ -57,7 +57,12 @@ export async function createReportWorld() {
     registry,
     setHour,
     act,
-    backUp: async (hours: readonly number[], encodings: Encoding[] = ['age'], node = 'toy-1') => {
+    backUp: async (
+      hours: readonly number[],
+      encodings: Encoding[] = ['age'],
+      node = 'toy-1',
+      change = async (captured: Captured) => captured,
+    ) => {
       for (const hour of hours) {
         setHour(hour);
         const steps = createToySteps({ vault, keys, now }, buildToyRun(`at-${hour}`, { node: NodeName.parse(node) }));
@@ -66,7 +71,10 @@ export async function createReportWorld() {
           ...captures,
           finish: async (...args) => {
             const captured = await captures.finish(...args);
-            return { ...captured, artifacts: captured.artifacts.map((artifact) => ({ ...artifact, encodings })) };
+            return change({
+              ...captured,
+              artifacts: captured.artifacts.map((artifact) => ({ ...artifact, encodings })),
+            });
           },
         };
         await steps.claim();

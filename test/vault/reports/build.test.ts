@@ -1,5 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
+import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import { Report } from '../../../src/core/report/report.ts';
+import type { Artifact, Captured } from '../../../src/core/sets/receipts.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { updateChainSettings } from '../../../src/vault/chain/settings.ts';
@@ -183,6 +185,34 @@ describe('encryption and the second copy', () => {
       text: '1 of 2 backups encrypted, with AWS KMS.',
       details: ['toy-1/1 is not encrypted'],
     });
+  });
+
+  test('a dump in chunks counts by its chunks, until it expires', async () => {
+    const world = await createReportWorld();
+    const toChunks = async (captured: Captured): Promise<Captured> => {
+      const [whole] = captured.artifacts as [Artifact];
+      const piece = { ...whole, key: whole.key.replace('/runs/', '/pieces/') };
+      await world.vault.putOnce(piece.key, world.vault.objects.get(whole.key) as Uint8Array);
+      const list = toCanonicalBytes({ format: 'ledgerhold/pieces/1', recipients: whole.sha256, pieces: [piece] });
+      const key = `${whole.key}.pieces.json`;
+      await world.vault.putOnce(key, list);
+      return { ...captured, artifacts: [{ ...whole, key, size: list.length, sha256: sha256(list), encodings: [] }] };
+    };
+    await world.backUp([0], [], 'toy-1', toChunks);
+    await world.backUp([4], ['age'], 'toy-1', toChunks);
+    expect(findRow(await world.report(), 'encryption')?.figures).toMatchObject({ encrypted: 1, plain: 1 });
+    await expire(world, 1);
+    expect(findRow(await world.report(), 'encryption')?.figures).toMatchObject({ encrypted: 1, plain: 0, expired: 1 });
+  });
+
+  test('a volume snapshot is not known to be encrypted, and has no second copy', async () => {
+    const world = await createReportWorld();
+    await world.backUp([0], ['age'], 'toy-1', async (captured) => ({
+      ...captured,
+      notes: { volumeSnapshot: 'ns/one' },
+    }));
+    await world.copy();
+    expect(listResults(await world.report())).toMatchObject({ encryption: 'unknown', 'second-copy': 'not-met' });
   });
 
   test('a snapshot counts by its key, and by the record of its copy', async () => {

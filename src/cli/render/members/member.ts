@@ -26,7 +26,7 @@ export function formatOwnStatus({ member, api, status, next }: OwnStatus, now: D
 
 function describeState({ state, environmentBackupTarget }: StatusView): string {
   if (state === 'invited') return 'registered, no check passed yet';
-  return environmentBackupTarget || state === 'left' ? state : `${state}, deliveries are off`;
+  return environmentBackupTarget || state === 'left' ? state : `${state}, paused`;
 }
 
 function buildStatusRows(status: StatusView, now: Date): string[][] {
@@ -48,7 +48,7 @@ function buildStatusRows(status: StatusView, now: Date): string[][] {
     ...(retry === null ? [] : [['next retry', `at ${retry.at}`]]),
     buildDeliveredRow(status, now),
     ...buildReadBackRows(status, now),
-    ...(status.state === 'left' ? [] : buildLagRows({ ...status, chains: behind }, now)),
+    ...buildLagRows(status, { ...status, chains: behind }, now),
   ];
 }
 

@@ -59,8 +59,8 @@ function formatMemberDestinationAndChecks(member: Member, now: Date, isDisabled 
 }
 
 function formatMemberStateHeading(member: Member, isDisabled: boolean): string {
-  const why = isDisabled ? 'disabled in the configuration' : 'environmentBackupTarget is false';
-  const target = member.environmentBackupTarget && !isDisabled ? '' : `, gets nothing now (${why})`;
+  const isPaused = !member.environmentBackupTarget && member.state !== 'left';
+  const target = isDisabled ? ', disabled in the configuration' : isPaused ? ', paused' : '';
   return `${member.member}  ${member.state}${wantsChainFiles(member) ? '' : ', takes no chain files'}${target}`;
 }
 
@@ -90,7 +90,7 @@ export const formatMemberDeliverySummary = (status: MemberStatus, now: Date, isD
   ...formatIndentedLabelTable([
     ...buildErrorAndRetryRows(status.member),
     buildDeliveredRow(status, now),
-    ...buildLagRows(status, now),
+    ...buildLagRows(status.member, status, now),
   ]),
 ];
 
@@ -102,7 +102,7 @@ function formatMemberStatus(status: MemberStatus, now: Date, isDisabled: boolean
       ? []
       : [['unproven', `${formatCount(totals.unproven, 'object')} already existed, not read`]]),
     ...buildReadBackRows(status, now),
-    ...buildLagRows(status, now),
+    ...buildLagRows(status.member, status, now),
   ];
   return [...formatMemberDestinationAndChecks(member, now, isDisabled), ...formatIndentedLabelTable(rows)];
 }
@@ -119,11 +119,12 @@ export function buildDeliveredRow(
 }
 
 export function buildLagRows(
+  { state }: Pick<Member, 'state'>,
   { chains, progress, estimateSeconds }: Pick<MemberStatus, 'chains' | 'progress' | 'estimateSeconds'>,
   now: Date,
 ): string[][] {
   const behind = chains.filter(({ manifests }) => manifests > 0);
-  if (behind.length === 0) return [];
+  if (behind.length === 0 || state === 'left') return [];
   const left = estimateSeconds === null ? '' : `, about ${formatSeconds(estimateSeconds)} left`;
   return [
     ...behind.map(({ node, blocks, behindSince }) => [
