@@ -10,18 +10,14 @@ import { isHolderProcessCertainlyDead } from '../../local/holder.ts';
 import { HISTORY } from '../../vault/chain/history.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
 import { readDocument } from '../../vault/documents.ts';
-import {
-  getDrillsPrefix,
-  getLeasesPrefix,
-  getManifestKey,
-  getTakeoversPrefix,
-  getTombstoneKey,
-  parseKeyNumber,
-} from '../../vault/layout.ts';
+import { getDrillKey, getDrillsPrefix, getManifestKey, getTakeoversPrefix } from '../../vault/layout.ts';
 import { readLease } from '../../vault/leases.ts';
 import { findSlotManifest, SETS } from '../../vault/manifest-log.ts';
-import { listManifestSeqs, readManifest, readTombstone, type StoredManifest } from '../../vault/manifests.ts';
+import { listManifestSeqsNewestFirst, readManifest, type StoredManifest } from '../../vault/manifests.ts';
+import { findNewestNumber } from '../../vault/numbered.ts';
 import { findNewestRestoreOrUndo } from '../../vault/restores.ts';
+import { listKeptSeqs } from '../../vault/sets/kept.ts';
+import { listNewestLeaseKeys } from '../../vault/sets/slots.ts';
 import { readNewestTakeover } from '../../vault/takeovers.ts';
 import { readOrAddFinding } from '../../vault/verify-log.ts';
 
@@ -50,21 +46,23 @@ export interface NodeBackupStatus {
   readonly damaged: readonly Finding[];
 }
 
+/** Limits the search for a drill that has passed or failed. */
+const MAX_DRILLS_SEARCHED = 50;
+
 /** The number of slots whose leases are read: `status` needs only the newest attempts. */
 const NEWEST_SLOTS = 8;
 
 export async function readNodeBackupStatus(vault: Vault, node: string, now: Date): Promise<NodeBackupStatus> {
   const damaged: Finding[] = [];
-  const seqs = await listManifestSeqs(vault, node);
-  const last = await findNewestReadableManifest(vault, node, seqs, damaged);
-  const leases = await readLeasesOfNewestSlots(vault, node, damaged);
+  const last = await findNewestReadableManifest(vault, node, damaged);
+  const leases = await readLeasesOfNewestSlots(vault, node, now, damaged);
   const [newest] = leases;
   const sealedAt = last === undefined ? Number.NEGATIVE_INFINITY : Date.parse(last.value.sealedAt);
   return {
     node,
     last,
     capturedAt: last === undefined ? {} : await readCaptureStartTimes(vault, last, damaged),
-    kept: await countRetainedSets(vault, node, seqs, damaged),
+    kept: (await listKeptSeqs(vault, node, { damaged })).length,
     running: leases.filter(({ state, expiresAt }) => state === 'held' && Date.parse(expiresAt) > now.getTime()),
     failed: newest?.state === 'failed' && Date.parse(newest.at) > sealedAt ? newest : undefined,
     lastFailure: leases.find(({ state, at }) => state === 'failed' && Date.parse(at) > sealedAt),
@@ -75,8 +73,8 @@ export async function readNodeBackupStatus(vault: Vault, node: string, now: Date
   };
 }
 
-async function findNewestReadableManifest(vault: Vault, node: string, seqs: readonly number[], damaged: Finding[]) {
-  for (const seq of seqs.toReversed()) {
+async function findNewestReadableManifest(vault: Vault, node: string, damaged: Finding[]) {
+  for await (const seq of listManifestSeqsNewestFirst(vault, node)) {
     const manifest = await readOrAddFinding(damaged, getManifestKey(node, seq), () => readManifest(vault, node, seq));
     if (manifest !== undefined) return manifest;
   }
@@ -99,31 +97,15 @@ async function readCaptureStartTimes(
   return times;
 }
 
-async function countRetainedSets(
+/** Reads the current lease of the newest slots, newest first. */
+export async function readLeasesOfNewestSlots(
   vault: Vault,
   node: string,
-  seqs: readonly number[],
+  now: Date,
   damaged: Finding[],
-): Promise<number> {
-  const tombstones = await mapConcurrent(seqs, (seq) =>
-    readOrAddFinding(damaged, getTombstoneKey(node, seq), () => readTombstone(vault, node, seq)),
-  );
-  return tombstones.filter((tombstone) => tombstone === undefined).length;
-}
-
-/**
- * Reads the current lease of the newest slots, newest first. Slots are picked by the vault's modification times,
- * because a slot may have any name.
- */
-export async function readLeasesOfNewestSlots(vault: Vault, node: string, damaged: Finding[]): Promise<Lease[]> {
-  const newest = new Map<string, { key: string; at: Date }>();
-  for await (const { key, modifiedAt } of vault.list(getLeasesPrefix(node))) {
-    const slot = key.slice(getLeasesPrefix(node).length).split('/')[0] ?? '';
-    if (parseKeyNumber(key) !== undefined) newest.set(slot, { key, at: modifiedAt });
-  }
+): Promise<Lease[]> {
   const leases: Lease[] = [];
-  const ranked = [...newest.values()].sort((a, b) => b.at.getTime() - a.at.getTime()).slice(0, NEWEST_SLOTS);
-  await mapConcurrent(ranked, async ({ key }) => {
+  await mapConcurrent(await listNewestLeaseKeys(vault, node, now, NEWEST_SLOTS), async (key) => {
     const lease = await readOrAddFinding(damaged, key, () => readLease(vault, key));
     if (lease !== undefined) leases.push(await correctStaleHeldLease(vault, node, lease.value, damaged));
   });
@@ -152,11 +134,11 @@ export async function readNewestDrillRecords(
   node: string,
   damaged: Finding[],
 ): Promise<Pick<NodeBackupStatus, 'drill' | 'laterDrill'>> {
-  const keys = (await Array.fromAsync(vault.list(getDrillsPrefix(node)), ({ key }) => key)).filter(
-    (key) => parseKeyNumber(key) !== undefined,
-  );
+  const keyOf = (n: number) => getDrillKey(node, n);
+  const newest = await findNewestNumber(vault, { prefix: getDrillsPrefix(node), keyOf });
   let laterDrill: DrillRecord | undefined;
-  for (const key of keys.toReversed()) {
+  for (let n = newest; n > Math.max(0, newest - MAX_DRILLS_SEARCHED); n -= 1) {
+    const key = keyOf(n);
     const drill = (await readOrAddFinding(damaged, key, () => readDocument(vault, key, DrillRecord)))?.value;
     if (drill !== undefined && drill.outcome !== 'unknown') return { drill, laterDrill };
     laterDrill ??= drill;

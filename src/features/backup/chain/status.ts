@@ -4,8 +4,8 @@ import { type Backlog, getRecoveryPointTime, type Replacement } from '../../../c
 import { createViolation, type Finding } from '../../../core/proof.ts';
 import { ChainDamaged, type Lease } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { getCanonicalRecords, type History, readHistory } from '../../../vault/chain/history.ts';
 import { readFinalBlockReplacement, readObservations } from '../../../vault/chain/observations.ts';
+import { type ChainState, readChainState } from '../../../vault/chain/state.ts';
 import { mapConcurrent } from '../../../vault/concurrency.ts';
 import type { Document } from '../../../vault/documents.ts';
 import { getChainPrefix } from '../../../vault/layout.ts';
@@ -38,39 +38,38 @@ export interface ChainBackupStatus extends Pick<NodeBackupStatus, 'drill' | 'lat
 
 export async function readChainBackupStatus(vault: Vault, node: string, now: Date): Promise<ChainBackupStatus> {
   const damaged: Finding[] = [];
-  const { entries, head, reorganisations } = await readHistoryOrAddFinding(vault, node, damaged);
+  const { head, files, bytes, orphaned, reorganisations } = await readStateOrAddFinding(vault, node, damaged);
   const readOrRecordDamage = <T>(read: () => Promise<T>) => readOrAddFinding(damaged, getChainPrefix(node), read);
   const backlog = head && (await readOrRecordDamage(() => readObservations(vault, head.value)))?.backlog;
   const replaced = await mapConcurrent(reorganisations, (each) =>
     readOrRecordDamage(() => readFinalBlockReplacement(vault, each)),
   );
-  const files = getCanonicalRecords({ entries });
-  const leases = await readLeasesOfNewestSlots(vault, node, damaged);
+  const leases = await readLeasesOfNewestSlots(vault, node, now, damaged);
   const [newest] = leases;
   const sealedAt = head === undefined ? Number.NEGATIVE_INFINITY : Date.parse(head.value.sealedAt);
   return {
     node,
     last: head,
-    files: files.length,
-    orphaned: entries.length - files.length,
+    files,
+    orphaned,
     damaged,
     ...(await readNewestDrillRecords(vault, node, damaged)),
     backlog,
     recoveryPoint: head && getRecoveryPointTime(head.value.sealedAt, backlog),
     replaced: replaced.filter((each) => each !== undefined),
-    bytes: files.reduce((sum, { file }) => sum + file.size, 0),
+    bytes,
     running: leases.filter(({ state, expiresAt }) => state === 'held' && Date.parse(expiresAt) > now.getTime()),
     failed: newest?.state === 'failed' && Date.parse(newest.at) > sealedAt ? newest : undefined,
     lastFailure: leases.find(({ state, at }) => state === 'failed' && Date.parse(at) > sealedAt),
   };
 }
 
-async function readHistoryOrAddFinding(vault: Vault, node: string, damaged: Finding[]): Promise<History> {
+async function readStateOrAddFinding(vault: Vault, node: string, damaged: Finding[]): Promise<ChainState> {
   try {
-    return await readHistory(vault, node);
+    return await readChainState(vault, node);
   } catch (error) {
     if (!(error instanceof HistoryDamaged || error instanceof ChainDamaged)) throw error;
     damaged.push(createViolation('DOCUMENT_DAMAGED', getChainPrefix(node), error.message));
-    return { entries: [], head: undefined, reorganisations: [] };
+    return { head: undefined, files: 0, bytes: 0, orphaned: 0, first: undefined, last: undefined, reorganisations: [] };
   }
 }
