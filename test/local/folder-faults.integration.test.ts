@@ -1,6 +1,6 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmod, mkdir, mkdtemp, readdir, rm, stat, symlink, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, mkdtemp, readdir, rename, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -223,6 +223,9 @@ describe('files and folders', () => {
     const vault = createFolderVault(root);
     async function* swept(): AsyncGenerator<Uint8Array> {
       yield hello;
+      // Only the files of other processes are swept.
+      const [name = ''] = await readdir(join(root, UNFINISHED));
+      await rename(join(root, UNFINISHED, name), join(root, UNFINISHED, 'of-another-process'));
       expect(await createFolderJanitor(root).sweepUnfinished(new Date(Date.now() - 60_000))).toBe(0);
       expect(await createFolderJanitor(root).sweepUnfinished(new Date(Date.now() + 60_000))).toBe(1);
     }
