@@ -5,7 +5,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { openS3Janitor, openS3Vault } from '../src/aws/open.ts';
-import { createSchedule } from '../src/core/schedule.ts';
+import { createSchedule } from '../src/core/time/schedule.ts';
 import { putChainSummary } from '../src/vault/chain/state.ts';
 import { startFakeEthereumNode } from '../test/fakes/chain/ethereum-node.ts';
 import { CountingVault } from '../test/fakes/counting-vault.ts';

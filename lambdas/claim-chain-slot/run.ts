@@ -1,8 +1,8 @@
 import { type ChainTick, findSlotDueSinceLastTick } from '../../src/core/chain/settings.ts';
 import { Fence } from '../../src/core/names.ts';
-import { toSlot } from '../../src/core/schedule.ts';
 import { normalizeSlot } from '../../src/core/sets/run.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import { toSlot } from '../../src/core/time/schedule.ts';
 import { HISTORY } from '../../src/vault/chain/history.ts';
 import { findCatchUpSlotIfFileLimitReached } from '../../src/vault/chain/newest-history.ts';
 import { findHeldLease } from '../../src/vault/chain/progress.ts';

@@ -77,9 +77,8 @@ async function loadAndVerifyDrilledSet(
   if (manifest === undefined) throw new NoSuchSet(formatSetId(node, seq), []);
   const trust = await loadPinnedAndEndorsedKeys(vault, [await signer.publicKeyPem()]);
   const { network } = manifest.value;
-  // Snapshots are assumed to exist: the drill's restore step has already found them all, or reported a missing one.
-  const proof = { network, trust, lookupProtocol, isSnapshotAvailable: async () => true };
-  return { manifest, ...(await verifySetWithoutReadingArtifacts(vault, node, seq, proof)) };
+  const proof = { network, trust, lookupProtocol };
+  return { ...(await verifySetWithoutReadingArtifacts(vault, node, seq, proof)), manifest };
 }
 
 /** Records the restore, then reads and checks the databases. A step runs only if all earlier steps passed. */

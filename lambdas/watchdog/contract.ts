@@ -1,35 +1,7 @@
 import * as z from 'zod';
-import { ChainSettings } from '../../src/core/chain/settings.ts';
-import { ComponentName, NetworkName, NodeName } from '../../src/core/names.ts';
-import { MODES } from '../../src/core/replication/posture.ts';
-import { RdsAddress } from '../../src/core/snapshots/snapshots.ts';
+import { WatchedNode } from '../../src/core/alarms/watched-node.ts';
+import { NetworkName } from '../../src/core/names.ts';
 import { defineStep } from '../../src/core/step.ts';
-
-/** What the watchdog expects of a node's backups. */
-export const WatchedNode = z.strictObject({
-  node: NodeName,
-  /** Seconds between the node's scheduled backups. With `timeZone`, it tells when the last run was due. */
-  everySeconds: z.int().min(60),
-  timeZone: z.string(),
-  components: z.array(ComponentName).min(1).max(32),
-  /** The configured backup settings, if the node is a chain. Such a node has one component: its block history. */
-  chain: ChainSettings.optional(),
-  /** ARNs of the secrets that hold the captures' login credentials. */
-  credentials: z.array(z.string()).max(4),
-  /** Name of the secret with the identities of the newest set, if there is one. */
-  identities: z.string().optional(),
-  /** How the node's databases in RDS must replicate, as far as the config declares it. */
-  replication: z
-    .strictObject({
-      protocol: z.string(),
-      databases: z
-        .array(z.strictObject({ component: ComponentName, role: z.string(), rds: RdsAddress, mode: z.enum(MODES) }))
-        .min(1)
-        .max(32),
-    })
-    .optional(),
-});
-export type WatchedNode = z.infer<typeof WatchedNode>;
 
 /** Measures in the vault whether every node could be restored now, and writes metrics. */
 export const watchdog = defineStep({

@@ -1,7 +1,7 @@
 import type { Clock } from '../../src/core/ports.ts';
 import type { Vault } from '../../src/core/vault.ts';
-import { type KeyPorts } from './watch-keys.ts';
-import { type ReplicationPorts } from './watch-replication.ts';
+import type { KeyPorts } from '../../src/vault/checks/keys.ts';
+import type { ReplicationPorts } from './watch-replication.ts';
 
 export interface WatchdogPorts extends KeyPorts, ReplicationPorts {
   readonly vault: Vault;
@@ -10,6 +10,10 @@ export interface WatchdogPorts extends KeyPorts, ReplicationPorts {
   readonly publicKeyPem: () => Promise<string>;
   /** ARNs of the KMS keys, besides the vault's own, that every backup needs. */
   readonly keys: readonly string[];
+  /** Keys that encrypt everything in the vault. */
+  readonly vaultKeys: readonly string[];
+  /** Like `inspectKey` for the deployment's own keys, but rejects if access is denied. */
+  readonly findKeyProblem: (arn: string) => Promise<string | undefined>;
   readonly secretState: (arn: string) => Promise<{ readonly fault?: string; readonly current?: string }>;
   /** Lists the network's completed snapshots and the KMS keys they need. */
   readonly fetchSnapshotInventory: (network: string) => Promise<SnapshotInventory>;

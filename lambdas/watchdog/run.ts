@@ -1,163 +1,159 @@
-import pLimit from 'p-limit';
-import { type ChainSettings, findLatestDueSlot } from '../../src/core/chain/settings.ts';
+import { awsAlarms } from '../../src/core/alarms/alarms.ts';
+import { WatchedNode } from '../../src/core/alarms/watched-node.ts';
+import { toAssessment } from '../../src/core/checks/results.ts';
 import { LedgerholdError } from '../../src/core/errors.ts';
+import type { Assessment } from '../../src/core/findings.ts';
 import type { LogFields } from '../../src/core/ports.ts';
+import { type Journal } from '../../src/core/ports.ts';
+import { isSnapshotReferenceKey } from '../../src/core/snapshots/janitor.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { readStoredOrDefaultSettings } from '../../src/vault/chain/settings.ts';
+import type { Inspector } from '../../src/vault/checks/inspect.ts';
+import { createInspector } from '../../src/vault/checks/inspect.ts';
+import { checkKmsKeys, KEYS_CHECK } from '../../src/vault/checks/keys.ts';
+import { createVaultCheckJobs } from '../../src/vault/checks/node-checks.ts';
+import type { CheckedNode } from '../../src/vault/checks/ports.ts';
+import { memoize, runCheckJob } from '../../src/vault/checks/run.ts';
+import { mapConcurrent } from '../../src/vault/concurrency.ts';
+import { findMissingRdsSnapshots } from '../../src/vault/sets/status.ts';
 import { loadPinnedAndEndorsedKeys } from '../../src/vault/trust.ts';
-import type { WatchedNode, watchdog } from './contract.ts';
-import { type SnapshotInventory, type WatchdogPorts } from './ports.ts';
-import { emitChainHistoryMetrics, getConsensusStallFlag } from './watch-chain.ts';
-import { emitEndangeredKmsKeyCount } from './watch-keys.ts';
-import {
-  emitNewestDrillMetrics,
-  emitNewestSetMetrics,
-  emitScheduleSilenceAndRunDuration,
-  emitSecretFaultCount,
-  getOrderViolationFlag,
-  type WatchContext,
-} from './watch-node.ts';
+import { withReadCache } from '../../src/vault/verify/read-cache.ts';
+import type { watchdog } from './contract.ts';
+import { emitBackupAge, emitDrillOutcome, emitFindingCounts, emitRunTimes } from './node-gauges.ts';
+import type { SnapshotInventory, WatchdogPorts } from './ports.ts';
 import { emitRdsReplicationFaultCount } from './watch-replication.ts';
 
-/** Nodes measured at once. 100 nodes of about 20 S3 reads each then take seconds, far below S3's 5,500 reads/s. */
+/** Nodes checked at once. 100 nodes of about 20 S3 reads each then take seconds, far below S3's 5,500 reads/s. */
 const NODE_CONCURRENCY = 10;
 
-/** Takes all measurements once. A failed measurement is logged and emits no value; the others still run. */
-export async function run(
-  { network, snapshots, ofNetwork, nodes, keys }: InputOf<typeof watchdog>,
-  ports: WatchdogPorts,
-): Promise<OutputOf<typeof watchdog>> {
-  const { vault, clock, gauges, publicKeyPem, snapshotQuotaUsed } = ports;
-  const measurer = createMeasurementErrorHandler(ports);
-  const getInventory = memoizeAsync(() => (snapshots ? ports.fetchSnapshotInventory(network) : EMPTY_INVENTORY));
-  const getTrustedKeys = memoizeAsync(async () => loadPinnedAndEndorsedKeys(vault, [await publicKeyPem()]));
-  const limit = pLimit(NODE_CONCURRENCY);
-  const emitReplicationAndNodeMetrics = async (watched: WatchedNode) => {
-    const isSnapshotAvailable = async (snapshotId: string) => (await getInventory()).available.has(snapshotId);
-    const createWatchContext = async (): Promise<WatchContext> => ({
-      network,
-      now: clock.now(),
-      trust: await getTrustedKeys(),
-      isSnapshotAvailable,
-    });
-    // Query RDS even if the vault is unreadable.
-    await measurer.tryMeasure('ReplicationFaults', { node: watched.node }, () =>
-      emitRdsReplicationFaultCount(network, watched, ports),
-    );
-    return emitNodeMetrics(watched, createWatchContext, ports, measurer);
-  };
+const CHECK_TIMEOUT_SECONDS = 120;
+
+/** Runs the checks that need only the vault and AWS, and emits their gauges. What cannot be measured has no value. */
+export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts): Promise<OutputOf<typeof watchdog>> {
+  const { network, snapshots, ofNetwork, nodes } = input;
+  const { vault, clock, gauges, journal } = ports;
+  const measurer = createMeasurer(ports);
+  const getInventory = memoize<void, Promise<SnapshotInventory>>(async () =>
+    snapshots ? ports.fetchSnapshotInventory(network) : { available: new Set(), keys: new Set() },
+  );
+  const checked = new Map(nodes.map((watched) => [watched, toCheckedNode(watched)]));
+  const inspector = createInspector([...checked.values()], {
+    ...ports,
+    vault: withReadCache(vault),
+    network,
+    now: clock.now(),
+    readTrust: async () => loadPinnedAndEndorsedKeys(vault, [await ports.publicKeyPem()]),
+    verifySnapshots: async (manifest) =>
+      manifest.components.some(({ artifacts }) => artifacts.some(isSnapshotReferenceKey))
+        ? findMissingRdsSnapshots(manifest, (await getInventory()).available)
+        : [],
+    inspectSecret: ports.secretState,
+  });
   const [seen] = await Promise.all([
-    Promise.all(nodes.map((node) => limit(() => emitReplicationAndNodeMetrics(node)))),
-    ofNetwork &&
-      measurer.tryMeasure('KeysEndangered', {}, async () =>
-        emitEndangeredKmsKeyCount(
-          network,
-          [...ports.keys, ...ports.vaultKeys, ...keys, ...(await getInventory()).keys],
-          ports,
-        ),
-      ),
+    mapConcurrent(checked, ([watched, node]) => watchNode(watched, node, inspector, ports, measurer), NODE_CONCURRENCY),
+    ofNetwork && measurer.tryMeasure('KeysEndangered', {}, async () => watchKeys(input, await getInventory(), ports)),
     ofNetwork &&
       snapshots &&
       measurer.tryMeasure('SnapshotQuotaUsed', {}, async () =>
-        gauges.set('SnapshotQuotaUsed', await snapshotQuotaUsed(), { network }),
+        gauges.set('SnapshotQuotaUsed', await ports.snapshotQuotaUsed(), { network }),
       ),
   ]);
-  const watched = seen.filter(Boolean).length;
+  const assessments = seen.flatMap((assessment) => assessment ?? []);
+  const watched = assessments.length;
+  const failed = assessments.flatMap(({ findings }) => findings).filter(isReportedByCheckFailed);
+  gauges.set('FailedChecks', failed.length, { network });
   // With no nodes configured, report 1 anyway, because 0 would look like a watchdog that could measure nothing.
   gauges.set('NodesWatched', nodes.length === 0 ? 1 : watched, { network });
   gauges.set('NodesUnreadable', nodes.length - watched, { network });
+  journal.note('not checked', { needs: 'the config or the running nodes; `ledgerhold status` has both' });
   measurer.throwUnexpectedError();
   return { watched, unreadable: nodes.length - watched };
 }
 
-const EMPTY_INVENTORY: Promise<SnapshotInventory> = Promise.resolve({
-  available: new Set<string>(),
-  keys: new Set<string>(),
+/** An alarm for each node would count against the 500 resources of a stack, so the newer alarms share one. */
+const isReportedByCheckFailed = ({ alarm, severity }: Assessment['findings'][number]): boolean =>
+  alarm !== undefined &&
+  severity !== 'unknown' &&
+  (alarm === 'CHECK_FAILED' || !awsAlarms.some((name) => name === alarm));
+
+const toCheckedNode = ({ node, everySeconds, timeZone, chain, credentials, identities }: WatchedNode): CheckedNode => ({
+  name: node,
+  kind: chain === undefined ? 'sets' : 'chain',
+  schedule: { enabled: chain?.enabled ?? true, everySeconds, timeZone, isOnAws: true, ...(chain && { chain: node }) },
+  secrets: { credentials, identities },
 });
 
-/** Measures one node. Resolves to whether the vault could be read. */
-async function emitNodeMetrics(
+/** Resolves to undefined if the node's backups cannot be read. */
+async function watchNode(
   watched: WatchedNode,
-  createRunContext: () => Promise<WatchContext>,
+  node: CheckedNode,
+  inspector: Inspector,
   ports: WatchdogPorts,
   { tryMeasure }: Measurer,
-): Promise<boolean> {
-  const { node } = watched;
-  const context = await tryMeasure('Trust', { node }, createRunContext);
-  if (context === undefined) return false;
-  const { network } = context;
-  if (watched.chain !== undefined) return emitChainMetrics(watched, watched.chain, context, ports, tryMeasure);
-  const sets = await tryMeasure('RpoAge', { node }, () => emitNewestSetMetrics(watched, context, ports));
-  const attempt = await tryMeasure('ScheduleSilence', { node }, () =>
-    emitScheduleSilenceAndRunDuration(watched, context, ports),
-  );
-  if (sets !== undefined && attempt !== undefined) {
-    ports.gauges.set('OrderViolations', sets.violations + getOrderViolationFlag(attempt), { network, node });
-  }
-  if (watched.credentials.length > 0 || watched.identities !== undefined) {
-    await tryMeasure('IdentityFaults', { node }, () => emitSecretFaultCount(watched, sets?.newest, context, ports));
-  }
-  await tryMeasure('DrillAge', { node }, () => emitNewestDrillMetrics(watched, context, ports));
-  return sets !== undefined && attempt !== undefined;
+): Promise<Assessment | undefined> {
+  const { clock, gauges, journal } = ports;
+  const { network, now } = inspector;
+  const about = { node: node.name };
+  // Query RDS even if the vault is unreadable.
+  await tryMeasure('ReplicationFaults', about, () => emitRdsReplicationFaultCount(network, watched, ports));
+  const hasBackups = await tryMeasure('RpoAge', about, () => emitBackupAge(watched, node, inspector, gauges));
+  const hasRuns = await tryMeasure('ScheduleSilence', about, () => emitRunTimes(node, inspector, gauges));
+  await tryMeasure('DrillAge', about, () => emitDrillOutcome(node, inspector, gauges));
+  if (!hasBackups || !hasRuns) return undefined;
+  const options = { clock, timeoutSeconds: CHECK_TIMEOUT_SECONDS };
+  const results = await mapConcurrent(createVaultCheckJobs(node, inspector), (job) => runCheckJob(job, options), 1);
+  const assessment = toAssessment({ now, results, skipped: [], recovery: [await inspector.readRecovery(node)] });
+  logAssessment(journal, assessment);
+  const areSecretsChecked = !assessment.notChecked.some(({ id }) => id === 'secrets');
+  emitFindingCounts(watched, assessment.findings, areSecretsChecked, { gauges, network });
+  return assessment;
 }
 
-async function emitChainMetrics(
-  watched: WatchedNode,
-  defaultSettings: ChainSettings,
-  context: WatchContext,
+function logAssessment(journal: Journal, { recovery, findings, notChecked }: Assessment): void {
+  for (const { node, restorable, backup = '' } of recovery) journal.note('recovery', { node, restorable, backup });
+  for (const { id, subject, severity, code = '', alarm = '', message, remedy = '' } of findings)
+    journal.note('found', { node: subject, check: id, level: severity, code, alarm, text: message, remedy });
+  for (const { id, subject = '', reason } of notChecked)
+    journal.note('not checked', { node: subject, check: id, reason });
+}
+
+async function watchKeys(
+  { network, keys }: InputOf<typeof watchdog>,
+  inventory: SnapshotInventory,
   ports: WatchdogPorts,
-  tryMeasure: Measurer['tryMeasure'],
-): Promise<boolean> {
-  const { node } = watched;
-  const { network } = context;
-  const settings = await tryMeasure('Settings', { node }, () =>
-    readStoredOrDefaultSettings(ports.vault, node, defaultSettings),
-  );
-  if (settings === undefined) return false;
-  const seen = await tryMeasure('RpoAge', { node }, async () => {
-    await emitChainHistoryMetrics(watched, settings, context, ports);
-    return true;
-  });
-  const due = findLatestDueSlot(settings, watched.timeZone, context.now);
-  const attempt = await tryMeasure('ScheduleSilence', { node }, () =>
-    emitScheduleSilenceAndRunDuration(watched, context, ports, due ?? null),
-  );
-  if (attempt === undefined) return false;
-  ports.gauges.set('ConsensusStalls', getConsensusStallFlag(attempt), { network, node });
-  await tryMeasure('DrillAge', { node }, () => emitNewestDrillMetrics(watched, context, ports));
-  return seen === true;
+): Promise<void> {
+  const all = [...ports.keys, ...ports.vaultKeys, ...keys, ...inventory.keys];
+  const inspectKey = async (key: string) =>
+    all.includes(key) ? { fault: await ports.findKeyProblem(key) } : ports.inspectKey(key);
+  const findings = await checkKmsKeys({ ...ports, inspectKey }, { all, ofVault: ports.vaultKeys });
+  const now = ports.clock.now();
+  const results = [{ check: KEYS_CHECK, subject: network, checkedAt: now, findings }];
+  const assessment = toAssessment({ now, results, skipped: [], recovery: [] });
+  logAssessment(ports.journal, assessment);
+  ports.gauges.set('KeysEndangered', assessment.findings.length, { network });
 }
 
 interface Measurer {
-  /** Resolves to undefined, and logs the error, if the measurement fails. */
-  tryMeasure<T>(name: string, about: LogFields, measure: () => Promise<T>): Promise<T | undefined>;
+  /** Resolves to false, and logs the error, if the measurement fails. */
+  tryMeasure(name: string, about: LogFields, measure: () => Promise<void>): Promise<boolean>;
   /** Fails the Lambda if any measurement threw an unexpected error. Call it after all measurements. */
   throwUnexpectedError(): void;
 }
 
-function createMeasurementErrorHandler({ journal }: WatchdogPorts): Measurer {
+function createMeasurer({ journal }: WatchdogPorts): Measurer {
   const bugs: unknown[] = [];
   return {
     tryMeasure: async (name, about, measure) => {
       try {
-        return await measure();
+        await measure();
+        return true;
       } catch (error) {
         journal.failure('not measured', { measure: name, ...about }, error);
         if (!(error instanceof LedgerholdError)) bugs.push(error);
-        return undefined;
+        return false;
       }
     },
     throwUnexpectedError: () => {
       if (bugs.length > 0) throw bugs[0];
     },
-  };
-}
-
-/** Calls `make` at the first use, and shares its result. */
-function memoizeAsync<T>(make: () => Promise<T>): () => Promise<T> {
-  let made: Promise<T> | undefined;
-  return () => {
-    made ??= make();
-    return made;
   };
 }

@@ -1,9 +1,9 @@
+import { WatchedNode } from '../../src/core/alarms/watched-node.ts';
 import type { Gauges, Journal } from '../../src/core/ports.ts';
 import { listReplicationConcerns, type Replicated } from '../../src/core/replication/posture.ts';
 import { detectRdsReplication, type RdsReplicationInfo } from '../../src/core/replication/rds-replication.ts';
 import { type SnapshotKind, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
-import type { WatchedNode } from './contract.ts';
 
 export interface ReplicationPorts {
   readonly gauges: Gauges;

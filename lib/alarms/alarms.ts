@@ -15,7 +15,6 @@ import type { IFunction } from 'aws-cdk-lib/aws-lambda';
 import type { IQueue } from 'aws-cdk-lib/aws-sqs';
 import type { IStateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import type { WatchedNode } from '../../lambdas/watchdog/contract.ts';
 import {
   ALARMS,
   type AlarmMetric,
@@ -26,9 +25,10 @@ import {
   getRunbookPath,
   RPO_FACTOR,
 } from '../../src/core/alarms/alarms.ts';
+import { WatchedNode } from '../../src/core/alarms/watched-node.ts';
 import { getAlarmName } from '../../src/core/deployed-names.ts';
 import type { NetworkName, NodeName } from '../../src/core/names.ts';
-import { DAY_SECONDS } from '../../src/core/schedule.ts';
+import { DAY_SECONDS } from '../../src/core/time/schedule.ts';
 import type { AlarmTopics } from './topics.ts';
 
 export interface AlarmsProps {
@@ -119,7 +119,7 @@ export class Alarms extends Construct {
   #createPagingAlarms(paging: readonly IAlarm[], { topics, network, part = [] }: AlarmsProps): void {
     // Context values from a command line are strings.
     if ([true, 'true'].includes(this.node.tryGetContext(NO_COMPOSITE))) {
-      for (const alarm of paging) (alarm as Alarm).addAlarmAction(topics.wake);
+      for (const alarm of paging) addPagerActions(alarm as Alarm, topics);
       return;
     }
     const buildPagingAlarmName = (...nameSegments: string[]) => getAlarmName(network, ...part, 'PAGE', ...nameSegments);
@@ -130,12 +130,19 @@ export class Alarms extends Construct {
     if (groups.length === 0) return;
     const means =
       'somebody must look now: an alarm that pages is raised. The description of that alarm names its runbook';
-    new CompositeAlarm(this, 'Page', {
+    const page = new CompositeAlarm(this, 'Page', {
       compositeAlarmName: buildPagingAlarmName(),
       alarmDescription: means,
       alarmRule: buildAnyAlarmRule(groups),
-    }).addAlarmAction(topics.wake);
+    });
+    addPagerActions(page, topics);
   }
+}
+
+/** The pager also hears that the alarm has ended, so that it resolves the incident. */
+function addPagerActions(alarm: Alarm | CompositeAlarm, { wake }: AlarmTopics): void {
+  alarm.addAlarmAction(wake);
+  alarm.addOkAction(wake);
 }
 
 const MISSING_DATA_TREATMENT: Readonly<Record<AwsRule['missing'], TreatMissingData>> = {

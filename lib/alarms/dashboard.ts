@@ -15,7 +15,6 @@ import {
 import type { ILogGroup } from 'aws-cdk-lib/aws-logs';
 import type { IStateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import type { WatchedNode } from '../../lambdas/watchdog/contract.ts';
 import {
   ALARMS,
   awsAlarms,
@@ -25,6 +24,7 @@ import {
   RPO_FACTOR,
 } from '../../src/core/alarms/alarms.ts';
 import { GAUGES, type GaugeName, NAMESPACE } from '../../src/core/alarms/gauges.ts';
+import { WatchedNode } from '../../src/core/alarms/watched-node.ts';
 import { getDashboardName } from '../../src/core/deployed-names.ts';
 import { LAG_SECONDS } from '../../src/core/members/alarms.ts';
 import type { NetworkName } from '../../src/core/names.ts';

@@ -2,8 +2,10 @@ import { Duration, Lazy, Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import type { Construct } from 'constructs';
-import { type WatchedNode, watchdog } from '../../lambdas/watchdog/contract.ts';
+import { watchdog } from '../../lambdas/watchdog/contract.ts';
+import { WatchedNode } from '../../src/core/alarms/watched-node.ts';
 import { type SnapshotKind, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
+import type { Schedule } from '../../src/core/time/schedule.ts';
 import { addRolePermission } from '../grants.ts';
 import { createScheduleRole } from '../schedule-starts.ts';
 import { StepLambda } from '../step-lambda.ts';
@@ -107,6 +109,8 @@ function allowWatchdogReads(role: Role, storage: Storage): void {
     'keys/*',
     'drills/*',
     'settings/*',
+    'restores/*',
+    'rollbacks/*',
     'sets/*/receipts/*',
     'sets/*/manifests/*',
     'sets/*/tombstones/*',

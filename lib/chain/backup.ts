@@ -1,11 +1,11 @@
 import { CfnOutput, Stack } from 'aws-cdk-lib';
 import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import type { WatchedNode } from '../../lambdas/watchdog/contract.ts';
+import { WatchedNode } from '../../src/core/alarms/watched-node.ts';
 import { ChainSettings, TICK_SECONDS } from '../../src/core/chain/settings.ts';
 import { getChainMachineName, getDeliveryDispatchMachineName } from '../../src/core/deployed-names.ts';
 import { ComponentName, type NetworkName } from '../../src/core/names.ts';
-import { DAY_SECONDS } from '../../src/core/schedule.ts';
+import { DAY_SECONDS } from '../../src/core/time/schedule.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { type AwsTarget, addStackOutput, applyTagsAndWarnOfTargetMismatch } from '../aws-target.ts';

@@ -1,4 +1,5 @@
-import { DescribeSecretCommand, type SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { DescribeSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { createProxyAwareRequestHandler } from './request-handler.ts';
 import { callSecretsManager } from './secrets-errors.ts';
 
 /** A secret's status in Secrets Manager. Its value is never read. */
@@ -18,4 +19,10 @@ export async function fetchSecretVersionOrFault(client: SecretsManagerClient, id
   const versions = Object.entries(found.VersionIdsToStages ?? {});
   const current = versions.find(([, stages]) => stages.includes('AWSCURRENT'))?.[0];
   return current === undefined ? { fault: 'none of its versions is AWSCURRENT' } : { current };
+}
+
+/** Like `fetchSecretVersionOrFault`, with this machine's credentials. */
+export function inspectSecret(id: string, region: string | undefined): Promise<SecretState> {
+  const requestHandler = createProxyAwareRequestHandler({ connectionTimeout: 5_000, socketTimeout: 20_000 });
+  return fetchSecretVersionOrFault(new SecretsManagerClient({ requestHandler, ...(region && { region }) }), id);
 }

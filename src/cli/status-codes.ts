@@ -1,5 +1,7 @@
+import { type Assessment } from '../core/findings.ts';
 import type { Status } from '../vault/verify/verify.ts';
 import type { CommandResult } from './command.ts';
+import type { ExitCode } from './exit-codes.ts';
 
 /** The exit code and the JSON code for each result of a verification. */
 export const STATUS_CODES: Readonly<Record<Status, Pick<CommandResult, 'exit' | 'code'>>> = {
@@ -7,3 +9,11 @@ export const STATUS_CODES: Readonly<Record<Status, Pick<CommandResult, 'exit' | 
   violated: { exit: 1, code: 'VIOLATED' },
   unknown: { exit: 3, code: 'UNKNOWN' },
 };
+
+/** The exit code for an assessment that needs attention. */
+export function getCheckExitCode({ findings, recovery }: Assessment): ExitCode {
+  const isCertain =
+    findings.some(({ alarm, severity }) => alarm !== undefined && severity !== 'unknown') ||
+    recovery.some(({ restorable }) => restorable === 'no');
+  return isCertain ? 1 : 3;
+}

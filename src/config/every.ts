@@ -1,5 +1,5 @@
 import { ChainSettings } from '../core/chain/settings.ts';
-import { DAY_SECONDS } from '../core/schedule.ts';
+import { DAY_SECONDS } from '../core/time/schedule.ts';
 import { getProtocol } from '../protocols/registry.ts';
 import type { AnyNode, EthereumNode } from './nodes.ts';
 import { isChainNode } from './order.ts';

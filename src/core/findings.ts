@@ -12,6 +12,8 @@ export const Finding = z.object({
   subject: z.string(),
   severity: Severity,
   message: z.string(),
+  /** Names the cause, and stays the same while figures in the message change. */
+  code: z.string().optional(),
   remedy: z.string().optional(),
   /** The alarm that the finding raises. */
   alarm: z.string().optional(),
@@ -46,6 +48,8 @@ export const Assessment = z.object({
   /** The problems, worst first. */
   findings: z.array(Finding),
   /** The checks that did not run, and what each lacked. */
-  notChecked: z.array(z.object({ id: z.string(), title: z.string(), reason: z.string() })),
+  notChecked: z.array(
+    z.object({ id: z.string(), title: z.string(), subject: z.string().optional(), reason: z.string() }),
+  ),
 });
 export type Assessment = z.infer<typeof Assessment>;

@@ -1,4 +1,6 @@
 import type * as z from 'zod';
+import { Node } from '../config/nodes.ts';
+import type { CheckFinding } from '../core/checks/results.ts';
 import type { Manifest } from '../core/sets/manifest.ts';
 import type { Captured } from '../core/sets/receipts.ts';
 import type { FetchedSource } from '../core/snapshots/capture-sources.ts';
@@ -6,6 +8,8 @@ import type { EthereumNode } from './ethereum/schema.ts';
 import type { Fence } from './fence.ts';
 import type { Calls, Fetched, FetchPorts, NodePorts, StoppableService } from './fetched.ts';
 import type { DumpCommandPorts, LedgerCommand } from './ledger-command.ts';
+import { omitUncapturable } from './multichain/health/omissions.ts';
+import { listSetRisks } from './multichain/health/risks.ts';
 import type { SetNode } from './node-schema.ts';
 import type { Protocol } from './protocol.ts';
 
@@ -88,15 +92,11 @@ export interface LedgerOnAws {
   >;
 }
 
-/** A check that `doctor` runs for each node. A thrown `LedgerholdError` becomes a finding. */
+/** A check of each running node. A thrown `LedgerholdError` becomes a finding. */
 export interface NodeCheck<Node extends SetNode = SetNode> {
   readonly id: string;
   readonly title: string;
-  run(node: Node, ports: NodePorts & { newestSet(): Promise<Manifest | undefined> }): Promise<readonly NodeFinding[]>;
-}
-
-export interface NodeFinding {
-  readonly level: 'ok' | 'warn' | 'fail' | 'unknown';
-  readonly text: string;
-  readonly remedy?: string;
+  /** It writes, or exports keys, so only `doctor` runs it. */
+  readonly isProbe?: boolean;
+  run(node: Node, ports: NodePorts & { newestSet(): Promise<Manifest | undefined> }): Promise<readonly CheckFinding[]>;
 }

@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { createSchedule } from '../../src/core/schedule.ts';
 import { createCalendar } from '../../src/core/time/calendar.ts';
 import { type Cron, findLastCronStart, toCron } from '../../src/core/time/cron.ts';
+import { createSchedule } from '../../src/core/time/schedule.ts';
 
 const MINUTE = 60_000;
 const HOUR = 3600;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { parseUserTime } from '../../src/core/parse-time.ts';
+import { parseUserTime } from '../../src/core/time/parse-time.ts';
 
 describe('a time that somebody typed', () => {
   test.each([

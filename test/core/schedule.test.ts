@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { createSchedule } from '../../src/core/schedule.ts';
 import { createCalendar } from '../../src/core/time/calendar.ts';
+import { createSchedule } from '../../src/core/time/schedule.ts';
 
 const HOUR = 3600;
 

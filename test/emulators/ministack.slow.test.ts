@@ -8,7 +8,7 @@ import { DescribeKeyCommand, ListKeysCommand } from '@aws-sdk/client-kms';
 import { DescribeDBSnapshotsCommand } from '@aws-sdk/client-rds';
 import { HeadBucketCommand } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createSchedule, toSlot } from '../../src/core/schedule.ts';
+import { createSchedule, toSlot } from '../../src/core/time/schedule.ts';
 import { readLatestLease } from '../../src/vault/leases.ts';
 import { createWatchedNetwork } from '../support/alarms/watched-network.ts';
 import { buildRunRequest, type DeployedNetwork, deployNetwork } from '../support/emulators/deployed-network.ts';

@@ -1,12 +1,15 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import type { Clock } from '../../core/ports.ts';
+import type { RdsLocation } from '../../core/restore/other-region.ts';
 import type { ReadLogWindow } from '../../core/restore/points.ts';
 import type { SnapshotCopies } from '../../core/restore/rds.ts';
+import { SnapshotsUnavailable } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
 import { createAwsManagedKeyCheck } from '../kms-default-key.ts';
 import { createProxyAwareRequestHandler } from '../request-handler.ts';
 import { createRdsClient } from './client.ts';
 import type { RdsSourceFacts } from './describe.ts';
+import { readSnapshotInventory } from './inventory.ts';
 import { createRestoreWindowReader } from './logs.ts';
 import { createSnapshotRestorer } from './restores.ts';
 import { type OnSnapshotProgress, type ServerOrder, takeRdsSnapshotsAndWait } from './servers.ts';
@@ -43,4 +46,18 @@ export function createRdsSnapshotCapturer(vault: Vault, clock: Clock) {
     capture: (orders: readonly ServerOrder[], onProgress: OnSnapshotProgress) =>
       takeRdsSnapshotsAndWait(orders, deps, onProgress),
   };
+}
+
+/**
+ * Lists the ids of a network's complete snapshots. Rejects with `SnapshotsUnavailable`, also if the credentials may be of
+ * another account, in which every snapshot would seem to be gone.
+ */
+export async function listAvailableSnapshots(
+  network: string,
+  { region, account }: RdsLocation,
+): Promise<ReadonlySet<string>> {
+  const { available } = await readSnapshotInventory(createRdsClient(region), network);
+  if (available.size > 0 || (await (await import('../retained.ts')).tryFetchCallerAccount(region)) === account)
+    return available;
+  throw new SnapshotsUnavailable(`the credentials are not of account ${account}`, 'Use credentials of that account.');
 }

@@ -1,7 +1,7 @@
 import { cp, mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { toSlot } from '../../core/schedule.ts';
+import { toSlot } from '../../core/time/schedule.ts';
 import { type Dumper, PG_DUMP } from '../../features/backup/capture/database-capture.ts';
 import { runSetBackupLocally } from '../../features/backup/run-backup.ts';
 import { requireNamedOrOnlyNode } from '../../features/shared/config.ts';

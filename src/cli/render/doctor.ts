@@ -1,23 +1,27 @@
-import type { Finding } from '../../features/checks/check.ts';
+import { WORST_SEVERITY_FIRST } from '../../core/checks/results.ts';
+import type { Severity } from '../../core/findings.ts';
 import type { DoctorReport } from '../../features/doctor/doctor.ts';
 
-export function formatDoctorReport({ checks }: DoctorReport): string[] {
-  const width = Math.max(...checks.map(({ title }) => title.length));
-  const lines = checks.flatMap(({ title, findings }) =>
-    findings.flatMap(({ level, text, remedy }, index) => [
-      `${level.padEnd(8)}${(index === 0 ? title : '').padEnd(width)}  ${text}`,
-      ...(remedy === undefined ? [] : [`${' '.repeat(8 + width)}    → ${remedy}`]),
+/** Problems come first, each with its remedy. What is fine follows, by check. */
+export function formatDoctorReport({ checks, hasRestarted }: DoctorReport): string[] {
+  const all = checks.flatMap(({ check: { title }, findings }) => findings.map((finding) => ({ ...finding, title })));
+  const sections = WORST_SEVERITY_FIRST.map((severity) => all.filter(({ level }) => level === severity));
+  const lines = sections.flatMap((findings) => [
+    ...findings.flatMap(({ level, title, text, remedy }) => [
+      `${level.padEnd(7)}  ${title}: ${text}`,
+      ...(remedy === undefined ? [] : [`         → ${remedy}`]),
     ]),
+    ...(findings.length === 0 ? [] : ['']),
+  ]);
+  const counts = sections.flatMap(([first, ...more]) =>
+    first ? `${more.length + 1} ${SUMMARY_LABELS[first.level]}` : [],
   );
-  return [...lines, '', formatFindingCountsByLevel(checks.flatMap(({ findings }) => findings))];
+  return [...lines, `${counts.join(', ')}. ${hasRestarted ? 'Nothing else' : 'Nothing'} was changed.`];
 }
 
-const SUMMARY_LABELS = { fail: 'to fix', unknown: 'unknown', warn: 'to review', ok: 'fine' };
-
-function formatFindingCountsByLevel(findings: readonly Finding[]): string {
-  const parts = Object.entries(SUMMARY_LABELS).flatMap(([level, label]) => {
-    const count = findings.filter((finding) => finding.level === level).length;
-    return count === 0 ? [] : [`${count} ${label}`];
-  });
-  return `${parts.join(', ')}. Nothing was changed.`;
-}
+const SUMMARY_LABELS: Readonly<Record<Severity, string>> = {
+  fail: 'to fix',
+  unknown: 'unknown',
+  warn: 'to review',
+  ok: 'fine',
+};

@@ -313,7 +313,7 @@ export const ALARMS = {
   },
   DRILL_FAILED: {
     means: 'the last drill of a node did not pass: its newest set could perhaps not be restored',
-    serve: false,
+    serve: true,
     aws: {
       metric: createGaugeMetric('DrillFailed'),
       each: 'drilled node',
@@ -363,6 +363,23 @@ export const ALARMS = {
       pages: false,
     },
   },
+  CLOCK_WRONG: {
+    means: 'the newest backup is dated in the future, so its age is not known: a clock is or was wrong',
+    serve: true,
+  },
+  NODE_WENT_BACK: {
+    means: 'a node’s position has fallen, and no restore is recorded: the node has lost data that an older backup has',
+    serve: true,
+  },
+  VAULT_BEHIND: {
+    means: 'the second vault or a member has newer backups than the vault, which has gone back to an older state',
+    serve: true,
+  },
+  CHECK_FAILED: {
+    means: 'a check without an alarm of its own has failed; `ledgerhold status` names it',
+    serve: true,
+    aws: { ...newestSetRule, metric: createGaugeMetric('FailedChecks'), each: 'network', pages: true },
+  },
   WATCHDOG_SILENT: {
     means: 'the watchdog has not run for 15 minutes: do not trust the other alarms until this one ends',
     serve: false,
@@ -406,3 +423,6 @@ export function countNodeAlarms({ components }: { readonly components: readonly 
     awsAlarms.filter((name) => getCloudWatchAlarmRule(name).each === dimension).length;
   return countAlarms('component') * components.length + countAlarms('node');
 }
+
+export const isServeAlarm = (name: string): name is ServeAlarm =>
+  Object.hasOwn(ALARMS, name) && ALARMS[name as AlarmName].serve;

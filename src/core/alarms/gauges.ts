@@ -38,6 +38,8 @@ export const GAUGES = {
   KeysEndangered: { unit: 'Count', of: ['network'] },
   /** Used share of the account's quota of manual snapshots, for instances or clusters, whichever is larger. */
   SnapshotQuotaUsed: { unit: 'Percent', of: ['network'] },
+  /** Findings whose alarm CloudWatch does not have for each node, such as CLOCK_WRONG. */
+  FailedChecks: { unit: 'Count', of: ['network'] },
   /** Nodes whose sets the watchdog could read; 1 if it had none to read. */
   NodesWatched: { unit: 'Count', of: ['network'] },
   /** Counts of members whose store denies access, that miss older files, or whose backfill makes no progress. */

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { Instant, NetworkName, NodeName, Sha256 } from '../names.ts';
-import { createSchedule, DAY_SECONDS } from '../schedule.ts';
 import { isInFuture } from '../time/future.ts';
+import { createSchedule, DAY_SECONDS } from '../time/schedule.ts';
 
 /** Whether a chain is exported, and how often. */
 export const ChainSettings = z.strictObject({ enabled: z.boolean(), timesADay: z.literal([1, 2, 3, 4]) });

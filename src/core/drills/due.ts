@@ -1,5 +1,5 @@
-import { DAY_SECONDS } from '../schedule.ts';
 import type { DrillRecord } from '../sets/drill.ts';
+import { DAY_SECONDS } from '../time/schedule.ts';
 
 /** The schedule fires once a day and a drill takes hours, so a drill is due half a day before its deadline. */
 const EARLY_DAYS = 0.5;

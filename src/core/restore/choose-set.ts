@@ -18,6 +18,10 @@ export interface Candidate {
   readonly missing: readonly string[];
   /** Components whose snapshots are in another account or Region than the databases, and have no copy there. */
   readonly uncopied?: readonly string[];
+  /** Describes each of its RDS snapshots that no longer exists. */
+  readonly goneSnapshots?: readonly string[];
+  /** Likewise for volume snapshots. They count as conflicts, because a new cluster may still import them. */
+  readonly goneVolumes?: readonly string[];
   /** Describes the damage, if the set is damaged. The other fields are then ignored. */
   readonly damage?: string;
   /** Conflicts with the sets of other nodes. Such a set is chosen only by name, or if every set has conflicts. */
@@ -100,7 +104,7 @@ function chooseNewestSetWithoutObjections<C extends Candidate>(
   let nearest: Acceptance | undefined;
   for (const candidate of newestFirst) {
     const against = listObjections(candidate, options);
-    const conflicts = rejectConflicts ? (candidate.conflicts ?? []) : [];
+    const conflicts = rejectConflicts ? [...(candidate.conflicts ?? []), ...(candidate.goneVolumes ?? [])] : [];
     if (against.length + conflicts.length === 0) {
       return { ok: true, chosen: candidate, accepted: listWaivedAgeHazards(candidate, options), passedOver };
     }
@@ -152,7 +156,8 @@ export function listObjections(set: Candidate, { now, to, policy }: ChooseSetOpt
   const addObjection = (hazard: Hazard, why: string) => found.push({ hazard, why });
   if (set.expired) addObjection('expired', 'retention has removed its files');
   else if (set.missing.length > 0) addObjection('incomplete', `the vault does not have ${set.missing.join(', ')}`);
-  const { uncopied = [] } = set;
+  const { uncopied = [], goneSnapshots = [] } = set;
+  for (const why of goneSnapshots) addObjection('incomplete', why);
   if (uncopied.length > 0) {
     addObjection('incomplete', `its snapshots of ${uncopied.join(', ')} were not copied to this account and Region`);
   }

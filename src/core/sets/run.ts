@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { defineError } from '../errors.ts';
 import { ComponentName, Fence, NetworkName, NodeName, Slot } from '../names.ts';
-import { toSlot } from '../schedule.ts';
+import { toSlot } from '../time/schedule.ts';
 import { Reason } from './manifest.ts';
 
 /**

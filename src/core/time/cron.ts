@@ -1,6 +1,7 @@
+import type { Write } from '../../features/lightning/ports.ts';
 import { defineError } from '../errors.ts';
-import { DAY_SECONDS, listDailyDueTimes } from '../schedule.ts';
 import { createCalendar } from './calendar.ts';
+import { DAY_SECONDS, listDailyDueTimes } from './schedule.ts';
 
 /** The period cannot be written as one cron expression. */
 export const NotACron = defineError('NotACron', 'usage');

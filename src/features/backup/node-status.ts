@@ -5,6 +5,7 @@ import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts
 import { DrillRecord } from '../../core/sets/drill.ts';
 import type { Lease } from '../../core/sets/manifest.ts';
 import { EndReceipt } from '../../core/sets/receipts.ts';
+import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
 import { isHolderProcessCertainlyDead } from '../../local/holder.ts';
 import { HISTORY } from '../../vault/chain/history.ts';
@@ -46,26 +47,18 @@ export interface NodeBackupStatus {
   readonly damaged: readonly Finding[];
 }
 
-/** Limits the search for a drill that has passed or failed. */
-const MAX_DRILLS_SEARCHED = 50;
-
 /** The number of slots whose leases are read: `status` needs only the newest attempts. */
 const NEWEST_SLOTS = 8;
 
 export async function readNodeBackupStatus(vault: Vault, node: string, now: Date): Promise<NodeBackupStatus> {
   const damaged: Finding[] = [];
   const last = await findNewestReadableManifest(vault, node, damaged);
-  const leases = await readLeasesOfNewestSlots(vault, node, now, damaged);
-  const [newest] = leases;
-  const sealedAt = last === undefined ? Number.NEGATIVE_INFINITY : Date.parse(last.value.sealedAt);
   return {
     node,
     last,
     capturedAt: last === undefined ? {} : await readCaptureStartTimes(vault, last, damaged),
     kept: (await listKeptSeqs(vault, node, { damaged })).length,
-    running: leases.filter(({ state, expiresAt }) => state === 'held' && Date.parse(expiresAt) > now.getTime()),
-    failed: newest?.state === 'failed' && Date.parse(newest.at) > sealedAt ? newest : undefined,
-    lastFailure: leases.find(({ state, at }) => state === 'failed' && Date.parse(at) > sealedAt),
+    ...(await readNewestAttempts(vault, node, { now, sealedAt: last?.value.sealedAt }, damaged)),
     ...(await readNewestDrillRecords(vault, node, damaged)),
     takeover: await readOrAddFinding(damaged, getTakeoversPrefix(node), () => readNewestTakeover(vault, node)),
     restored: await findNewestRestoreOrUndo(vault, node),
@@ -97,19 +90,28 @@ async function readCaptureStartTimes(
   return times;
 }
 
-/** Reads the current lease of the newest slots, newest first. */
-export async function readLeasesOfNewestSlots(
+/** Reads the runs under way, and the failures since the newest backup. Dates in the future hide neither. */
+export async function readNewestAttempts(
   vault: Vault,
   node: string,
-  now: Date,
+  { now, sealedAt }: { readonly now: Date; readonly sealedAt: string | undefined },
   damaged: Finding[],
-): Promise<Lease[]> {
-  const leases: Lease[] = [];
-  await mapConcurrent(await listNewestLeaseKeys(vault, node, now, NEWEST_SLOTS), async (key) => {
+): Promise<Pick<NodeBackupStatus, 'running' | 'failed' | 'lastFailure'>> {
+  const found = await mapConcurrent(await listNewestLeaseKeys(vault, node, now, NEWEST_SLOTS), async (key) => {
     const lease = await readOrAddFinding(damaged, key, () => readLease(vault, key));
-    if (lease !== undefined) leases.push(await correctStaleHeldLease(vault, node, lease.value, damaged));
+    return lease === undefined ? [] : [await correctStaleHeldLease(vault, node, lease.value, damaged)];
   });
-  return leases.sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
+  const leases = found
+    .flat()
+    .filter(({ at }) => !isInFuture(new Date(at), now))
+    .sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
+  const since = sealedAt === undefined || isInFuture(new Date(sealedAt), now) ? 0 : Date.parse(sealedAt);
+  const lastFailure = leases.find(({ state, at }) => state === 'failed' && Date.parse(at) > since);
+  return {
+    running: leases.filter(({ state, expiresAt }) => state === 'held' && Date.parse(expiresAt) > now.getTime()),
+    failed: lastFailure === leases[0] ? lastFailure : undefined,
+    lastFailure,
+  };
 }
 
 /** The error name for a run whose process was killed. */
@@ -129,16 +131,17 @@ async function correctStaleHeldLease(vault: Vault, node: string, lease: Lease, d
   return { ...lease, state: 'failed', error: { name: PROCESS_GONE, message } };
 }
 
+const MAX_DRILLS_SEARCHED = 50;
+
 export async function readNewestDrillRecords(
   vault: Vault,
   node: string,
   damaged: Finding[],
 ): Promise<Pick<NodeBackupStatus, 'drill' | 'laterDrill'>> {
-  const keyOf = (n: number) => getDrillKey(node, n);
-  const newest = await findNewestNumber(vault, { prefix: getDrillsPrefix(node), keyOf });
+  const newest = await findNewestNumber(vault, { prefix: getDrillsPrefix(node), keyOf: (n) => getDrillKey(node, n) });
   let laterDrill: DrillRecord | undefined;
   for (let n = newest; n > Math.max(0, newest - MAX_DRILLS_SEARCHED); n -= 1) {
-    const key = keyOf(n);
+    const key = getDrillKey(node, n);
     const drill = (await readOrAddFinding(damaged, key, () => readDocument(vault, key, DrillRecord)))?.value;
     if (drill !== undefined && drill.outcome !== 'unknown') return { drill, laterDrill };
     laterDrill ??= drill;

@@ -1,23 +1,14 @@
 import { getCaptureSources } from '../../config/capture-sources.ts';
 import type { SetNode } from '../../config/nodes.ts';
-import { isSetNode } from '../../config/order.ts';
 import type { Config } from '../../config/schema.ts';
-import { defineError, LedgerholdError } from '../../core/errors.ts';
+import { defineError } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
-import {
-  areAddressesKnownToDiffer,
-  assertBackupAllowed,
-  listPossiblyReplacedSources,
-} from '../../core/restore/backup-guard.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
-import { StartReceipt } from '../../core/sets/receipts.ts';
 import { formatDumpAddress } from '../../core/snapshots/capture-sources.ts';
 import { formatRdsAddress, toRdsRef } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import { formatSourceWithoutCredentials } from '../../io/postgres/connection.ts';
-import { readDocument } from '../../vault/documents.ts';
-import { buildBackupGuardFromRestoreLog } from '../../vault/sets/backup-guard.ts';
-import { readOrAddFinding } from '../../vault/verify-log.ts';
+import { listSourceChanges } from '../../vault/checks/sets.ts';
 import { readNewestManifest } from '../shared/newest-manifest.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 
@@ -46,16 +37,6 @@ export function listLocalAndDeployedSourceAddresses(config: Config, { node, data
   return new Map([...dumped, ...listDeployedSourceAddresses(config, node)]);
 }
 
-/** Reads the addresses from which a set was captured. Skips damaged receipts, which `verify` reports. */
-export async function readSourceAddressesFromReceipts(vault: Vault, { components }: Manifest): Promise<Addresses> {
-  const addresses = new Map<string, string>();
-  for (const { component, start } of components) {
-    const receipt = await readOrAddFinding([], start.key, () => readDocument(vault, start.key, StartReceipt));
-    if (receipt !== undefined) addresses.set(component, receipt.value.source.at);
-  }
-  return addresses;
-}
-
 export const DeploymentOutdated = defineError(
   'DeploymentOutdated',
   'usage',
@@ -77,34 +58,6 @@ export async function findSourceMismatchError(
   if (config.aws === undefined || configured.size === 0) return undefined;
   const manifest = set ?? (await readNewestManifest(vault, node.name));
   if (manifest === undefined) return undefined;
-  const changes = [...(await readSourceAddressesFromReceipts(vault, manifest))].flatMap(([component, captured]) => {
-    const named = configured.get(component);
-    if (named === undefined || !areAddressesKnownToDiffer(captured, named)) return [];
-    return [`${component} was captured from ${captured}, but the config names ${named}`];
-  });
+  const changes = await listSourceChanges(vault, manifest, configured);
   return changes.length === 0 ? undefined : new DeploymentOutdated(formatSetId(node.name, manifest.seq), changes);
-}
-
-/**
- * Lists warnings for nodes whose backups are blocked after a restore, or whose newest set was captured from other
- * sources than the config's.
- */
-export async function listBlockedOrChangedSourceWarnings(vault: Vault, config: Config): Promise<string[]> {
-  const warnings: string[] = [];
-  for (const node of config.nodes.filter(isSetNode)) {
-    try {
-      const addresses = listDeployedSourceAddresses(config, node);
-      const guard = await buildBackupGuardFromRestoreLog(vault, node.name);
-      assertBackupAllowed(node.name, guard, (component) => addresses.get(component));
-      for (const { message, remedy } of listPossiblyReplacedSources(node.name, guard, addresses)) {
-        warnings.push(`${message}. ${remedy}`);
-      }
-      const outdated = await findSourceMismatchError(vault, config, node);
-      if (outdated !== undefined) throw outdated;
-    } catch (error) {
-      if (!(error instanceof LedgerholdError)) throw error;
-      warnings.push(`${error.message}. ${error.remedy}`);
-    }
-  }
-  return warnings;
 }

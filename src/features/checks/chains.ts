@@ -111,7 +111,10 @@ function evaluateValidatorAgreement(
   ];
   if (replaced === undefined) return findings;
   const what = describeReplacedFinalBlocks({ ...replaced, set: formatSetId(name, after) });
-  return [...findings, toFailFinding(`${name}: ${what}`, 'Follow docs/runbooks/blocks-replaced.md.')];
+  return [
+    ...findings,
+    { ...toFailFinding(`${name}: ${what}`, 'Follow docs/runbooks/blocks-replaced.md.'), alarm: 'BLOCKS_REPLACED' },
+  ];
 }
 
 /** Finds the monitor's oldest complete block, and compares it with the first block of the next run. */

@@ -1,61 +1,58 @@
-import type { EthereumNode } from '../../config/nodes.ts';
-import { type ErrorKind, LedgerholdError } from '../../core/errors.ts';
+import type { AnyNode } from '../../config/nodes.ts';
+import { Config } from '../../config/schema.ts';
+import type { CheckFinding, CheckInfo } from '../../core/checks/results.ts';
+import {
+  catchErrorAsFinding,
+  toFailFinding,
+  toOkFinding,
+  toUnknownFinding,
+  toWarnFinding,
+} from '../../core/checks/results.ts';
 import type { ByteFilter } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
+import { EthereumNode } from '../../protocols/ethereum/schema.ts';
+import type { SetNode } from '../../protocols/node-schema.ts';
+import type { LivePosition } from '../../vault/checks/ports.ts';
 import type { Context } from '../shared/context.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 
-/** A result of a check, in one line. */
-export interface CheckFinding {
-  readonly level: 'ok' | 'warn' | 'fail' | 'unknown';
-  readonly text: string;
-  readonly remedy?: string;
-  /** What kind of problem this is. Default: `violation` for the level `fail`, `unknown` for the level `unknown`. */
-  readonly kind?: ErrorKind;
-}
+export {
+  type CheckFinding,
+  type CheckFinding as Finding,
+  catchErrorAsFinding,
+  toFailFinding,
+  toOkFinding,
+  toUnknownFinding,
+  toWarnFinding,
+} from '../../core/checks/results.ts';
 
-export type Finding = CheckFinding;
-
-/** A read-only check. A `LedgerholdError` that it throws is reported as its finding. */
+/** A check that needs the config. An error that it throws is reported as its finding. */
 export interface Check {
   readonly id: string;
   readonly title: string;
   run(ctx: CheckContext): Promise<readonly CheckFinding[]>;
 }
 
+/** A check with its place in the list. */
+export interface ListedCheck extends Check, CheckInfo {
+  /** Runs the check once for each such node, which then is its subject and the only node in its context. */
+  readonly forEach?: (node: AnyNode) => boolean;
+  /** Whether the config has anything for the check. */
+  readonly appliesTo?: (config: Config) => boolean;
+}
+
 export interface CheckContext extends Context {
   readonly vault: Vault;
-  /** Enabled nodes whose addresses were resolved. The `config` check has already reported the others. */
+  /** The nodes to check that are backed up in sets. */
+  readonly setNodes: readonly SetNode[];
+  /** Those whose addresses were resolved, unless the check needs only the config. The `config` check reports the others. */
   readonly nodes: readonly PreparedNode[];
-  /** Enabled chains, or the named one. */
   readonly chains: readonly EthereumNode[];
+  readonly readLivePositions: () => Promise<ReadonlyMap<string, LivePosition>>;
+  /** Whether a check may also write, as when it times a commit. */
+  readonly isProbing: boolean;
   /** Copies of the public key that are kept elsewhere, if given. */
   readonly publicKeys: readonly string[] | undefined;
   /** Decrypts with the given identity, if any. */
   readonly decrypt: ByteFilter | undefined;
-}
-
-export const toOkFinding = (text: string): CheckFinding => ({ level: 'ok', text });
-export const toWarnFinding = (text: string, remedy: string): CheckFinding => ({ level: 'warn', text, remedy });
-export const toFailFinding = (text: string, remedy: string): CheckFinding => ({ level: 'fail', text, remedy });
-export const toUnknownFinding = (text: string, remedy: string): CheckFinding => ({ level: 'unknown', text, remedy });
-
-/** The kind of problem that a finding reports. Undefined for the levels `ok` and `warn`. */
-export function getProblemKind({ level, kind }: CheckFinding): ErrorKind | undefined {
-  if (level === 'fail') return kind ?? 'violation';
-  return level === 'unknown' ? 'unknown' : undefined;
-}
-
-/** Returns the findings of `find`. If it throws a `LedgerholdError`, returns that error as the only finding. */
-export async function catchErrorAsFinding(
-  find: () => Promise<readonly CheckFinding[]>,
-): Promise<readonly CheckFinding[]> {
-  try {
-    return await find();
-  } catch (error) {
-    if (!(error instanceof LedgerholdError)) throw error;
-    const { kind, remedy } = error;
-    const text = `${error.name}: ${error.message}`;
-    return [{ level: kind === 'unknown' ? 'unknown' : 'fail', text, remedy, kind }];
-  }
 }

@@ -1,10 +1,5 @@
 import { formatBytes } from '../../core/format-bytes.ts';
-import {
-  type ComponentReading,
-  describeReadersBehindPruning,
-  evaluateInvariants,
-  type Reading,
-} from '../../core/sets/positions.ts';
+import { type Reading } from '../../core/sets/positions.ts';
 import { formatSourceWithoutCredentials, type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
 import { requireCompatiblePgDump } from '../../io/postgres/dumps/tool.ts';
 import { listMissingCreateDbPermission } from '../../io/postgres/restores/preflight.ts';
@@ -12,14 +7,12 @@ import { withDatabaseServer } from '../../io/postgres/servers/database-server.ts
 import { openSnapshot } from '../../io/postgres/sessions/snapshot.ts';
 import { listUnreadableObjects } from '../../io/postgres/sessions/unreadable.ts';
 import type { ToolOptions } from '../../io/postgres/tools.ts';
-import type { Protocol } from '../../protocols/protocol.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
 import { formatVolumeLocation } from '../../protocols/volumes.ts';
 import { createValidatingPositionReader } from '../backup/capture/positions.ts';
 import { assertDatabaseVolumeSafeToSnapshot } from '../backup/volumes/snapshots.ts';
 import { NotTheOwner } from '../restore/apply/errors.ts';
 import { resolveSourcesWithSuperuserLogin } from '../restore/plan/sources.ts';
-import { formatComparison } from '../shared/format.ts';
 import { getDatabaseVolumes } from '../shared/node-snapshots.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import {
@@ -41,52 +34,21 @@ export const databasesCheck: Check = {
     const findings: CheckFinding[] = [];
     // One at a time, for servers with few connections.
     for (const prepared of ctx.nodes) {
-      const readings: ComponentReading[] = [];
-      for (const { component, role } of sortInCaptureOrder(prepared)) {
+      for (const { component, role } of prepared.components) {
         const source = prepared.databases.get(component);
         if (source === undefined) continue;
-        findings.push(
-          ...(await catchErrorAsFinding(() =>
-            checkDatabaseAndRecordPosition(ctx, prepared, source, { component, role }, readings),
-          )),
-        );
+        findings.push(...(await catchErrorAsFinding(() => checkDatabase(ctx, prepared, source, { component, role }))));
       }
-      findings.push(...checkPositionInvariants({ name: prepared.node.name, protocol: prepared.protocol }, readings));
     }
     return findings;
   },
 };
 
-/** Sorts components in capture order: on a running node, the invariants hold only for positions read in this order. */
-const sortInCaptureOrder = ({ components, plan }: PreparedNode): PreparedNode['components'] =>
-  plan.waves.flat().flatMap((name) => components.filter(({ component }) => component === name));
-
-/** Compares the positions of a node's databases. That shows a fork, which a running node does not notice. */
-export function checkPositionInvariants(
-  { name, protocol: { laws, sameIdentity } }: { readonly name: string; readonly protocol: Protocol },
-  readings: readonly ComponentReading[],
-): CheckFinding[] {
-  const verdict = evaluateInvariants({ laws, sameIdentity, readings });
-  if (verdict.status === 'violated') {
-    const remedy =
-      'Check that the config has the databases that the node opens. If so, the node has forked, as after a restore in the ' +
-      'wrong order: restore the newest set from before.';
-    return verdict.violations.map((text) => toFailFinding(`${name}: ${text}`, remedy));
-  }
-  // Unreadable positions have findings of their own.
-  const pruned = describeReadersBehindPruning(verdict.comparisons, readings);
-  if (pruned.length === 0) return verdict.comparisons.map((each) => toOkFinding(`${name}: ${formatComparison(each)}`));
-  const remedy =
-    'Reset or onboard the reader again, or take it out of the config. Until then new sets are not verified.';
-  return pruned.map((text) => toFailFinding(`${name}: ${text}`, remedy));
-}
-
-async function checkDatabaseAndRecordPosition(
+async function checkDatabase(
   ctx: CheckContext,
   prepared: PreparedNode,
   source: PostgresSource,
   part: { readonly component: string; readonly role: string },
-  readings: ComponentReading[],
 ): Promise<CheckFinding[]> {
   const { node, protocol } = prepared;
   const connection = parseConnection(source);
@@ -95,7 +57,6 @@ async function checkDatabaseAndRecordPosition(
   try {
     const registered = getSetLedger(node.protocol).getIdentity?.(node);
     const reading = await createValidatingPositionReader(protocol, part, registered)(snapshot.queryFacts);
-    readings.push({ ...part, reading });
     const restoreSource = (await resolveSourcesWithSuperuserLogin(ctx, prepared)).get(part.component) ?? source;
     const server = `${part.component}: ${formatSourceWithoutCredentials(source)}, PostgreSQL ${snapshot.serverVersion}`;
     const about = `${server}, ${formatBytes(snapshot.bytes)}`;

@@ -1,33 +1,33 @@
-import type { SetNode } from '../../config/nodes.ts';
 import { getRestoreAgeLimit } from '../../config/restore-policy.ts';
-import { formatSetId } from '../../core/names.ts';
-import { classifySetAge, getAgeWarning } from '../../core/restore/set-age.ts';
-import { getManifestKey } from '../../vault/layout.ts';
-import { readHeadManifest, SETS } from '../../vault/manifest-log.ts';
-import { findNewestSetSeq } from '../../vault/manifests.ts';
-import { readNodeBackupStatus } from '../backup/node-status.ts';
+import type { CheckFinding } from '../../core/checks/results.ts';
 import {
-  type Check,
-  type CheckContext,
-  type CheckFinding,
   catchErrorAsFinding,
+  getProblemKind,
   toFailFinding,
   toOkFinding,
   toUnknownFinding,
   toWarnFinding,
-} from './check.ts';
+} from '../../core/checks/results.ts';
+import { formatSetId } from '../../core/names.ts';
+import { classifySetAge, getAgeWarning } from '../../core/restore/set-age.ts';
+import type { SetNode } from '../../protocols/node-schema.ts';
+import { getManifestKey } from '../../vault/layout.ts';
+import { readHeadManifest, SETS } from '../../vault/manifest-log.ts';
+import { findNewestSetSeq } from '../../vault/manifests.ts';
+import { readNodeBackupStatus } from '../backup/node-status.ts';
+import type { Check, CheckContext } from './check.ts';
 
-/** Checks that the newest documents of every node can be read, and that the next set can follow them. */
+/** Checks that the newest documents of a node can be read, and that the next set can follow them. */
 export const documentsCheck: Check = {
   id: 'documents',
   title: 'sets and leases',
   run: async (ctx) => {
     const findings: CheckFinding[] = [];
-    for (const { node } of ctx.nodes) {
+    for (const node of ctx.setNodes) {
       findings.push(...(await catchErrorAsFinding(() => checkNewestSetManifestAndAge(ctx, node))));
       findings.push(...(await checkDamagedDocuments(ctx, node.name)));
     }
-    return findings;
+    return findings.map((each) => (getProblemKind(each) === 'violation' ? { ...each, alarm: 'SET_DAMAGED' } : each));
   },
 };
 

@@ -1,17 +1,22 @@
+import { toFailFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { HaltedElsewhere } from '../backup/capture/halts.ts';
-import { findErrorIfNodeHalted, restartNodesAndReopenGates } from '../backup/halted-nodes.ts';
-import { type Check, toFailFinding, toOkFinding, toWarnFinding } from './check.ts';
+import { describeUnreadableServiceState, findErrorIfNodeHalted } from '../backup/halted-nodes.ts';
+import type { Check } from './check.ts';
 
-/** Restarts nodes that a killed run left stopped. The only check that changes something: such a node cannot wait. */
+/** Finds nodes that are down because a backup on this machine has stopped them. */
 export const haltedCheck: Check = {
   id: 'halted',
   title: 'nodes that a backup has stopped',
   run: async (ctx) => {
-    const ended = await restartNodesAndReopenGates(ctx, ctx.clock);
-    const halts = await Promise.all(ctx.nodes.map(({ node }) => findErrorIfNodeHalted(ctx, node.name)));
+    const unreadable = await describeUnreadableServiceState(ctx);
+    const halts = await Promise.all(ctx.setNodes.map(({ name }) => findErrorIfNodeHalted(ctx, name)));
     return [
-      ...ended.map(({ text, remedy }) => (remedy === undefined ? toOkFinding(text) : toFailFinding(text, remedy))),
-      ...halts.flatMap((halt) => (halt instanceof HaltedElsewhere ? [toWarnFinding(halt.message, halt.remedy)] : [])),
+      ...(unreadable === undefined ? [] : [toUnknownFinding(unreadable, 'Run this command as the service’s user.')]),
+      ...halts.flatMap((halt) => {
+        if (halt === undefined) return [];
+        // A backup that is under way starts the node again by itself.
+        return [(halt instanceof HaltedElsewhere ? toWarnFinding : toFailFinding)(halt.message, halt.remedy)];
+      }),
     ];
   },
 };

@@ -7,6 +7,7 @@ import { listChainCompanionNodes } from '../../config/payloads.ts';
 import { formatSetId } from '../../core/names.ts';
 import { findAgeIdentityFiles } from '../../local/identity-files.ts';
 import { openDecodedArtifactStream } from '../../vault/artifact.ts';
+import type { Copy } from '../../vault/catch-up/branches.ts';
 import { readReceipts, type StoredManifest } from '../../vault/manifests.ts';
 import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
 import { toFingerprint } from '../../vault/trust.ts';
@@ -28,15 +29,24 @@ export const signingCheck: Check = {
   id: 'signing',
   title: 'signing key',
   run: async (ctx) => {
-    const { vault, publicKeys } = ctx;
     const fingerprint = await (await openSigner(ctx)).fingerprint();
-    const problem = await findSigningKeyMismatch(ctx, vault);
+    const problem = await findSigningKeyMismatch(ctx, ctx.vault);
     if (problem !== undefined) return [(problem.blocks ? toFailFinding : toWarnFinding)(problem.text, problem.remedy)];
-    const signs = toOkFinding(`fingerprint ${fingerprint}`);
+    return [toOkFinding(`fingerprint ${fingerprint}`)];
+  },
+};
+
+/** Checks that the public key is also kept elsewhere, and that the private key cannot be committed by mistake. */
+export const publicKeyCopyCheck: Check = {
+  id: 'signing',
+  title: 'signing key',
+  run: async (ctx) => {
     const { keyFile } = ctx.config.signing;
-    // No key file means a KMS key. Any machine can fetch its public key, so there is no copy or file to check.
-    if (keyFile === undefined) return [signs];
-    return [signs, checkPublicKeyCopy(fingerprint, publicKeys), ...(await checkKeyFileIsGitIgnored(ctx.path(keyFile)))];
+    // Any machine can fetch the public key of a KMS key. `signingCheck` reports a key file that cannot be used.
+    const signer = keyFile === undefined ? undefined : await openSigner(ctx).catch(() => undefined);
+    if (keyFile === undefined || signer === undefined) return [];
+    const copy = checkPublicKeyCopy(await signer.fingerprint(), ctx.publicKeys);
+    return [copy, ...(await checkKeyFileIsGitIgnored(ctx.path(keyFile)))];
   },
 };
 

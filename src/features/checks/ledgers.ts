@@ -3,25 +3,26 @@ import { ledgers } from '../../protocols/ledgers.ts';
 import { findErrorIfNodeHalted } from '../backup/halted-nodes.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import { readNewestManifest } from '../shared/newest-manifest.ts';
-import { type Check, type CheckFinding, catchErrorAsFinding } from './check.ts';
+import type { ListedCheck } from './check.ts';
 
 /** The ledger-specific checks of all protocols. */
-export const ledgerChecks: readonly Check[] = ledgers.flatMap((ledger) =>
+export const ledgerChecks: readonly ListedCheck[] = ledgers.flatMap((ledger) =>
   ledger.keeps === 'sets' ? (ledger.checks ?? []).map((check) => createLedgerCheck(ledger.name, check)) : [],
 );
 
-function createLedgerCheck(ledger: string, { id, title, run }: NodeCheck): Check {
-  const runCheckOnLedgerNodes: Check['run'] = async (ctx) => {
-    const { nodes, vault, clock, signal } = ctx;
-    const findings: CheckFinding[] = [];
-    for (const { node } of nodes.filter((each) => each.node.protocol === ledger)) {
+function createLedgerCheck(ledger: string, { id, title, isProbe, run }: NodeCheck): ListedCheck {
+  return {
+    id,
+    title,
+    needs: isProbe === true ? 'probe' : 'node',
+    forEach: ({ protocol }) => protocol === ledger,
+    run: async (ctx) => {
+      const { nodes, vault, clock, signal } = ctx;
+      const node = nodes[0]?.node;
       // `haltedCheck` reports nodes that a backup has stopped.
-      if ((await findErrorIfNodeHalted(ctx, node.name)) !== undefined) continue;
+      if (node === undefined || (await findErrorIfNodeHalted(ctx, node.name)) !== undefined) return [];
       const ports = createNodePorts(ctx, () => clock.now(), signal);
-      const readNewestSet = () => readNewestManifest(vault, node.name);
-      findings.push(...(await catchErrorAsFinding(() => run(node, { ...ports, newestSet: readNewestSet }))));
-    }
-    return findings;
+      return run(node, { ...ports, newestSet: () => readNewestManifest(vault, node.name) });
+    },
   };
-  return { id, title, run: runCheckOnLedgerNodes };
 }

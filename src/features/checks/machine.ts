@@ -1,4 +1,8 @@
+import { toFailFinding } from '../../core/checks/results.ts';
+import type { SetNode } from '../../protocols/node-schema.ts';
+import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
 import { listNodeConfigRisks } from '../backup/warnings.ts';
+import { probeStateFolder } from '../shared/state.ts';
 import { type Check, type CheckContext, type CheckFinding, toOkFinding, toWarnFinding } from './check.ts';
 
 /** Reports the risks of the config, and checks this machine's clock. */
@@ -30,3 +34,17 @@ async function collectConfigRisks(ctx: CheckContext): Promise<CheckFinding[]> {
   }
   return [...nodesByRisk].map(([risk, names]) => ({ level: 'warn', text: `${names.join(', ')}: ${risk}` }));
 }
+
+/** Checks that the state folder can be written. A backup that stops a node cannot run without it. */
+export const stateFolderCheck: Check = {
+  id: 'state',
+  title: 'state folder',
+  run: async (ctx) => {
+    const error = await probeStateFolder(ctx);
+    if (error === undefined) return [];
+    const stopsNode = (node: SetNode) =>
+      getSetLedger(node.protocol).writers?.(node) !== undefined ||
+      listNonDatabaseComponents(node).some(({ halts }) => halts);
+    return [(ctx.setNodes.some(stopsNode) ? toFailFinding : toWarnFinding)(error.message, error.remedy)];
+  },
+};

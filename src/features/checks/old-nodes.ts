@@ -1,33 +1,13 @@
-import { assertBackupAllowed, listPossiblyReplacedSources } from '../../core/restore/backup-guard.ts';
-import { buildBackupGuardFromRestoreLog } from '../../vault/sets/backup-guard.ts';
+import { toWarnFinding } from '../../core/checks/results.ts';
 import { findReplacedNodeAddressWarning } from '../backup/old-node.ts';
-import { findSourceMismatchError, listLocalAndDeployedSourceAddresses } from '../backup/source-addresses.ts';
-import { type Check, type CheckFinding, catchErrorAsFinding, toWarnFinding } from './check.ts';
+import type { Check } from './check.ts';
 
+/** Warns if the config still names a node whose keys a restore has given to another one. */
 export const oldNodesCheck: Check = {
-  id: 'old-nodes',
+  id: 'takeover',
   title: 'nodes that a restore has replaced',
-  run: async ({ config, nodes, vault }) => {
-    const findings: CheckFinding[] = [];
-    for (const prepared of nodes) {
-      const { node } = prepared;
-      const checkNodeForReplacedSources = async () => {
-        const addresses = listLocalAndDeployedSourceAddresses(config, prepared);
-        const guard = await buildBackupGuardFromRestoreLog(vault, node.name);
-        assertBackupAllowed(node.name, guard, (component) => addresses.get(component));
-        const warning = await findReplacedNodeAddressWarning(vault, node);
-        // Only warns if the newest set came from other databases than the config's: no backup may have run since.
-        const outdated = await findSourceMismatchError(vault, config, node);
-        return [
-          ...listPossiblyReplacedSources(node.name, guard, addresses).map(({ message, remedy }) =>
-            toWarnFinding(message, remedy),
-          ),
-          ...(warning === undefined ? [] : [toWarnFinding(warning.text, warning.remedy)]),
-          ...(outdated === undefined ? [] : [toWarnFinding(outdated.message, outdated.remedy)]),
-        ];
-      };
-      findings.push(...(await catchErrorAsFinding(checkNodeForReplacedSources)));
-    }
-    return findings;
+  run: async ({ setNodes, vault }) => {
+    const warnings = await Promise.all(setNodes.map((node) => findReplacedNodeAddressWarning(vault, node)));
+    return warnings.flatMap((warning) => (warning === undefined ? [] : [toWarnFinding(warning.text, warning.remedy)]));
   },
 };

@@ -11,7 +11,8 @@ export const replicasCheck: Check = {
     for (const { node } of nodes) {
       const folder = getSetLedger(node.protocol).getReplicationFolder?.(node);
       const fault = folder === undefined ? undefined : await findSpoolOrReplicaFault(folder);
-      if (fault !== undefined) findings.push(toFailFinding(`${node.name}: ${fault.what}`, fault.remedy));
+      if (fault !== undefined)
+        findings.push({ ...toFailFinding(`${node.name}: ${fault.what}`, fault.remedy), code: fault.code });
     }
     return findings;
   },

@@ -17,17 +17,9 @@ import {
 import { openSession } from '../../io/postgres/sessions/session.ts';
 import { type Session } from '../../io/postgres/sessions/session-port.ts';
 import { listRdsSources, type SnapshotSource } from '../backup/snapshot-sources.ts';
-import type { Context, Environment } from '../shared/context.ts';
+import type { Environment } from '../shared/context.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import { type Check, type CheckFinding, toOkFinding, toUnknownFinding, toWarnFinding } from './check.ts';
-
-/** The problems with the replication of a node's databases, one sentence each. */
-export interface NodeReplication {
-  readonly node: string;
-  readonly problems: readonly string[];
-  /** Identifies the problems: `serve` notifies again only if this value changes. Default: the problems' text. */
-  readonly reason?: string;
-}
 
 type RdsTopologyReader = (source: Omit<SnapshotSource, 'component'>) => Promise<RdsReplicationInfo>;
 
@@ -35,10 +27,10 @@ type RdsTopologyReader = (source: Omit<SnapshotSource, 'component'>) => Promise<
 export const createReplicationCheck = (loadTopologyReader: (region?: string) => Promise<RdsTopologyReader>): Check => ({
   id: 'replication',
   title: 'replication',
-  run: async ({ childEnv, config, nodes }) => {
+  run: async ({ childEnv, config, nodes, isProbing }) => {
     const findings: CheckFinding[] = [];
     for (const prepared of nodes.filter(needsReplicationCheck)) {
-      const inPostgres = await queryPostgresReplication(childEnv, prepared, true);
+      const inPostgres = await queryPostgresReplication(childEnv, prepared, isProbing);
       const inRds = await queryRdsReplication(prepared, () => loadTopologyReader(config.aws?.region));
       const parts = [...inPostgres.parts, ...inRds.parts];
       findings.push(
@@ -54,19 +46,6 @@ export const createReplicationCheck = (loadTopologyReader: (region?: string) => 
 export const replicationCheck = createReplicationCheck(async (region) => {
   return (await import('../../aws/replication/topology.ts')).openTopologyReader(region);
 });
-
-/** Finds the problems that `serve` raises an alarm for. Undefined if a database is unreachable or hides its standbys. */
-export async function queryNodeReplicationProblems(
-  { childEnv }: Pick<Context, 'childEnv'>,
-  prepared: PreparedNode,
-): Promise<NodeReplication | undefined> {
-  const { parts, isComplete } = await queryPostgresReplication(childEnv, prepared, false);
-  if (!isComplete) return undefined;
-  const concerns = parts.flatMap((part) => listReplicationConcerns(part, parts));
-  const problems = concerns.filter(({ level }) => level === 'fail').map(({ text }) => text);
-  if (problems.length === 0 && concerns.some(({ level }) => level === 'unknown')) return undefined;
-  return { node: prepared.node.name, problems };
-}
 
 function listComponentReplicationFindings(component: Replicated, allComponents: readonly Replicated[]): CheckFinding[] {
   const concerns = listReplicationConcerns(component, allComponents);
@@ -87,7 +66,7 @@ async function queryPostgresReplication(
   environment: Environment,
   prepared: PreparedNode,
   shouldMeasureCommits: boolean,
-): Promise<ReplicationSurvey & { readonly isComplete: boolean }> {
+): Promise<ReplicationSurvey> {
   const parts: Replicated[] = [];
   const findings: CheckFinding[] = [];
   for (const [component, source] of prepared.databases) {
@@ -102,7 +81,7 @@ async function queryPostgresReplication(
       findings.push(toUnknownFinding(text, error.remedy));
     }
   }
-  return { parts, findings, isComplete: parts.length === prepared.databases.size };
+  return { parts, findings };
 }
 
 async function queryRdsReplication(
@@ -147,7 +126,7 @@ const getDeclaredReplicationMode = (prepared: PreparedNode, component: string): 
   getComponentConfig(prepared, component).replication?.mode;
 
 /** Whether a node's replication matters: its ledger compares positions, or the config declares a replication mode. */
-export const needsReplicationCheck = ({ node, protocol }: PreparedNode): boolean =>
+const needsReplicationCheck = ({ node, protocol }: PreparedNode): boolean =>
   protocol.laws.length > 0 || declaresReplication(node);
 
 const declaresReplication = ({ components }: SetNode): boolean =>

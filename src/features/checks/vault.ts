@@ -13,7 +13,21 @@ import {
   toWarnFinding,
 } from './check.ts';
 
-/** Checks that the vault is reachable, belongs to this network, and refuses to overwrite objects. */
+export const networkCheck: Check = {
+  id: 'vault-network',
+  title: 'vault',
+  run: async ({ vault, config }) => {
+    const { network = config.network } = (await readVaultFormat(vault)) ?? {};
+    if (network === config.network) return [];
+    const { name, message, remedy, kind } = new ForeignVault(
+      `the vault ${vault.url} belongs to network ${network}, not ${config.network}`,
+      'Name another vault, or correct `network`.',
+    );
+    return [{ ...toFailFinding(`${name}: ${message}`, remedy), kind }];
+  },
+};
+
+/** Checks that the vault is reachable, and refuses to overwrite objects. */
 export const vaultCheck: Check = {
   id: 'vault',
   title: 'vault',
@@ -21,12 +35,8 @@ export const vaultCheck: Check = {
     const isProbed = await checkVaultLocationSuitability(config.vault, path, true);
     const format = await readVaultFormat(vault);
     if (format === undefined) return [toEmptyVaultFinding(vault.url, isProbed)];
-    if (format.network !== config.network) {
-      throw new ForeignVault(
-        `the vault ${vault.url} belongs to network ${format.network}`,
-        'Name another vault, or correct `network`.',
-      );
-    }
+    // `networkCheck` reports it.
+    if (format.network !== config.network) return [];
     // Tests write-once by writing the same bytes again: a conditional store refuses, and any other loses nothing.
     const bytes = (await vault.get(FORMAT_KEY)) ?? new Uint8Array();
     return (await vault.putOnce(FORMAT_KEY, bytes))

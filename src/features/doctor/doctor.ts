@@ -1,20 +1,25 @@
-import { isChainNode, isSetNode } from '../../config/order.ts';
-import type { ErrorKind } from '../../core/errors.ts';
+import { isSetNode } from '../../config/order.ts';
+import type { CheckFinding, CheckInfo, CheckResult } from '../../core/checks/results.ts';
 import {
-  type Check,
-  type CheckContext,
-  type CheckFinding,
-  catchErrorAsFinding,
+  createFirstOccurrenceFilter,
   getProblemKind,
+  NEEDS,
+  type Need,
+  toAssessment,
+  toFailFinding,
   toOkFinding,
   toWarnFinding,
-} from '../checks/check.ts';
-import { CHECKS } from '../checks/registry.ts';
-import { selectNamedOrEnabledNodes } from '../shared/config.ts';
+} from '../../core/checks/results.ts';
+import type { ErrorKind } from '../../core/errors.ts';
+import type { Assessment } from '../../core/findings.ts';
+import { restartNodesAndReopenGates } from '../backup/halted-nodes.ts';
+import { createCheckRunner } from '../checks/assess.ts';
+import { haltedCheck } from '../checks/halted.ts';
+import { requireNamedOrOnlyNode, selectNamedOrEnabledNodes } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { openDecryption } from '../shared/decryption.ts';
-import { type PreparedNode, prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
-import { catchAccessDeniedAsWarning, type DeployContext } from './deploy/check.ts';
+import type { DeployContext } from './deploy/check.ts';
+import { catchAccessDeniedAsWarning } from './deploy/check.ts';
 import { DEPLOY_CHECKS } from './deploy/registry.ts';
 
 export interface DoctorRequest {
@@ -24,32 +29,59 @@ export interface DoctorRequest {
   readonly identity?: string;
 }
 
-export interface CheckResult extends Pick<Check, 'id' | 'title'> {
-  readonly findings: readonly CheckFinding[];
-}
-
 export interface DoctorReport {
   readonly status: 'HEALTHY' | 'UNKNOWN' | 'UNHEALTHY';
   /** The distinct kinds of problem that were found. Warnings do not count. */
   readonly problemKinds: readonly ErrorKind[];
   readonly checks: readonly CheckResult[];
+  /** Absent before a deployment. */
+  readonly assessment?: Assessment;
+  /** Whether a node that a killed run had left stopped was started again. */
+  readonly hasRestarted: boolean;
 }
 
+/** `doctor` is run to find out why something hangs, so it waits for the errors of the nodes' own time limits. */
+const CHECK_TIMEOUT_SECONDS = 300;
+
+const CONFIG_CHECK: CheckInfo = { id: 'config', title: 'config', needs: 'config' };
+
 /**
- * Checks everything that backups and restores depend on. A problem becomes a finding, not a rejection. The context's public
- * keys, if given explicitly, are the user's copies, and are compared with the signing key.
+ * Runs every check, also the probes. A problem becomes a finding, not a rejection. The context's public keys, if given
+ * explicitly, are the user's copies, and are compared with the signing key.
  */
 export async function runDoctor(ctx: Context, request: DoctorRequest = {}): Promise<DoctorReport> {
-  const { nodes, findings } = await prepareNodes(ctx, request.node);
-  const checkContext: CheckContext = {
-    ...ctx,
+  const named = request.node === undefined ? undefined : [requireNamedOrOnlyNode(ctx.config, request.node).name];
+  const keys = {
     decrypt: await openDecryption(ctx, request.identity),
     publicKeys: ctx.access.publicKey === undefined ? undefined : await ctx.readTrustedKeys(),
-    vault: await ctx.openVault(),
-    nodes,
-    chains: selectNamedOrEnabledNodes(ctx.config, request.node).filter(isChainNode),
   };
-  return runChecks(ctx, findings, CHECKS, ({ run }) => catchErrorAsFinding(() => run(checkContext)));
+  // The only change that `doctor` makes: such a node cannot wait.
+  const restarts = await restartNodesAndReopenGates(ctx, ctx.clock);
+  let announced = '';
+  const run = await createCheckRunner(ctx, {
+    reach: Object.keys(NEEDS) as Need[],
+    nodes: named,
+    timeoutSeconds: CHECK_TIMEOUT_SECONDS,
+    keys,
+    onCheck: ({ title }) => {
+      if (title !== announced) ctx.report({ type: 'progress', message: `checking ${title}` });
+      announced = title;
+    },
+  })();
+  const disabled = run.recovery.filter(
+    ({ node, nextRunAt }) => !named && nextRunAt === undefined && ctx.config.nodes.some(({ name }) => name === node),
+  );
+  const results = [
+    toResult(ctx, CONFIG_CHECK, [toValidConfigFinding(ctx), ...disabled.map(({ node }) => toDisabledFinding(node))]),
+    toResult(
+      ctx,
+      { ...haltedCheck, needs: 'config' },
+      restarts.map(({ text, remedy }) => (remedy === undefined ? toOkFinding(text) : toFailFinding(text, remedy))),
+    ),
+    ...run.results,
+  ];
+  const hasRestarted = restarts.some(({ remedy }) => remedy === undefined);
+  return { ...toReport(results), assessment: toAssessment(run), hasRestarted };
 }
 
 /**
@@ -61,27 +93,47 @@ export async function runPreDeployChecks(
   request: Pick<DoctorRequest, 'node'> = {},
 ): Promise<DoctorReport> {
   const nodes = selectNamedOrEnabledNodes(ctx.config, request.node).filter(isSetNode);
-  const deployContext: DeployContext = { config: ctx.config, nodes: nodes.map((node) => ({ node })) };
-  return runChecks(ctx, [], DEPLOY_CHECKS, ({ run }) => catchAccessDeniedAsWarning(() => run(deployContext)));
+  const deployContext: DeployContext = {
+    config: ctx.config,
+    node: request.node,
+    nodes: nodes.map((node) => ({ node })),
+  };
+  const results = [toResult(ctx, CONFIG_CHECK, [toValidConfigFinding(ctx)])];
+  for (const { id, title, run } of DEPLOY_CHECKS) {
+    ctx.signal.throwIfAborted();
+    ctx.report({ type: 'progress', message: `checking ${title}` });
+    results.push(
+      toResult(ctx, { id, title, needs: 'aws' }, await catchAccessDeniedAsWarning(() => run(deployContext))),
+    );
+  }
+  return toReport(results);
 }
 
-async function runChecks<T extends Pick<Check, 'id' | 'title'>>(
-  ctx: Context,
-  configFindings: readonly CheckFinding[],
-  checks: readonly T[],
-  runCheck: (check: T) => Promise<readonly CheckFinding[]>,
-): Promise<DoctorReport> {
-  const results: CheckResult[] = [
-    { id: 'config', title: 'config', findings: [toOkFinding(`${ctx.configFile} is valid`), ...configFindings] },
-  ];
-  for (const check of checks) {
-    ctx.signal.throwIfAborted();
-    ctx.report({ type: 'progress', message: `checking ${check.title}` });
-    results.push({ id: check.id, title: check.title, findings: await runCheck(check) });
-  }
-  const kinds = results.flatMap(({ findings }) => findings.flatMap((finding) => getProblemKind(finding) ?? []));
+const toValidConfigFinding = ({ configFile }: Context): CheckFinding => toOkFinding(`${configFile} is valid`);
+
+const toDisabledFinding = (node: string): CheckFinding =>
+  toWarnFinding(
+    `${node} is not enabled, and was not checked`,
+    `\`ledgerhold doctor --node ${node}\` checks it. To run its schedule, set enabled: true.`,
+  );
+
+const toResult = ({ config, clock }: Context, check: CheckInfo, findings: readonly CheckFinding[]): CheckResult => ({
+  check,
+  subject: config.network,
+  checkedAt: clock.now(),
+  findings,
+});
+
+function toReport(results: readonly CheckResult[]): DoctorReport {
+  // An unreachable vault fails every check in the same words.
+  const isFirst = createFirstOccurrenceFilter(({ text }: CheckFinding) => text);
+  const checks = results.map((result) => ({
+    ...result,
+    findings: result.findings.filter((finding) => finding.level === 'ok' || isFirst(finding)),
+  }));
+  const kinds = checks.flatMap(({ findings }) => findings.flatMap((finding) => getProblemKind(finding) ?? []));
   const problemKinds = [...new Set(kinds)];
-  return { status: toHealthStatus(problemKinds), problemKinds, checks: results };
+  return { status: toHealthStatus(problemKinds), problemKinds, checks, hasRestarted: false };
 }
 
 /** Picks the worst status. As with exit codes, "unknown" outranks a failed external service, but no other error. */
@@ -90,28 +142,4 @@ function toHealthStatus(errorKinds: readonly ErrorKind[]): DoctorReport['status'
   const isUnknown =
     errorKinds.includes('unknown') && errorKinds.every((kind) => kind === 'unknown' || kind === 'external');
   return isUnknown ? 'UNKNOWN' : 'UNHEALTHY';
-}
-
-/** Resolves the addresses and the capture order of the selected nodes. A node that fails is left out, with a finding. */
-async function prepareNodes(
-  ctx: Context,
-  onlyNodeName: string | undefined,
-): Promise<{ nodes: PreparedNode[]; findings: CheckFinding[] }> {
-  const disabled = onlyNodeName === undefined ? ctx.config.nodes.filter(({ enabled }) => !enabled) : [];
-  const findings = disabled.map((node) =>
-    toWarnFinding(
-      `${node.name} is not enabled, and was not checked`,
-      `\`ledgerhold doctor --node ${node.name}\` checks it. To run its schedule, set enabled: true.`,
-    ),
-  );
-  const nodes: PreparedNode[] = [];
-  for (const node of selectNamedOrEnabledNodes(ctx.config, onlyNodeName).filter((each) => !isChainNode(each))) {
-    const nodeFindings = await catchErrorAsFinding(async () => {
-      const prepared = await prepareNodeDatabasesAndOrder(ctx, node);
-      nodes.push(prepared);
-      return [toOkFinding(`${node.name}: ${prepared.plan.waves.map((wave) => wave.join(' + ')).join(' → ')}`)];
-    });
-    findings.push(...nodeFindings);
-  }
-  return { nodes, findings };
 }

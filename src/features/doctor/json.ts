@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { Assessment } from '../../core/findings.ts';
 import type { Json } from '../shared/json.ts';
 import type { DoctorReport } from './doctor.ts';
 
@@ -11,10 +12,13 @@ export const DoctorJson = z.object({
       remedy: z.string().optional(),
     }),
   ),
+  /** Absent before a deployment. */
+  assessment: Assessment.optional(),
 });
 
-export const toDoctorJson = ({ checks }: DoctorReport): Json<typeof DoctorJson> => ({
-  findings: checks.flatMap(({ id, findings }) =>
+export const toDoctorJson = ({ checks, assessment }: DoctorReport): Json<typeof DoctorJson> => ({
+  findings: checks.flatMap(({ check: { id }, findings }) =>
     findings.map(({ level, text, remedy }) => ({ check: id, level, text, ...(remedy !== undefined && { remedy }) })),
   ),
+  ...(assessment && { assessment }),
 });

@@ -2,7 +2,7 @@ import type { SetNode } from '../../config/nodes.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { formatSetId, type Slot, toInstant } from '../../core/names.ts';
 import { getSetKeyFingerprints } from '../../core/rotation/node-keys.ts';
-import { toSlot } from '../../core/schedule.ts';
+import { toSlot } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readManifest, requireSetBySelector, type StoredManifest } from '../../vault/manifests.ts';
 import { findPreviousSeenKeys, recordSeenKeys } from '../../vault/rotation/seen-keys.ts';

@@ -13,7 +13,7 @@ import type { StoredManifest } from '../../vault/manifests.ts';
 import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
 import { listRdsSources } from '../backup/snapshot-sources.ts';
 import type { Context } from '../shared/context.ts';
-import { createSnapshotExistenceVerifier } from '../verify/volume-snapshots.ts';
+import { createVolumeSnapshotVerifier } from '../verify/volume-snapshots.ts';
 import type { Blocker } from './blocker.ts';
 
 const listSnapshotArtifacts = ({ value }: StoredManifest) =>
@@ -92,7 +92,7 @@ export async function listUncopiedSnapshotBlockers(
 
 /** Checks that each volume snapshot of a set still exists: the vault has only their names. */
 export async function checkVolumeSnapshotsExist(ctx: Context, { value }: StoredManifest): Promise<Blocker[]> {
-  return (await createSnapshotExistenceVerifier(ctx)(value)).map(({ level, text: what }) =>
+  return (await createVolumeSnapshotVerifier(ctx)(value)).map(({ level, text: what }) =>
     level === 'violation'
       ? { kind: 'violation', what, remedy: `Run \`ledgerhold rotation begin --node ${value.node} --key NEW_KEY\`.` }
       : { kind: 'unknown', what, remedy: 'Run `ledgerhold rotation status` where the storage can be reached.' },

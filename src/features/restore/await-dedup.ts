@@ -1,13 +1,14 @@
 import * as z from 'zod';
 import { defineError } from '../../core/errors.ts';
-import { parseUserTime } from '../../core/parse-time.ts';
 import { computeCatchUpProgress, type WaitProgress } from '../../core/restore/waits.ts';
+import { parseUserTime } from '../../core/time/parse-time.ts';
 import { HostUnreachable, RequestTimedOut } from '../../io/http-errors.ts';
 import { RpcUnavailable } from '../../io/json-rpc-errors.ts';
 import { pause } from '../../local/timers.ts';
 import { deduplicationWaits } from '../../protocols/canton/waits.ts';
 import { createLedgerApi, type LedgerApi } from '../../protocols/canton-users/ledger-api.ts';
 import { fetchSynchronizerTimes, type SynchronizerTime } from '../../protocols/canton-users/times.ts';
+import type { Write } from '../lightning/ports.ts';
 import type { Context } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';

@@ -1,5 +1,5 @@
 import pLimit from 'p-limit';
-import { ALARMS, getRunbookPath, type ServeAlarm } from '../../core/alarms/alarms.ts';
+import { ALARMS, getRunbookPath, isServeAlarm, type ServeAlarm } from '../../core/alarms/alarms.ts';
 import { defineError, getErrorMessage, LedgerholdError } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
 import { escapeInvisible } from '../../core/printable.ts';
@@ -51,15 +51,32 @@ export interface BoardPorts {
   readonly known?: { readonly before: KnownAlarms; readonly file: ValueStore<KnownAlarms> };
 }
 
+export interface RaisedAlarm {
+  readonly alarm: ServeAlarm;
+  readonly node: string;
+  readonly reason: string;
+}
+
+export interface FoundAlarm extends RaisedAlarm {
+  readonly what: string;
+}
+
+/** The alarms that failed work raises. Only a success of that work shows that they have ended. */
+const WORK_ALARM =
+  /\/(RUN_FAILED|ORDER_VIOLATED|CONSENSUS_STALLED|DISK_TOO_FULL|RETENTION_FAILED|SET_DAMAGED|SECOND_VAULT_BEHIND)$/;
+
 /** Sends a notification when an alarm is raised, when its reason changes, and when it is cleared. */
 export interface AlarmBoard {
   /** Raises an alarm. Sends no further notification while `reason` stays the same. */
   raise(alarm: ServeAlarm, node: string, reason: string, event: AlarmEvent, signal: AbortSignal): Promise<void>;
-  /** Clears an alarm. Does nothing if the alarm was not raised. */
-  clear(alarm: ServeAlarm, node: string, what: string, signal: AbortSignal): Promise<void>;
   /** Takes over an alarm that an earlier process raised: only its clearing is notified. */
   adopt(alarm: ServeAlarm, node: string, reason: string): void;
-  /** Whether this process has no raised alarm. */
+  /** Says that the work that raised an alarm has now succeeded. The next `sync` clears it, unless a check finds it too. */
+  release(alarm: ServeAlarm, node: string): void;
+  /** Raises the alarms that the checks have found, and clears all others that no failed work holds and `keeps` rejects. */
+  sync(found: readonly FoundAlarm[], keeps: (alarm: RaisedAlarm) => boolean, signal: AbortSignal): Promise<void>;
+  isRaised(alarm: string, node: string): boolean;
+  /** Whether none of this process's own work has failed. */
   isQuiet(): boolean;
   /** Sends queued notifications, except to a channel that failed less than a minute ago. */
   flush(signal: AbortSignal): Promise<void>;
@@ -68,6 +85,8 @@ export interface AlarmBoard {
 export function createAlarmBoard({ network, clock, channels, warn, known }: BoardPorts): AlarmBoard {
   const raised = new Set<string>();
   const reasons = new Map(Object.entries(known?.before ?? {}));
+  // Until this process has tried that work itself, it cannot know that an earlier process's alarm has ended.
+  const inherited = new Set([...reasons.keys()].filter((key) => WORK_ALARM.test(key)));
   const outboxes = channels.map((channel) => createNotificationRetryQueue(channel, clock, warn));
   const flushAllChannelQueues = async (signal: AbortSignal) =>
     void (await Promise.all(outboxes.map((box) => box.flush(signal))));
@@ -117,16 +136,31 @@ export function createAlarmBoard({ network, clock, channels, warn, known }: Boar
       reasons.set(key, reason);
       await logAndSendNotification(alarm, node, 'raised', event, signal);
     },
-    clear: async (alarm, node, what, signal) => {
-      const key = `${node}/${alarm}`;
-      raised.delete(key);
-      if (reasons.delete(key)) await logAndSendNotification(alarm, node, 'cleared', { what }, signal);
-    },
     adopt: (alarm, node, reason) => {
       const key = `${node}/${alarm}`;
-      raised.add(key);
+      if (WORK_ALARM.test(key)) inherited.add(key);
       if (!reasons.has(key)) reasons.set(key, reason);
     },
+    release: (alarm, node) => {
+      for (const holds of [raised, inherited]) holds.delete(`${node}/${alarm}`);
+    },
+    sync: async (found, keeps, signal) => {
+      for (const { alarm, node, reason, what } of found) {
+        const key = `${node}/${alarm}`;
+        if (raised.has(key) || inherited.has(key) || reasons.get(key) === reason) continue;
+        reasons.set(key, reason);
+        await logAndSendNotification(alarm, node, 'raised', { what }, signal);
+      }
+      for (const [key, reason] of new Map(reasons)) {
+        const [node = '', alarm = ''] = key.split('/');
+        const isFound = found.some((each) => each.node === node && each.alarm === alarm);
+        if (!isServeAlarm(alarm) || isFound || raised.has(key) || inherited.has(key) || keeps({ alarm, node, reason }))
+          continue;
+        reasons.delete(key);
+        await logAndSendNotification(alarm, node, 'cleared', { what: 'the problem has ended' }, signal);
+      }
+    },
+    isRaised: (alarm, node) => reasons.has(`${node}/${alarm}`),
     isQuiet: () => raised.size === 0,
     flush: flushAllChannelQueues,
   };
@@ -173,7 +207,7 @@ function createNotificationRetryQueue(channel: Channel, clock: Clock, warn: (lin
     adopted ??= loadUnsentNotifications().catch(warnQueueNotSaved);
     await adopted;
     try {
-      if (clock.now().getTime() >= failedAt + CHANNEL_BACKOFF_MS) await sendQueued(signal);
+      if (Math.abs(clock.now().getTime() - failedAt) >= CHANNEL_BACKOFF_MS) await sendQueued(signal);
     } finally {
       await saveQueue().catch(warnQueueNotSaved);
     }
@@ -187,7 +221,7 @@ function createNotificationRetryQueue(channel: Channel, clock: Clock, warn: (lin
         signal.throwIfAborted();
         if (!(error instanceof LedgerholdError)) throw error;
         refusals.push(`${notification.node}: ${notification.alarm} ${notification.state}: ${error.message}`);
-        const isStuck = clock.now().getTime() - Date.parse(notification.at) >= STUCK_AFTER_MS;
+        const isStuck = Math.abs(clock.now().getTime() - Date.parse(notification.at)) >= STUCK_AFTER_MS;
         if (error instanceof NotificationRefused || (isStuck && refusals.length <= MAX_STUCK_SKIPS)) continue;
         break;
       }

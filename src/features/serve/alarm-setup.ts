@@ -4,20 +4,20 @@ import { getErrorMessage, LedgerholdError } from '../../core/errors.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import { createGuardedHttp } from '../../io/http.ts';
 import { createOriginAllowlist } from '../../io/http-guard.ts';
-import { createJsonStore } from '../../local/json-store.ts';
 import { pause } from '../../local/timers.ts';
+import { formatAlarmReason, getAlarmForRunError } from '../../vault/checks/node-checks.ts';
 import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
 import { PROCESS_GONE, readNodeBackupStatus } from '../backup/node-status.ts';
 import { type LoadedConfig, requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { Interrupted } from '../shared/interrupted.ts';
 import { resolveProgramPath } from '../shared/paths.ts';
+import { createStateStore } from '../shared/state.ts';
 import { type AlarmBoard, type Channel, createAlarmBoard, type KnownAlarms } from './alarm-board.ts';
 import { logWarning, type ServeContext } from './context.ts';
 import type { ServedNode } from './node-schedule.ts';
 import { createCommandChannel, createWebhookChannel, pingDeadMansSwitch } from './notify.ts';
 import type { ServePorts } from './scheduler.ts';
-import { formatAlarmReason, getAlarmForRunError } from './slot-work.ts';
 
 /** Creates the alarm board with the config's channels, and with the alarms that earlier processes left raised. */
 export async function openAlarmBoard(ctx: ServeContext, nodes: readonly ServedNode[]): Promise<AlarmBoard> {
@@ -35,7 +35,7 @@ export async function openAlarmBoard(ctx: ServeContext, nodes: readonly ServedNo
 }
 
 async function loadPersistedAlarms(ctx: Context) {
-  const file = createJsonStore<KnownAlarms>(ctx.path(`.ledgerhold/alarms-${ctx.config.network}.json`));
+  const file = createStateStore<KnownAlarms>(ctx, `alarms-${ctx.config.network}.json`);
   try {
     return { before: (await file.read()) ?? {}, file };
   } catch (error) {
@@ -49,7 +49,7 @@ function createNotificationChannels(ctx: Context): Channel[] {
   const channels: Channel[] = [];
   const withUnsentStore = (channel: Channel, name: string): Channel => ({
     ...channel,
-    unsent: createJsonStore(ctx.path(`.ledgerhold/untold-${ctx.config.network}-${name}.json`)),
+    unsent: createStateStore(ctx, `untold-${ctx.config.network}-${name}.json`),
   });
   if (command !== undefined) {
     const [program = '', ...rest] = command;

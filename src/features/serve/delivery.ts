@@ -1,9 +1,7 @@
 import pLimit from 'p-limit';
-import type { ServeAlarm } from '../../core/alarms/alarms.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
-import { evaluateMemberAlarms } from '../../core/members/alarms.ts';
 import { isDeliveryDue, type Member } from '../../core/members/members.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 import { checkDueMembers } from '../../vault/members/check.ts';
@@ -12,11 +10,9 @@ import { readMembers } from '../../vault/members/members.ts';
 import { readBackAndVerifyMemberFiles } from '../../vault/members/read-back-member.ts';
 import { isMemberDisabled } from '../members/disabled.ts';
 import { deliverLocally, listMembersServedByThisMachine } from '../members/local-delivery.ts';
-import { readMembersOverview } from '../members/overview.ts';
 import type { OpenRegistry } from '../members/registry.ts';
 import { openSigner } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
-import type { AlarmBoard } from './alarm-board.ts';
 import { logProgress } from './context.ts';
 import { type FailureRecorder, MemberFaultError, type ServeFailure } from './failures.ts';
 
@@ -24,7 +20,6 @@ interface RoundPorts {
   /** Opens the current registry. */
   readonly open: () => Promise<OpenRegistry>;
   readonly ctx: Context;
-  readonly alarms: AlarmBoard;
   readonly recordFailure?: FailureRecorder;
 }
 
@@ -36,13 +31,12 @@ interface Round extends Required<Omit<RoundPorts, 'open'>> {
 }
 
 /**
- * The work of `serve` for the members, every hour and after each sealed run: deliveries, checks and alarms. A member with a
+ * The work of `serve` for the members, every hour and after each sealed run: deliveries and checks. A member with a
  * running delivery is skipped, and gets another one afterwards. So nobody waits for a slow member.
  */
 export function createMemberDeliveryAndCheckJob({
   open,
   ctx,
-  alarms,
   recordFailure = () => {},
 }: RoundPorts): (signal: AbortSignal) => Promise<void> {
   const inFlight = new Map<string, boolean>();
@@ -50,7 +44,7 @@ export function createMemberDeliveryAndCheckJob({
   let isReading = false;
   return (signal) =>
     runAndLogFailure({ ctx, signal, recordFailure }, 'delivery', 'the members cannot be served', async () => {
-      const round = { registry: await open(), ctx, alarms, signal, inFlight, recordFailure };
+      const round = { registry: await open(), ctx, signal, inFlight, recordFailure };
       await deliverToDueMembers(round, () => true);
       // Damage to one member or chain must not stop the steps after it.
       await serially(() =>
@@ -67,8 +61,8 @@ export function createMemberDeliveryAndCheckJob({
         });
       }
       await serially(() =>
-        runAndLogFailure(round, 'member-check', 'the progress of the members cannot be read', () =>
-          updateMemberAlarms(round),
+        runAndLogFailure(round, 'member-check', 'the state of the members cannot be read', () =>
+          recordMemberFaults(round),
         ),
       );
     });
@@ -170,30 +164,18 @@ async function verifyDeliveredObjectsByReadBack({ registry, ctx, signal, recordF
   }
 }
 
-async function updateMemberAlarms({ registry, ctx, alarms, signal, recordFailure }: Round): Promise<void> {
-  const { vault, clock } = registry;
-  const { statuses, unreadable, warnings } = await readMembersOverview(vault);
-  for (const line of warnings) logProgress(ctx, line);
-  for (const { id, fault } of unreadable) {
-    recordFailure({ step: 'delivery', subject: id, error: fault });
-    await alarms.raise('MEMBER_SUSPENDED', id, fault.name, { what: fault.message, error: fault }, signal);
-  }
-  for (const { member, chains, lastReceiptAt } of statuses) {
-    if (isMemberDisabled(ctx.config, member)) continue;
-    // The registry has the fault of a delivery, a check or a read-back, also while the member waits for its retry.
-    if (member.environmentBackupTarget && member.fault && ['degraded', 'suspended'].includes(member.state)) {
-      const error = new MemberFaultError(member.fault, member.state === 'suspended');
-      recordFailure({ step: 'delivery', subject: member.member, error });
-    }
-    const behindSince = chains.map((chain) => chain.behindSince);
-    for (const [alarm, failureMessage] of Object.entries(
-      evaluateMemberAlarms({ ...member, lastReceiptAt, behindSince }, clock.now()),
-    )) {
-      const name = alarm as ServeAlarm;
-      if (failureMessage !== undefined)
-        await alarms.raise(name, member.member, member.fault?.name ?? '', { what: failureMessage }, signal);
-      // With a damaged chain it is unknown if a member has everything.
-      else if (warnings.length === 0) await alarms.clear(name, member.member, 'it has all of its files', signal);
-    }
+/** The registry has the fault of a delivery, a check or a read-back, also while the member waits for its retry. */
+async function recordMemberFaults({ registry, ctx, recordFailure }: Round): Promise<void> {
+  const { members, unreadable } = await readMembers(registry.vault);
+  for (const { id, fault } of unreadable) recordFailure({ step: 'delivery', subject: id, error: fault });
+  for (const { value: member } of members) {
+    const { environmentBackupTarget, fault, state } = member;
+    if (!environmentBackupTarget || !fault || isMemberDisabled(ctx.config, member)) continue;
+    if (state !== 'degraded' && state !== 'suspended') continue;
+    recordFailure({
+      step: 'delivery',
+      subject: member.member,
+      error: new MemberFaultError(fault, state === 'suspended'),
+    });
   }
 }

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { Assessment } from '../../core/findings.ts';
 import { ErrorJson, toErrorJson } from '../shared/error-json.ts';
 import type { Json } from '../shared/json.ts';
 import { IdentitiesJson } from '../status/sets/json.ts';
@@ -24,6 +25,7 @@ export const ServeJson = z.object({
   nodes: z.array(ServedSlotJson),
   /** What failed besides the slots. Absent if nothing did. */
   failures: z.array(FailureJson).optional(),
+  assessment: Assessment.optional(),
   error: ErrorJson.optional(),
 });
 

@@ -1,12 +1,11 @@
 import { setMaxListeners } from 'node:events';
-import { RPO_FACTOR } from '../../core/alarms/alarms.ts';
-import { getErrorMessage } from '../../core/errors.ts';
+import { type Assessment } from '../../core/findings.ts';
 import type { Clock } from '../../core/ports.ts';
-import { toSlot } from '../../core/schedule.ts';
 import { isInFuture } from '../../core/time/future.ts';
+import { toSlot } from '../../core/time/schedule.ts';
+import type { MonitorPorts } from './monitor.ts';
+import { assessAndUpdateAlarms, pingIfAllIsWell } from './monitor.ts';
 import { chooseDueOrContinuationSlot, readCurrentSchedule, type ServedNode } from './node-schedule.ts';
-import { updateBlocksReplacedAlarm } from './replaced-blocks.ts';
-import { type ReplicationPorts, startReplicationWatchLoops, updateReplicationAlarms } from './replication.ts';
 import {
   copyToSecondVaultAndUpdateAlarms,
   getSlotRun,
@@ -16,28 +15,23 @@ import {
   type SlotPorts,
   type SlotResult,
 } from './slot-work.ts';
-import { createRunQueue, type Pause, type RunQueue, waitAtMost } from './turns.ts';
+import { createRunQueue, type RunQueue, waitAtMost } from './turns.ts';
 
 /** The ports that `serve` needs. */
-export interface ServePorts extends SlotPorts, Pick<ReplicationPorts, 'replication' | 'replicas'> {
+export interface ServePorts extends SlotPorts, MonitorPorts {
   readonly clock: Clock;
-  readonly pause: Pause;
-  /** When a node's newest verified set was sealed, or a chain's recovery point. Undefined without a seal after `since`. */
-  readonly readLastVerifiedTime: (node: string, since: Date) => Promise<Date | undefined>;
-  /** Pings the dead man's switch. */
-  readonly ping: (signal: AbortSignal) => Promise<void>;
-  /**
-   * Delivers to the members, and raises their alarms. May be called again while it runs. Rejects only when `signal` aborts.
-   */
+  /** Delivers to the members. May be called again while it runs. Rejects only when `signal` aborts. */
   readonly deliver?: (signal: AbortSignal) => Promise<void>;
-  /** Seconds between extra pings while no alarm is raised. Without it, pings only follow successful runs. */
+  /** Seconds between the checks, which also follow each run. Default: 5 minutes. */
+  readonly checkSeconds?: number;
+  /** Seconds between extra pings while all is well. Without it, pings only follow successful runs. */
   readonly pingSeconds?: number;
 }
 
 /** The longest single sleep, so that a changed clock or a laptop's wake-up is noticed within this time. */
 const MAX_PAUSE_SECONDS = 30;
 
-const WATCH_SECONDS = 300;
+const CHECK_SECONDS = 300;
 
 /** Seconds between retries of failed deliveries. Deliveries also start after each sealed run. */
 const DELIVER_SECONDS = 3600;
@@ -56,9 +50,8 @@ export async function runSchedulerOnce(
   nodes: readonly ServedNode[],
   ports: ServePorts,
   signal: AbortSignal,
-): Promise<readonly ServedSlot[]> {
+): Promise<{ readonly slots: readonly ServedSlot[]; readonly assessment: Assessment }> {
   const queue = createQueueForNodes(nodes, ports);
-  await updateReplicationAlarms(ports, signal);
   const slots: ServedSlot[] = [];
   const runs = nodes.map((node) =>
     queue.run(async () => void slots.push(...(await runDueSlotAndContinuations(node, ports, signal)))),
@@ -83,9 +76,9 @@ export async function runSchedulerOnce(
   const ends = nodes
     .flatMap(({ name }) => slots.filter(({ node }) => node === name))
     .map((served) => ({ ...served, end: addErrorsAfterRun(served.end, copyErrors) }));
-  if (ends.some(({ end }) => end.state === 'done')) await pingIfNoAlarmRaised(ports, signal);
-  await ports.alarms.flush(signal);
-  return ends;
+  const assessment = await assessAndUpdateAlarms(ports, signal);
+  if (ends.some(({ end }) => end.state === 'done')) await pingIfAllIsWell(assessment, ports, signal);
+  return { slots: ends, assessment };
 }
 
 function addErrorsAfterRun(end: SlotResult, errors: readonly unknown[]): SlotResult {
@@ -103,7 +96,7 @@ const createQueueForNodes = (nodes: readonly ServedNode[], { pause }: ServePorts
 async function runDueSlotAndContinuations(node: ServedNode, ports: ServePorts, signal: AbortSignal) {
   const results: ServedSlot[] = [];
   for (;;) {
-    const done = await runNewestDueSlot(node, undefined, ports, signal);
+    const done = await runNewestDueSlot(node, ports, signal);
     if (done !== undefined) results.push(done);
     if (done === undefined || !isSealedWithMoreToExport(done.end)) return results;
   }
@@ -122,20 +115,19 @@ export async function runScheduler(
   if (signal.aborted) abortAllLoops();
   signal.addEventListener('abort', abortAllLoops, { once: true });
   const queue = createQueueForNodes(nodes, ports);
-  const processStartedAt = ports.clock.now();
+  const monitor = createMonitorLoop(ports, queue, end.signal);
   const sealed = createRepeatableEvent();
-  const copies = createCopyLoop(ports, queue, end.signal);
-  const onBackedUp = (served: ServedSlot) => {
-    copies.request(served);
+  const copies = createCopyLoop(ports, queue, end.signal, monitor.request);
+  const onSlotEnded = (served: ServedSlot) => {
+    if (getSlotRun(served.end) !== undefined) copies.request(served);
+    monitor.request(served.end.state === 'done');
     if (getSlotRun(served.end)?.outcome === 'sealed') sealed.fire();
   };
   const loops = [
-    ...nodes.map((node) => runNodeLoop(node, processStartedAt, ports, queue, end.signal, onBackedUp)),
+    ...nodes.map((node) => runNodeLoop(node, ports, queue, end.signal, onSlotEnded)),
     copies.run(),
-    runDeliveryLoop(ports, sealed, end),
-    runPeriodicAlarmChecks(nodes, processStartedAt, ports, end.signal),
-    ...startReplicationWatchLoops(ports, end.signal),
-    runPingLoop(ports, end.signal),
+    runDeliveryLoop(ports, sealed, end, monitor.request),
+    monitor.run(),
   ];
   // If one loop ends, all end. Wait for all of them.
   await Promise.allSettled(loops.map((loop) => loop.catch((error: unknown) => end.abort(error))));
@@ -146,23 +138,21 @@ export async function runScheduler(
 /** Works on one node, slot after slot. Retries a slot until its work is done or the next slot is due. */
 async function runNodeLoop(
   node: ServedNode,
-  processStartedAt: Date,
   ports: ServePorts,
   queue: RunQueue,
   signal: AbortSignal,
-  onBackedUp: (served: ServedSlot) => void,
+  onSlotEnded: (served: ServedSlot) => void,
 ) {
   let failures = 0;
   let current = '';
   for (;;) {
-    const done = await queue.run(() => runNewestDueSlot(node, processStartedAt, ports, signal));
+    const done = await queue.run(() => runNewestDueSlot(node, ports, signal));
     if (done === undefined) {
       await ports.pause(RECHECK_SECONDS, signal);
       continue;
     }
     const { due, slot, end, schedule } = done;
-    if (getSlotRun(end) !== undefined) onBackedUp(done);
-    if (end.state === 'done') await pingIfNoAlarmRaised(ports, signal);
+    if (end.state !== 'running') onSlotEnded(done);
     if (isSealedWithMoreToExport(end)) continue;
     failures = end.state !== 'failed' ? 0 : slot === current ? failures + 1 : 1;
     current = slot;
@@ -176,7 +166,7 @@ async function runNodeLoop(
  * Copies to the second vault beside the runs, so that a slow or hanging copy delays no backup. One copy serves all nodes
  * whose slots end together.
  */
-function createCopyLoop(ports: ServePorts, queue: RunQueue, signal: AbortSignal) {
+function createCopyLoop(ports: ServePorts, queue: RunQueue, signal: AbortSignal, onCopied: () => void) {
   const waiting = new Map<string, ServedSlot>();
   const requested = createRepeatableEvent();
   const request = (served: ServedSlot) => {
@@ -193,6 +183,7 @@ function createCopyLoop(ports: ServePorts, queue: RunQueue, signal: AbortSignal)
         const errors = await copyToSecondVaultAndUpdateAlarms(served, ports, signal);
         failures = errors.length === 0 ? 0 : failures + 1;
         for (const each of served) if (failures === 0 && waiting.get(each.node) === each) waiting.delete(each.node);
+        if (ports.steps.copy !== undefined) onCopied();
       }
       await waitAtMost(computeBackoffSeconds(failures), next, ports.pause, signal);
     }
@@ -218,6 +209,7 @@ async function runDeliveryLoop(
   { deliver, pause }: ServePorts,
   setSealedEvent: ReturnType<typeof createRepeatableEvent>,
   shutdownController: AbortController,
+  onDelivered: () => void,
 ) {
   if (deliver === undefined) return;
   const { signal } = shutdownController;
@@ -225,6 +217,7 @@ async function runDeliveryLoop(
   while (!signal.aborted) {
     const next = setSealedEvent.next();
     const delivery = deliver(signal)
+      .then(() => onDelivered())
       .catch((error: unknown) => shutdownController.abort(error))
       .finally(() => inFlight.delete(delivery));
     inFlight.add(delivery);
@@ -246,108 +239,43 @@ const computeBackoffSeconds = (failureCount: number): number => Math.min(60 * 2 
  * Works on the newest slot that is due. Older missed slots are skipped, because their state is gone. Undefined: no slot is
  * due.
  */
-async function runNewestDueSlot(
-  node: ServedNode,
-  processStartedAt: Date | undefined,
-  ports: ServePorts,
-  signal: AbortSignal,
-) {
+async function runNewestDueSlot(node: ServedNode, ports: ServePorts, signal: AbortSignal) {
   signal.throwIfAborted();
   const { slot: due, schedule } = await readCurrentSchedule(node, ports.clock.now(), ports.log, ports.recordFailure);
-  if (due === undefined)
-    return updateReplacedBlocksAndRpoAlarms(node, processStartedAt, ports, signal).then(() => undefined);
+  if (due === undefined) return undefined;
   const slot = toSlot(await chooseDueOrContinuationSlot(node, due, ports.clock.now(), ports.log));
   const end = await runBackupAndRetention(node.name, slot, ports, signal);
-  // If a chain export hit its file limit, the next run follows at once, so skip the backup-age (RPO) alarm for now.
-  await (isSealedWithMoreToExport(end)
-    ? updateBlocksReplacedAlarm(node, ports, signal)
-    : updateReplacedBlocksAndRpoAlarms(node, processStartedAt, ports, signal));
   return { node: node.name, due, slot, end, schedule };
 }
 
-/** Checks the age of each node's sets independently of the runs, so that a hanging run raises the alarm too. */
-async function runPeriodicAlarmChecks(
-  nodes: readonly ServedNode[],
-  processStartedAt: Date,
-  ports: ServePorts,
-  signal: AbortSignal,
-) {
-  for (;;) {
-    await ports.pause(WATCH_SECONDS, signal);
-    for (const node of nodes) await updateReplacedBlocksAndRpoAlarms(node, processStartedAt, ports, signal);
-    await ports.alarms.flush(signal);
-  }
-}
-
-async function updateReplacedBlocksAndRpoAlarms(
-  node: ServedNode,
-  processStartedAt: Date | undefined,
-  ports: ServePorts,
-  signal: AbortSignal,
-) {
-  await updateBlocksReplacedAlarm(node, ports, signal);
-  await updateRpoAlarm(node, processStartedAt, ports, signal);
-}
-
-/** Raises or clears RPO_EXCEEDED. `processStartedAt` is undefined with `serve --once`. */
-async function updateRpoAlarm(
-  node: ServedNode,
-  processStartedAt: Date | undefined,
-  ports: ServePorts,
-  signal: AbortSignal,
-) {
-  const { alarms, clock, readLastVerifiedTime } = ports;
-  const { name } = node;
-  const { enabled, schedule, since: setAt } = await readCurrentSchedule(node, clock.now(), ports.log);
-  if (!enabled) return alarms.clear('RPO_EXCEEDED', name, 'it is switched off', signal);
-  const seconds = schedule.everySeconds * RPO_FACTOR;
-  const since = new Date(clock.now().getTime() - seconds * 1000);
-  const once = processStartedAt === undefined;
-  const verifiedAt = await readOrLogAgeFailure(ports, name, () =>
-    readLastVerifiedTime(name, once ? new Date(0) : since),
-  );
-  if (verifiedAt !== undefined && verifiedAt >= since) {
-    return alarms.clear('RPO_EXCEEDED', name, `a set of ${verifiedAt.toISOString()} is proven`, signal);
-  }
-  // After a start or a change of settings, the first run gets the full time before the alarm. If each run has its own
-  // process, only an older set shows that this run is not the first.
-  if ((once ? verifiedAt === undefined : processStartedAt > since) || (setAt !== undefined && setAt > since)) return;
-  const what = `no proven set is younger than ${seconds} s, one and a half times \`every\``;
-  await alarms.raise('RPO_EXCEEDED', name, '', { what }, signal);
-}
-
-/** Logs a failed read and returns undefined, so that the node counts as one without a verified set. */
-async function readOrLogAgeFailure<T>(ports: ServePorts, node: string, read: () => Promise<T>): Promise<T | undefined> {
-  try {
-    return await read();
-  } catch (error) {
-    ports.log(`${node}: the age of its sets cannot be read: ${getErrorMessage(error)}`);
-    return undefined;
-  }
-}
-
-async function runPingLoop(ports: ServePorts, signal: AbortSignal) {
-  const { pingSeconds } = ports;
-  if (pingSeconds === undefined) return;
-  for (;;) {
-    await ports.pause(pingSeconds, signal);
-    await pingIfNoAlarmRaised(ports, signal);
-  }
-}
-
-/** Pings the dead man's switch unless an alarm is raised. A failed ping is only logged: its absence is the alarm. */
-async function pingIfNoAlarmRaised(
-  { alarms, ping, log, recordFailure }: ServePorts,
-  signal: AbortSignal,
-): Promise<void> {
-  if (!alarms.isQuiet()) return;
-  try {
-    await ping(signal);
-  } catch (error) {
-    signal.throwIfAborted();
-    log(`the dead man's switch was not pinged: ${getErrorMessage(error)}`);
-    recordFailure?.({ step: 'notification', error });
-  }
+/**
+ * Runs the checks periodically, so that a hanging run raises an alarm too, and after work has ended. Nodes whose runs end
+ * together share one pass. The dead man's switch is pinged only right after a pass.
+ */
+function createMonitorLoop(ports: ServePorts, queue: RunQueue, signal: AbortSignal) {
+  const { checkSeconds = CHECK_SECONDS, pingSeconds = Infinity, pause } = ports;
+  const requested = createRepeatableEvent();
+  let hasSucceeded = false;
+  const request = (isSuccess = false) => {
+    hasSucceeded ||= isSuccess;
+    requested.fire();
+  };
+  const run = async () => {
+    let next = requested.next();
+    for (let untilPing = pingSeconds; ; ) {
+      const seconds = Math.min(checkSeconds, untilPing);
+      if (await waitAtMost(seconds, next, pause, signal)) await queue.waitUntilIdle();
+      else untilPing -= seconds;
+      signal.throwIfAborted();
+      next = requested.next();
+      const isPingDue = hasSucceeded || untilPing <= 0;
+      hasSucceeded = false;
+      if (untilPing <= 0) untilPing = pingSeconds;
+      const assessment = await assessAndUpdateAlarms(ports, signal);
+      if (isPingDue) await pingIfAllIsWell(assessment, ports, signal);
+    }
+  };
+  return { request, run };
 }
 
 /**

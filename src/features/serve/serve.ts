@@ -1,5 +1,6 @@
 import { getErrorMessage } from '../../core/errors.ts';
-import { toSlot } from '../../core/schedule.ts';
+import { type Assessment } from '../../core/findings.ts';
+import { toSlot } from '../../core/time/schedule.ts';
 import type { SetBackupStatus } from '../backup/sets/backup.ts';
 import type { Context } from '../shared/context.ts';
 import { probeStateFolder } from '../shared/state.ts';
@@ -17,6 +18,8 @@ export interface ServeResult {
   readonly errors: readonly unknown[];
   /** What is wrong with the sealed sets of the slots that did not fail, the worst first. */
   readonly shortcomings: readonly SetBackupStatus[];
+  /** The checks after the work. */
+  readonly assessment: Assessment;
 }
 
 /** Does the work that is due now: runs, retention, the second vault, deliveries and alarms. A failed slot is a result. */
@@ -27,14 +30,14 @@ export async function serveOnce(ctx: Context): Promise<ServeResult> {
   const { nodes, ports } = await prepareServe(ctx, (failure) =>
     unique.set(`${failure.subject} ${getErrorMessage(failure.error)}`, failure),
   );
-  const slots = await runSchedulerOnce(nodes, ports, ctx.signal);
+  const { slots, assessment } = await runSchedulerOnce(nodes, ports, ctx.signal);
   const sealed = slots.flatMap(({ end }) => (end.state === 'done' && end.run.outcome === 'sealed' ? [end.run] : []));
   const shortcomings: SetBackupStatus[] = [];
   if (sealed.some(({ verdict }) => verdict === 'unknown')) shortcomings.push('SEALED_UNPROVEN');
   if (sealed.some(({ identities }) => identities?.state === 'missing')) shortcomings.push('SEALED_WITHOUT_IDENTITIES');
   const failures = [...unique.values()];
   const errors = slots.flatMap(({ end }) => (end.state === 'failed' ? end.errors : []));
-  return { slots, failures, errors: [...errors, ...failures.map(({ error }) => error)], shortcomings };
+  return { slots, failures, errors: [...errors, ...failures.map(({ error }) => error)], shortcomings, assessment };
 }
 
 /** Runs this machine's schedules until the context's signal aborts, and then rejects with the signal's reason. */

@@ -3,7 +3,7 @@ import { runsOnAws } from '../../config/from-aws.ts';
 import type { AnyNode, EthereumNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
 import { findLatestDueSlot, getIntervalSeconds as getChainIntervalSeconds } from '../../core/chain/settings.ts';
-import { createSchedule } from '../../core/schedule.ts';
+import { createSchedule } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
 import { findCatchUpSlotIfFileLimitReached } from '../../vault/chain/newest-history.ts';
 import { findRecentFinalBlockReplacement } from '../../vault/chain/observations.ts';

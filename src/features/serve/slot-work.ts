@@ -1,6 +1,7 @@
 import type { ServeAlarm } from '../../core/alarms/alarms.ts';
 import { defineError } from '../../core/errors.ts';
 import type { IdentitiesState } from '../../core/sets/absent-identities.ts';
+import { formatAlarmReason, getAlarmForRunError, RUN_ALARMS } from '../../vault/checks/node-checks.ts';
 import type { AlarmBoard } from './alarm-board.ts';
 import type { FailureRecorder } from './failures.ts';
 
@@ -83,7 +84,9 @@ export async function runBackupAndRetention(
     ports.log(`${node}: another process works on slot ${slot}`);
     return { state: 'running' };
   }
-  await updateAlarmsAfterSuccessfulRun(job, run.value);
+  for (const alarm of ['RUN_FAILED', ...Object.values(RUN_ALARMS)] as const) ports.alarms.release(alarm, node);
+  if (run.value.outcome === 'sealed')
+    ports.log(`${node}: slot ${slot} is sealed as ${run.value.set}, order ${run.value.verdict}`);
   const errors = await runRetentionAndUpdateAlarms(job);
   return errors.length === 0 ? { state: 'done', run: run.value } : { state: 'failed', errors, run: run.value };
 }
@@ -95,52 +98,10 @@ interface SlotJob {
   readonly signal: AbortSignal;
 }
 
-/** Errors that have their own alarm instead of RUN_FAILED, because they need another runbook. */
-const RUN_ALARMS: Readonly<Record<string, ServeAlarm>> = {
-  OrderViolated: 'ORDER_VIOLATED',
-  ConsensusStalled: 'CONSENSUS_STALLED',
-  DiskTooFull: 'DISK_TOO_FULL',
-};
-
-export const getAlarmForRunError = (errorName: string): ServeAlarm => RUN_ALARMS[errorName] ?? 'RUN_FAILED';
-
-/** Formats the reason of an alarm, so that there is one notification for each slot and kind of error. */
-export const formatAlarmReason = (slot: string, errorName: string): string => `${slot} ${errorName}`;
-
 async function backUpSlotUnlessSealed({ node, slot, ports: { steps, log }, signal }: SlotJob): Promise<RunResult> {
   if (await steps.isSealed(node, slot)) return { outcome: 'already' };
   log(`${node}: slot ${slot} starts`);
   return steps.backup(node, slot, signal);
-}
-
-/** Updates the alarms after a run that did not fail. */
-async function updateAlarmsAfterSuccessfulRun(
-  { node, slot, ports: { alarms, log }, signal }: SlotJob,
-  run: RunResult,
-): Promise<void> {
-  const what = `slot ${slot} is sealed`;
-  for (const alarm of ['RUN_FAILED', ...Object.values(RUN_ALARMS)] as const) {
-    await alarms.clear(alarm, node, what, signal);
-  }
-  if (run.outcome !== 'sealed') return;
-  log(`${node}: slot ${slot} is sealed as ${run.set}, order ${run.verdict}`);
-  await updateIdentitiesAlarm({ node, slot, alarms, signal }, run);
-  if (run.verdict === 'proven') return alarms.clear('SET_UNPROVEN', node, `${run.set} is proven`, signal);
-  await alarms.raise('SET_UNPROVEN', node, 'unproven', { what: `${run.set} is sealed, but not proven`, slot }, signal);
-}
-
-/** Raises or clears the alarm for missing identities. */
-async function updateIdentitiesAlarm(
-  { node, slot, alarms, signal }: Pick<SlotJob, 'node' | 'slot' | 'signal'> & { readonly alarms: AlarmBoard },
-  { set, identities }: Extract<RunResult, { outcome: 'sealed' }>,
-): Promise<void> {
-  if (identities?.state !== 'missing') {
-    const what = identities?.state === 'held' ? `${set} has the identities` : 'the identities are kept elsewhere';
-    return alarms.clear('IDENTITIES_MISSING', node, what, signal);
-  }
-  const { error = '', why = '', remedy = '' } = identities;
-  const what = `${set} is sealed without the node’s identities: ${why}. ${remedy}`;
-  await alarms.raise('IDENTITIES_MISSING', node, error, { what, slot }, signal);
 }
 
 async function runRetentionAndUpdateAlarms(job: SlotJob): Promise<unknown[]> {
@@ -151,10 +112,10 @@ async function runRetentionAndUpdateAlarms(job: SlotJob): Promise<unknown[]> {
     () => ports.steps.retain(node, signal),
   );
   if ('error' in end) return [end.error];
-  await ports.alarms.clear('RETENTION_FAILED', node, 'retention is done', signal);
+  ports.alarms.release('RETENTION_FAILED', node);
   for (const line of end.value.done) ports.log(`${node}: ${line}`);
   const damaged = end.value.damaged.join('; ');
-  if (damaged === '') await ports.alarms.clear('SET_DAMAGED', node, 'every kept set is complete', signal);
+  if (damaged === '') ports.alarms.release('SET_DAMAGED', node);
   else await ports.alarms.raise('SET_DAMAGED', node, damaged, { what: damaged, slot }, signal);
   if (damaged !== '')
     ports.recordFailure?.({ step: 'retention', subject: node, error: new BackupDamaged(end.value.damaged) });
@@ -178,7 +139,7 @@ export async function copyToSecondVaultAndUpdateAlarms(
       () => copying,
     );
     if ('error' in end) errors.add(end.error);
-    else await ports.alarms.clear('SECOND_VAULT_BEHIND', node, 'the second vault has everything', signal);
+    else ports.alarms.release('SECOND_VAULT_BEHIND', node);
   }
   if (errors.size === 0) for (const line of await copying) ports.log(`second vault: ${line}`);
   return [...errors];

@@ -21,9 +21,9 @@ import {
 } from './comparison.ts';
 import { readGenesisFiles } from './genesis.ts';
 import { type SecondVaultReport, verifySecondVault } from './second-vault.ts';
+import { createSnapshotExistenceVerifier } from './snapshots.ts';
 import type { TrackFiles } from './threads.ts';
 import { listNetworkUpgradesSinceNewestSets } from './upgrade-notes.ts';
-import { createSnapshotExistenceVerifier } from './volume-snapshots.ts';
 
 /**
  * How much is read.
@@ -103,15 +103,15 @@ async function resolveSetSelectionOptions(
   return { sets: ids };
 }
 
-/** Opens a set's artifacts, and checks that its volume snapshots still exist. */
+/** Opens a set's artifacts, and checks that its snapshots still exist. */
 function createDeepSetVerifier(
   ctx: VaultContext,
   options: Parameters<typeof verifySetContents>[2],
 ): NonNullable<VerifyOptions['deep']> {
-  const verifyVolumes = createSnapshotExistenceVerifier(ctx);
+  const verifySnapshots = createSnapshotExistenceVerifier(ctx);
   return async (verification, manifest) => {
     const { findings, bytes } = await verifySetContents(verification, manifest, options);
-    return { findings: [...findings, ...(await verifyVolumes(manifest.value))], bytes };
+    return { findings: [...findings, ...(await verifySnapshots(manifest.value))], bytes };
   };
 }
 

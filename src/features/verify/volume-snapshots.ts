@@ -10,7 +10,7 @@ import { openVolumeJanitor } from '../shared/node-snapshots.ts';
  * Creates a function that checks that a set's volume snapshots still exist. The vault has only their names, so the
  * result is `unknown` without a config that says where they are.
  */
-export function createSnapshotExistenceVerifier(ctx: VaultContext): (set: Manifest) => Promise<Finding[]> {
+export function createVolumeSnapshotVerifier(ctx: VaultContext): (set: Manifest) => Promise<Finding[]> {
   const lists = new Map<string, Promise<VolumeListing | string>>();
   return async (set) => {
     const needed = Map.groupBy(set.components, ({ component }) => getVolumeSnapshotId(set, component));

@@ -1,9 +1,10 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
+import type { CheckFinding } from '../../core/checks/results.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { getFileErrorCodeOrFallback } from '../../io/file-errors.ts';
-import type { NodeCheck, NodeFinding } from '../ledger.ts';
+import type { NodeCheck } from '../ledger.ts';
 import { Info } from './captures.ts';
 import { HsmSecretUnusable } from './errors.ts';
 import { createLightningRpc } from './rpc.ts';
@@ -101,14 +102,14 @@ const PLUGIN = 'ledgerhold-lightning-plugin';
 const PLUGIN_FILE = /(?:^|\/)ledgerhold-lightning-plugin(?:\.js)?$/;
 
 /** `disable-plugin` and `clear-plugins` remove even an important plugin, and lightningd still starts. */
-const buildPluginRemovedFinding = (name: string): NodeFinding => ({
+const buildPluginRemovedFinding = (name: string): CheckFinding => ({
   level: 'fail',
   text: `${name}: its database is not replicated: the config has ${PLUGIN}, but lightningd runs without it`,
   remedy:
     'Stop the node. `ledgerhold lightning check` names the line that removes the plugin; then run `ledgerhold lightning snapshot`.',
 });
 
-const buildPostgresNotReplicatedWarning = (name: string): NodeFinding => ({
+const buildPostgresNotReplicatedWarning = (name: string): CheckFinding => ({
   level: 'warn',
   text: `${name}: its database is on PostgreSQL, where lightningd tells plugins nothing: Ledgerhold cannot replicate it`,
   remedy: 'Let PostgreSQL replicate it synchronously, such as RDS Multi-AZ. Never restore an older state of it.',

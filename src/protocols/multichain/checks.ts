@@ -1,7 +1,8 @@
 import * as z from 'zod';
+import type { CheckFinding } from '../../core/checks/results.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { formatSetId } from '../../core/names.ts';
-import type { NodeCheck, NodeFinding } from '../ledger.ts';
+import type { NodeCheck } from '../ledger.ts';
 import { describeDamagedWalletRisk, describeUnencryptedDumpOnDiskRisk } from './health/risks.ts';
 import { createWalletRpc } from './rpc.ts';
 import type { MultiChainNode } from './schema.ts';
@@ -19,6 +20,7 @@ import {
 export const walletCheck: NodeCheck<MultiChainNode> = {
   id: 'multichain-wallet',
   title: 'MultiChain wallet',
+  isProbe: true,
   run: async (node, ports) => {
     const rpc = await createWalletRpc(node, ports);
     const listed = await listOwnedAndWatchedAddresses(rpc);
@@ -47,7 +49,7 @@ function warnIfWalletLockedOrLockingSoon(
   { name, blockchain }: MultiChainNode,
   info: WalletInfo | undefined,
   now: Date,
-): NodeFinding[] {
+): CheckFinding[] {
   const until = info?.unlocked_until;
   if (until === undefined || until > now.getTime() / 1000 + UNLOCK_WARNING_SECONDS) return [];
   const when = until === 0 ? 'is locked' : `locks at ${new Date(until * 1000).toISOString()}`;
@@ -62,6 +64,7 @@ function warnIfWalletLockedOrLockingSoon(
 export const walletFolderCheck: NodeCheck<MultiChainNode> = {
   id: 'multichain-wallet-folder',
   title: 'MultiChain wallet folder',
+  isProbe: true,
   run: async (node, ports) => {
     const { name, walletFolder: folder } = node;
     if (folder === undefined) return [];
@@ -73,7 +76,7 @@ export const walletFolderCheck: NodeCheck<MultiChainNode> = {
   },
 };
 
-const reportWatchOnlyAddresses = (node: string, addressCount: number): NodeFinding => ({
+const reportWatchOnlyAddresses = (node: string, addressCount: number): CheckFinding => ({
   level: 'ok',
   text: `${node}: ${addressCount} watch-only addresses: keys elsewhere, not protected`,
 });
@@ -84,13 +87,13 @@ function compareWalletCountsWithNewestSet(
   { seq, facts }: { readonly seq: number; readonly facts: Readonly<Record<string, string>> },
   keyCount: number,
   addressCount: number,
-): NodeFinding[] {
+): CheckFinding[] {
   const set = formatSetId(node, seq);
   const [all = 0, unlisted = 0, watchOnly = 0, scripts = 0] = ['keys', 'unlisted', 'watchOnly', 'scripts'].map((name) =>
     Number(facts[`keys.${name}`] ?? 0),
   );
   const had = all - unlisted;
-  const buildWalletShrunkFinding = (currentCountText: string, countInSet: number): NodeFinding => ({
+  const buildWalletShrunkFinding = (currentCountText: string, countInSet: number): CheckFinding => ({
     level: 'fail',
     text: `${node}: the wallet has ${currentCountText}, and the newest set, ${set}, has ${countInSet}`,
     remedy: 'Find out what happened to its wallet.dat; then restore the keys.',

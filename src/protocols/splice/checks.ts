@@ -1,6 +1,8 @@
+import type { CheckFinding } from '../../core/checks/results.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { formatSetId } from '../../core/names.ts';
-import type { NodeCheck, NodeFinding } from '../ledger.ts';
+import type { Check } from '../../features/checks/check.ts';
+import type { NodeCheck } from '../ledger.ts';
 import { createIdentitiesComponent, getIdentitiesApiUnlessKeptElsewhere, listAllowedOrigins } from './captures.ts';
 import { fetchIdentities } from './identities.ts';
 import { describeSynchronizerChange, fetchScanFacts, listUnavailableFacts } from './scan.ts';
@@ -10,6 +12,7 @@ import type { SpliceNode } from './schema.ts';
 export const identitiesCheck: NodeCheck<SpliceNode> = {
   id: 'identities',
   title: 'identities',
+  isProbe: true,
   run: async (node, ports) => {
     const source = getIdentitiesApiUnlessKeptElsewhere(node, ports);
     if (source === undefined)
@@ -34,7 +37,7 @@ export const scanCheck: NodeCheck<SpliceNode> = {
     if (scan === undefined) return [];
     const facts = await fetchScanFacts(scan, http([scan]), signal);
     const { serial, logicalSynchronizer, migrationId } = facts;
-    const findings = listUnavailableFacts(facts).map((text): NodeFinding => {
+    const findings = listUnavailableFacts(facts).map((text): CheckFinding => {
       return { level: 'warn', text: `${name}: ${text}`, remedy: SCAN_REMEDY };
     });
     if (findings.length === 0) {

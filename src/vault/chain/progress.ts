@@ -1,6 +1,6 @@
-import { toSlot } from '../../core/schedule.ts';
 import type { Lease } from '../../core/sets/manifest.ts';
 import { isLeaseValid } from '../../core/sets/slot.ts';
+import { toSlot } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
 import { NotADocument } from '../documents.ts';
 import { getLeasesPrefix, getRecordsPrefix, parseKeyNumber } from '../layout.ts';

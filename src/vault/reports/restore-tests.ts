@@ -1,8 +1,8 @@
 import { formatCount } from '../../core/format-count.ts';
 import { buildControl, buildRow, type Control, type RowParts } from '../../core/report/report.ts';
-import { DAY_SECONDS } from '../../core/schedule.ts';
 import { DrillRecord, findFirstWorstOrLastStep } from '../../core/sets/drill.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
+import { DAY_SECONDS } from '../../core/time/schedule.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { getDrillsPrefix, parseKeyNumber } from '../layout.ts';

@@ -1,5 +1,6 @@
 import { formatSetId } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
+import { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { NoSuchSet, readManifest, type StoredManifest } from '../manifests.ts';
@@ -16,6 +17,8 @@ export interface VerifiedSet {
 }
 
 export interface VerifySetOptions {
+  /** Looks up a set's snapshots when one is chosen for a restore. Default: they are taken to exist. */
+  readonly verifySnapshots?: (manifest: Manifest) => Promise<readonly Finding[]>;
   readonly vault: Vault;
   /** PEM, from outside the vault. */
   readonly publicKeys: readonly string[];

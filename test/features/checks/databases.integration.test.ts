@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { checkPositionInvariants } from '../../../src/features/checks/databases.ts';
+import { checkPositionInvariants } from '../../../src/features/checks/positions.ts';
 import { splice } from '../../../src/protocols/splice/splice.ts';
 
 const PARTICIPANT = `PAR::p::1220${'0'.repeat(64)}`;

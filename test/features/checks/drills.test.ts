@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { parseConfig } from '../../../src/config/parse.ts';
+import { drillsCheck } from '../../../src/features/checks/aws/drills.ts';
 import type { CheckContext } from '../../../src/features/checks/check.ts';
-import { drillsCheck } from '../../../src/features/checks/drills.ts';
 
 const found = (drills: string) => {
   const config = parseConfig(

@@ -1,8 +1,8 @@
 import { beforeEach, expect, test } from '@jest/globals';
 import { requireUsableSource } from '../../../src/aws/snapshots/source.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
+import { createRdsSnapshotReadinessCheck } from '../../../src/features/checks/aws/rds.ts';
 import type { CheckContext } from '../../../src/features/checks/check.ts';
-import { createRdsSnapshotReadinessCheck } from '../../../src/features/checks/rds.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
 import { holdStatus } from '../../fakes/snapshots/world.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { fetchSnapshotQuotas } from '../../../src/aws/snapshots/quotas.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
+import { createSnapshotQuotaCheck } from '../../../src/features/checks/aws/snapshot-quota.ts';
 import type { CheckContext } from '../../../src/features/checks/check.ts';
-import { createSnapshotQuotaCheck } from '../../../src/features/checks/snapshot-quota.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
 
 const config = (components: string, more = '') =>

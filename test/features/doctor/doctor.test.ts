@@ -20,8 +20,8 @@ test('warnings leave the report healthy, and each check is announced', async () 
 test('a failed check becomes a finding with its kind, and the later checks still run', async () => {
   const report = await runDoctor(await folder.load([DISABLED_NODE], { more: 'notify: { command: [./missing] }' }));
   expect(report).toMatchObject({ status: 'UNHEALTHY', problemKinds: ['violation'] });
-  expect(report.checks.find(({ id }) => id === 'notify')?.findings).toMatchObject([{ level: 'fail' }]);
-  expect(report.checks.at(-1)?.id).toBe('machine');
+  expect(report.checks.find(({ check }) => check.id === 'notify')?.findings).toMatchObject([{ level: 'fail' }]);
+  expect(report.checks.map(({ check }) => check.id)).toContain('machine');
 });
 
 test('before a deployment, a config without anything on AWS has only the finding that it is valid', async () => {

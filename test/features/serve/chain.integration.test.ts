@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { type ChainSettings, findLatestDueSlot, getIntervalSeconds } from '../../../src/core/chain/settings.ts';
 import { NetworkName } from '../../../src/core/names.ts';
-import { createSchedule } from '../../../src/core/schedule.ts';
+import { createSchedule } from '../../../src/core/time/schedule.ts';
 import { createAlarmBoard, type Notification } from '../../../src/features/serve/alarm-board.ts';
 import type { ServedNode } from '../../../src/features/serve/node-schedule.ts';
 import { runScheduler, runSchedulerOnce, type ServePorts } from '../../../src/features/serve/scheduler.ts';

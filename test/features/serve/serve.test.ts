@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { createSchedule } from '../../../src/core/schedule.ts';
+import { type Assessment, type Finding } from '../../../src/core/findings.ts';
+import { createSchedule } from '../../../src/core/time/schedule.ts';
 import { createAlarmBoard, type Notification } from '../../../src/features/serve/alarm-board.ts';
 import { runScheduler, runSchedulerOnce, type ServePorts } from '../../../src/features/serve/scheduler.ts';
 import type { RunResult, SlotSteps } from '../../../src/features/serve/slot-work.ts';
@@ -13,6 +14,12 @@ import { buildToyRun, createToySteps, generateKeys } from '../../support/sets/to
 const HOUR = 3600;
 const node = (name: string, hours = 4) => ({ name, schedule: createSchedule(hours * HOUR, 'UTC') });
 const sealed = (set: string): RunResult => ({ outcome: 'sealed', set, verdict: 'proven' });
+
+function toTestAssessment(problems: readonly Pick<Finding, 'id' | 'subject' | 'alarm'>[]): Assessment {
+  const checkedAt = new Date(0).toISOString();
+  const findings = problems.map((each) => ({ ...each, severity: 'fail' as const, message: 'wrong', checkedAt }));
+  return { checkedAt, needsAttention: findings.length > 0, recovery: [], findings, notChecked: [] };
+}
 
 /** A server over steps that succeed, unless a test gives others. All that it does is written down with its time. */
 function server(start: string, given: Partial<SlotSteps> = {}, more: Partial<ServePorts> = {}) {
@@ -52,8 +59,11 @@ function server(start: string, given: Partial<SlotSteps> = {}, more: Partial<Ser
     clock: time,
     pause: time.pause,
     log: () => {},
-    readLastVerifiedTime: async (name, since) =>
-      [...sealedSlots].findLast(([key, at]) => key.startsWith(`${name} `) && at >= since)?.[1],
+    assess: async () => {
+      const newest = new Map([...sealedSlots].map(([key, at]) => [key.split(' ')[0] ?? '', at.getTime()]));
+      const overdue = [...newest].filter(([, at]) => time.now().getTime() - at > 6 * HOUR * 1000);
+      return toTestAssessment(overdue.map(([subject]) => ({ id: 'restorable', subject, alarm: 'RPO_EXCEEDED' })));
+    },
     ping: async () => void mark('ping'),
     ...more,
   };
@@ -76,13 +86,24 @@ function start(nodes: ReturnType<typeof node>[], ports: ServePorts) {
 }
 
 describe('serving', () => {
-  test('looks at the replication every five minutes', async () => {
-    const looks = [[], ['x'], ['x'], ['x'], ['x'], []];
-    const replication = async () => [{ node: 'a', problems: looks.shift() ?? [] }];
-    const { time, ports, told } = server('2026-11-21T06:30Z', {}, { replication });
+  test('raises the alarm of a running node only if a second check confirms it, and keeps it while that cannot run', async () => {
+    const problem = toTestAssessment([{ id: 'replication', subject: 'a', alarm: 'REPLICATION_UNSAFE' }]);
+    const fine = toTestAssessment([]);
+    const unchecked = { ...fine, notChecked: [{ id: 'replication', title: '', subject: 'a', reason: 'down' }] };
+    let answers = [problem, fine];
+    const assess = async () => (answers.length > 1 ? answers.shift() : answers[0]) ?? fine;
+    const { time, ports, told } = server('2026-11-21T06:30Z', {}, { assess });
     start([node('a')], ports);
-    await time.pass('2026-11-21T06:50Z');
-    expect(told()).toEqual(['11-21T06:35 REPLICATION_UNSAFE raised', '11-21T06:46 REPLICATION_UNSAFE cleared']);
+    for (const [until, next] of [
+      ['06:40', problem],
+      ['06:50', unchecked],
+      ['07:00', fine],
+      ['07:10', fine],
+    ] as const) {
+      await time.pass(`2026-11-21T${until}Z`);
+      answers = [next];
+    }
+    expect(told()).toEqual(['11-21T06:41 REPLICATION_UNSAFE raised', '11-21T07:01 REPLICATION_UNSAFE cleared']);
   });
 
   test('runs the newest slot that was missed at once, then each at its time, with retention and the copy after it', async () => {
@@ -320,28 +341,14 @@ describe('serving', () => {
     expect(told()).toEqual(['11-21T00:00 RETENTION_FAILED raised', '11-21T00:03 RETENTION_FAILED cleared']);
   });
 
-  test('raises alarms of their own for what retention finds damaged and for a set that is not proven', async () => {
+  test('raises an alarm of its own for what retention finds damaged', async () => {
     const { time, ports, told, done } = server('2026-11-21T00:00Z', {
-      backup: async () => ({ outcome: 'sealed', set: 'a/9', verdict: 'unknown' }),
       retain: async () => ({ done: [], damaged: ['a/3: x is missing'] }),
     });
     start([node('a')], ports);
     await time.pass('2026-11-21T04:30Z');
-    expect(told()).toEqual(['11-21T00:00 SET_UNPROVEN raised', '11-21T00:00 SET_DAMAGED raised']);
+    expect(told()).toEqual(['11-21T00:00 SET_DAMAGED raised']);
     expect(done.filter((line) => line.endsWith('ping'))).toEqual([]);
-  });
-});
-
-describe('a set without the node’s identities', () => {
-  test('raises an alarm that says what to change, until a run gets them', async () => {
-    const missing = { state: 'missing', error: 'KeysNotGivenOut', why: 'it answered 400', remedy: 'Set x.' } as const;
-    const states = [missing, missing, { state: 'held' } as const];
-    const { time, ports, told } = server('2026-11-21T00:00Z', {
-      backup: async () => ({ ...sealed('a/9'), identities: states.shift() ?? { state: 'held' } }),
-    });
-    start([node('a')], ports);
-    await time.pass('2026-11-21T08:30Z');
-    expect(told()).toEqual(['11-21T00:00 IDENTITIES_MISSING raised', '11-21T08:00 IDENTITIES_MISSING cleared']);
   });
 });
 
@@ -352,7 +359,7 @@ describe('serving once', () => {
       return sealed('a/1');
     };
     const { ports, told } = server('2026-11-21T06:30Z', { backup });
-    const ends = await runSchedulerOnce([node('a'), node('b')], ports, new AbortController().signal);
+    const { slots: ends } = await runSchedulerOnce([node('a'), node('b')], ports, new AbortController().signal);
     expect(ends).toMatchObject([
       { node: 'a', slot: '2026-11-21T04:00:00Z', end: { state: 'done', run: { outcome: 'sealed' } } },
       { node: 'b', slot: '2026-11-21T04:00:00Z', end: { state: 'failed', errors: [{ message: 'down' }] } },
@@ -365,7 +372,7 @@ describe('serving once', () => {
     const copy = () => Promise.reject(new Error(`copy ${++calls}`));
     const { ports, done } = server('2026-11-21T06:30Z', { copy });
     const nodes = Array.from({ length: 30 }, (_, n) => node(`n${n}`));
-    const ends = await runSchedulerOnce(nodes, ports, AbortSignal.any([]));
+    const { slots: ends } = await runSchedulerOnce(nodes, ports, AbortSignal.any([]));
     const end = { state: 'failed', run: { outcome: 'sealed' }, errors: [{ message: 'copy 1' }] };
     expect(ends).toMatchObject(nodes.map(({ name }) => ({ node: name, end })));
     expect(done.filter((line) => line.endsWith('ping'))).toEqual([]);
@@ -380,7 +387,7 @@ describe('serving once', () => {
     const ends = runSchedulerOnce([node('a'), node('b')], ports, AbortSignal.any([]));
     await time.pass('2026-11-21T07:31Z');
     expect(done).toContain('11-21T06:35 copied');
-    expect((await ends).map(({ node }) => node)).toEqual(['a', 'b']);
+    expect((await ends).slots.map(({ node }) => node)).toEqual(['a', 'b']);
   });
 
   test('raises RPO_EXCEEDED if runs fail for too long after a set, and ends it, each in a process of its own', async () => {
@@ -418,7 +425,7 @@ describe('serving once', () => {
     };
     const { ports } = server('2026-11-21T06:30Z', {}, { ping });
     const nodes = ['a', 'b', 'c', 'd'].map((name) => node(name));
-    expect(await runSchedulerOnce(nodes, ports, new AbortController().signal)).toHaveLength(4);
+    expect((await runSchedulerOnce(nodes, ports, new AbortController().signal)).slots).toHaveLength(4);
     expect(pings).toBe(1);
   });
 

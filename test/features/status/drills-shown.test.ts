@@ -37,6 +37,7 @@ async function shown(...drills: readonly { outcome: Outcome; steps?: Steps; set?
     everySeconds: 3600,
     enabled: true,
     overdue: false,
+    recovery: undefined,
     rpoSeconds: {},
     inProgress: undefined,
     leftDatabases: { answer: [] },

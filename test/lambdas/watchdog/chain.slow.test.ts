@@ -1,10 +1,11 @@
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { WatchedNode } from '../../../lambdas/watchdog/contract.ts';
 import { ChainStack, createBackupStacks } from '../../../lib/backup-stacks.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
+import type { AlarmName } from '../../../src/core/alarms/alarms.ts';
+import { WatchedNode } from '../../../src/core/alarms/watched-node.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import { updateChainSettings } from '../../../src/vault/chain/settings.ts';
 import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/state.ts';

@@ -1,8 +1,8 @@
 import { run as retainNode } from '../../../lambdas/retain-node/run.ts';
 import { buildChainFileName, ChainAgreement, ChainManifest, ChainRecord } from '../../../src/core/chain/chain.ts';
 import { ComponentName, NetworkName, NodeName } from '../../../src/core/names.ts';
-import { toSlot } from '../../../src/core/schedule.ts';
 import type { Reading } from '../../../src/core/sets/positions.ts';
+import { toSlot } from '../../../src/core/time/schedule.ts';
 import type { Vault, VaultJanitor } from '../../../src/core/vault.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { toSlot } from '../../../src/core/schedule.ts';
+import { toSlot } from '../../../src/core/time/schedule.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { applyCatchUp } from '../../../src/vault/catch-up/apply.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { NodeName } from '../../../src/core/names.ts';
-import { toSlot } from '../../../src/core/schedule.ts';
+import { toSlot } from '../../../src/core/time/schedule.ts';
 import type { StoredObject } from '../../../src/core/vault.ts';
 import { VaultOutdated } from '../../../src/vault/copies/compare-logs.ts';
 import { CopyRefused, copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { toSlot } from '../../../src/core/schedule.ts';
+import { toSlot } from '../../../src/core/time/schedule.ts';
 import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
 import { applyRetention, planRetention, RetentionRefused } from '../../../src/vault/sets/retain.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';

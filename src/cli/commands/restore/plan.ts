@@ -1,9 +1,9 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ACCEPTABLE_HAZARDS } from '../../../core/restore/choose-set.ts';
+import { AssessedPlanJson, planRestoreAndAssess } from '../../../features/checks/restore-plan.ts';
 import { assertSetBelongsToNode } from '../../../features/restore/plan/choose-set.ts';
-import { RestorePlanJson, toRestorePlanJson } from '../../../features/restore/plan/json.ts';
+import { toRestorePlanJson } from '../../../features/restore/plan/json.ts';
 import type { RestorePlanRequest } from '../../../features/restore/plan/request.ts';
-import { planRestore } from '../../../features/restore/plan.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
@@ -67,11 +67,11 @@ export async function runRestorePlan(
   const access = { ...(vault !== undefined && { vault }), ...(publicKey !== undefined && { publicKey }) };
   const needsConfig = request.at !== undefined || (request.lost !== undefined && vault === undefined);
   const ctx = needsConfig ? await loadContext(cli, access) : await loadVaultContext(cli, access);
-  const result = await planRestore(ctx, request);
+  const { result, assessment } = await planRestoreAndAssess(ctx, request);
   return {
     ...OUTCOMES[result.status],
-    data: toRestorePlanJson(result),
-    schema: RestorePlanJson,
+    data: { ...toRestorePlanJson(result), assessment },
+    schema: AssessedPlanJson,
     text: formatRestorePlan(result),
   };
 }

@@ -1,32 +1,73 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { createCachedExternalStateReader } from '../../../features/status/network/external-state.ts';
-import { StatusJson, toStatusJson } from '../../../features/status/network/json.ts';
-import { readNetworkStatus } from '../../../features/status/network/status.ts';
+import type { Assessment } from '../../../core/findings.ts';
+import { createAssessor } from '../../../features/checks/assess.ts';
+import type { VaultAccess } from '../../../features/shared/context.ts';
+import { StatusJson, toStatusJson, VaultStatusJson } from '../../../features/status/network/json.ts';
+import { createNetworkStatusReader } from '../../../features/status/network/status.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { loadContext } from '../../context.ts';
+import { loadContext, loadVaultContext } from '../../context.ts';
+import { formatAssessment } from '../../render/assessment.ts';
 import { formatNetworkStatus } from '../../render/sets/status.ts';
+import { getCheckExitCode } from '../../status-codes.ts';
 
-interface Options {
+interface Options extends VaultAccess {
   readonly watch?: boolean;
+  readonly check?: boolean;
 }
 
 /** How often `--watch` refreshes. Not more often, because each refresh of an S3 vault costs several requests. */
 const WATCH_INTERVAL_MS = 5000;
 
 export function define(command: Command, act: HandlerFactory): void {
-  command.option('--watch', 'refresh every 5 seconds until Ctrl-C').action(act<Options>(runStatus));
+  command
+    .option('--check', 'exit with 1 if a person must act, or with 3 if that cannot be determined')
+    .option('--watch', 'refresh every 5 seconds until Ctrl-C')
+    .option('--vault <url>', 'check this vault without a config: a folder, or s3://BUCKET/PREFIX')
+    .option('--public-key <file...>', 'the signer’s public key: PEM file or fingerprint (default: from the config)')
+    .action(act<Options>(runStatus));
 }
 
-async function runStatus(cli: CliContext, { watch }: Options): Promise<CommandResult> {
-  const ctx = await loadContext(cli);
-  const readExternalState = createCachedExternalStateReader(ctx);
+async function runStatus(cli: CliContext, options: Options): Promise<CommandResult> {
+  const read = await (options.vault === undefined ? openNetworkStatus : openVaultStatus)(cli, options);
   for (;;) {
-    const result = await readNetworkStatus(ctx, { readExternalState });
-    const text = formatNetworkStatus(result);
-    if (watch !== true || !(await cli.redraw(text))) {
-      return { exit: 0, code: result.status, data: toStatusJson(result), schema: StatusJson, text };
+    const { assessment, ...result } = await read();
+    if (options.watch !== true || !(await cli.redraw(result.text))) {
+      return options.check === true && assessment.needsAttention
+        ? { ...result, exit: getCheckExitCode(assessment), code: 'NEEDS_ATTENTION' }
+        : { ...result, exit: 0 };
     }
     await sleep(WATCH_INTERVAL_MS, undefined, { signal: cli.signal });
   }
+}
+
+type StatusReader = () => Promise<Omit<CommandResult, 'exit'> & { assessment: Assessment; text: string[] }>;
+
+async function openNetworkStatus(cli: CliContext, options: Options): Promise<StatusReader> {
+  const read = createNetworkStatusReader(await loadContext(cli, options), { isThorough: options.check === true });
+  return async () => {
+    const result = await read();
+    const { assessment, status } = result;
+    return {
+      assessment,
+      code: status,
+      data: toStatusJson(result),
+      schema: StatusJson,
+      text: formatNetworkStatus(result),
+    };
+  };
+}
+
+async function openVaultStatus(cli: CliContext, options: Options): Promise<StatusReader> {
+  const assess = createAssessor(await loadVaultContext(cli, options));
+  return async () => {
+    const assessment = await assess();
+    return {
+      assessment,
+      code: 'ASSESSED',
+      data: { assessment },
+      schema: VaultStatusJson,
+      text: formatAssessment(assessment),
+    };
+  };
 }

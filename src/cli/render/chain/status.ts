@@ -5,6 +5,7 @@ import { formatCount } from '../../../core/format-count.ts';
 import { formatSeconds, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { ChainStatus } from '../../../features/status/network/chain-status.ts';
 import {
+  buildRecoveryRows,
   formatActiveRun,
   formatDrill,
   formatFailedRun,
@@ -22,6 +23,7 @@ export function formatChainStatus(chain: ChainStatus, now: Date): string[] {
   return [
     `${chain.node}  chain, ${formatSchedule(chain)}`,
     ...formatRowsThatHaveText([
+      ...buildRecoveryRows(chain, now),
       [
         'last run',
         `${last === undefined ? 'none yet' : formatTimeAgo(last.value.sealedAt, now)}${formatOverdueSuffix(chain)}`,

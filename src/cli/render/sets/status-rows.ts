@@ -2,6 +2,7 @@ import { type DrillRecord, findFirstWorstOrLastStep, listUnopenedComponents } fr
 import type { Lease } from '../../../core/sets/manifest.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { NodeStatus } from '../../../features/status/network/node-status.ts';
+import { formatNextRun, formatRecovery } from '../assessment.ts';
 
 /** A label and its text. A row without text is left out. */
 export type StatusRow = readonly (string | undefined)[];
@@ -38,3 +39,8 @@ export function formatDrill(drill: DrillRecord, now: Date): string {
   const unopened = listUnopenedComponents(drill);
   return [ended, took, ...(unopened.length === 0 ? [] : [`not opened: ${unopened.join(' and ')}`])].join(', ');
 }
+
+export const buildRecoveryRows = ({ recovery }: Pick<NodeStatus, 'recovery'>, now: Date): StatusRow[] => [
+  ['restorable', recovery && formatRecovery(recovery)],
+  ['next run', recovery && formatNextRun(recovery, now)],
+];

@@ -5,11 +5,13 @@ import { formatSeconds, formatTimeAgo } from '../../../features/shared/format.ts
 import type { NodeStatus } from '../../../features/status/network/node-status.ts';
 import type { NetworkStatus } from '../../../features/status/network/status.ts';
 import type { Holder } from '../../../protocols/fence.ts';
+import { formatFindings, formatNotChecked } from '../assessment.ts';
 import { formatChainStatus } from '../chain/status.ts';
 import { formatMemberDeliverySummary, formatUnreadableMember } from '../members/members.ts';
 import { renderLeftoverRows } from '../restore/leftover-databases.ts';
 import { buildAbsentIdentitiesRows } from './identities.ts';
 import {
+  buildRecoveryRows,
   formatActiveRun,
   formatDrill,
   formatFailedRun,
@@ -20,20 +22,25 @@ import {
 } from './status-rows.ts';
 
 export function formatNetworkStatus(result: NetworkStatus): string[] {
-  const { now } = result;
+  const { now, assessment } = result;
   const sections = [
+    formatFindings(assessment.findings),
     ...result.nodes.map((node) => formatNodeStatus(node, now)),
     ...result.chains.map((chain) => formatChainStatus(chain, now)),
     ...result.members.map(({ status, isDisabled }) => formatMemberDeliverySummary(status, now, isDisabled)),
     ...result.unreadableMembers.map((member) => formatUnreadableMember(member)),
-    ...[...result.unknownProgress, ...result.warnings].map((warning) => [warning]),
-  ];
+    formatNotChecked(assessment),
+  ].filter((lines) => lines.length > 0);
   return [`${result.network}, in ${result.vault}`, ...sections.flatMap((lines) => ['', ...lines])];
 }
 
 export const formatNodeStatus = (node: NodeStatus, now: Date): string[] => [
   `${node.node}  ${formatSchedule(node)}`,
-  ...formatRowsThatHaveText([...buildLastSetRows(node, now), ...buildRunRestoreAndDrillRows(node, now)]),
+  ...formatRowsThatHaveText([
+    ...buildRecoveryRows(node, now),
+    ...buildLastSetRows(node, now),
+    ...buildRunRestoreAndDrillRows(node, now),
+  ]),
 ];
 
 function buildLastSetRows(node: NodeStatus, now: Date): StatusRow[] {

@@ -10,7 +10,7 @@ import { mapConcurrent } from '../../../vault/concurrency.ts';
 import type { Document } from '../../../vault/documents.ts';
 import { getChainPrefix } from '../../../vault/layout.ts';
 import { readOrAddFinding } from '../../../vault/verify-log.ts';
-import { type NodeBackupStatus, readLeasesOfNewestSlots, readNewestDrillRecords } from '../node-status.ts';
+import { type NodeBackupStatus, readNewestAttempts, readNewestDrillRecords } from '../node-status.ts';
 
 /** The state of a chain's backup, read from the vault. */
 export interface ChainBackupStatus extends Pick<NodeBackupStatus, 'drill' | 'laterDrill'> {
@@ -44,32 +44,31 @@ export async function readChainBackupStatus(vault: Vault, node: string, now: Dat
   const replaced = await mapConcurrent(reorganisations, (each) =>
     readOrRecordDamage(() => readFinalBlockReplacement(vault, each)),
   );
-  const leases = await readLeasesOfNewestSlots(vault, node, now, damaged);
-  const [newest] = leases;
-  const sealedAt = head === undefined ? Number.NEGATIVE_INFINITY : Date.parse(head.value.sealedAt);
   return {
     node,
     last: head,
     files,
+    bytes,
     orphaned,
     damaged,
     ...(await readNewestDrillRecords(vault, node, damaged)),
     backlog,
     recoveryPoint: head && getRecoveryPointTime(head.value.sealedAt, backlog),
     replaced: replaced.filter((each) => each !== undefined),
-    bytes,
-    running: leases.filter(({ state, expiresAt }) => state === 'held' && Date.parse(expiresAt) > now.getTime()),
-    failed: newest?.state === 'failed' && Date.parse(newest.at) > sealedAt ? newest : undefined,
-    lastFailure: leases.find(({ state, at }) => state === 'failed' && Date.parse(at) > sealedAt),
+    ...(await readNewestAttempts(vault, node, { now, sealedAt: head?.value.sealedAt }, damaged)),
   };
 }
 
-async function readStateOrAddFinding(vault: Vault, node: string, damaged: Finding[]): Promise<ChainState> {
+async function readStateOrAddFinding(
+  vault: Vault,
+  node: string,
+  damaged: Finding[],
+): Promise<Omit<ChainState, 'first' | 'last'>> {
   try {
     return await readChainState(vault, node);
   } catch (error) {
     if (!(error instanceof HistoryDamaged || error instanceof ChainDamaged)) throw error;
     damaged.push(createViolation('DOCUMENT_DAMAGED', getChainPrefix(node), error.message));
-    return { head: undefined, files: 0, bytes: 0, orphaned: 0, first: undefined, last: undefined, reorganisations: [] };
+    return { files: 0, bytes: 0, orphaned: 0, head: undefined, reorganisations: [] };
   }
 }

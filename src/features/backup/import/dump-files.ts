@@ -2,8 +2,8 @@ import { stat } from 'node:fs/promises';
 import { basename } from 'node:path';
 import type { SetNode } from '../../../config/nodes.ts';
 import { type Instant, toInstant } from '../../../core/names.ts';
-import { parseUserTime } from '../../../core/parse-time.ts';
 import { evaluateInvariants, OrderViolated, type Reading } from '../../../core/sets/positions.ts';
+import { parseUserTime } from '../../../core/time/parse-time.ts';
 import { detectDumpFormat } from '../../../io/postgres/dumps/dump-file.ts';
 import {
   readAndVerifyDumpFile,

@@ -10,7 +10,7 @@ import {
 } from '../../../core/chain/chain.ts';
 import { defineError } from '../../../core/errors.ts';
 import { Fence, Slot } from '../../../core/names.ts';
-import { toSlot } from '../../../core/schedule.ts';
+import { toSlot } from '../../../core/time/schedule.ts';
 import { type Vault } from '../../../core/vault.ts';
 import { createLeaseHolderId, isHolderProcessCertainlyDead } from '../../../local/holder.ts';
 import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source.ts';

@@ -1,6 +1,6 @@
-import { drillsCheck } from '../../checks/drills.ts';
-import { rdsCheck } from '../../checks/rds.ts';
-import { snapshotQuotaCheck } from '../../checks/snapshot-quota.ts';
+import { drillsCheck } from '../../checks/aws/drills.ts';
+import { rdsCheck } from '../../checks/aws/rds.ts';
+import { snapshotQuotaCheck } from '../../checks/aws/snapshot-quota.ts';
 import type { DeployCheck } from './check.ts';
 import { awsConfigCheck } from './config.ts';
 import { createRetainedObjectLockCheck } from './lock.ts';

@@ -11,6 +11,7 @@ import {
   type PassedOver,
 } from '../../../core/restore/choose-set.ts';
 import type { RdsLocation } from '../../../core/restore/other-region.ts';
+import { Manifest } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { findSnapshotsRestorableInLocation } from '../../../vault/copies/usable-copy.ts';
 import {
@@ -97,11 +98,22 @@ async function verifyCandidateInDetail(node: string, chosen: Candidate, options:
   const { place } = options;
   const { uncopied } =
     place === undefined ? chosen : await findSnapshotsRestorableInLocation(options.vault, set.manifest, place);
-  const details = { ...(uncopied && { uncopied }), takenAt: getEarliestCaptureStart(set) };
+  const gone = await listMissingSnapshots(set.manifest.value, options);
+  const details = { ...(uncopied && { uncopied }), ...gone, takenAt: getEarliestCaptureStart(set) };
   if (!options.full) return { ...chosen, ...details };
   options.note(`reading every byte of ${chosen.id}`);
   const [report = set.report] = await verifySets({ ...options, sets: [chosen.id], depth: 'bytes' });
   return { ...toCandidate(report), ...details };
+}
+
+/** The fields of a candidate that name its snapshots that no longer exist. */
+export async function listMissingSnapshots(
+  manifest: Manifest,
+  { verifySnapshots }: VerifySetOptions,
+): Promise<Pick<Candidate, 'goneSnapshots' | 'goneVolumes'>> {
+  const findings = (await verifySnapshots?.(manifest)) ?? [];
+  const listTexts = (wanted: string) => findings.flatMap(({ code, text }) => (code === wanted ? text : []));
+  return { goneSnapshots: listTexts('SNAPSHOT_MISSING'), goneVolumes: listTexts('VOLUME_GONE') };
 }
 
 /**

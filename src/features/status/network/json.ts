@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { ChainManifest } from '../../../core/chain/chain.ts';
 import { Backlog, Replaced } from '../../../core/chain/observations.ts';
+import { Assessment } from '../../../core/findings.ts';
 import type { Finding } from '../../../core/proof.ts';
 import { RestoreEntry } from '../../../core/restore/restore-log.ts';
 import { Takeover } from '../../../core/restore/takeover.ts';
@@ -93,8 +94,23 @@ export const StatusJson = z.object({
   nodes: z.array(NodeStatusJson),
   chains: z.array(ChainStatusJson),
   members: z.array(z.union([MemberStatusJson, UnreadableMemberJson])),
+  /** The findings that the other fields do not show, each with its remedy. */
   warnings: z.array(z.string()),
+  assessment: Assessment,
 });
+
+export const VaultStatusJson = StatusJson.pick({ assessment: true });
+
+const CHECKS_WITH_FIELDS = [
+  'restorable',
+  'newest-backup',
+  'documents',
+  'last-run',
+  'schedule',
+  'backup-identities',
+  'restore-test',
+  'members',
+];
 
 export const toStatusJson = (result: NetworkStatus): Json<typeof StatusJson> => ({
   network: result.network,
@@ -105,7 +121,10 @@ export const toStatusJson = (result: NetworkStatus): Json<typeof StatusJson> => 
     ...result.members.map(({ status }) => toMemberStatusJson(status)),
     ...result.unreadableMembers.map(toUnreadableMemberJson),
   ],
-  warnings: result.warnings,
+  warnings: result.assessment.findings
+    .filter(({ id, code }) => !CHECKS_WITH_FIELDS.includes(id) || code === 'OTHER_SOURCE')
+    .map(({ message, remedy }) => (remedy === undefined ? message : `${message}. ${remedy}`)),
+  assessment: result.assessment,
 });
 
 export function toNodeStatusJson(node: NodeStatus): Json<typeof NodeStatusJson> {

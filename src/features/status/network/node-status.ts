@@ -6,6 +6,7 @@ import { listChainCompanionNodes } from '../../../config/payloads.ts';
 import { getRestoreAgeLimit } from '../../../config/restore-policy.ts';
 import type { Config } from '../../../config/schema.ts';
 import type { Executions } from '../../../core/executions.ts';
+import type { Assessment } from '../../../core/findings.ts';
 import { classifySetAge, type SetAge } from '../../../core/restore/set-age.ts';
 import type { Vault } from '../../../core/vault.ts';
 import {
@@ -19,14 +20,13 @@ import {
 import { type NodeBackupStatus, readNodeBackupStatus } from '../../backup/node-status.ts';
 import { openExecutionsClientsForNodes } from '../../backup/open-executions.ts';
 import type { Context } from '../../shared/context.ts';
+import { getAgeSeconds, getNodeAnswer, type NodeAnswer } from './answer.ts';
 import type { ExternalState, ExternalStateReader } from './external-state.ts';
-import { getAgeSeconds, isOverdue } from './overdue.ts';
 
 /** The status of a node that is backed up in sets. */
-export interface NodeStatus extends NodeBackupStatus, ExternalState {
+export interface NodeStatus extends NodeBackupStatus, ExternalState, NodeAnswer {
   readonly everySeconds: number;
   readonly enabled: boolean;
-  readonly overdue: boolean;
   /** By component: the seconds since its newest capture started. */
   readonly rpoSeconds: Readonly<Record<string, number>>;
   readonly inProgress: RunProgress | undefined;
@@ -39,10 +39,11 @@ export interface NodeStatus extends NodeBackupStatus, ExternalState {
 /** Reads the status of the config's nodes that have sets, including the private payloads of chains. */
 export async function readNodeStatuses(
   ctx: Context,
-  { now, configuredAt }: { readonly now: Date; readonly configuredAt: Date },
+  assessment: Assessment,
   readExternalState: ExternalStateReader,
 ): Promise<NodeStatus[]> {
   const { config } = ctx;
+  const now = new Date(assessment.checkedAt);
   const vault = await ctx.openVault();
   const executions = await queryRunningAwsExecutions(config);
   const statuses: NodeStatus[] = [];
@@ -54,7 +55,7 @@ export async function readNodeStatuses(
     statuses.push({
       ...runs,
       ...schedule,
-      overdue: isOverdue({ ...runs, ...schedule, configuredAt }, now),
+      ...getNodeAnswer(assessment, runs),
       rpoSeconds: Object.fromEntries(ages),
       ...(last && { age: classifySetAge(getOldestCaptureTime(runs), now, getRestoreAgeLimit(node)) }),
       ...(await readExternalState(node, last)),

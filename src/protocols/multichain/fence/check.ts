@@ -1,5 +1,8 @@
+import type { CheckFinding } from '../../../core/checks/results.ts';
 import { formatCount } from '../../../core/format-count.ts';
-import type { NodeCheck, NodeFinding } from '../../ledger.ts';
+import type { Write } from '../../../features/lightning/ports.ts';
+import type { Pause } from '../../../features/serve/turns.ts';
+import type { NodeCheck } from '../../ledger.ts';
 import { compareChainsWaitingForCatchUp, describeChainComparison } from '../chain.ts';
 import { isUnencryptedRemoteUrl } from '../endpoint.ts';
 import { describeSharedKeyRisk, type Risk } from '../health/risks.ts';
@@ -70,15 +73,15 @@ export const twinCheck: NodeCheck<MultiChainNode> = {
   },
 };
 
-const toWarning = (risk: Risk): NodeFinding => ({ level: 'warn', ...risk });
+const toWarning = (risk: Risk): CheckFinding => ({ level: 'warn', ...risk });
 
-const reportUnencryptedRpc = (standby: string, rpc: string): NodeFinding => ({
+const reportUnencryptedRpc = (standby: string, rpc: string): CheckFinding => ({
   level: 'warn',
   text: `private keys travel unencrypted to ${standby}, ${rpc}`,
   remedy: 'Put TLS in front of its JSON-RPC, or reach it through a tunnel.',
 });
 
-async function checkExactlyOnePaused(pair: StandbyPair, isPaused: boolean): Promise<NodeFinding> {
+async function checkExactlyOnePaused(pair: StandbyPair, isPaused: boolean): Promise<CheckFinding> {
   const { node, from } = pair;
   const { isPaused: isNodePaused } = await readPauseFlagsAndHeight(from);
   const { name, blockchain } = node;
@@ -100,20 +103,20 @@ async function checkExactlyOnePaused(pair: StandbyPair, isPaused: boolean): Prom
   };
 }
 
-const reportStandbyIncomingPaused = (node: MultiChainNode): NodeFinding => ({
+const reportStandbyIncomingPaused = (node: MultiChainNode): CheckFinding => ({
   level: 'fail',
   text: `${formatStandbyName(node)} takes no blocks, because \`incoming\` is paused: it falls behind, and must not take over`,
   remedy: `Run \`multichain-cli ${node.blockchain} resume incoming\` there. Start it with paused=4 and autocombinemaxinputs=0 in its multichain.conf.`,
 });
 
-async function checkStandbyCaughtUp({ node, from, to }: StandbyPair, signal: AbortSignal): Promise<NodeFinding> {
+async function checkStandbyCaughtUp({ node, from, to }: StandbyPair, signal: AbortSignal): Promise<CheckFinding> {
   const comparison = await compareChainsWaitingForCatchUp(to, from, signal);
   const text = describeChainComparison(formatStandbyName(node), node.name, comparison);
   if (comparison.state === 'level') return { level: 'ok', text };
   return { level: 'fail', text, remedy: `Do not let it take over. ${describeForkOrLagRemedy(comparison)}` };
 }
 
-async function findMissingStandbyAddressesAndSubscriptions({ node, from, to }: StandbyPair): Promise<NodeFinding[]> {
+async function findMissingStandbyAddressesAndSubscriptions({ node, from, to }: StandbyPair): Promise<CheckFinding[]> {
   const { missing } = await findMissingAddresses(from, to);
   const { known, unknown } = await findMissingSubscriptions(to, await listSubscribedStreamsAndAssets(from));
   const subscriptions = [...known, ...unknown];

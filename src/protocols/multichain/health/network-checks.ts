@@ -1,5 +1,6 @@
+import type { CheckFinding } from '../../../core/checks/results.ts';
 import type { NodePorts } from '../../fetched.ts';
-import type { NodeCheck, NodeFinding } from '../../ledger.ts';
+import type { NodeCheck } from '../../ledger.ts';
 import { listAddressesWithMinePermission } from '../chain.ts';
 import { copyNodeConfigWithEndpoint, readHandshakeAddresses, readPauseFlagsAndHeight } from '../fence/other-nodes.ts';
 import { createWalletRpc, isNodeReachable, type WalletRpc } from '../rpc.ts';
@@ -32,7 +33,7 @@ async function warnOfUnreplicatedOffChainStreams(
   node: MultiChainNode,
   rpc: WalletRpc,
   ports: NodePorts,
-): Promise<NodeFinding[]> {
+): Promise<CheckFinding[]> {
   let unreplicated = await findOffChainStreams(rpc);
   const others = [node.standby, ...(node.peers ?? [])].filter((other) => other !== undefined);
   for (const other of others.filter(({ rpc: at }) => at !== node.rpc)) {
@@ -66,7 +67,7 @@ export const miningCheck: NodeCheck<MultiChainNode> = {
     const ownedMiners = miners.filter((address) => listed.get(address)?.ismine === true);
     // With a standby, one of the two nodes must be paused. `standbyCheck` covers that case.
     const isAlone = node.standby === undefined || node.standby.rpc === node.rpc;
-    const findings: NodeFinding[] = [];
+    const findings: CheckFinding[] = [];
     if (isFrozen) {
       const remedy = `Run \`multichain-cli ${node.blockchain} resume incoming\`.`;
       findings.push({ level: 'warn', text: `${node.name} takes no blocks: \`incoming\` is paused`, remedy });
@@ -79,7 +80,7 @@ export const miningCheck: NodeCheck<MultiChainNode> = {
   },
 };
 
-function reportPausedMiner({ name, blockchain }: MultiChainNode, isOnlyMiner: boolean): NodeFinding {
+function reportPausedMiner({ name, blockchain }: MultiChainNode, isOnlyMiner: boolean): CheckFinding {
   const remedy = `When no other node has its keys or a longer chain, run \`multichain-cli ${blockchain} resume mining\`, and remove \`paused\` from its options.`;
   return isOnlyMiner
     ? {

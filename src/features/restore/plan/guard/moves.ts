@@ -10,13 +10,10 @@ import {
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { formatRdsAddress } from '../../../../core/snapshots/snapshots.ts';
 import { sha256 } from '../../../../io/digest.ts';
+import { readSourceAddressesFromReceipts } from '../../../../vault/checks/sets.ts';
 import { computePlanDigest } from '../../../../vault/restores.ts';
 import { buildBackupGuardFromRestoreLog, readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
-import {
-  type Addresses,
-  listLocalAndDeployedSourceAddresses,
-  readSourceAddressesFromReceipts,
-} from '../../../backup/source-addresses.ts';
+import { type Addresses, listLocalAndDeployedSourceAddresses } from '../../../backup/source-addresses.ts';
 import type { Context } from '../../../shared/context.ts';
 import { readNewestManifest } from '../../../shared/newest-manifest.ts';
 import type { PreparedNode } from '../../../shared/nodes.ts';

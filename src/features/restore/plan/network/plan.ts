@@ -6,6 +6,7 @@ import type { Vault } from '../../../../core/vault.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
 import type { Context } from '../../../shared/context.ts';
+import { createSnapshotExistenceVerifier } from '../../../verify/snapshots.ts';
 import { createMissingPublicKeyError } from '../choose-set.ts';
 import { type NodeSteps, prepareNodeStopAndStartSteps } from '../deployment-steps.ts';
 import { type ConfiguredPart, listIdsSourcesFirst, listInvariants } from '../parts.ts';
@@ -36,7 +37,16 @@ export async function planNetworkRestore(ctx: Context, request: RestorePlanReque
   const vault = withReadCache(await ctx.openVault());
   const publicKeys = await ctx.readTrustedKeys();
   if (publicKeys.length === 0 && !accept.includes('unproven')) throw createMissingPublicKeyError();
-  const options = { vault, publicKeys, lookupProtocol: getProtocol, signal: ctx.signal, accept, now };
+  const options = {
+    vault,
+    publicKeys,
+    lookupProtocol: getProtocol,
+    signal: ctx.signal,
+    accept,
+    now,
+    // A restore by transaction logs uses no snapshot.
+    ...(request.at === undefined && { verifySnapshots: createSnapshotExistenceVerifier(ctx) }),
+  };
   const chosen = await chooseConsistentRestoreStates(ctx, request, options);
   const { configured, decisions, fits } = chosen;
 

@@ -14,7 +14,6 @@ import { isExemptFromAgeLimit } from '../../../../core/restore/set-age.ts';
 import type { Invariant } from '../../../../core/sets/positions.ts';
 import { EndReceipt } from '../../../../core/sets/receipts.ts';
 import { isRdsSnapshotArtifact } from '../../../../core/snapshots/snapshots.ts';
-import type { Vault } from '../../../../core/vault.ts';
 import { mapConcurrent } from '../../../../vault/concurrency.ts';
 import { findSnapshotsRestorableInLocation } from '../../../../vault/copies/usable-copy.ts';
 import { readDocument } from '../../../../vault/documents.ts';
@@ -25,7 +24,7 @@ import { readRetentionSummary } from '../../../../vault/sets/summary.ts';
 import { loadPinnedAndEndorsedKeys } from '../../../../vault/trust.ts';
 import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
 import { type SetReport, verifySets } from '../../../../vault/verify/verify.ts';
-import { toCandidate } from '../choose-set.ts';
+import { listMissingSnapshots, toCandidate } from '../choose-set.ts';
 
 export interface SurveyOptions extends VerifySetOptions {
   readonly accept: readonly AcceptableHazard[];
@@ -43,7 +42,7 @@ export async function readStoredSets(
   const readSetsOfNode = async (node: string) => {
     const sets = await listSetsToCompare(node, options);
     const reports = await verifySets({ ...options, ...(sets && { sets }), depth: 'structure' }, [node]);
-    return [node, await mapConcurrent(reports, (report) => readStoredSet(options.vault, report, rdsLocation))] as const;
+    return [node, await mapConcurrent(reports, (report) => readStoredSet(options, report, rdsLocation))] as const;
   };
   return new Map(await mapConcurrent(nodes, readSetsOfNode, NODE_CONCURRENCY));
 }
@@ -69,10 +68,11 @@ export interface StoredSet {
 }
 
 async function readStoredSet(
-  vault: Vault,
+  options: SurveyOptions,
   report: SetReport,
   rdsLocation: RdsLocation | undefined,
 ): Promise<StoredSet> {
+  const { vault } = options;
   const candidate = toCandidate(report);
   const [node = ''] = report.set.split('/');
   const ends = new Map<string, EndReceipt>();
@@ -87,10 +87,11 @@ async function readStoredSet(
     manifest === undefined || rdsLocation === undefined || candidate.expired || candidate.missing.length > 0
       ? []
       : (await findSnapshotsRestorableInLocation(vault, manifest, rdsLocation)).uncopied;
+  const gone = manifest === undefined || candidate.expired ? {} : await listMissingSnapshots(manifest.value, options);
   const starts = [...ends.values()].map(({ startedAt }) => startedAt).toSorted((a, b) => Date.parse(a) - Date.parse(b));
   return {
     report,
-    candidate: { ...candidate, uncopied, ...(starts[0] !== undefined && { takenAt: starts[0] }) },
+    candidate: { ...candidate, uncopied, ...gone, ...(starts[0] !== undefined && { takenAt: starts[0] }) },
     ends,
   };
 }

@@ -5,6 +5,7 @@ import { requireSetBySelector } from '../../../../vault/manifests.ts';
 import { type VerifySetOptions, verifySetStructureAndLoad } from '../../../../vault/verify/verified-set.ts';
 import type { Context, VaultContext } from '../../../shared/context.ts';
 import { parseRequestTime } from '../../../shared/request-time.ts';
+import { createSnapshotExistenceVerifier } from '../../../verify/snapshots.ts';
 import { chooseStoredSet, createMissingPublicKeyError, resolveNamedOrOnlyNodeWithSets } from '../choose-set.ts';
 import { findConfiguredContext } from '../configured-context.ts';
 import { mapCrossNodeConflictsBySet, readSetsOfAffectedNodes, type VaultNetwork } from '../network/vault-nodes.ts';
@@ -37,7 +38,14 @@ export async function chooseNodeSet(
   { vault, now, earlier }: ChoiceOptions,
 ): Promise<NodeChoice> {
   const { accept = [], only } = request;
-  const verify = { vault, publicKeys: await ctx.readTrustedKeys(), lookupProtocol: getProtocol, signal: ctx.signal };
+  const verify = {
+    vault,
+    publicKeys: await ctx.readTrustedKeys(),
+    lookupProtocol: getProtocol,
+    signal: ctx.signal,
+    // A restore by transaction logs uses no snapshot.
+    ...(request.at === undefined && { verifySnapshots: createSnapshotExistenceVerifier(ctx) }),
+  };
   if (verify.publicKeys.length === 0 && !accept.includes('unproven')) throw createMissingPublicKeyError();
   const set = request.set === undefined ? undefined : (await requireSetBySelector(vault, request.set, request.node)).id;
   const node = set?.split('/')[0] ?? (await resolveNamedOrOnlyNodeWithSets(vault, request.node));

@@ -1,5 +1,5 @@
-import { Slot } from './names.ts';
-import { type Calendar, createCalendar } from './time/calendar.ts';
+import { Slot } from '../names.ts';
+import { type Calendar, createCalendar } from './calendar.ts';
 
 /** The times at which a node's runs are due. They depend only on `every` and the time zone. */
 export interface Schedule {

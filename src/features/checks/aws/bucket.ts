@@ -1,5 +1,7 @@
-import type { Config } from '../../config/schema.ts';
-import { type Check, type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from './check.ts';
+import type { Config } from '../../../config/schema.ts';
+import type { Vault } from '../../../core/vault.ts';
+import type { Status } from '../../../vault/verify/verify.ts';
+import { type Check, type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../check.ts';
 
 /** Reads the settings of a bucket. Rejects with `VaultUnavailable` if this user may not read them. */
 export type BucketInspector = (
@@ -27,7 +29,7 @@ export const createBucketCheck = (loadInspector: () => Promise<BucketInspector>)
 
 /** The `doctor` check of the vault's S3 bucket. The AWS SDK is imported only if the vault is a bucket. */
 export const bucketCheck = createBucketCheck(
-  async () => (await import('../../aws/open-bucket.ts')).fetchProtectionSettingsByAddress,
+  async () => (await import('../../../aws/open-bucket.ts')).fetchProtectionSettingsByAddress,
 );
 
 const toWrongOwnerFinding = (bucket: string, account: string): CheckFinding =>

@@ -1,7 +1,7 @@
-import { getDrilledNodes } from '../../config/drilled-nodes.ts';
-import { isSetNode } from '../../config/order.ts';
-import type { DeployCheck } from '../doctor/deploy/check.ts';
-import { toOkFinding, toWarnFinding } from './check.ts';
+import { getDrilledNodes } from '../../../config/drilled-nodes.ts';
+import { isSetNode } from '../../../config/order.ts';
+import type { DeployCheck } from '../../doctor/deploy/check.ts';
+import { toOkFinding, toWarnFinding } from '../check.ts';
 
 /** Checks that AWS drills every enabled node, if the config has `aws.drills`. */
 export const drillsCheck: DeployCheck = {

@@ -1,6 +1,6 @@
-import { listRdsSources, type SnapshotSource } from '../backup/snapshot-sources.ts';
-import type { DeployCheck } from '../doctor/deploy/check.ts';
-import { type CheckFinding, catchErrorAsFinding, toOkFinding, toWarnFinding } from './check.ts';
+import { listRdsSources, type SnapshotSource } from '../../backup/snapshot-sources.ts';
+import type { DeployCheck } from '../../doctor/deploy/check.ts';
+import { type CheckFinding, catchErrorAsFinding, toOkFinding, toWarnFinding } from '../check.ts';
 
 /** A database in RDS that is ready for a snapshot. */
 export interface RdsSourceInfo {
@@ -39,7 +39,7 @@ export const createRdsSnapshotReadinessCheck = (
 
 /** The check of the RDS databases. It imports the AWS SDK only if the config has such a database. */
 export const rdsCheck = createRdsSnapshotReadinessCheck(async (region) =>
-  (await import('../../aws/snapshots/open.ts')).createRdsSourceValidator(region),
+  (await import('../../../aws/snapshots/open.ts')).createRdsSourceValidator(region),
 );
 
 function describeSourceAndCheckEncryption(

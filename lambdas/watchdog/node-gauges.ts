@@ -1,0 +1,91 @@
+import type { AwsAlarm } from '../../src/core/alarms/alarms.ts';
+import type { GaugeName } from '../../src/core/alarms/gauges.ts';
+import { WatchedNode } from '../../src/core/alarms/watched-node.ts';
+import type { Finding } from '../../src/core/findings.ts';
+import type { Gauges } from '../../src/core/ports.ts';
+import { isInFuture } from '../../src/core/time/future.ts';
+import { CHAIN_COMPONENT } from '../../src/vault/checks/chain.ts';
+import type { Inspector } from '../../src/vault/checks/inspect.ts';
+import { measureScheduleSilence } from '../../src/vault/checks/node-checks.ts';
+import type { CheckedNode } from '../../src/vault/checks/ports.ts';
+
+/** The alarms that CloudWatch has for each node, and the gauge that counts their findings. */
+const COUNTED_ALARMS = {
+  ORDER_VIOLATED: 'OrderViolations',
+  SET_UNPROVEN: 'Unproven',
+  SET_DAMAGED: 'Damages',
+  IDENTITIES_MISSING: 'IdentitiesMissing',
+  IDENTITY_UNREADABLE: 'IdentityFaults',
+  CONSENSUS_STALLED: 'ConsensusStalls',
+  BLOCKS_REPLACED: 'Replacements',
+} as const satisfies Partial<Record<AwsAlarm, GaugeName>>;
+
+function listCountedAlarms({ chain, credentials, identities }: WatchedNode): (keyof typeof COUNTED_ALARMS)[] {
+  return [
+    'ORDER_VIOLATED',
+    'SET_UNPROVEN',
+    'SET_DAMAGED',
+    ...(chain === undefined ? [] : (['CONSENSUS_STALLED', 'BLOCKS_REPLACED'] as const)),
+    ...(identities === undefined ? [] : (['IDENTITIES_MISSING'] as const)),
+    ...(identities === undefined && credentials.length === 0 ? [] : (['IDENTITY_UNREADABLE'] as const)),
+  ];
+}
+
+/** Counts a node's findings by alarm. What was not checked has no value. */
+export function emitFindingCounts(
+  watched: WatchedNode,
+  findings: readonly Finding[],
+  areSecretsChecked: boolean,
+  { gauges, network }: GaugePorts,
+): void {
+  for (const alarm of listCountedAlarms(watched)) {
+    if (alarm === 'IDENTITY_UNREADABLE' && !areSecretsChecked) continue;
+    const count = findings.filter((finding) => finding.alarm === alarm).length;
+    gauges.set(COUNTED_ALARMS[alarm], count, { network, node: watched.node });
+  }
+}
+
+interface GaugePorts {
+  readonly gauges: Gauges;
+  readonly network: string;
+}
+
+const getElapsedSeconds = (since: Date | string, now: Date): number =>
+  Math.max(0, (now.getTime() - new Date(since).getTime()) / 1000);
+
+/** Emits the age of the backup that a restore would use. Without one there is no value, which raises the alarm. */
+export async function emitBackupAge(watched: WatchedNode, node: CheckedNode, inspector: Inspector, gauges: Gauges) {
+  const { network, now } = inspector;
+  const { usable } = await inspector.readBackups(node);
+  const { enabled, everySeconds = watched.everySeconds, changedAt } = (await inspector.readSchedule(node)) ?? {};
+  for (const component of watched.components) {
+    const times = [
+      usable?.capturedAt.get(node.kind === 'chain' ? CHAIN_COMPONENT : component),
+      // After a change of its settings, a chain gets the time that its next run needs.
+      changedAt && !isInFuture(changedAt, now) ? changedAt : undefined,
+    ];
+    const age = enabled === false ? 0 : Math.min(...times.flatMap((at) => (at ? getElapsedSeconds(at, now) : [])));
+    // The alarm's threshold comes from the config, so the age is scaled to the interval in force.
+    const scaled = (age * watched.everySeconds) / everySeconds;
+    if (Number.isFinite(scaled)) gauges.set('RpoAge', scaled, { network, node: node.name, component });
+  }
+}
+
+/** Emits whether the scheduled run has started, and how long it has run. */
+export async function emitRunTimes(node: CheckedNode, inspector: Inspector, gauges: Gauges): Promise<void> {
+  const { network, now } = inspector;
+  const { lease } = (await inspector.readAttempt(node)) ?? {};
+  const isRunning = lease?.state === 'held' && Date.parse(lease.expiresAt) > now.getTime();
+  gauges.set('ScheduleSilence', await measureScheduleSilence(node, inspector), { network, node: node.name });
+  gauges.set('RunningFor', isRunning ? getElapsedSeconds(lease.slot, now) : 0, { network, node: node.name });
+}
+
+/** Emits the age and outcome of the newest drill. Emits nothing for a node without drills. */
+export async function emitDrillOutcome(node: CheckedNode, inspector: Inspector, gauges: Gauges): Promise<void> {
+  const { network, now } = inspector;
+  const drill = await inspector.readDrill(node);
+  if (drill === undefined) return;
+  if (!isInFuture(new Date(drill.endedAt), now))
+    gauges.set('DrillAge', getElapsedSeconds(drill.endedAt, now), { network, node: node.name });
+  gauges.set('DrillFailed', drill.outcome === 'passed' ? 0 : 1, { network, node: node.name });
+}

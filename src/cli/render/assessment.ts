@@ -1,0 +1,37 @@
+import type { Assessment, Finding, Recovery } from '../../core/findings.ts';
+import { formatSeconds, formatTable } from '../../features/shared/format.ts';
+
+export const formatFindings = (findings: readonly Finding[]): string[] =>
+  findings.flatMap(({ severity, message, remedy, runbook }) => [
+    `${severity.padEnd(7)}  ${message}`,
+    ...(remedy === undefined ? [] : [`         → ${remedy}`]),
+    ...(runbook === undefined || remedy?.includes(runbook) === true ? [] : [`         → ${runbook}`]),
+  ]);
+
+/** `yes, from validator-1/7; 3 h 5 min would be lost`. */
+export function formatRecovery({ restorable, backup, lossSeconds, reason }: Recovery): string {
+  const loss = lossSeconds === undefined ? 'the loss is not known' : `${formatSeconds(lossSeconds)} would be lost`;
+  const from = backup === undefined ? '' : `, from ${backup}; ${loss}`;
+  return `${restorable === 'no' ? 'NO' : restorable}${from}${reason === undefined ? '' : ` (${reason})`}`;
+}
+
+export function formatNextRun({ nextRunAt }: Recovery, now: Date): string | undefined {
+  return (
+    nextRunAt &&
+    `in ${formatSeconds((Date.parse(nextRunAt) - now.getTime()) / 1000)}, at ${nextRunAt.replace('.000', '')}`
+  );
+}
+
+/** One line for each check that could not run, and one for all checks that were left out for the same reason. */
+export function formatNotChecked({ notChecked }: Assessment): string[] {
+  return [...Map.groupBy(notChecked, ({ reason }) => reason)].map(
+    ([reason, checks]) => `not checked: ${[...new Set(checks.map(({ title }) => title))].join(', ')} (${reason})`,
+  );
+}
+
+/** The whole assessment, for a vault without a config. */
+export const formatAssessment = (assessment: Assessment): string[] => [
+  ...formatFindings(assessment.findings),
+  ...formatTable(assessment.recovery.map((recovery) => [recovery.node, `restorable: ${formatRecovery(recovery)}`])),
+  ...formatNotChecked(assessment),
+];

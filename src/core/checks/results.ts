@@ -1,0 +1,146 @@
+import { type AlarmName, getRunbookPath } from '../alarms/alarms.ts';
+import type { ErrorKind } from '../errors.ts';
+import { getErrorMessage, LedgerholdError } from '../errors.ts';
+import type { Assessment, Finding, Recovery, Severity } from '../findings.ts';
+
+/** What a check needs besides the vault, and how a caller that lacks it says so. */
+export const NEEDS = {
+  vault: 'the vault is needed',
+  config: 'the config is needed',
+  node: 'the running node is needed',
+  aws: 'access to AWS is needed',
+  probe: 'it writes, exports keys or tests this machine, so only `ledgerhold doctor` runs it',
+} as const;
+export type Need = keyof typeof NEEDS;
+
+export interface CheckInfo {
+  readonly id: string;
+  readonly title: string;
+  readonly needs: Need;
+  /** The alarm that its failures raise. Default: CHECK_FAILED. */
+  readonly alarm?: AlarmName;
+}
+
+/** A finding as a check returns it. `toFindings` adds what all findings of the check have in common. */
+export interface CheckFinding {
+  readonly level: Severity;
+  readonly text: string;
+  readonly remedy?: string;
+  /** What kind of problem this is. Default: `violation` for the level `fail`, `unknown` for the level `unknown`. */
+  readonly kind?: ErrorKind;
+  /** Overrides the check's alarm. A warning raises an alarm only if it names one. */
+  readonly alarm?: AlarmName;
+  readonly code?: string;
+  /** Overrides the subject for which the check ran. */
+  readonly subject?: string;
+  /** The error that kept the check from running. */
+  readonly error?: unknown;
+}
+
+/** What one check found about one subject. */
+export interface CheckResult {
+  readonly check: CheckInfo;
+  readonly subject: string;
+  readonly checkedAt: Date;
+  readonly findings: readonly CheckFinding[];
+}
+
+export const toOkFinding = (text: string): CheckFinding => ({ level: 'ok', text });
+export const toWarnFinding = (text: string, remedy: string): CheckFinding => ({ level: 'warn', text, remedy });
+export const toFailFinding = (text: string, remedy: string): CheckFinding => ({ level: 'fail', text, remedy });
+export const toUnknownFinding = (text: string, remedy: string): CheckFinding => ({ level: 'unknown', text, remedy });
+
+/** The kind of problem that a finding reports. Undefined for the levels `ok` and `warn`. */
+export function getProblemKind({ level, kind }: CheckFinding): ErrorKind | undefined {
+  if (level === 'fail') return kind ?? 'violation';
+  return level === 'unknown' ? 'unknown' : undefined;
+}
+
+/** A violation or a refusal is a result of the check. Any other error means that the check could not run. */
+export function toErrorFinding(error: unknown): CheckFinding {
+  if (!(error instanceof LedgerholdError)) {
+    return { ...toUnknownFinding(getErrorMessage(error), 'This may be a bug: please report it.'), error };
+  }
+  const { name, message, kind, remedy } = error;
+  const finding = { text: `${name}: ${message}`, code: name, remedy, kind };
+  if (kind === 'violation' || kind === 'refused') return { level: 'fail', ...finding };
+  return { level: kind === 'unknown' ? 'unknown' : 'fail', ...finding, error };
+}
+
+/** Returns the findings of `find`. If it throws a `LedgerholdError`, returns that error as the only finding. */
+export async function catchErrorAsFinding(
+  find: () => Promise<readonly CheckFinding[]>,
+): Promise<readonly CheckFinding[]> {
+  try {
+    return await find();
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    return [toErrorFinding(error)];
+  }
+}
+
+/**
+ * A node or service that cannot be asked from here says nothing about the backups. Only an unreadable vault is a problem
+ * in itself.
+ */
+const isUnchecked = ({ needs }: CheckInfo, { level, alarm, error }: CheckFinding): boolean =>
+  needs !== 'vault' && (error !== undefined || (level === 'unknown' && alarm === undefined));
+
+function toFinding({ check, subject, checkedAt }: CheckResult, found: CheckFinding): Finding {
+  const { level, text, code, remedy, error } = found;
+  const failureAlarm = (error === undefined ? check.alarm : undefined) ?? 'CHECK_FAILED';
+  const alarm = found.alarm ?? (level === 'warn' || level === 'ok' ? undefined : failureAlarm);
+  return {
+    id: check.id,
+    subject: found.subject ?? subject,
+    severity: error === undefined ? level : 'unknown',
+    message: text,
+    ...(code !== undefined && { code }),
+    ...(remedy !== undefined && { remedy }),
+    ...(alarm !== undefined && { alarm, runbook: getRunbookPath(alarm) }),
+    checkedAt: checkedAt.toISOString(),
+  };
+}
+
+export const WORST_SEVERITY_FIRST: readonly Severity[] = ['fail', 'unknown', 'warn', 'ok'];
+
+/** Everything that one pass over the checks yields. */
+export interface CheckRun {
+  readonly now: Date;
+  readonly results: readonly CheckResult[];
+  /** The checks whose needs the caller does not meet. */
+  readonly skipped: readonly CheckInfo[];
+  readonly recovery: readonly Recovery[];
+}
+
+export function toAssessment({ now, results, skipped, recovery }: CheckRun): Assessment {
+  const problems = results.flatMap((result) =>
+    result.findings.flatMap((found) => (found.level === 'ok' ? [] : [{ result, found }])),
+  );
+  const { unchecked = [], checked = [] } = Object.groupBy(problems, ({ result, found }) =>
+    isUnchecked(result.check, found) ? 'unchecked' : 'checked',
+  );
+  const rank = ({ severity, alarm }: Finding) => 2 * WORST_SEVERITY_FIRST.indexOf(severity) + (alarm ? 0 : 1);
+  const findings = checked
+    .map(({ result, found }) => toFinding(result, found))
+    // An unreachable vault fails every check in the same words.
+    .filter(createFirstOccurrenceFilter(({ subject, message }) => `${subject} ${message}`))
+    .sort((a, b) => rank(a) - rank(b));
+  const notChecked = [
+    ...unchecked.map(({ result: { check, subject }, found }) => ({ ...check, subject, reason: found.text })),
+    ...skipped.map((check) => ({ ...check, subject: undefined, reason: NEEDS[check.needs] })),
+  ].map(({ id, title, subject, reason }) => ({ id, title, ...(subject !== undefined && { subject }), reason }));
+  const isAtRisk = ({ restorable, maxLossSeconds }: Recovery) => restorable !== 'yes' && maxLossSeconds !== undefined;
+  return {
+    checkedAt: now.toISOString(),
+    needsAttention: findings.some(({ alarm }) => alarm !== undefined) || recovery.some(isAtRisk),
+    recovery: [...recovery],
+    findings,
+    notChecked,
+  };
+}
+
+export function createFirstOccurrenceFilter<T>(getKey: (item: T) => string): (item: T) => boolean {
+  const seen = new Set<string>();
+  return (item) => seen.size < seen.add(getKey(item)).size;
+}

@@ -1,0 +1,68 @@
+import { stat } from 'node:fs/promises';
+import { getBackupNodes } from '../../config/backup-nodes.ts';
+import { getCaptureSources } from '../../config/capture-sources.ts';
+import { getIntervalSeconds } from '../../config/every.ts';
+import { runsOnAws } from '../../config/from-aws.ts';
+import type { AnyNode } from '../../config/nodes.ts';
+import { isChainNode } from '../../config/order.ts';
+import { listChainCompanionNodes } from '../../config/payloads.ts';
+import { getRestoreAgeLimit } from '../../config/restore-policy.ts';
+import { toEnabledWatchedNodes } from '../../config/watched-nodes.ts';
+import type { Vault } from '../../core/vault.ts';
+import { EthereumNode } from '../../protocols/ethereum/schema.ts';
+import type { SetNode } from '../../protocols/node-schema.ts';
+import type { CheckedNode } from '../../vault/checks/ports.ts';
+import { listVaultSubfolderNames } from '../../vault/manifests.ts';
+import { getDeploymentIfChainRunsOnAws } from '../backup/chain/on-aws.ts';
+import { listDeployedSourceAddresses, listLocalAndDeployedSourceAddresses } from '../backup/source-addresses.ts';
+import type { Context } from '../shared/context.ts';
+import type { PreparedNode } from '../shared/nodes.ts';
+
+/** Describes the config's nodes, and the private payloads of its chains, for the checks of the vault. */
+export async function listConfiguredCheckedNodes(
+  ctx: Context,
+  prepareNode: (node: SetNode) => Promise<PreparedNode>,
+  watchedSince: Date | undefined,
+): Promise<CheckedNode[]> {
+  const { config } = ctx;
+  const since = watchedSince ?? (await stat(ctx.resolvePath(ctx.configFile))).mtime;
+  const deployed =
+    config.aws === undefined
+      ? []
+      : toEnabledWatchedNodes(getBackupNodes(config), getCaptureSources(config), config.timeZone);
+  const toSchedule = (node: AnyNode, chain: EthereumNode | undefined) => ({
+    enabled: (chain ?? node).enabled,
+    everySeconds: getIntervalSeconds(node),
+    timeZone: config.timeZone,
+    isOnAws: isChainNode(node) ? getDeploymentIfChainRunsOnAws(config, node) !== undefined : runsOnAws(config, node),
+    since,
+    ...(chain && { chain: chain.name }),
+  });
+  const readSources = (node: SetNode) =>
+    prepareNode(node).then(
+      (prepared) => listLocalAndDeployedSourceAddresses(config, prepared),
+      // The `config` check reports why the addresses are not known.
+      () => listDeployedSourceAddresses(config, node),
+    );
+  return [...config.nodes, ...listChainCompanionNodes(config)].map((node): CheckedNode => {
+    const { name } = node;
+    if (isChainNode(node)) return { name, kind: 'chain', schedule: toSchedule(node, node) };
+    const secrets = runsOnAws(config, node) ? deployed.find((each) => each.node === name) : undefined;
+    return {
+      name,
+      kind: 'sets',
+      schedule: toSchedule(node, node.chain),
+      readSources: () => readSources(node),
+      ageLimit: getRestoreAgeLimit(node),
+      ...(secrets && { secrets }),
+    };
+  });
+}
+
+/** Without a config, the vault's folders say which nodes there are. */
+export async function listStoredCheckedNodes(vault: Vault): Promise<CheckedNode[]> {
+  return [
+    ...(await listVaultSubfolderNames(vault)).map((name) => ({ name, kind: 'sets' as const })),
+    ...(await listVaultSubfolderNames(vault, 'chain')).map((name) => ({ name, kind: 'chain' as const })),
+  ];
+}

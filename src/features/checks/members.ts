@@ -1,0 +1,45 @@
+import { Config } from '../../config/schema.ts';
+import type { AlarmName } from '../../core/alarms/alarms.ts';
+import type { CheckFinding, CheckInfo } from '../../core/checks/results.ts';
+import { toFailFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
+import { evaluateMemberAlarms } from '../../core/members/alarms.ts';
+import type { Vault } from '../../core/vault.ts';
+import { isMemberDisabled } from '../members/disabled.ts';
+import { readMembersOverview } from '../members/overview.ts';
+
+/** On AWS, the delivery workflow measures the same. */
+export const MEMBERS_CHECK: CheckInfo = { id: 'members', title: 'members', needs: 'vault' };
+
+/** A member's fault is the member's to mend, so it raises an alarm, but is only a warning. */
+export async function checkMembers(vault: Vault, config: Config | undefined, now: Date): Promise<CheckFinding[]> {
+  const { statuses, unreadable, warnings } = await readMembersOverview(vault);
+  const damaged = unreadable.map(
+    ({ id, fault }): CheckFinding => ({
+      ...toFailFinding(`${id}: ${fault.message}`, fault.remedy),
+      subject: id,
+      alarm: 'MEMBER_SUSPENDED',
+      code: fault.name,
+    }),
+  );
+  const behind = statuses.flatMap(({ member, chains, lastReceiptAt }) => {
+    if (config !== undefined && isMemberDisabled(config, member)) return [];
+    const { member: id, fault } = member;
+    const behindSince = chains.map((chain) => chain.behindSince);
+    const remedy = fault?.remedy ?? `Run \`ledgerhold deliver --member ${id}\`.`;
+    return Object.entries(evaluateMemberAlarms({ ...member, lastReceiptAt, behindSince }, now)).flatMap(
+      ([alarm, text]): CheckFinding[] =>
+        text === undefined
+          ? []
+          : [
+              {
+                ...toWarnFinding(`${id}: ${text}`, remedy),
+                subject: id,
+                alarm: alarm as AlarmName,
+                code: fault?.name ?? '',
+              },
+            ],
+    );
+  });
+  const unknown = warnings.map((text) => toUnknownFinding(text, 'Run `ledgerhold verify --all`.'));
+  return [...damaged, ...behind, ...unknown];
+}

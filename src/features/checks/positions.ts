@@ -1,0 +1,139 @@
+import type { CheckFinding } from '../../core/checks/results.ts';
+import { toFailFinding, toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
+import { buildReaderSourceLinks, type Part } from '../../core/restore/fit.ts';
+import type { ComponentReading } from '../../core/sets/positions.ts';
+import { describeReadersBehindPruning, evaluateInvariants } from '../../core/sets/positions.ts';
+import type { SetNode } from '../../protocols/node-schema.ts';
+import type { Protocol } from '../../protocols/protocol.ts';
+import { describeConflictWithAllSources } from '../../vault/checks/fit.ts';
+import type { LivePosition } from '../../vault/checks/ports.ts';
+import { withTimeLimit } from '../../vault/checks/run.ts';
+import { mapConcurrent } from '../../vault/concurrency.ts';
+import type { ConfiguredPart } from '../restore/plan/parts.ts';
+import {
+  listConfiguredDatabasesWithInvariants,
+  listInvariants,
+  readCurrentPosition,
+  withDatabaseSnapshot,
+} from '../restore/plan/parts.ts';
+import type { Context } from '../shared/context.ts';
+import { formatComparison } from '../shared/format.ts';
+import type { PreparedNode } from '../shared/nodes.ts';
+import type { Check } from './check.ts';
+
+/** Compares the positions of the running databases, within and across nodes. A forked node does not notice it itself. */
+export const positionsCheck: Check = {
+  id: 'positions',
+  title: 'positions',
+  run: async (ctx) => {
+    const live = await ctx.readLivePositions();
+    const configured = listConfiguredDatabasesWithInvariants(ctx);
+    const withinNodes = ctx.nodes.flatMap(({ node, protocol, components, databases }) => {
+      const readings = components.flatMap(({ component, role }) => {
+        const reading = live.get(`${node.name}/${component}`)?.reading;
+        return reading === undefined ? [] : [{ component, role, reading }];
+      });
+      const unread =
+        protocol.laws.length === 0 ? [] : [...databases.keys()].filter((name) => !live.has(`${node.name}/${name}`));
+      return [
+        ...checkPositionInvariants({ name: node.name, protocol }, readings),
+        ...unread.map((name) => toUnreadFinding(`${node.name}/${name}`)),
+      ].map((finding) => ({ ...finding, subject: node.name }));
+    });
+    return [...withinNodes, ...checkAcrossNodes(configured, live, ctx.setNodes)];
+  },
+};
+
+/** `doctor` has the cause from its check of the databases, so this adds no exit code. */
+const toUnreadFinding = (id: string): CheckFinding => ({
+  ...toWarnFinding(`${id} is not compared: its position could not be read`, 'Run `ledgerhold doctor`.'),
+  error: 'unread',
+});
+
+const FORK_REMEDY =
+  'Check that the config has the databases that the node opens. If so, the node has forked, as after a restore in the ' +
+  'wrong order: restore the newest set from before.';
+const PRUNED_REMEDY =
+  'Reset or onboard the reader again, or take it out of the config. Until then new sets are not verified.';
+
+/** Compares the positions of one node's databases. */
+export function checkPositionInvariants(
+  { name, protocol: { laws, sameIdentity } }: { readonly name: string; readonly protocol: Protocol },
+  readings: readonly ComponentReading[],
+): CheckFinding[] {
+  const verdict = evaluateInvariants({ laws, sameIdentity, readings });
+  if (verdict.status === 'violated')
+    return verdict.violations.map((text) => toFailFinding(`${name}: ${text}`, FORK_REMEDY));
+  // Unreadable positions have findings of their own.
+  const pruned = describeReadersBehindPruning(verdict.comparisons, readings);
+  if (pruned.length === 0) return verdict.comparisons.map((each) => toOkFinding(`${name}: ${formatComparison(each)}`));
+  return pruned.map((text) => toFailFinding(`${name}: ${text}`, PRUNED_REMEDY));
+}
+
+function checkAcrossNodes(
+  configured: readonly ConfiguredPart[],
+  live: ReadonlyMap<string, LivePosition>,
+  selected: readonly SetNode[],
+): CheckFinding[] {
+  const parts = configured.flatMap(({ id, node, role, reads }): Part[] => {
+    const { at, reading } = live.get(id) ?? {};
+    if (at === undefined || reading?.status !== 'known') return [];
+    return [{ id, node, role, reads, states: [{ choice: { kind: 'stay' }, at: at.getTime(), reading }] }];
+  });
+  const links = buildReaderSourceLinks(parts, listInvariants(configured));
+  return selected.flatMap(({ name }) => {
+    const own = links.filter(({ lower, upper }) => parts[lower]?.node === name && parts[upper]?.node !== name);
+    if (own.length === 0) return [];
+    const conflict = describeConflictWithAllSources(parts, own, 0, () => true);
+    if (conflict === undefined) return [toOkFinding(`${name} fits the nodes that it reads from`)];
+    const remedy = `Stop ${name}. \`ledgerhold restore plan --lost ${name}\` finds a backup of it that fits.`;
+    return [{ ...toFailFinding(conflict, remedy), subject: name }];
+  });
+}
+
+/**
+ * Reads the positions of the databases that answer within the time limit. Readers are read before their sources, because
+ * a running network advances between the reads.
+ */
+export async function readLivePositions(
+  ctx: Context,
+  prepareNode: (node: SetNode) => Promise<PreparedNode>,
+  timeoutSeconds: number,
+): Promise<ReadonlyMap<string, LivePosition>> {
+  const parts = listConfiguredDatabasesWithInvariants(ctx);
+  const invariants = listInvariants(parts);
+  const positions = new Map<string, LivePosition>();
+  const readPart = async (part: ConfiguredPart) => {
+    const prepared = await prepareNode(part.config);
+    const source = prepared.databases.get(part.component);
+    if (source === undefined) return undefined;
+    const at = ctx.clock.now();
+    const reading = await withDatabaseSnapshot(source, ctx.childEnv, (query) =>
+      readCurrentPosition(part, prepared, query),
+    );
+    return { reading, at };
+  };
+  let remaining = parts;
+  while (remaining.length > 0) {
+    const unread = remaining;
+    const hasUnreadReader = ({ role }: ConfiguredPart) =>
+      invariants.some(({ lower, upper }) => upper.role === role && unread.some((each) => each.role === lower.role));
+    const next = unread.some((part) => !hasUnreadReader(part))
+      ? unread.filter((part) => !hasUnreadReader(part))
+      : unread;
+    await mapConcurrent(
+      next,
+      async (part) => {
+        const position = await withTimeLimit(timeoutSeconds, ctx.signal, () => readPart(part)).catch(() => undefined);
+        if (position !== undefined) positions.set(part.id, position);
+      },
+      READ_CONCURRENCY,
+    );
+    remaining = unread.filter((part) => !next.includes(part));
+  }
+  ctx.signal.throwIfAborted();
+  return positions;
+}
+
+/** Few, for servers with few connections. */
+const READ_CONCURRENCY = 4;

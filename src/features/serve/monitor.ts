@@ -1,0 +1,90 @@
+import { isServeAlarm } from '../../core/alarms/alarms.ts';
+import { getErrorMessage } from '../../core/errors.ts';
+import type { Assessment, Finding } from '../../core/findings.ts';
+import { KEYS_CHECK } from '../../vault/checks/keys.ts';
+import { CHECKS } from '../checks/registry.ts';
+import type { AlarmBoard, FoundAlarm, RaisedAlarm } from './alarm-board.ts';
+import type { FailureRecorder } from './failures.ts';
+import type { Pause } from './turns.ts';
+
+export interface MonitorPorts {
+  readonly alarms: AlarmBoard;
+  readonly pause: Pause;
+  readonly log: (line: string) => void;
+  readonly recordFailure?: FailureRecorder;
+  /** Runs the checks for the nodes that this machine serves. */
+  readonly assess: () => Promise<Assessment>;
+  /** Pings the dead man's switch. */
+  readonly ping: (signal: AbortSignal) => Promise<void>;
+}
+
+/** Seconds before a problem of a running node is checked again. A standby or replica that only restarts is back by then. */
+const CONFIRM_SECONDS = 30;
+
+const LIVE_CHECK_IDS = new Set(CHECKS.filter(({ needs }) => needs === 'node').map(({ id }) => id));
+
+/** Runs the checks, and raises and clears alarms so that they match the findings. */
+export async function assessAndUpdateAlarms(ports: MonitorPorts, signal: AbortSignal): Promise<Assessment> {
+  const { alarms, assess, pause } = ports;
+  const listUnconfirmed = ({ findings }: Assessment) =>
+    findings.filter(({ id, alarm, subject }) => alarm && LIVE_CHECK_IDS.has(id) && !alarms.isRaised(alarm, subject));
+  let assessment = await assess();
+  const seenOnce = listUnconfirmed(assessment);
+  if (seenOnce.length > 0) {
+    await pause(CONFIRM_SECONDS, signal);
+    assessment = await assess();
+  }
+  const isNew = (finding: Finding) =>
+    !seenOnce.some(({ id, subject }) => id === finding.id && subject === finding.subject);
+  const unconfirmed = listUnconfirmed(assessment).filter(isNew);
+  const findings = assessment.findings.filter(
+    // A run that has failed for an unreadable vault has said so already.
+    (finding) => !unconfirmed.includes(finding) && !(isUnreadable(finding) && !alarms.isQuiet()),
+  );
+  await alarms.sync(toFoundAlarms(findings), (raised) => couldNotCheck(assessment, raised), signal);
+  await alarms.flush(signal);
+  return assessment;
+}
+
+const isUnreadable = ({ severity, alarm }: Finding): boolean => severity === 'unknown' && alarm === 'CHECK_FAILED';
+
+function toFoundAlarms(findings: readonly Finding[]): FoundAlarm[] {
+  const groups = Map.groupBy(findings, ({ subject, alarm }) => `${subject}/${alarm}`);
+  return [...groups.values()].flatMap((group) => {
+    const { subject = '', alarm = '' } = group[0] ?? {};
+    if (!isServeAlarm(alarm)) return [];
+    const getCause = ({ id, code }: Finding) => (alarm === 'CHECK_FAILED' ? id : (code ?? ''));
+    const what = group
+      .map(({ message, remedy }) => (remedy === undefined ? message : `${message}. ${remedy}`))
+      .join(' ');
+    return [{ alarm, node: subject, reason: [...new Set(group.map(getCause))].sort().join(', '), what }];
+  });
+}
+
+/** An alarm stays raised while the check that could end it cannot run. */
+function couldNotCheck({ findings, notChecked }: Assessment, { alarm, node, reason }: RaisedAlarm): boolean {
+  if (alarm !== 'CHECK_FAILED' && findings.some((each) => each.subject === node && isUnreadable(each))) return true;
+  return notChecked.some(
+    ({ id, subject }) =>
+      (subject === node || id === 'positions') &&
+      subject !== undefined &&
+      (reason.split(', ').includes(id) ||
+        [...CHECKS, KEYS_CHECK].some((check) => check.id === id && check.alarm === alarm)),
+  );
+}
+
+/** Pings only if every node can be restored and no alarm is raised. A failed ping is only logged: its absence is the alarm. */
+export async function pingIfAllIsWell(
+  { needsAttention }: Assessment,
+  { alarms, ping, log, recordFailure }: MonitorPorts,
+  signal: AbortSignal,
+): Promise<void> {
+  if (needsAttention || !alarms.isQuiet()) return;
+  try {
+    await ping(signal);
+  } catch (error) {
+    signal.throwIfAborted();
+    log(`the dead man's switch was not pinged: ${getErrorMessage(error)}`);
+    recordFailure?.({ step: 'notification', error });
+  }
+}

@@ -1,0 +1,42 @@
+import { LedgerholdError } from '../../core/errors.ts';
+import type { Finding } from '../../core/proof.ts';
+import { Manifest } from '../../core/sets/manifest.ts';
+import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
+import { memoize } from '../../vault/checks/run.ts';
+import { readSnapshotCopyRecord } from '../../vault/copies/usable-copy.ts';
+import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
+import { findMissingRdsSnapshots } from '../../vault/sets/status.ts';
+import type { VaultContext } from '../shared/context.ts';
+import { createVolumeSnapshotVerifier } from './volume-snapshots.ts';
+
+/** Creates a function that checks that a set's snapshots, in RDS and of volumes, still exist. It lists them only once. */
+export function createSnapshotExistenceVerifier(ctx: VaultContext): (set: Manifest) => Promise<Finding[]> {
+  const verifyVolumes = createVolumeSnapshotVerifier(ctx);
+  const verifyRds = createRdsSnapshotVerifier(ctx);
+  return async (set) => [...(await verifyRds(set)), ...(await verifyVolumes(set))];
+}
+
+/** Asks the Region of the snapshots, with this machine's credentials. */
+function createRdsSnapshotVerifier(ctx: VaultContext): (set: Manifest) => Promise<Finding[]> {
+  const listAvailable = memoize(async (place: string) => {
+    const [network = '', region = '', account = ''] = place.split(' ');
+    return (await import('../../aws/snapshots/open.ts')).listAvailableSnapshots(network, { region, account });
+  });
+  return async (set) => {
+    const { component = '', artifacts = [] } =
+      set.components.find((each) => each.artifacts.some(isSnapshotReferenceKey)) ?? {};
+    const reference = artifacts.find(isSnapshotReferenceKey);
+    if (reference === undefined) return [];
+    try {
+      const vault = await ctx.openVault();
+      // A second vault has its own copies, which its workflow watches.
+      if ((await readSnapshotCopyRecord(vault, { value: set }, component)) !== undefined) return [];
+      const [, , , region, account] = (await readSnapshotReference(vault, reference)).arn.split(':');
+      return findMissingRdsSnapshots(set, await listAvailable(`${set.network} ${region} ${account}`));
+    } catch (error) {
+      if (!(error instanceof LedgerholdError)) throw error;
+      const text = `cannot check whether its snapshots in RDS still exist: ${error.message}`;
+      return [{ level: 'unknown', code: 'SNAPSHOT_UNSEEN', about: reference.key, text }];
+    }
+  };
+}

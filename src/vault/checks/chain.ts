@@ -1,0 +1,109 @@
+import { ChainManifest, ChainRecord, hasReachedFilesPerRunLimit } from '../../core/chain/chain.ts';
+import { formatSetId } from '../../core/names.ts';
+import type { Finding } from '../../core/proof.ts';
+import { createViolation } from '../../core/proof.ts';
+import { isInFuture } from '../../core/time/future.ts';
+import type { Vault } from '../../core/vault.ts';
+import { findNewestTrustedChainManifest, readChainManifestsNewestFirst } from '../chain/newest-history.ts';
+import { readRecoveryPoint } from '../chain/observations.ts';
+import { readDocument } from '../documents.ts';
+import { getChainFileKey, getChainManifestKey, getChainManifestsPrefix, getChainPrefix } from '../layout.ts';
+import { findNewestNumber } from '../numbered.ts';
+import { findNewestTrustedManifest } from '../sets/newest.ts';
+import { readOrAddFinding } from '../verify-log.ts';
+import { verifySize } from '../verify-size.ts';
+import type { NodeBackups, VaultCheckPorts } from './ports.ts';
+
+/** The name of a chain's only component in metrics. */
+export const CHAIN_COMPONENT = 'history';
+
+const EPOCH = new Date(0);
+
+/** A chain can be restored only from genesis on, so every file counts, not only the newest. */
+export async function readChainBackups(node: string, ports: VaultCheckPorts): Promise<NodeBackups> {
+  const { vault, now } = ports;
+  const trust = await ports.readTrust();
+  const findings: Finding[] = [];
+  const signed = await findNewestTrustedChainManifest(vault, node, trust, EPOCH);
+  const newestSeq = await findNewestNumber(
+    vault,
+    { prefix: getChainManifestsPrefix(node), keyOf: (n) => getChainManifestKey(node, n) },
+    signed?.value.seq,
+  );
+  if (newestSeq === 0) return { rejections: [] };
+  if (newestSeq !== signed?.value.seq) {
+    const key = getChainManifestKey(node, newestSeq);
+    findings.push(createViolation('SIGNATURE_WRONG', key, `${key} is damaged, or not signed by a trusted key`));
+  }
+  const damage = signed === undefined ? findings : await findChainDamage(vault, signed.value);
+  const id = formatSetId(node, signed?.value.seq ?? newestSeq);
+  const newest = {
+    id: formatSetId(node, newestSeq),
+    sealedAt: signed && new Date(signed.value.sealedAt),
+    findings: [...new Set([...findings, ...damage])],
+  };
+  if (signed === undefined || damage.length > 0)
+    return { newest, rejections: damage.map(({ text }) => ({ cause: 'damaged', text: `${id}: ${text}` })) };
+  const isCredible = ({ sealedAt }: ChainManifest) => !isInFuture(new Date(sealedAt), now);
+  const dated = isCredible(signed.value)
+    ? signed
+    : await findNewestTrustedManifest(vault, readChainManifestsNewestFirst(vault, node), trust, EPOCH, isCredible);
+  const recoveryPoint = dated && new Date(await readRecoveryPoint(vault, dated.value));
+  return {
+    newest,
+    usable: { id, capturedAt: new Map(recoveryPoint && [[CHAIN_COMPONENT, recoveryPoint]]) },
+    rejections: [],
+    isCatchingUp: hasReachedFilesPerRunLimit(signed.value),
+  };
+}
+
+/** Reads the records of the newest run. Of older runs it only lists the files: `verify` reads them. */
+async function findChainDamage(vault: Vault, { node, records, head }: ChainManifest): Promise<Finding[]> {
+  const findings: Finding[] = [];
+  const sizes = await listChainFileSizes(vault, node);
+  for (const { key, sha256 } of records) {
+    const record = await readOrAddFinding(findings, key, () => readDocument(vault, key, ChainRecord));
+    if (record?.sha256 === sha256) {
+      const { name, size } = record.value.file;
+      findings.push(...verifySize({ key: getChainFileKey(node, name), size }, sizes));
+    } else
+      findings.push(createViolation('RECORD_CHANGED', key, `${key} is missing or has changed since it was sealed`));
+  }
+  if (findings.length > 0 || head === null) return findings;
+  const missing = findFirstMissingBlock(sizes.keys());
+  if (missing > head.number) return [];
+  return [createViolation('ARTIFACT_MISSING', getChainPrefix(node), `no file of ${node} has block ${missing}`)];
+}
+
+/** Lists the files directly in the chain's folder, and jumps over its subfolders, which have several objects a run. */
+async function listChainFileSizes(vault: Vault, node: string): Promise<Map<string, number>> {
+  const prefix = getChainPrefix(node);
+  const sizes = new Map<string, number>();
+  let startAfter: string | undefined;
+  do {
+    const objects = vault.list(prefix, startAfter);
+    startAfter = undefined;
+    for await (const { key, size } of objects) {
+      const slash = key.indexOf('/', prefix.length);
+      if (slash !== -1) {
+        startAfter = `${key.slice(0, slash)}/~~~~`;
+        if (key < startAfter) break;
+        startAfter = undefined;
+      } else sizes.set(key, size);
+    }
+  } while (startAfter !== undefined);
+  return sizes;
+}
+
+/** The first block that no file's name covers. */
+function findFirstMissingBlock(fileKeys: Iterable<string>): number {
+  const ranges = [...fileKeys].flatMap((key) => {
+    const [, start, end] = /-block-(\d+)-(\d+)(?:-\d+)?\.rlp(?:\.gz|\.zst)?$/.exec(key) ?? [];
+    return start === undefined ? [] : [{ start: Number(start), end: Number(end) }];
+  });
+  let next = 0;
+  for (const { start, end } of ranges.sort((a, b) => a.start - b.start)) {
+    if (start <= next) next = Math.max(next, end + 1);
+  }
+  return next;
+}

@@ -1,0 +1,180 @@
+import { RPO_FACTOR } from '../../core/alarms/alarms.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import type { Recovery } from '../../core/findings.ts';
+import { DrillRecord } from '../../core/sets/drill.ts';
+import type { Invariant } from '../../core/sets/positions.ts';
+import { createSchedule, DAY_SECONDS, toSlot } from '../../core/time/schedule.ts';
+import type { Vault } from '../../core/vault.ts';
+import { readNewestStoredSettings } from '../chain/settings.ts';
+import { mapConcurrent } from '../concurrency.ts';
+import { readNewestDrillIfTrusted } from '../sets/drills.ts';
+import type { NewestAttempt } from '../sets/newest-attempt.ts';
+import { findNewestAttemptSinceSlot } from '../sets/newest-attempt.ts';
+import type { Trust } from '../trust.ts';
+import { listKeyFingerprints, loadPinnedAndEndorsedKeys } from '../trust.ts';
+import { readChainBackups } from './chain.ts';
+import type { SourceSet } from './fit.ts';
+import { createSourceComparison, listReaderInvariants } from './fit.ts';
+import type {
+  CheckedNode,
+  ConfiguredSchedule,
+  NodeBackups,
+  Rejection,
+  UsableBackup,
+  VaultCheckPorts,
+} from './ports.ts';
+import { memoize } from './run.ts';
+import type { Candidate, Candidates } from './sets.ts';
+import { getOldestTime, openCandidates, toUsableBackup } from './sets.ts';
+
+/** The schedule in force. */
+export interface NodeSchedule extends ConfiguredSchedule {
+  /** When a chain's settings were last changed in the vault. */
+  readonly changedAt?: Date;
+}
+
+/** Reads what the checks need of each node, and each thing once. Make a new one for each pass over the checks. */
+export interface Inspector extends VaultCheckPorts {
+  readSchedule(node: CheckedNode): Promise<NodeSchedule | undefined>;
+  readBackups(node: CheckedNode): Promise<NodeBackups>;
+  /** The newest attempt at a scheduled run in the last two intervals. */
+  readAttempt(node: CheckedNode): Promise<NewestAttempt | undefined>;
+  readDrill(node: CheckedNode): Promise<DrillRecord | undefined>;
+  /** Can the node be restored now, and how much would be lost? */
+  readRecovery(node: CheckedNode): Promise<Recovery>;
+}
+
+export const NO_PUBLIC_KEY = 'its signature cannot be verified without a public key: give one with --public-key';
+
+/** `nodes`: all nodes that the caller knows, because a node's backup must fit those of its sources. */
+export function createInspector(nodes: readonly CheckedNode[], given: VaultCheckPorts): Inspector {
+  const { vault, now } = given;
+  const readGivenTrust = memoize<void, Promise<Trust>>(given.readTrust);
+  // Without a key, the vault's own keys still show damage and age. The answer is then at best `unknown`.
+  const readTrust = memoize<void, Promise<Trust>>(async () => {
+    const trust = await readGivenTrust();
+    return trust.size > 0 ? trust : loadPinnedAndEndorsedKeys(vault, await listKeyFingerprints(vault));
+  });
+  const ports = { ...given, readTrust };
+  const getSets = memoize((node: CheckedNode) => openCandidates(node, ports));
+  const readSchedule = memoize((node: CheckedNode) => readScheduleInForce(vault, node));
+  const readSources = async (reader: CheckedNode, invariants: readonly Invariant[]) => {
+    const others = nodes.filter((node) => node !== reader && node.kind === 'sets');
+    const found = await mapConcurrent(others, (node) => findSourceSet(node.name, getSets(node), invariants));
+    return found.flatMap((source) => source ?? []);
+  };
+  const readBackups = memoize(async (node: CheckedNode): Promise<NodeBackups> => {
+    const backups = await (node.kind === 'chain'
+      ? readChainBackups(node.name, ports)
+      : chooseSets(node.name, getSets(node), (invariants) => readSources(node, invariants), ports));
+    return (await readGivenTrust()).size > 0 ? backups : { ...backups, doubt: NO_PUBLIC_KEY };
+  });
+  return {
+    ...ports,
+    readSchedule,
+    readBackups,
+    readAttempt: memoize(async (node: CheckedNode) => {
+      const schedule = await readSchedule(node);
+      if (schedule === undefined) return undefined;
+      const since = new Date(now.getTime() - 2 * schedule.everySeconds * 1000);
+      return findNewestAttemptSinceSlot(vault, node.name, toSlot(since), now);
+    }),
+    readDrill: memoize(async ({ name }: CheckedNode) => readNewestDrillIfTrusted(vault, name, await readTrust())),
+    readRecovery: async (node) => {
+      const backups = await readBackups(node);
+      const sources = nodes.filter(({ name }) => backups.fitting?.sourceNodes.includes(name));
+      const sourceSchedules = await Promise.all(sources.map(readSchedule));
+      const waitSeconds = Math.max(0, ...sourceSchedules.map((each) => each?.everySeconds ?? 0));
+      return toRecovery(node.name, backups, await readSchedule(node), waitSeconds, now);
+    },
+  };
+}
+
+async function readScheduleInForce(vault: Vault, { schedule }: CheckedNode): Promise<NodeSchedule | undefined> {
+  const stored = schedule?.chain === undefined ? undefined : await readNewestStoredSettings(vault, schedule.chain);
+  if (schedule === undefined || stored === undefined) return schedule;
+  const { enabled, timesADay, at } = stored.value;
+  return { ...schedule, enabled, everySeconds: DAY_SECONDS / timesADay, changedAt: new Date(at) };
+}
+
+async function findSourceSet(
+  node: string,
+  sets: Candidates,
+  invariants: readonly Invariant[],
+): Promise<SourceSet | undefined> {
+  try {
+    for await (const newest of sets) {
+      const roles = newest.status.manifest?.components.map(({ role }) => role);
+      if (roles !== undefined && !invariants.some(({ upper }) => roles.includes(upper.role))) return undefined;
+      if (newest.rejection === undefined) return { node, newest, sets };
+    }
+  } catch (error) {
+    // That node's own checks report it.
+    if (!(error instanceof LedgerholdError)) throw error;
+  }
+  return undefined;
+}
+
+/** Finds a node's newest usable set, and the newest one that also fits the newest sets of its sources. */
+async function chooseSets(
+  node: string,
+  sets: Candidates,
+  readSources: (invariants: readonly Invariant[]) => Promise<SourceSet[]>,
+  ports: VaultCheckPorts,
+): Promise<NodeBackups> {
+  const rejections: Rejection[] = [];
+  let found: Omit<NodeBackups, 'rejections'> = {};
+  let sources: SourceSet[] | undefined;
+  let compare: ((candidate: Candidate) => Rejection | undefined) | undefined;
+  for await (const candidate of sets) {
+    const { id, status, doubt } = candidate;
+    found = { newest: { id, sealedAt: status.sealedAt, findings: status.findings, set: status }, ...found };
+    if (sources === undefined && candidate.rejection === undefined && status.manifest !== undefined) {
+      const invariants = listReaderInvariants(status.manifest, ports);
+      sources = invariants.length === 0 ? [] : await readSources(invariants);
+      if (sources.length > 0) compare = await createSourceComparison(node, sources, invariants, ports);
+    }
+    const rejection = candidate.rejection ?? compare?.(candidate);
+    if (rejection !== undefined) rejections.push(rejection);
+    // Older sets are older still.
+    if (rejection?.cause === 'too-old') break;
+    if (rejection !== undefined && rejection.cause !== 'not-fitting') continue;
+    const backup = await toUsableBackup(candidate, sets, ports.now);
+    if (found.usable === undefined) found = { ...found, usable: backup, ...(doubt !== undefined && { doubt }) };
+    else if (rejection === undefined)
+      found = { ...found, fitting: { ...backup, sourceNodes: (sources ?? []).map((source) => source.node) } };
+    if (rejection === undefined) break;
+  }
+  return { ...found, rejections };
+}
+
+export const getLossSeconds = (backup: UsableBackup | undefined, now: Date): number | undefined => {
+  const oldest = backup && getOldestTime(backup.capturedAt);
+  return oldest && Math.max(0, Math.round((now.getTime() - oldest.getTime()) / 1000));
+};
+
+/** `waitSeconds`: how much longer a backup may have to wait for a backup of its source that it fits. */
+export function toRecovery(
+  node: string,
+  { usable, fitting, rejections, doubt }: NodeBackups,
+  schedule: NodeSchedule | undefined,
+  waitSeconds: number,
+  now: Date,
+): Recovery {
+  const backup = fitting ?? usable;
+  const lossSeconds = getLossSeconds(backup, now);
+  const reason = (usable && doubt) ?? rejections[0]?.text ?? (usable ? undefined : 'there is no backup yet');
+  const isUndecided =
+    usable === undefined ? rejections.some(({ cause }) => cause === 'unverified') : doubt !== undefined;
+  return {
+    node,
+    restorable: isUndecided ? 'unknown' : usable === undefined ? 'no' : 'yes',
+    ...(backup && { backup: backup.id }),
+    ...(lossSeconds !== undefined && { lossSeconds }),
+    ...(reason !== undefined && { reason }),
+    ...(schedule?.enabled === true && {
+      maxLossSeconds: schedule.everySeconds * RPO_FACTOR + waitSeconds,
+      nextRunAt: createSchedule(schedule.everySeconds, schedule.timeZone).next(now).toISOString(),
+    }),
+  };
+}

@@ -1,0 +1,48 @@
+import type { CheckFinding, CheckInfo } from '../../core/checks/results.ts';
+import { toFailFinding, toUnknownFinding } from '../../core/checks/results.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import type { KmsKeyStatus } from '../../core/kms.ts';
+import { formatSetRanges } from '../../core/rotation/format-set-ranges.ts';
+import { mapConcurrent } from '../concurrency.ts';
+import type { RetainedSets } from '../rotation/retained-sets.ts';
+
+export const KEYS_CHECK: CheckInfo = { id: 'kms-keys', title: 'KMS keys', needs: 'aws', alarm: 'KEY_ENDANGERED' };
+
+export interface KeyPorts {
+  readonly inspectKey: (key: string) => Promise<KmsKeyStatus>;
+  readonly listRetainedSets: () => Promise<RetainedSets>;
+}
+
+/** The keys of a deployment. Every backup needs those that encrypt the vault. */
+export interface OwnKeys {
+  readonly all: readonly string[];
+  readonly ofVault: readonly string[];
+}
+
+const KEY_CONCURRENCY = 10;
+
+/** Finds KMS keys that are disabled or will be deleted, and names the backups that would be lost with each. */
+export async function checkKmsKeys(
+  { inspectKey, listRetainedSets }: KeyPorts,
+  own: OwnKeys = { all: [], ofVault: [] },
+): Promise<CheckFinding[]> {
+  const unread: CheckFinding[] = [];
+  const kept = await listRetainedSets().catch((error: unknown): RetainedSets => {
+    if (!(error instanceof LedgerholdError)) throw error;
+    // The deployment's own keys are still checked.
+    unread.push(toUnknownFinding(`the keys that backups need are not known: ${error.message}`, error.remedy));
+    return { all: [], byKey: new Map() };
+  });
+  const checkKey = async (key: string): Promise<CheckFinding[]> => {
+    const { fault, unseen } = await inspectKey(key);
+    if (unseen !== undefined)
+      return [toUnknownFinding(`the KMS key ${key} is not watched: ${unseen}`, 'Allow kms:DescribeKey on it.')];
+    if (fault === undefined) return [];
+    const sets = own.ofVault.includes(key) ? kept.all : (kept.byKey.get(key) ?? []);
+    const loss = sets.length === 0 ? '' : `: ${formatSetRanges(sets)} cannot be restored without it`;
+    const remedy = 'Cancel its deletion, and enable it.';
+    return [{ ...toFailFinding(`the KMS key ${key} is in danger (${fault})${loss}`, remedy), code: `${key} ${fault}` }];
+  };
+  const found = await mapConcurrent(new Set([...own.all, ...kept.byKey.keys()]), checkKey, KEY_CONCURRENCY);
+  return [...unread, ...found.flat()];
+}

@@ -1,0 +1,320 @@
+import type { AlarmName } from '../../core/alarms/alarms.ts';
+import { ALARMS, getRunbookPath, RPO_FACTOR } from '../../core/alarms/alarms.ts';
+import { describeReplacedFinalBlocks } from '../../core/chain/observations.ts';
+import type { CheckFinding, CheckInfo } from '../../core/checks/results.ts';
+import { toFailFinding, toOkFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
+import type { Finding } from '../../core/proof.ts';
+import { assertBackupAllowed, listPossiblyReplacedSources } from '../../core/restore/backup-guard.ts';
+import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
+import { findFirstWorstOrLastStep } from '../../core/sets/drill.ts';
+import { describeRollback } from '../../core/sets/rollback.ts';
+import { findLastCronStart } from '../../core/time/cron.ts';
+import { formatSeconds } from '../../core/time/format-seconds.ts';
+import { isInFuture } from '../../core/time/future.ts';
+import { createSchedule, toSlot } from '../../core/time/schedule.ts';
+import { findRecentFinalBlockReplacement } from '../chain/observations.ts';
+import { readOpenRollbacks } from '../rollbacks.ts';
+import { buildBackupGuardFromRestoreLog } from '../sets/backup-guard.ts';
+import type { Inspector } from './inspect.ts';
+import { getLossSeconds } from './inspect.ts';
+import type { CheckedNode } from './ports.ts';
+import type { CheckJob } from './run.ts';
+
+/** A check of one node that needs no config, so that the watchdog on AWS runs it too. */
+export interface VaultCheck extends CheckInfo {
+  appliesTo?(node: CheckedNode): boolean;
+  run(node: CheckedNode, inspector: Inspector): Promise<readonly CheckFinding[]>;
+}
+
+const formatBackupRemedy = (node: string): string =>
+  `Run \`ledgerhold backup --node ${node}\`, and check that its schedule runs.`;
+
+const getAgeSeconds = (instant: Date, now: Date): number => (now.getTime() - instant.getTime()) / 1000;
+
+const restorableCheck: VaultCheck = {
+  id: 'restorable',
+  title: 'restore point',
+  needs: 'vault',
+  alarm: 'RPO_EXCEEDED',
+  run: async (node, inspector) => {
+    const { now } = inspector;
+    const { name } = node;
+    const schedule = await inspector.readSchedule(node);
+    const { newest, usable, fitting, rejections, doubt, isCatchingUp } = await inspector.readBackups(node);
+    const remedy = formatBackupRemedy(name);
+    const limit = schedule?.enabled === true ? schedule.everySeconds * RPO_FACTOR : Number.POSITIVE_INFINITY;
+    const isRecent = (at: Date | undefined) =>
+      at !== undefined && !isInFuture(at, now) && getAgeSeconds(at, now) <= limit;
+    // After a change of its settings, or while it catches up, a chain gets the time that its next run needs.
+    const isExpected = isRecent(schedule?.changedAt) || (isCatchingUp === true && isRecent(newest?.sealedAt));
+    const toProblem = (text: string) =>
+      (schedule?.enabled === false || isExpected ? toWarnFinding : toFailFinding)(text, remedy);
+    if (newest === undefined) {
+      const isLate = schedule?.enabled === true && !isExpected && !isRecent(schedule.since);
+      return [{ ...toWarnFinding(`${name} has no backup yet`, remedy), ...(isLate && { alarm: 'RPO_EXCEEDED' }) }];
+    }
+    const [rejection] = rejections;
+    if (usable === undefined) {
+      const text = `${name} cannot be restored: ${rejection?.text}`;
+      // The next run ends these two by itself, and `doctor` is run before it.
+      if (rejection?.cause === 'other-source') return [{ ...toOtherSourceFinding(text), alarm: 'RPO_EXCEEDED' }];
+      if (rejection?.cause === 'unverified' && isRecent(newest.sealedAt)) return [toWarnFinding(text, remedy)];
+      return [toProblem(text)];
+    }
+    const loss = getLossSeconds(usable, now);
+    const lost = loss === undefined ? 'an unknown time' : formatSeconds(loss);
+    const text = `${name}: a restore from ${usable.id} would lose ${lost}`;
+    const isOverdue = loss === undefined || loss > limit;
+    const unfit = fitting === undefined ? rejections.find(({ cause }) => cause === 'not-fitting') : undefined;
+    return [
+      isOverdue
+        ? toProblem(Number.isFinite(limit) ? `${text}; the limit is ${formatSeconds(limit)}` : text)
+        : toOkFinding(text),
+      ...(rejection?.cause === 'other-source' ? [toOtherSourceFinding(rejection.text)] : []),
+      ...(doubt === undefined ? [] : [toWarnFinding(`${usable.id}: ${doubt}`, 'Check it where that is possible.')]),
+      ...(unfit === undefined
+        ? []
+        : [toWarnFinding(`no recent backup of ${name} fits if its source is lost too: ${unfit.text}`, FIT_REMEDY)]),
+    ];
+  },
+};
+
+const SOURCE_REMEDY =
+  'Run `ledgerhold backup`; on AWS, first deploy the config with `npx cdk deploy --all`. If the config is the outdated one, correct it.';
+const toOtherSourceFinding = (text: string) => ({ ...toWarnFinding(text, SOURCE_REMEDY), code: 'OTHER_SOURCE' });
+const FIT_REMEDY = 'Back up the source now: its backup must be newer than those of its readers.';
+const VERIFY_REMEDY = 'Run `ledgerhold verify --all`, and put back what it names from another copy of the vault.';
+
+const ORDER_CODES: readonly string[] = ['ORDER_VIOLATED', 'POSITIONS_VIOLATED'];
+
+/** A damaged set may have a finding for each of its files. */
+const MAX_DAMAGES_SHOWN = 20;
+
+const newestBackupCheck: VaultCheck = {
+  id: 'newest-backup',
+  title: 'newest backup',
+  needs: 'vault',
+  alarm: 'SET_DAMAGED',
+  run: async (node, inspector) => {
+    const { newest } = await inspector.readBackups(node);
+    if (newest === undefined) return [];
+    const toCheckFinding = ({ level, code, text }: Finding): CheckFinding => {
+      const about = `${newest.id}: ${text}`;
+      if (level === 'unknown')
+        return { ...toUnknownFinding(about, 'Run `ledgerhold verify`.'), code, alarm: 'SET_UNPROVEN' };
+      if (!ORDER_CODES.includes(code)) return { ...toFailFinding(about, VERIFY_REMEDY), code };
+      return { ...toFailFinding(about, 'Never restore this backup.'), code, alarm: 'ORDER_VIOLATED' };
+    };
+    return newest.findings
+      .filter(({ level }) => level !== 'note')
+      .slice(0, MAX_DAMAGES_SHOWN)
+      .map(toCheckFinding);
+  },
+};
+
+const clockCheck: VaultCheck = {
+  id: 'clock',
+  title: 'dates',
+  needs: 'vault',
+  alarm: 'CLOCK_WRONG',
+  run: async (node, inspector) => {
+    const { now } = inspector;
+    const { id, sealedAt } = (await inspector.readBackups(node)).newest ?? {};
+    if (sealedAt === undefined || !isInFuture(sealedAt, now)) return [];
+    const text = `${id} is dated ${sealedAt.toISOString()}, ${formatSeconds(-getAgeSeconds(sealedAt, now))} ahead of this clock`;
+    return [toFailFinding(text, `Set the clock that is wrong, then run \`ledgerhold backup --node ${node.name}\`.`)];
+  },
+};
+
+/** Errors that have their own alarm instead of RUN_FAILED, because they need another runbook. */
+export const RUN_ALARMS = {
+  OrderViolated: 'ORDER_VIOLATED',
+  ConsensusStalled: 'CONSENSUS_STALLED',
+  DiskTooFull: 'DISK_TOO_FULL',
+} as const satisfies Record<string, AlarmName>;
+
+export const getAlarmForRunError = (errorName: string) =>
+  Object.hasOwn(RUN_ALARMS, errorName) ? RUN_ALARMS[errorName as keyof typeof RUN_ALARMS] : 'RUN_FAILED';
+
+/** Names the cause of a run's alarm, so that there is one notification for each slot and kind of error. */
+export const formatAlarmReason = (slot: string, errorName: string): string => `${slot} ${errorName}`;
+
+const lastRunCheck: VaultCheck = {
+  id: 'last-run',
+  title: 'last run',
+  needs: 'vault',
+  run: async (node, inspector) => {
+    const { lease } = (await inspector.readAttempt(node)) ?? {};
+    if (lease?.state !== 'failed' || lease.error === undefined) return [];
+    const { sealedAt } = (await inspector.readBackups(node)).newest ?? {};
+    if (sealedAt !== undefined && !isInFuture(sealedAt, inspector.now) && sealedAt > new Date(lease.at)) return [];
+    const { name, message, remedy = formatBackupRemedy(node.name) } = lease.error;
+    // Only a warning, because the cause may be mended by now. A run that a person stopped raises no alarm.
+    const finding = toWarnFinding(`${node.name}: the run of ${lease.slot} failed: ${name}: ${message}`, remedy);
+    if (name === 'Interrupted') return [finding];
+    return [{ ...finding, alarm: getAlarmForRunError(name), code: formatAlarmReason(lease.slot, name) }];
+  },
+};
+
+/** Seconds since a run on AWS was due. 0 once it has started, or if none is due. */
+export async function measureScheduleSilence(node: CheckedNode, inspector: Inspector): Promise<number> {
+  const { now } = inspector;
+  const schedule = await inspector.readSchedule(node);
+  if (schedule?.enabled !== true) return 0;
+  const { everySeconds, timeZone, changedAt, chain } = schedule;
+  const due =
+    chain === undefined
+      ? findLastCronStart(everySeconds, timeZone, now)
+      : createSchedule(everySeconds, timeZone).last(now);
+  if (changedAt !== undefined && due < changedAt) return 0;
+  const { slot = '' } = (await inspector.readAttempt(node)) ?? {};
+  return slot >= toSlot(due) ? 0 : getAgeSeconds(due, now);
+}
+
+const scheduleCheck: VaultCheck = {
+  id: 'schedule',
+  title: 'schedule on AWS',
+  needs: 'vault',
+  appliesTo: ({ schedule }) => schedule?.isOnAws === true,
+  run: async (node, inspector) => {
+    const seconds = await measureScheduleSilence(node, inspector);
+    if (seconds <= ALARMS.SCHEDULE_SILENT.aws.threshold) return [];
+    const text = `${node.name}: a run was due ${formatSeconds(seconds)} ago, and has not started`;
+    return [
+      {
+        ...toWarnFinding(text, 'Check that the stack is deployed, and its schedule enabled.'),
+        alarm: 'SCHEDULE_SILENT',
+      },
+    ];
+  },
+};
+
+const identitiesCheck: VaultCheck = {
+  id: 'backup-identities',
+  title: 'identities in the backup',
+  needs: 'vault',
+  run: async (node, inspector) => {
+    const { id, set } = (await inspector.readBackups(node)).newest ?? {};
+    const identities = set?.manifest && getIdentitiesState(set.manifest);
+    if (identities?.state !== 'missing') return [];
+    const { error = '', why = '', remedy = '' } = identities;
+    const finding = toWarnFinding(`${id} is sealed without the node’s identities: ${why}`, remedy);
+    return [{ ...finding, alarm: 'IDENTITIES_MISSING', code: error }];
+  },
+};
+
+/** The secret with the identities is updated after the set is sealed. */
+const PROMOTION_SECONDS = 900;
+
+const secretsCheck: VaultCheck = {
+  id: 'secrets',
+  title: 'secrets on AWS',
+  needs: 'aws',
+  alarm: 'IDENTITY_UNREADABLE',
+  appliesTo: ({ secrets }) => secrets !== undefined,
+  run: async (node, inspector) => {
+    const { credentials = [], identities } = node.secrets ?? {};
+    const findings: CheckFinding[] = [];
+    for (const secret of [...credentials, ...(identities === undefined ? [] : [identities])]) {
+      const { fault, current } = await inspector.inspectSecret(secret);
+      const isOutdated =
+        fault === undefined && secret === identities && (await isSecretOutdated(node, current, inspector));
+      const why = isOutdated ? 'its current version is not the one that the newest set stored' : fault;
+      if (why === undefined) continue;
+      const finding = toWarnFinding(
+        `${node.name}: the secret ${secret}: ${why}`,
+        'Restore the secret, or deploy and back up.',
+      );
+      findings.push({ ...finding, alarm: 'IDENTITY_UNREADABLE' });
+    }
+    return findings;
+  },
+};
+
+async function isSecretOutdated(node: CheckedNode, current: string | undefined, inspector: Inspector) {
+  const { sealedAt, receipts = [] } = (await inspector.readBackups(node)).newest?.set ?? {};
+  if (sealedAt === undefined || getAgeSeconds(sealedAt, inspector.now) < PROMOTION_SECONDS) return false;
+  const stored = [...receipts.values()].map(({ notes }) => notes['secret.versionId']).find(Boolean);
+  return stored !== undefined && stored !== current;
+}
+
+const drillCheck: VaultCheck = {
+  id: 'restore-test',
+  title: 'restore test',
+  needs: 'vault',
+  run: async (node, inspector) => {
+    const drill = await inspector.readDrill(node);
+    if (drill === undefined || drill.outcome === 'passed') return [];
+    const { name = 'no step', text = '' } = findFirstWorstOrLastStep(drill.steps) ?? {};
+    const finding = toWarnFinding(
+      `the restore test of ${drill.set} did not pass: ${name}: ${text}`,
+      `Mend the cause, then run \`ledgerhold drill --node ${node.name}\`.`,
+    );
+    return [drill.outcome === 'failed' ? { ...finding, alarm: 'DRILL_FAILED', code: drill.endedAt } : finding];
+  },
+};
+
+const replacedBlocksCheck: VaultCheck = {
+  id: 'replaced-blocks',
+  title: 'final blocks',
+  needs: 'vault',
+  alarm: 'BLOCKS_REPLACED',
+  appliesTo: ({ kind }) => kind === 'chain',
+  run: async ({ name }, { vault, now }) => {
+    const replaced = await findRecentFinalBlockReplacement(vault, name, now);
+    if (replaced === undefined) return [];
+    const remedy = `Follow ${getRunbookPath('BLOCKS_REPLACED')}.`;
+    return [{ ...toFailFinding(describeReplacedFinalBlocks(replaced), remedy), code: replaced.set }];
+  },
+};
+
+/** A restore blocks backups until it has ended, and for ever of the databases that it has replaced. */
+const restoreLogCheck: VaultCheck = {
+  id: 'old-nodes',
+  title: 'earlier restores',
+  needs: 'vault',
+  appliesTo: ({ kind }) => kind === 'sets',
+  run: async ({ name, readSources }, { vault }) => {
+    const addresses = (await readSources?.()) ?? new Map<string, string>();
+    const guard = await buildBackupGuardFromRestoreLog(vault, name);
+    assertBackupAllowed(name, guard, (component) => addresses.get(component));
+    return listPossiblyReplacedSources(name, guard, addresses).map(({ message, remedy }) =>
+      toWarnFinding(message, remedy),
+    );
+  },
+};
+
+const rollbackCheck: VaultCheck = {
+  id: 'rollback',
+  title: 'position over time',
+  needs: 'vault',
+  alarm: 'NODE_WENT_BACK',
+  appliesTo: ({ kind }) => kind === 'sets',
+  run: async ({ name }, { vault }) =>
+    (await readOpenRollbacks(vault, name)).map((rollback) => {
+      const { message, remedy } = describeRollback(rollback);
+      return { ...toFailFinding(message, remedy), code: String(rollback.seq) };
+    }),
+};
+
+/** The checks of one node. `CHECKS` in `features/checks` continues this list. */
+export const VAULT_CHECKS: readonly VaultCheck[] = [
+  restorableCheck,
+  newestBackupCheck,
+  clockCheck,
+  rollbackCheck,
+  lastRunCheck,
+  scheduleCheck,
+  identitiesCheck,
+  secretsCheck,
+  drillCheck,
+  replacedBlocksCheck,
+  restoreLogCheck,
+];
+
+export const createVaultCheckJobs = (node: CheckedNode, inspector: Inspector): CheckJob[] =>
+  VAULT_CHECKS.filter((check) => check.appliesTo?.(node) ?? true).map((check) => ({
+    check,
+    subject: node.name,
+    run: () => check.run(node, inspector),
+  }));

@@ -1,0 +1,88 @@
+import type { Finding } from '../../core/proof.ts';
+import type { ChooseSetOptions } from '../../core/restore/choose-set.ts';
+import { Manifest } from '../../core/sets/manifest.ts';
+import { Reading } from '../../core/sets/positions.ts';
+import type { Vault } from '../../core/vault.ts';
+import type { Protocol } from '../../protocols/protocol.ts';
+import type { SetStatus } from '../sets/status.ts';
+import type { Trust } from '../trust.ts';
+
+/** What the caller knows about a node. Without a config it knows only the name and the kind. */
+export interface CheckedNode {
+  readonly name: string;
+  readonly kind: 'sets' | 'chain';
+  readonly schedule?: ConfiguredSchedule;
+  /** Reads the addresses that the config names now, by component. */
+  readonly readSources?: () => Promise<ReadonlyMap<string, string>>;
+  /** Default: the ledger's limit. */
+  readonly ageLimit?: ChooseSetOptions['policy'];
+  /** The secrets in Secrets Manager with the captures' logins, and with the node's identities. */
+  readonly secrets?: { readonly credentials: readonly string[]; readonly identities?: string | undefined };
+}
+
+export interface ConfiguredSchedule {
+  readonly enabled: boolean;
+  readonly everySeconds: number;
+  readonly timeZone: string;
+  /** Whether EventBridge starts the runs. */
+  readonly isOnAws: boolean;
+  /** The chain whose settings in the vault override `enabled` and `everySeconds`. */
+  readonly chain?: string;
+  /** When the wait for a first backup began. */
+  readonly since?: Date;
+}
+
+/** A running database's position, and when it was read. */
+export interface LivePosition {
+  readonly reading: Reading;
+  readonly at: Date;
+}
+
+export interface VaultCheckPorts {
+  readonly vault: Vault;
+  readonly network: string;
+  readonly now: Date;
+  /** Empty if the caller has no public key. */
+  readonly readTrust: () => Promise<Trust>;
+  readonly lookupProtocol: (name: string) => Protocol;
+  /** Checks that a set's RDS and volume snapshots exist. A snapshot that cannot be looked up is `unknown`. */
+  readonly verifySnapshots: (manifest: Manifest) => Promise<readonly Finding[]>;
+  /** The positions of the running databases that answer, by `<node>/<component>`. */
+  readonly readLivePositions?: () => Promise<ReadonlyMap<string, LivePosition>>;
+  readonly inspectSecret: (id: string) => Promise<{ readonly fault?: string; readonly current?: string }>;
+  /** Each node's newest manifest number at the last check, which shortens the search for it. */
+  readonly heads: Map<string, number>;
+}
+
+/** What the vault holds for a node. The checks and the answer of `status` are derived from it. */
+export interface NodeBackups {
+  /** The newest backup, whatever its state. */
+  readonly newest?: {
+    readonly id: string;
+    readonly sealedAt: Date | undefined;
+    readonly findings: readonly Finding[];
+    /** Absent for a chain. */
+    readonly set?: SetStatus;
+  };
+  /** The newest backup that a restore can use. */
+  readonly usable?: UsableBackup;
+  /** An older backup that must be used instead if a source of the node is lost too. */
+  readonly fitting?: UsableBackup & { readonly sourceNodes: readonly string[] };
+  /** Why newer backups than those are not used, newest first. */
+  readonly rejections: readonly Rejection[];
+  /** Why it is not certain that the usable backup can be restored. */
+  readonly doubt?: string;
+  /** The newest run of a chain reached its limit of files, and the next one continues at once. */
+  readonly isCatchingUp?: boolean;
+}
+
+export interface UsableBackup {
+  readonly id: string;
+  /** By component: the time from which on changes may be missing. Empty if all dates are in the future. */
+  readonly capturedAt: ReadonlyMap<string, Date>;
+}
+
+export interface Rejection {
+  readonly cause: 'damaged' | 'unverified' | 'other-source' | 'too-old' | 'conflict' | 'not-fitting';
+  readonly text: string;
+}

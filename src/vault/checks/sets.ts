@@ -1,0 +1,142 @@
+import { formatSetId } from '../../core/names.ts';
+import type { Finding } from '../../core/proof.ts';
+import { areAddressesKnownToDiffer } from '../../core/restore/backup-guard.ts';
+import { findTooOldObjection } from '../../core/restore/choose-set.ts';
+import { Manifest } from '../../core/sets/manifest.ts';
+import { StartReceipt } from '../../core/sets/receipts.ts';
+import { isInFuture } from '../../core/time/future.ts';
+import type { Vault } from '../../core/vault.ts';
+import { readDocument } from '../documents.ts';
+import { getManifestKey, getManifestsPrefix } from '../layout.ts';
+import { findNewestNumber } from '../numbered.ts';
+import { listKeptSeqs } from '../sets/kept.ts';
+import type { SetStatus } from '../sets/status.ts';
+import { verifySetWithoutReadingArtifacts } from '../sets/status.ts';
+import { readOrAddFinding } from '../verify-log.ts';
+import type { CheckedNode, Rejection, UsableBackup, VaultCheckPorts } from './ports.ts';
+import { memoize } from './run.ts';
+
+/** Limits the search for a usable backup, because each costs about ten requests. */
+const MAX_SETS_SEARCHED = 25;
+
+/** A kept set, checked without regard to other nodes. */
+export interface Candidate {
+  readonly id: string;
+  readonly status: SetStatus;
+  readonly rejection: Rejection | undefined;
+  /** Why its snapshots could not be looked up. */
+  readonly doubt: string | undefined;
+}
+
+/** A node's kept sets, newest first. Each is checked when it is first asked for, and only once. */
+export interface Candidates extends AsyncIterable<Candidate> {
+  read(seq: number): Promise<Candidate>;
+}
+
+export function openCandidates(node: CheckedNode, ports: VaultCheckPorts): Candidates {
+  const { vault, heads } = ports;
+  const { name } = node;
+  const read = memoize((seq: number) => checkSet(node, seq, ports));
+  const findHead = memoize<void, Promise<number>>(async () => {
+    const manifests = { prefix: getManifestsPrefix(name), keyOf: (n: number) => getManifestKey(name, n) };
+    const head = await findNewestNumber(vault, manifests, heads.get(name));
+    heads.set(name, head);
+    return head;
+  });
+  const listKept = memoize<void, Promise<number[]>>(() => listKeptSeqs(vault, name));
+  return {
+    read,
+    async *[Symbol.asyncIterator]() {
+      const head = await findHead();
+      if (head === 0) return;
+      // The newest set usually is the answer, so the others are listed only after it.
+      const newest = await read(head);
+      if (!newest.status.expired) yield newest;
+      for (const seq of (await listKept())
+        .filter((each) => each < head)
+        .slice(1 - MAX_SETS_SEARCHED)
+        .toReversed()) {
+        yield await read(seq);
+      }
+    },
+  };
+}
+
+async function checkSet(node: CheckedNode, seq: number, ports: VaultCheckPorts): Promise<Candidate> {
+  const { vault, network, lookupProtocol } = ports;
+  const id = formatSetId(node.name, seq);
+  const options = { network, lookupProtocol, trust: await ports.readTrust() };
+  const stored = await verifySetWithoutReadingArtifacts(vault, node.name, seq, options);
+  const snapshots = stored.manifest === undefined || stored.expired ? [] : await ports.verifySnapshots(stored.manifest);
+  const status = { ...stored, findings: [...stored.findings, ...snapshots.filter(isViolation)] };
+  const rejection = await findRejection(node, status, ports);
+  return {
+    id,
+    status,
+    rejection: rejection && { ...rejection, text: `${id}: ${rejection.text}` },
+    doubt: snapshots.find(({ level }) => level === 'unknown')?.text,
+  };
+}
+
+const isViolation = ({ level }: Finding): boolean => level === 'violation';
+
+async function findRejection(
+  { readSources, ageLimit }: CheckedNode,
+  status: SetStatus,
+  { vault, now, lookupProtocol }: VaultCheckPorts,
+): Promise<Rejection | undefined> {
+  const { manifest, findings } = status;
+  const violation = findings.find(isViolation);
+  if (violation !== undefined) return { cause: 'damaged', text: violation.text };
+  const unknown = findings.find(({ level }) => level === 'unknown');
+  if (unknown !== undefined || manifest === undefined)
+    return { cause: 'unverified', text: unknown?.text ?? 'its manifest cannot be read' };
+  const changes = readSources === undefined ? [] : await listSourceChanges(vault, manifest, await readSources());
+  if (changes.length > 0) return { cause: 'other-source', text: changes.join('; ') };
+  const takenAt = getOldestTime(getCaptureTimes(status)) ?? new Date(manifest.sealedAt);
+  const tooOld = findTooOldObjection(takenAt.toISOString(), now, ageLimit ?? lookupProtocol(manifest.protocol).restore);
+  return tooOld && { cause: 'too-old', text: tooOld.why };
+}
+
+/** Describes each component that was captured from another address than the configured one. */
+export async function listSourceChanges(
+  vault: Vault,
+  manifest: Manifest,
+  configured: ReadonlyMap<string, string>,
+): Promise<string[]> {
+  if (configured.size === 0) return [];
+  return [...(await readSourceAddressesFromReceipts(vault, manifest))].flatMap(([component, captured]) => {
+    const named = configured.get(component);
+    if (named === undefined || !areAddressesKnownToDiffer(captured, named)) return [];
+    return [`${component} was captured from ${captured}, but the config names ${named}`];
+  });
+}
+
+/** Reads the addresses from which a set was captured. Skips damaged receipts, which `verify` reports. */
+export async function readSourceAddressesFromReceipts(
+  vault: Vault,
+  { components }: Manifest,
+): Promise<ReadonlyMap<string, string>> {
+  const addresses = new Map<string, string>();
+  for (const { component, start } of components) {
+    const receipt = await readOrAddFinding([], start.key, () => readDocument(vault, start.key, StartReceipt));
+    if (receipt !== undefined) addresses.set(component, receipt.value.source.at);
+  }
+  return addresses;
+}
+
+const getCaptureTimes = ({ receipts }: SetStatus): Map<string, Date> =>
+  new Map([...receipts].map(([component, { startedAt }]) => [component, new Date(startedAt)]));
+
+export const getOldestTime = (times: ReadonlyMap<string, Date>): Date | undefined =>
+  [...times.values()].sort((a, b) => a.getTime() - b.getTime())[0];
+
+/** A set that is dated in the future is at least as new as the last one before it with a credible date. */
+export async function toUsableBackup({ id, status }: Candidate, sets: Candidates, now: Date): Promise<UsableBackup> {
+  for await (const { status: earlier } of sets) {
+    const capturedAt = getCaptureTimes(earlier);
+    const isCredible = capturedAt.size > 0 && ![...capturedAt.values()].some((at) => isInFuture(at, now));
+    if (earlier.seq <= status.seq && isCredible) return { id, capturedAt };
+  }
+  return { id, capturedAt: new Map() };
+}
