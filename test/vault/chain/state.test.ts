@@ -1,8 +1,8 @@
 import { beforeAll, expect, test } from '@jest/globals';
 import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import { HistoryDamaged } from '../../../src/core/chain/chain.ts';
-import { toSlot } from '../../../src/core/schedule.ts';
 import { ChainDamaged } from '../../../src/core/sets/manifest.ts';
+import { toSlot } from '../../../src/core/time/schedule.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { putChainSummary, readChainState } from '../../../src/vault/chain/state.ts';
 import { putSigned } from '../../../src/vault/documents.ts';

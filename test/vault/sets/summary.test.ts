@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { toCanonicalBytes } from '../../../src/core/canonical.ts';
-import { toSlot } from '../../../src/core/schedule.ts';
 import type { RetentionSummary } from '../../../src/core/sets/summary.ts';
+import { toSlot } from '../../../src/core/time/schedule.ts';
 import { chooseStoredSet } from '../../../src/features/restore/plan/choose-set.ts';
 import { readStoredSets } from '../../../src/features/restore/plan/network/stored-sets.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
