@@ -78,6 +78,42 @@ test.each([
   expect(result).toMatchObject({ exit: 2, stderr: expect.stringContaining(message) });
 });
 
+test('restore plan refuses a genesis of the config that is missing, but not one for another machine', async () => {
+  const rpc = { rpc: 'http://127.0.0.1:9' };
+  const node = {
+    name: 'consortium',
+    protocol: 'ethereum',
+    client: 'besu',
+    monitor: rpc,
+    validators: [{ name: 'a', ...rpc }],
+  };
+  const config = {
+    network: 'my-validator',
+    vault: { folder: './vault' },
+    encryption: 'none',
+    signing: { keyFile: './lost.pem', earlier: ['./public-key.pem'] },
+    nodes: [{ ...node, restore: { genesis: './none.json' } }],
+  };
+  writeFileSync(at('ledgerhold.yaml'), JSON.stringify(config));
+  const plan = ['restore', 'plan', '--node', 'consortium'];
+  expect(await runCli(plan, { cwd })).toMatchObject({
+    exit: 2,
+    stderr: expect.stringContaining('none.json is missing'),
+  });
+  rmSync(at('ledgerhold.yaml'));
+  const elsewhere = [
+    '--vault',
+    'vault',
+    '--public-key',
+    'public-key.pem',
+    '--client',
+    'besu',
+    '--genesis',
+    '/there/genesis.json',
+  ];
+  expect((await runCli([...plan, ...elsewhere], { cwd })).exit).toBe(0);
+});
+
 describe('damage in a vault is a violation', () => {
   const RECORD = 'vault/chain/consortium/records/2026-12-01T06:00:00Z-block-1-64.rlp.zst.json';
   const DRILLS = 'vault/drills/validator-1';

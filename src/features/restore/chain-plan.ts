@@ -27,7 +27,7 @@ import {
   readValidHistory,
   type ValidHistory,
 } from './apply/chain/valid-history.ts';
-import { type ClientSettings, resolveClientSettings } from './chain-settings.ts';
+import { type ClientOverrides, type ClientSettings, resolveClientSettings } from './chain-settings.ts';
 import { compareLiveNodesWithBackup, compareVaultCopiesWithBackup, findChainConfig } from './chain-survey.ts';
 import type { RestorePlanRequest } from './plan/request.ts';
 import { writePlan } from './plan-file.ts';
@@ -63,7 +63,7 @@ export async function planChainRestore(
   const file = request.out ?? `restore-${node}-${seq}.json`;
   const settings = await resolveClientSettings(ctx, request, node, async () => history.records.at(-1));
   const { client, binary, args } = settings;
-  const genesis = await readGenesisIfUsable(settings);
+  const genesis = await readGenesisIfUsable(settings, request);
   const chain = { network: history.head.value.network, node, vault, records: history.records, publicKeys };
   const nodes = await compareLiveNodesWithBackup(ctx, configured, chain, genesis, request.survivor);
   const copies = await compareVaultCopiesWithBackup(ctx, chain, request.compare);
@@ -133,10 +133,13 @@ export async function planChainRestore(
   };
 }
 
-/** Only GoQuorum's steps depend on the genesis, so for other clients an unreadable genesis is ignored. */
-async function readGenesisIfUsable({ client, genesis }: ClientSettings): Promise<unknown> {
+/**
+ * The config's genesis must be readable. `--genesis` may name a file on the client's machine, unless the client is
+ * GoQuorum, whose steps depend on it.
+ */
+async function readGenesisIfUsable({ client, genesis }: ClientSettings, overrides: ClientOverrides): Promise<unknown> {
   if (genesis === undefined) return undefined;
-  return client === 'quorum'
+  return client === 'quorum' || overrides.genesis === undefined
     ? await readGenesisJson(genesis)
     : await readGenesisJson(genesis).catch((error: unknown) => {
         if (!(error instanceof UsageError)) throw error;

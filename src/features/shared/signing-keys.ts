@@ -111,7 +111,3 @@ export async function listSigningKeyWarnings(ctx: LoadedConfig, vault?: Vault): 
   const problem = await findSigningKeyMismatch(ctx, vault ?? (await openVault(ctx.config.vault, ctx.path)));
   return problem === undefined ? [] : [`${problem.text}. ${problem.remedy}`];
 }
-
-/** The first key of one entry. */
-export const readPublicKey = async (entry: string, toAbsolutePath: (relative: string) => string): Promise<string> =>
-  (await readPublicKeys([entry], toAbsolutePath))[0] ?? '';
