@@ -3,11 +3,16 @@ import type { Config } from '../src/config/schema.ts';
 import { createBackupStacks } from './backup-stacks.ts';
 import { createSecondVaultStack } from './copies/second-vault-stack.ts';
 import { createMemberApiStack } from './members/api-stack.ts';
+import { createReportsStack } from './reports/stack.ts';
 
 /** Every stack of a config, for this repository's app and for `createStacks` of `ledgerhold/cdk`. */
 export function createAllStacks(app: App, config: Config): Stack[] {
   const stacks = createBackupStacks(app, config);
   const { storage } = stacks[0].backup;
-  const optional = [createMemberApiStack(app, config, storage), createSecondVaultStack(app, config)];
+  const optional = [
+    createMemberApiStack(app, config, storage),
+    createReportsStack(app, config, storage),
+    createSecondVaultStack(app, config),
+  ];
   return [...stacks, ...optional.filter((stack) => stack !== undefined)];
 }

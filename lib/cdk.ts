@@ -24,6 +24,7 @@ import { hasMembersWithAwsAccount } from './members/delivery-stack.ts';
 import { buildMemberApiProps, getMemberAccounts, listDisabledMembers } from './members/list.ts';
 import { listRequiredParts } from './own-app.ts';
 import { withConciseConstructorErrors, withConfigFile } from './read-config.ts';
+import { buildReportsProps, type ReportsProps } from './reports/reports.ts';
 
 export type { BackupNode } from '../src/config/backup-nodes.ts';
 export type { VpcPlacement as VpcPlace } from '../src/config/nodes.ts';
@@ -39,6 +40,7 @@ export type { GroupBackupProps as LedgerBackupProps } from './group-backup.ts';
 export { MemberApi, type MemberApiProps } from './members/api.ts';
 export { MemberBucket, type MemberBucketProps } from './members/bucket.ts';
 export { Delivery, type DeliveryProps } from './members/delivery.ts';
+export { Reports, type ReportsProps } from './reports/reports.ts';
 export { Storage } from './storage.ts';
 
 // Only these two constructs can throw config errors from their constructors.
@@ -106,3 +108,7 @@ export const deliveryOf = (file: string): Pick<DeliveryProps, 'accounts' | 'off'
  */
 export const memberApiOf = (file: string): Omit<MemberApiProps, 'storage'> | undefined =>
   withConfigFile(file, buildMemberApiProps);
+
+/** The props for scheduled reports. Undefined without `aws.reports`. Add `storage`. Throws like `backupsOf`. */
+export const reportsOf = (file: string): Omit<ReportsProps, 'storage'> | undefined =>
+  withConfigFile(file, buildReportsProps);

@@ -40,6 +40,7 @@ export function listRequiredParts(config: Config): RequiredPart[] {
     ...(hasAccounts && config.aws !== undefined
       ? [describe('member-api', 'no API for members', 'MemberApi', 'memberApiOf')]
       : []),
+    ...(config.aws?.reports === undefined ? [] : [describe('reports', 'no reports', 'Reports', 'reportsOf')]),
     ...(getDrilledNodes(config).length > 0 ? [describe('drills', 'no drills', 'Drills', 'drillsOf')] : []),
   ];
 }

@@ -12,6 +12,7 @@ import {
   getSnapshotSharingRoleName,
 } from '../../src/core/deployed-names.ts';
 import { NetworkStack } from '../network-stack.ts';
+import { admitReportRole } from '../reports/second-vault.ts';
 import { createOrImportRetainedKey } from '../retained-key.ts';
 import { createVaultBucket, importRetainedBucket } from '../vault-bucket.ts';
 import { COPY_RECORDS_PATTERN } from './copy-snapshots.ts';
@@ -79,6 +80,8 @@ export class SecondVaultStack extends NetworkStack {
       roleArn: buildRoleArn(getSnapshotSharingRoleName(network, regionInNames)),
       objects: { sid: 'SaysWhereCopiesLie', actions: write, keys: `${prefix}${COPY_RECORDS_PATTERN}` },
     });
+    if (config.aws?.reports !== undefined)
+      admitReportRole(this, { account: from.account, network, namedRegion: regionInNames }, prefix);
     denyDeletionByOtherAccount(this.bucket, from.account, account);
     this.keeper = createSnapshotCopyRole(this, this.key, { network, ...from, namedRegion: regionInNames });
     const keep = listRdsNodes(config).length > 0 ? getSnapshotRetention(config) : undefined;
