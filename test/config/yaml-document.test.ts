@@ -28,7 +28,7 @@ describe('the YAML of a config', () => {
     ['too deep through an alias', `a: &a ${nest(20)}\nb: ${nest(20, '*a')}`, 2, 'nested more than 32'],
     ['too many values', `a: 1\nb: [${'x,'.repeat(MAX_CONFIG_VALUES)}]`, 2, 'more than 150000'],
     ['aliases that multiply', `a0: &a0 x\n${laughs}`, 7, 'the aliases expand'],
-    ['an alias of itself', 'a: 1\nb: &b [*b]', 2, 'inside of its own anchor'],
+    ['an alias of itself', 'a: 1\nb: &b [*b]', 2, 'contain itself'],
     ['a merge of a number', 'a: 1\nb: { <<: 3 }', 2, '<< takes'],
     ['a repeated key', 'a: 1\nb: 2\na: 3', 3, 'must be unique'],
     ['two documents', 'a: 1\n---\nb: 2', 2, 'a second document'],
