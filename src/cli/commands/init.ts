@@ -11,9 +11,11 @@ import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
 import { formatAdoptedResources, formatImportedOutputs, formatNewConfig } from '../render/setup.ts';
+import { createAwsConfig } from './init-aws.ts';
 
 interface Flags {
   readonly protocol: string;
+  readonly aws?: boolean;
   readonly outputs?: string;
   readonly retained?: boolean;
 }
@@ -24,6 +26,7 @@ export function define(command: Command, act: HandlerFactory): void {
   );
   command
     .addOption(protocol.default(PROTOCOLS_WITH_EXAMPLE[0]))
+    .addOption(new Option('--aws', 'write a config and a CDK app for AWS').conflicts(['outputs', 'retained']))
     .option('--outputs <file>', 'write a stack’s vault and keys into the config, from `cdk deploy --outputs-file`')
     .option('--retained', 'before redeploying: write what the earlier deployment has left on AWS into the config')
     .action(act(createOrUpdateConfigFile));
@@ -31,8 +34,9 @@ export function define(command: Command, act: HandlerFactory): void {
 
 async function createOrUpdateConfigFile(
   cli: CliContext,
-  { protocol, outputs, retained }: Flags,
+  { protocol, aws, outputs, retained }: Flags,
 ): Promise<CommandResult> {
+  if (aws === true) return createAwsConfig(cli, protocol);
   const configFile = cli.flags.config;
   if (retained === true) {
     const result = await writeRetainedResourcesIntoConfig(await loadContext(cli));

@@ -15,6 +15,7 @@ export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   init: [
     ['For a Splice validator', 'init'],
     ['For a Besu network', 'init --protocol besu'],
+    ['For a deployment on AWS', 'init --aws'],
   ],
   doctor: [
     ['Check everything', 'doctor'],
@@ -62,8 +63,11 @@ export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   'restore users': [['See which users are missing', `restore users --dry-run ${IDENTITY}`]],
   'restore await-dedup': [['Wait after a restore', 'restore await-dedup --stopped 2026-11-21T08:00']],
   'restore remove': [['Remove a database that a restore has replaced', 'restore remove OLD_DATABASE']],
-  'catch-up': [['See what the second vault and the members have that this vault lacks', 'catch-up --dry-run']],
-  'accept-rollback': [['The older state of a node is intended', 'accept-rollback --node validator-1']],
+  'catch-up': [
+    ['See what the second vault and the members have', 'catch-up --dry-run'],
+    ['Take it from one copy', 'catch-up --from /mnt/second-vault'],
+  ],
+  'accept-rollback': [['After you have put a node back yourself', 'accept-rollback --node validator-1']],
   drill: [['Test a restore of the newest backup', `drill ${IDENTITY}`]],
   'postgres install': [['For servers of PostgreSQL 16', 'postgres install 16']],
   history: [['List the files of a chain as JSON lines', 'history --node consortium --format jsonl']],

@@ -64,7 +64,8 @@ describe('an alarm', () => {
     await using services = await startServices();
     const { alarms } = await openBoard(services.env);
     await alarms.raise('RPO_EXCEEDED', 'shop', '', { what: 'cnadmin@db is unreachable' }, signal);
-    await alarms.clear('RPO_EXCEEDED', 'shop', 'a backup is verified', signal);
+    alarms.release('RPO_EXCEEDED', 'shop');
+    await alarms.sync([], () => false, signal);
     const { slack, teams, pagerDuty } = services.received;
     for (const messages of [slack, teams]) {
       expect(JSON.stringify(messages)).toMatch(/RPO_EXCEEDED raised for shop.*cnadmin@db.*rpo-exceeded\.md.*cleared/);
