@@ -127,6 +127,7 @@ export const COMMANDS: readonly CommandEntry[] = [
     summary: 'run scheduled backups, retention, copies and alarms on this machine',
     load: () => import('./commands/serve.ts'),
   },
+  { name: 'notify', summary: 'send a test notification', load: () => import('./commands/notify.ts') },
   {
     name: 'keys',
     summary: 'rotate the key that signs backups',

@@ -25,7 +25,13 @@ export const notificationsCheck: Check = {
       const remedy = 'Name a program that this user may run, by its path if it is not on PATH.';
       findings.push(toFailFinding(`notify.command: there is no program ${program}`, remedy));
     }
-    return findings.length > 0 ? findings : [toOkFinding(`sent by ${Object.keys(notify).join(', ')}`)];
+    return findings.length > 0
+      ? findings
+      : [
+          toOkFinding(
+            `configured: ${Object.keys(notify).join(', ')}. Nothing was sent; \`ledgerhold notify test\` does that`,
+          ),
+        ];
   },
 };
 

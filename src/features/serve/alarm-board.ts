@@ -174,6 +174,8 @@ const CHANNEL_BACKOFF_MS = 60_000;
 
 /** A notification that still fails at this age may itself be the cause, so later ones are tried too. */
 const STUCK_AFTER_MS = 15 * 60_000;
+/** A notification that still fails at this age is dropped. One that is refused is dropped once it is stuck. */
+const GIVE_UP_AFTER_MS = 24 * 3_600_000;
 /** How many stuck notifications one flush may skip over: each attempt may take a minute. */
 const MAX_STUCK_SKIPS = 3;
 
@@ -214,6 +216,8 @@ function createNotificationRetryQueue(channel: Channel, clock: Clock, warn: (lin
   };
   const sendQueued = async (signal: AbortSignal) => {
     const refusals: string[] = [];
+    const refused = new Set<Notification>();
+    let remedy = '';
     for (let notification = waiting[0]; notification !== undefined; notification = waiting[refusals.length]) {
       try {
         await channel.send(notification, signal);
@@ -221,6 +225,8 @@ function createNotificationRetryQueue(channel: Channel, clock: Clock, warn: (lin
         signal.throwIfAborted();
         if (!(error instanceof LedgerholdError)) throw error;
         refusals.push(`${notification.node}: ${notification.alarm} ${notification.state}: ${error.message}`);
+        remedy = error.remedy;
+        if (error instanceof NotificationRefused) refused.add(notification);
         const isStuck = Math.abs(clock.now().getTime() - Date.parse(notification.at)) >= STUCK_AFTER_MS;
         if (error instanceof NotificationRefused || (isStuck && refusals.length <= MAX_STUCK_SKIPS)) continue;
         break;
@@ -233,7 +239,13 @@ function createNotificationRetryQueue(channel: Channel, clock: Clock, warn: (lin
     }
     if (refusals.length === 0) return;
     failedAt = clock.now().getTime();
-    warn(`${channel.name} did not accept a notification, which is sent again later: ${refusals.at(-1)}`);
+    const isWorthRetrying = (each: Notification) =>
+      Math.abs(failedAt - Date.parse(each.at)) < (refused.has(each) ? STUCK_AFTER_MS : GIVE_UP_AFTER_MS);
+    for (const { node, alarm, state } of waiting.filter((each) => !isWorthRetrying(each)))
+      warn(`${channel.name} kept failing, so this is not sent again: ${node}: ${alarm} ${state}. ${remedy}`);
+    waiting.splice(0, waiting.length, ...waiting.filter(isWorthRetrying));
+    if (waiting.length > 0)
+      warn(`${channel.name} did not accept a notification, which is sent again later: ${refusals.at(-1)}. ${remedy}`);
   };
   return {
     put: (notification) => {

@@ -1,5 +1,4 @@
 import { getChainCompanionNode } from '../../config/payloads.ts';
-import { readSecret } from '../../config/secrets.ts';
 import { getErrorMessage, LedgerholdError } from '../../core/errors.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import { createGuardedHttp } from '../../io/http.ts';
@@ -11,12 +10,12 @@ import { PROCESS_GONE, readNodeBackupStatus } from '../backup/node-status.ts';
 import { type LoadedConfig, requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { Interrupted } from '../shared/interrupted.ts';
-import { resolveProgramPath } from '../shared/paths.ts';
 import { createStateStore } from '../shared/state.ts';
 import { type AlarmBoard, type Channel, createAlarmBoard, type KnownAlarms } from './alarm-board.ts';
 import { logWarning, type ServeContext } from './context.ts';
 import type { ServedNode } from './node-schedule.ts';
-import { createCommandChannel, createWebhookChannel, pingDeadMansSwitch } from './notify.ts';
+import { createReceivers } from './notifications/receivers.ts';
+import { pingDeadMansSwitch } from './notify.ts';
 import type { ServePorts } from './scheduler.ts';
 
 /** Creates the alarm board with the config's channels, and with the alarms that earlier processes left raised. */
@@ -45,28 +44,10 @@ async function loadPersistedAlarms(ctx: Context) {
 }
 
 function createNotificationChannels(ctx: Context): Channel[] {
-  const { command, webhook } = ctx.config.notify ?? {};
-  const channels: Channel[] = [];
-  const withUnsentStore = (channel: Channel, name: string): Channel => ({
-    ...channel,
+  return createReceivers(ctx).map(([name, receiver]) => ({
+    ...receiver,
     unsent: createStateStore(ctx, `untold-${ctx.config.network}-${name}.json`),
-  });
-  if (command !== undefined) {
-    const [program = '', ...rest] = command;
-    const argv = [resolveProgramPath(program, ctx.path), ...rest];
-    channels.push(withUnsentStore(createCommandChannel({ argv, cwd: ctx.path('.'), env: ctx.childEnv }), 'command'));
-  }
-  if (webhook !== undefined) {
-    const { url, secret } = webhook;
-    const key = secret === undefined ? {} : { secret: () => readSecret(secret, ctx.secrets) };
-    channels.push(
-      withUnsentStore(
-        createWebhookChannel({ url, http: createSingleOriginHttpClient(url), clock: ctx.clock, pause, ...key }),
-        'webhook',
-      ),
-    );
-  }
-  return channels;
+  }));
 }
 
 export function createDeadMansSwitchPorts({ config }: LoadedConfig): Pick<ServePorts, 'ping' | 'pingSeconds'> {

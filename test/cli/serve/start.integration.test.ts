@@ -56,7 +56,7 @@ describe('what the first alarm would miss', () => {
     expect(exit).not.toBe(0);
     await writeFile(join(cwd, 'tell-us'), '', { mode: 0o755 });
     const mended = await runCli(['doctor'], { cwd, env: { WEBHOOK_SECRET: 'shared' } });
-    expect(mended.stdout).toMatch(/^ok +alarms +sent by command, webhook$/m);
+    expect(mended.stdout).toMatch(/^ok +alarms +configured: command, webhook\. Nothing was sent/m);
   });
 });
 
