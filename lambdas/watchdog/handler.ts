@@ -38,6 +38,5 @@ export const handler = serve(watchdog, run, (env, journal) => {
     fetchSnapshotInventory: (network) => readSnapshotInventory(rds, network),
     snapshotQuotaUsed: () => fetchHighestSnapshotQuotaPercent(rds),
     fetchRdsReplicationInfo: createTopologyReader(rds),
-    heads: new Map<string, number>(),
   };
 });

@@ -3,6 +3,7 @@ import type { GaugeName } from '../../src/core/alarms/gauges.ts';
 import { WatchedNode } from '../../src/core/alarms/watched-node.ts';
 import type { Finding } from '../../src/core/findings.ts';
 import type { Gauges } from '../../src/core/ports.ts';
+import { isLeaseValid } from '../../src/core/sets/slot.ts';
 import { isInFuture } from '../../src/core/time/future.ts';
 import { CHAIN_COMPONENT } from '../../src/vault/checks/chain.ts';
 import type { Inspector } from '../../src/vault/checks/inspect.ts';
@@ -75,7 +76,7 @@ export async function emitBackupAge(watched: WatchedNode, node: CheckedNode, ins
 export async function emitRunTimes(node: CheckedNode, inspector: Inspector, gauges: Gauges): Promise<void> {
   const { network, now } = inspector;
   const { lease } = (await inspector.readAttempt(node)) ?? {};
-  const isRunning = lease?.state === 'held' && Date.parse(lease.expiresAt) > now.getTime();
+  const isRunning = lease?.state === 'held' && isLeaseValid(lease, now);
   gauges.set('ScheduleSilence', await measureScheduleSilence(node, inspector), { network, node: node.name });
   gauges.set('RunningFor', isRunning ? getElapsedSeconds(lease.slot, now) : 0, { network, node: node.name });
 }

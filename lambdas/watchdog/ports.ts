@@ -19,8 +19,6 @@ export interface WatchdogPorts extends KeyPorts, ReplicationPorts {
   readonly fetchSnapshotInventory: (network: string) => Promise<SnapshotInventory>;
   /** Percentage of the RDS snapshot quota in use. */
   readonly snapshotQuotaUsed: () => Promise<number>;
-  /** Maps a node name to the sequence number of its newest manifest at the last watchdog call, to speed up searches. */
-  readonly heads: Map<string, number>;
 }
 
 export interface SnapshotInventory {

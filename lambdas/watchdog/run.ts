@@ -16,7 +16,6 @@ import { memoize, runCheckJob } from '../../src/vault/checks/run.ts';
 import { mapConcurrent } from '../../src/vault/concurrency.ts';
 import { findMissingRdsSnapshots } from '../../src/vault/sets/status.ts';
 import { loadPinnedAndEndorsedKeys } from '../../src/vault/trust.ts';
-import { withReadCache } from '../../src/vault/verify/read-cache.ts';
 import type { watchdog } from './contract.ts';
 import { emitBackupAge, emitDrillOutcome, emitFindingCounts, emitRunTimes } from './node-gauges.ts';
 import type { SnapshotInventory, WatchdogPorts } from './ports.ts';
@@ -38,7 +37,6 @@ export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts)
   const checked = new Map(nodes.map((watched) => [watched, toCheckedNode(watched)]));
   const inspector = createInspector([...checked.values()], {
     ...ports,
-    vault: withReadCache(vault),
     network,
     now: clock.now(),
     readTrust: async () => loadPinnedAndEndorsedKeys(vault, [await ports.publicKeyPem()]),

@@ -21,7 +21,6 @@ import { readVaultFormat } from '../../vault/format.ts';
 import type { RetainedSets } from '../../vault/rotation/retained-sets.ts';
 import { createCachedRetainedSetsReader } from '../../vault/rotation/retained-sets.ts';
 import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
-import { withReadCache } from '../../vault/verify/read-cache.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
@@ -76,7 +75,6 @@ export function createCheckRunner(base: VaultContext, options: AssessOptions): (
   const ctx = findContextOfVault(base);
   const reach = (options.reach ?? DEFAULT_REACH).filter((need) => ctx !== undefined || need === 'vault');
   const reuse = createReuseCache(clock);
-  const heads = new Map<string, number>();
   let listRetainedSets: (() => Promise<RetainedSets>) | undefined;
   // Every running check listens to it.
   setMaxListeners(0, signal);
@@ -106,7 +104,7 @@ export function createCheckRunner(base: VaultContext, options: AssessOptions): (
 
   return async () => {
     const now = clock.now();
-    const vault = withReadCache(await base.openVault());
+    const vault = await base.openVault();
     const network = ctx?.config.network ?? (await readVaultFormat(vault))?.network ?? '';
     const all = ctx
       ? await listConfiguredCheckedNodes(
@@ -123,7 +121,6 @@ export function createCheckRunner(base: VaultContext, options: AssessOptions): (
       vault,
       network,
       now,
-      heads,
       lookupProtocol: getProtocol,
       readTrust: async () => loadPinnedAndEndorsedKeys(vault, await readKeysIfAny(base, ctx, options)),
       verifySnapshots: createSnapshotExistenceVerifier(base),
@@ -131,7 +128,7 @@ export function createCheckRunner(base: VaultContext, options: AssessOptions): (
       inspectSecret: async (id) =>
         (await import('../../aws/secret-states.ts')).inspectSecret(id, ctx?.config.aws?.region),
     });
-    listRetainedSets ??= createCachedRetainedSetsReader(await base.openVault(), clock);
+    listRetainedSets ??= createCachedRetainedSetsReader(vault, clock);
     const keyPorts = { listRetainedSets, inspectKey };
     const jobs: CheckJob[] = [
       ...(ctx

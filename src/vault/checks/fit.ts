@@ -50,12 +50,16 @@ export async function createSourceComparison(
 ): Promise<(candidate: Candidate) => Rejection | undefined> {
   const live = (await ports.readLivePositions?.()) ?? new Map<string, LivePosition>();
   const ownLog = await readRestoreLog(ports.vault, node);
-  const sourceParts = await mapConcurrent(sources, async ({ node: name, newest, sets }) => {
-    const log = await readRestoreLog(ports.vault, name);
-    const restoredSeqs = log.flatMap(({ act, set }) => (act === 'restored' && set ? Number(set.split('/')[1]) : []));
-    const restoredFrom = await mapConcurrent(new Set(restoredSeqs.slice(-MAX_RESTORES)), (seq) => sets.read(seq));
-    return toParts(name, [newest, ...restoredFrom], log).map((part) => prependPresentState(part, live.get(part.id)));
-  });
+  const sourceParts = await mapConcurrent(
+    sources,
+    async ({ node: name, newest, sets }) => {
+      const log = await sets.readRestoreLog();
+      const restoredSeqs = log.flatMap(({ act, set }) => (act === 'restored' && set ? Number(set.split('/')[1]) : []));
+      const restoredFrom = await mapConcurrent(new Set(restoredSeqs.slice(-MAX_RESTORES)), (seq) => sets.read(seq));
+      return toParts(name, [newest, ...restoredFrom], log).map((part) => prependPresentState(part, live.get(part.id)));
+    },
+    1,
+  );
   return (candidate) => {
     const own = toParts(node, [candidate], ownLog);
     const parts = [...own, ...sourceParts.flat()];

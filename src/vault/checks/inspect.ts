@@ -60,7 +60,7 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
   const readSchedule = memoize((node: CheckedNode) => readScheduleInForce(vault, node));
   const readSources = async (reader: CheckedNode, invariants: readonly Invariant[]) => {
     const others = nodes.filter((node) => node !== reader && node.kind === 'sets');
-    const found = await mapConcurrent(others, (node) => findSourceSet(node.name, getSets(node), invariants));
+    const found = await mapConcurrent(others, (node) => findSourceSet(node.name, getSets(node), invariants), 1);
     return found.flatMap((source) => source ?? []);
   };
   const readBackups = memoize(async (node: CheckedNode): Promise<NodeBackups> => {

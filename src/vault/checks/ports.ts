@@ -50,8 +50,6 @@ export interface VaultCheckPorts {
   /** The positions of the running databases that answer, by `<node>/<component>`. */
   readonly readLivePositions?: () => Promise<ReadonlyMap<string, LivePosition>>;
   readonly inspectSecret: (id: string) => Promise<{ readonly fault?: string; readonly current?: string }>;
-  /** Each node's newest manifest number at the last check, which shortens the search for it. */
-  readonly heads: Map<string, number>;
 }
 
 /** What the vault holds for a node. The checks and the answer of `status` are derived from it. */

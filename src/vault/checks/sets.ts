@@ -2,13 +2,14 @@ import { formatSetId } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import { areAddressesKnownToDiffer } from '../../core/restore/backup-guard.ts';
 import { findTooOldObjection } from '../../core/restore/choose-set.ts';
+import { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import { StartReceipt } from '../../core/sets/receipts.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readDocument } from '../documents.ts';
-import { getManifestKey, getManifestsPrefix } from '../layout.ts';
-import { findNewestNumber } from '../numbered.ts';
+import { findNewestSetSeq } from '../manifests.ts';
+import { readRestoreLog } from '../sets/backup-guard.ts';
 import { listKeptSeqs } from '../sets/kept.ts';
 import type { SetStatus } from '../sets/status.ts';
 import { verifySetWithoutReadingArtifacts } from '../sets/status.ts';
@@ -31,21 +32,18 @@ export interface Candidate {
 /** A node's kept sets, newest first. Each is checked when it is first asked for, and only once. */
 export interface Candidates extends AsyncIterable<Candidate> {
   read(seq: number): Promise<Candidate>;
+  readRestoreLog(): Promise<RestoreEntry[]>;
 }
 
 export function openCandidates(node: CheckedNode, ports: VaultCheckPorts): Candidates {
-  const { vault, heads } = ports;
+  const { vault } = ports;
   const { name } = node;
   const read = memoize((seq: number) => checkSet(node, seq, ports));
-  const findHead = memoize<void, Promise<number>>(async () => {
-    const manifests = { prefix: getManifestsPrefix(name), keyOf: (n: number) => getManifestKey(name, n) };
-    const head = await findNewestNumber(vault, manifests, heads.get(name));
-    heads.set(name, head);
-    return head;
-  });
+  const findHead = memoize<void, Promise<number>>(() => findNewestSetSeq(vault, name));
   const listKept = memoize<void, Promise<number[]>>(() => listKeptSeqs(vault, name));
   return {
     read,
+    readRestoreLog: memoize<void, Promise<RestoreEntry[]>>(() => readRestoreLog(vault, name)),
     async *[Symbol.asyncIterator]() {
       const head = await findHead();
       if (head === 0) return;

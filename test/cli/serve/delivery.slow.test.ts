@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
+import { assessNetwork } from '../../../src/features/checks/assess.ts';
 import { type OpenRegistry, openOrInitializeMemberRegistry } from '../../../src/features/members/registry.ts';
 import { createMemberDeliveryAndCheckJob } from '../../../src/features/serve/delivery.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
@@ -28,12 +29,14 @@ const members = async () => (await world.cli('members', 'list')).json()['members
 /** What `serve` does for the members, in this process. */
 async function turnsHere(among: (registry: OpenRegistry) => OpenRegistry = (registry) => registry) {
   const notes = [] as string[];
-  const raised = [] as unknown[];
   const loaded = await loadTestContext({ cwd: world.cwd, env: {}, clock: { now: () => now } });
   const ctx: Context = { ...loaded, report: ({ message }) => void notes.push(message) };
-  const alarms = { raise: async (...[name, about]: unknown[]) => raised.push([name, about]), clear: async () => {} };
   const open = async () => among(await openOrInitializeMemberRegistry(ctx));
-  return { turns: createMemberDeliveryAndCheckJob({ open, ctx, alarms: alarms as never }), notes, raised };
+  const listAlarms = async () =>
+    (await assessNetwork(ctx)).findings.flatMap(({ id, alarm, subject }) =>
+      id === 'members' ? [[alarm, subject]] : [],
+    );
+  return { turns: createMemberDeliveryAndCheckJob({ open, ctx }), notes, listAlarms };
 }
 
 test('serve delivers what it has sealed, tells who is suspended, and serves the others all the same', async () => {

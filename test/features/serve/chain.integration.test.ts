@@ -8,6 +8,7 @@ import { runScheduler, runSchedulerOnce, type ServePorts } from '../../../src/fe
 import { readStoredOrDefaultSettings, updateChainSettings } from '../../../src/vault/chain/settings.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
+import { toTestAssessment } from '../../support/alarms/assessment.ts';
 
 /** A server of one chain, and the operator who sets it meanwhile. */
 function chainServer(start: string, initial: ChainSettings) {
@@ -55,7 +56,7 @@ function chainServer(start: string, initial: ChainSettings) {
     clock: time,
     pause: time.pause,
     log: (line: string) => void lines.push(line),
-    readLastVerifiedTime: async (_, since) => [...sealed.values()].find((at) => at >= since),
+    assess: async () => toTestAssessment(),
     ping: async () => void pings.push(time.now().toISOString()),
   };
   const set = (change: Parameters<typeof updateChainSettings>[3]) =>
@@ -110,12 +111,12 @@ describe('serving a chain', () => {
     expect(world.runs.slice(3)).toEqual(['11-21T12:00 for 11-21T12:00']);
     const once = chainServer('2026-11-21T06:30Z', { enabled: true, timesADay: 4 });
     once.long.runs = 2;
-    expect(await runSchedulerOnce([once.node], once.ports, AbortSignal.any([]))).toHaveLength(2);
+    expect((await runSchedulerOnce([once.node], once.ports, AbortSignal.any([]))).slots).toHaveLength(2);
   });
 
   test('once leaves out a chain of which nothing is due', async () => {
     const world = chainServer('2026-11-21T07:00Z', { enabled: false, timesADay: 4 });
-    const once = () => runSchedulerOnce([world.node], world.ports, AbortSignal.any([]));
+    const once = async () => (await runSchedulerOnce([world.node], world.ports, AbortSignal.any([]))).slots;
     expect(await once()).toEqual([]);
     await world.set({ enabled: true });
     expect(await once()).toEqual([]);
@@ -123,13 +124,12 @@ describe('serving a chain', () => {
     expect(await once()).toMatchObject([{ node: 'consortium', slot: '2026-11-21T12:00:00Z' }]);
   });
 
-  test('whose settings cannot be read starts nothing, and its age is told', async () => {
+  test('whose settings cannot be read starts nothing', async () => {
     const world = chainServer('2026-11-21T01:00Z', { enabled: true, timesADay: 4 });
     world.vault.objects.set('settings/consortium/00000001.json', Buffer.from('{}'));
     served(world);
     await world.time.pass('2026-11-21T12:00Z');
     expect(world.runs).toEqual([]);
     expect(world.lines.join('\n')).toContain('its settings cannot be read');
-    expect(world.notices.map(({ alarm }) => alarm)).toEqual(['RPO_EXCEEDED']);
   });
 });

@@ -8,8 +8,8 @@ import { computePublicKeyPin, generatePrivateKey } from '../../../src/features/l
 import { type PluginSettings, writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
 import { getSpoolFolder, Spool } from '../../../src/features/lightning/plugin/spool.ts';
 import type { Notification } from '../../../src/features/serve/alarm-board.ts';
+import { assessAndUpdateAlarms } from '../../../src/features/serve/monitor.ts';
 import { prepareServe } from '../../../src/features/serve/ports.ts';
-import { updateReplicationAlarms } from '../../../src/features/serve/replication.ts';
 import { startReplica } from '../../fakes/lightning/replica.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
@@ -39,9 +39,11 @@ notify: { command: [tee, -a, notices] }
   const spool = Spool.open(getSpoolFolder(folder, 'alice'));
   const signal = AbortSignal.any([]);
   try {
-    const { ports } = await prepareServe(await loadTestContext({ cwd, signal }));
+    let now = Date.now();
+    const { ports } = await prepareServe(await loadTestContext({ cwd, signal, clock: { now: () => new Date(now) } }));
     const notices = async (): Promise<Notification[]> => {
-      await updateReplicationAlarms({ ...ports, pause: async () => {} }, signal);
+      now += 60_000;
+      await assessAndUpdateAlarms({ ...ports, pause: async () => {} }, signal);
       const lines = await readFile(join(cwd, 'notices'), 'utf8').catch(() => '');
       return lines.split('\n').flatMap((line) => (line === '' ? [] : (JSON.parse(line) as Notification)));
     };
@@ -70,13 +72,9 @@ notify: { command: [tee, -a, notices] }
       spool.add({ version, statements: ['any'] }, 1000);
       expect(await notices()).toHaveLength(1);
     }
-    expect(await ports.replicas?.()).toMatchObject([
-      {
-        problems: [
-          expect.stringMatching(/^only .*alice has the newest changes of alice \(104 B\).* waits at 5\.0 MB$/),
-        ],
-      },
-    ]);
+    expect((await ports.assess()).findings[0]?.message).toMatch(
+      /only .*alice has the newest changes of alice \(104 B\).* waits at 5\.0 MB$/,
+    );
 
     await rm(getSpoolFolder(folder, 'alice'), { recursive: true });
     await use(replica.port);

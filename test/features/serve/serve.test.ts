@@ -1,5 +1,4 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { type Assessment, type Finding } from '../../../src/core/findings.ts';
 import { createSchedule } from '../../../src/core/time/schedule.ts';
 import { createAlarmBoard, type Notification } from '../../../src/features/serve/alarm-board.ts';
 import { runScheduler, runSchedulerOnce, type ServePorts } from '../../../src/features/serve/scheduler.ts';
@@ -9,17 +8,12 @@ import { findNewestTrustedSetWithProvenVerdict, hasSetForSlot } from '../../../s
 import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
+import { toTestAssessment } from '../../support/alarms/assessment.ts';
 import { buildToyRun, createToySteps, generateKeys } from '../../support/sets/toy-sets.ts';
 
 const HOUR = 3600;
 const node = (name: string, hours = 4) => ({ name, schedule: createSchedule(hours * HOUR, 'UTC') });
 const sealed = (set: string): RunResult => ({ outcome: 'sealed', set, verdict: 'proven' });
-
-function toTestAssessment(problems: readonly Pick<Finding, 'id' | 'subject' | 'alarm'>[]): Assessment {
-  const checkedAt = new Date(0).toISOString();
-  const findings = problems.map((each) => ({ ...each, severity: 'fail' as const, message: 'wrong', checkedAt }));
-  return { checkedAt, needsAttention: findings.length > 0, recovery: [], findings, notChecked: [] };
-}
 
 /** A server over steps that succeed, unless a test gives others. All that it does is written down with its time. */
 function server(start: string, given: Partial<SlotSteps> = {}, more: Partial<ServePorts> = {}) {
@@ -113,12 +107,12 @@ describe('serving', () => {
     expect(done).toEqual([
       '11-21T06:30 a 11-21T04:00',
       '11-21T06:30 a retained',
-      '11-21T06:30 ping',
       '11-21T06:30 copied',
+      '11-21T06:30 ping',
       '11-21T08:00 a 11-21T08:00',
       '11-21T08:00 a retained',
-      '11-21T08:00 ping',
       '11-21T08:00 copied',
+      '11-21T08:00 ping',
     ]);
   });
 

@@ -66,7 +66,6 @@ export async function startWatchdogFixture(nodes: readonly WatchedNode[] = [crea
     listRetainedSets: createCachedRetainedSetsReader(world.vault, { now: () => world.now }),
     gauges: createEmfGauges(),
     journal: createPowertoolsJournal(),
-    heads: new Map<string, number>(),
     publicKeyPem: createKmsSigner(kms, KEYS[0] ?? '').publicKeyPem,
     findKeyProblem: (arn) => findKeyUnusableReason(kms, arn),
     inspectKey: createKeyInspector(there),
