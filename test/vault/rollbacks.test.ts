@@ -1,0 +1,92 @@
+import { describe, expect, test } from '@jest/globals';
+import { NetworkName, NodeName, Sha256, toInstant } from '../../src/core/names.ts';
+import type { Run } from '../../src/core/sets/run.ts';
+import { toSlot } from '../../src/core/time/schedule.ts';
+import { appendRestoreEntry } from '../../src/vault/restores.ts';
+import { acceptOpenRollbacks, readOpenRollbacks } from '../../src/vault/rollbacks.ts';
+import { applyRetention, planRetention } from '../../src/vault/sets/retain.ts';
+import { verifyVault } from '../../src/vault/verify/verify.ts';
+import { MemoryVault } from '../fakes/memory-vault.ts';
+import {
+  buildReading,
+  buildToyRun,
+  createToySteps,
+  generateKeys,
+  runToyBackup,
+  toyProtocol,
+} from '../support/sets/toy-sets.ts';
+
+const keys = generateKeys();
+const day = (n: number): Date => new Date(Date.UTC(2026, 10, n));
+const at = (end: number) => ({ app: buildReading('app', 'seen', 1), ledger: buildReading('ledger', 'end', end) });
+const clock = { now: () => day(20) };
+
+function createNode() {
+  const vault = new MemoryVault();
+  return {
+    vault,
+    backUp: (n: number, readings: Parameters<typeof runToyBackup>[3], changes: Partial<Run> = {}) =>
+      runToyBackup({ vault, keys, now: () => day(n) }, toSlot(day(n)), changes, readings),
+    listKept: async () => (await readOpenRollbacks(vault, 'toy-1')).map(({ seq }) => seq),
+    recordRestore: (n: number) =>
+      appendRestoreEntry(vault, keys.signer, {
+        network: NetworkName.parse('toy-net'),
+        node: NodeName.parse('toy-1'),
+        act: 'restored',
+        plan: Sha256.parse('0'.repeat(64)),
+        at: toInstant(day(n)),
+        user: 'ann',
+        by: 'ann',
+      }),
+    expire: async () => {
+      const request = { vault, node: 'toy-1', keep: { keepLast: 1 }, timeZone: 'UTC', now: day(20) };
+      const plan = await planRetention({ ...request, publicKeys: [keys.publicKey] });
+      return (await applyRetention(plan, { vault, janitor: vault, signer: keys.signer, clock })).expired;
+    },
+  };
+}
+
+describe('a position that falls', () => {
+  test('keeps the last backup from before, until a person accepts it', async () => {
+    const { vault, backUp, listKept, expire } = createNode();
+    for (const [n, end] of [100, 207, 6, 300].entries()) await backUp(n + 1, at(end));
+    expect(await readOpenRollbacks(vault, 'toy-1')).toMatchObject([
+      { seq: 2, drops: [{ component: 'ledger', counter: 'end', from: '207', to: '6' }] },
+    ]);
+    expect(await expire()).toEqual(['toy-1/1', 'toy-1/3']);
+    await acceptOpenRollbacks({ vault, clock }, 'toy-1', 'ann');
+    expect(await listKept()).toEqual([]);
+    expect(await expire()).toEqual(['toy-1/2']);
+    const options = { vault, publicKeys: [keys.publicKey], lookupProtocol: () => toyProtocol };
+    expect(await verifyVault({ ...options, depth: 'bytes' })).toMatchObject({ status: 'proven', findings: [] });
+  });
+
+  test('is found across a backup whose position is unknown', async () => {
+    const { backUp, listKept } = createNode();
+    await backUp(1, at(207));
+    await backUp(2, { ...at(0), ledger: { status: 'unknown', reason: 'unclear' } });
+    await backUp(3, at(6));
+    expect(await listKept()).toEqual([1]);
+  });
+
+  test('is explained by a restore since the last backup, but not by an earlier one', async () => {
+    const { backUp, listKept, recordRestore } = createNode();
+    await backUp(1, at(207));
+    await recordRestore(2);
+    await backUp(3, at(100));
+    expect(await listKept()).toEqual([]);
+    await backUp(4, at(6));
+    expect(await listKept()).toEqual([2]);
+  });
+
+  test('is no rollback if the backup only overlapped with a later one', async () => {
+    const { vault, backUp, listKept } = createNode();
+    await backUp(1, at(5));
+    const slow = createToySteps({ vault, keys, now: () => day(2) }, buildToyRun('slow'), at(10));
+    await slow.claim();
+    await slow.capture();
+    await backUp(2, at(20));
+    await slow.seal();
+    expect(await listKept()).toEqual([]);
+  });
+});
