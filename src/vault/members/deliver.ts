@@ -19,6 +19,8 @@ import { readDeliveredState } from './deliveries.ts';
 import { type DeliverySessionPorts, MemberDeliverySession } from './delivery-session.ts';
 import { type DeliverBounds, deliverChains } from './delivery-walk.ts';
 import { type RegistryPorts, readMember, updateMember } from './members.ts';
+import type { ReportComparison } from './newer-copy.ts';
+import { shareComparisons } from './newer-copy.ts';
 
 export type { DeliverBounds } from './delivery-walk.ts';
 
@@ -52,11 +54,15 @@ interface Delivery {
   readonly failures: readonly unknown[];
 }
 
+interface Comparing {
+  readonly reportComparison: ReportComparison;
+}
+
 /** Members to deliver to at once. Each delivery keeps four files open. */
 const MEMBER_CONCURRENCY = 50;
 
 /**
- * Delivers to each member what it lacks of the histories. Members do not wait for each other. `failures` are errors on
+ * Delivers to each member what it lacks of the histories. Members wait for each other only briefly, before the first write. `failures` are errors on
  * our side, such as a damaged chain, an error of the vault or the reason of `signal`. Everything else is still delivered
  * and recorded.
  */
@@ -67,9 +73,13 @@ export async function deliverToMembers(
 ): Promise<{ readonly ends: DeliveryResult[]; readonly failures: readonly unknown[] }> {
   const limit = pLimit(MEMBER_CONCURRENCY);
   const asOf = ports.clock.now();
+  const getReporter = shareComparisons(members.slice(0, MEMBER_CONCURRENCY));
   const deliveries = members.map((member) =>
     limit(async () => {
-      const delivery = await deliverToMember(ports, member, asOf, options);
+      const reportComparison = getReporter(member);
+      const delivery = await deliverToMember(ports, member, asOf, { ...options, reportComparison });
+      // A member that was skipped, or has failed, has nothing to report.
+      void reportComparison();
       ports.onArrived?.(member.member, delivery.end);
       return delivery;
     }),
@@ -85,7 +95,7 @@ async function deliverToMember(
   ports: DeliverPorts,
   member: Member,
   memberReadAt: Date,
-  options: DeliverOptions,
+  options: DeliverOptions & Comparing,
 ): Promise<Delivery> {
   try {
     if (!(options.now === true ? isDeliveryEnabled(member) : isDeliveryDue(member, memberReadAt)))
@@ -117,7 +127,7 @@ async function sendMissingObjects(
   ports: DeliverPorts,
   member: Member,
   memberReadAt: Date,
-  bounds: DeliverBounds,
+  bounds: DeliverBounds & Comparing,
 ): Promise<{ readonly share: MemberDeliverySession; readonly damages: readonly unknown[] }> {
   for (let now = member, count = 0; ; ) {
     const state = await readDeliveredState(ports.vault, now);
@@ -126,7 +136,7 @@ async function sendMissingObjects(
       { member: now, asOf: memberReadAt, state, destination: ports.openDestination(now) },
       count,
     );
-    const damages = await deliverChains(ports, share, bounds).catch((error: unknown) => {
+    const damages = await deliverChains(ports, share, bounds, bounds.reportComparison).catch((error: unknown) => {
       share.stop(error);
       return [error];
     });

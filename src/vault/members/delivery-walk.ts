@@ -19,7 +19,7 @@ import {
 } from './deliverables.ts';
 import { hashDestinationUrl, hasReceiptForDestination } from './deliveries.ts';
 import type { MemberDeliverySession } from './delivery-session.ts';
-import { detectSignedManifestOnlyAtMember } from './newer-copy.ts';
+import { detectSignedManifestOnlyAtMember, type ReportComparison } from './newer-copy.ts';
 
 /** Limits for one delivery. */
 export interface DeliverBounds {
@@ -56,6 +56,7 @@ export async function deliverChains(
   ports: DeliveryPorts,
   session: MemberDeliverySession,
   bounds: DeliverBounds,
+  reportComparison?: ReportComparison,
 ): Promise<unknown[]> {
   const hasReachedTimeOrObjectLimit = () =>
     (bounds.until !== undefined && ports.clock.now() >= bounds.until) || session.count >= (bounds.objects ?? Infinity);
@@ -75,7 +76,9 @@ export async function deliverChains(
   await awaitAndCollectDamageError(
     session.isNew ? stopIfForeignHistory(context) : stopIfMemberHasNewerHistory(context),
   );
-  if (damages.some((error) => error instanceof VaultOutdated)) return damages;
+  const here = damages.find((error) => error instanceof VaultOutdated);
+  const outdated = (await reportComparison?.(here)) ?? here;
+  if (outdated !== undefined) return [outdated];
   await awaitAndCollectDamageError(sendFormatAndPublicKeys(context));
   // Stop if the public keys or other initial files are damaged: without them, the member could verify nothing.
   if (damages.length > 0) return damages;

@@ -95,3 +95,30 @@ function tryParseManifestSigner(key: string, bytes: Uint8Array): string | undefi
     throw error;
   }
 }
+
+/** Says what one member's copy has shown. Resolves to what any member's has shown. */
+export type ReportComparison = (found?: VaultOutdated) => Promise<VaultOutdated | undefined>;
+
+/** A member that answers later than this does not hold up the others. */
+const COMPARISON_WAIT_MS = 2_000;
+
+/**
+ * Lets deliveries that start together wait for each other's comparisons. If one member is ahead, a member that lacks
+ * those runs must not get this vault's own in their place: it could never follow the others again.
+ */
+export function shareComparisons(members: readonly Member[]): (member: Member) => ReportComparison {
+  const pending = new Set(members.filter(({ check }) => check?.reads === true));
+  const { promise: done, resolve } = Promise.withResolvers<void>();
+  const timer = setTimeout(resolve, pending.size === 0 ? 0 : COMPARISON_WAIT_MS);
+  let outdated: VaultOutdated | undefined;
+  return (member) => async (found) => {
+    outdated ??= found;
+    pending.delete(member);
+    if (pending.size === 0) {
+      clearTimeout(timer);
+      resolve();
+    }
+    await done;
+    return outdated;
+  };
+}

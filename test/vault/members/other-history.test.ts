@@ -187,6 +187,14 @@ describe('a copy that is newer than the vault', () => {
     },
   );
 
+  test('also stops the delivery to a member that lacks those runs', async () => {
+    const { now } = await setBack('everything');
+    await now.join('bank-b');
+    await now.history.seal(Buffer.from('other'));
+    await expect(now.run()).rejects.toMatchObject({ name: 'VaultOutdated' });
+    expect(now.held('bank-b').filter((key) => key.startsWith('chain/'))).toEqual([]);
+  });
+
   test('is found without a delivery, also before the vault has made a run of its own', async () => {
     const { now, store } = await setBack('everything');
     const member = (await readMember(now.vault, 'bank-a'))?.value as Member;
