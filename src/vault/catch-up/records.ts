@@ -1,7 +1,14 @@
 import type { StoredObject, Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import { NODE_RECORD_FOLDERS } from '../copies/copy-vault.ts';
-import { FORKS_PREFIX, getLeasesPrefix, getTombstoneKey, getTombstonesPrefix, parseKeyNumber } from '../layout.ts';
+import {
+  FORKS_PREFIX,
+  getLeasesPrefix,
+  getTombstoneKey,
+  getTombstonesPrefix,
+  parseKeyNumber,
+  REPORTS_PREFIX,
+} from '../layout.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
 import { type Branches, CatchUpRefused, type Copy, hasSameBytes } from './branches.ts';
 
@@ -33,7 +40,12 @@ const getEntryNumber = (key: string): number | undefined => parseKeyNumber(key.r
  */
 export async function planRecordChanges(vault: Vault, copy: Copy, all: readonly Branches[]): Promise<RecordChanges> {
   const nodes = await listVaultSubfolderNames(vault);
-  const prefixes = [...FOLDERS.map((each) => `${each}/`), ...nodes.map(getTombstonesPrefix), FORKS_PREFIX];
+  const prefixes = [
+    ...FOLDERS.map((each) => `${each}/`),
+    ...nodes.map(getTombstonesPrefix),
+    REPORTS_PREFIX,
+    FORKS_PREFIX,
+  ];
   const [ours, theirs] = await Promise.all([
     listByFolder(vault, prefixes),
     listByFolder(copy.vault, copy.isMember ? [] : prefixes),

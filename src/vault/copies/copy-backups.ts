@@ -158,7 +158,10 @@ async function copyCitedObjects<M extends Manifest | ChainManifest>(
 }
 
 async function compareCopy(pass: Pass, cited: CitedObject, copy: StoredObject, manifest: StoredObject | undefined) {
-  const readsBytes = pass.recheck === 'bytes' || (manifest !== undefined && wasWrittenAfter(copy, manifest));
+  // Where large objects bypass this process, it has no time to read them either.
+  const isSuspect =
+    manifest !== undefined && wasWrittenAfter(copy, manifest) && copy.size < (pass.large?.atLeast ?? Infinity);
+  const readsBytes = pass.recheck === 'bytes' || isSuspect;
   if (await hasChanged(pass.to, cited, copy, readsBytes, pass.signal)) pass.damagedCopies.add(cited.key);
 }
 
@@ -175,6 +178,7 @@ async function copySignedDocument(
   document: Document<{ readonly signer: string }>,
   wasCopied: boolean,
 ): Promise<void> {
+  pass.signal.throwIfAborted();
   const { key, sha256 } = document;
   const signatureKey = getSignatureKey(key, sha256);
   const copy = wasCopied ? await pass.findCopy(key) : undefined;

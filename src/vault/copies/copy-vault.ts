@@ -1,6 +1,13 @@
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../concurrency.ts';
-import { FORMAT_KEY, getChainPrefix, getLeasesPrefix, parseKeyNumber } from '../layout.ts';
+import {
+  FORKS_PREFIX,
+  FORMAT_KEY,
+  getChainPrefix,
+  getLeasesPrefix,
+  parseKeyNumber,
+  REPORTS_PREFIX,
+} from '../layout.ts';
 import { findNewestNumber } from '../numbered.ts';
 import {
   compareLog,
@@ -68,7 +75,7 @@ export async function copyMissingVaultObjects(from: Vault, to: Vault, options: C
   const damage = { damaged: new Set(listKeys('vault-damaged')), damagedCopies: new Set(listKeys('copy-damaged')) };
   const recheck = options.recheck ?? (format === undefined ? 'sizes' : undefined);
   const context: BackupCopyContext = { from, to, signal, onObject, large, recheck, ...damage };
-  for (const prefix of ['format', 'keys/', 'ledgers/']) await copyUnderPrefix(context, prefix);
+  for (const prefix of ['format', 'keys/', 'ledgers/', REPORTS_PREFIX]) await copyUnderPrefix(context, prefix);
   for (const { node, sets, chain, lightning } of nodes) {
     await copySetBackups(context, node, sets);
     await copyChainBackups(context, node, chain);
@@ -79,7 +86,7 @@ export async function copyMissingVaultObjects(from: Vault, to: Vault, options: C
   // After the chains, because receipts cite their manifests.
   for (const log of members) await copyLogEntries(context, log);
   if (members.length > 0) await copyUnderPrefix(context, 'begun/');
-  if (recheck !== undefined) await copyUnderPrefix(context, 'forks/');
+  if (recheck !== undefined) await copyUnderPrefix(context, FORKS_PREFIX);
   if (context.damaged.size > 0) throw new CopyRefused([...context.damaged]);
   if (context.damagedCopies.size > 0) throw new CopyDamaged(to, [...context.damagedCopies]);
   return total;

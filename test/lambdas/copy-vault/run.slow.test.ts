@@ -90,7 +90,7 @@ describe('a turn of the copy', () => {
     while (turns.at(-1)?.done === false && turns.length <= all + 1);
     expect(turns.reduce((sum, { objects }) => sum + objects, 0)).toBe(all);
     // A manifest comes with its signature, or not at all.
-    expect(turns.slice(0, -1).map(({ objects }) => objects)).toEqual(Array(turns.length - 1).fill(1));
+    expect(turns.map(({ objects }) => objects).filter((count) => count > 1)).toEqual([2]);
     expect(turns.map(({ done }) => done)).toEqual([...Array(turns.length - 1).fill(false), true]);
     expect((await proof(second)).status).toBe('proven');
   });
@@ -137,7 +137,7 @@ describe('a turn of the copy', () => {
     await backUp(vault, 1);
     await runToyBackup({ vault: second, keys: generateKeys(), now: () => day(1) }, toSlot(day(1)));
     const before = under('second');
-    await expect(turn()).rejects.toMatchObject({ name: 'CopiesDiffer' });
+    await expect(turn()).rejects.toMatchObject({ name: 'VaultOutdated' });
     expect(under('second')).toEqual(before);
   });
 });
