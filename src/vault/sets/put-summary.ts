@@ -6,7 +6,7 @@ import { continuesPositions, RetentionSummary } from '../../core/sets/summary.ts
 import type { Vault } from '../../core/vault.ts';
 import { mapLazilyInGrowingBatches } from '../concurrency.ts';
 import { putSigned } from '../documents.ts';
-import { getManifestKey } from '../layout.ts';
+import { getManifestKey, getManifestsPrefix, getTombstonesPrefix } from '../layout.ts';
 import type { StoredManifest } from '../manifests.ts';
 import { readIfIntact } from '../summaries.ts';
 import { storeSignerPublicKey } from '../trust.ts';
@@ -25,6 +25,25 @@ export function isSummaryDue(
   if (expired >= EXPIRED_PER_SUMMARY) return true;
   if (previous === undefined || head <= previous.seq) return false;
   return Math.abs(now.getTime() - Date.parse(previous.at)) > SUMMARY_MAX_AGE_MS;
+}
+
+/** Whether each expired backup still has its manifest and tombstone with signatures, unchanged since the summary. */
+export async function areExpiredDocumentsUntouched(vault: Vault, summary: RetentionSummary): Promise<boolean> {
+  const { node, seq } = summary;
+  const stored = await vault.stat(getSummaryKey(summary));
+  if (stored === undefined) return false;
+  const open = new Set<number>(summary.open);
+  for (const prefix of [getManifestsPrefix(node), getTombstonesPrefix(node)]) {
+    const found = new Set<string>();
+    for await (const { key, modifiedAt } of vault.list(prefix)) {
+      const [, number, extension] = /^(\d{8})(?:-[0-9a-f]{64})?\.(json|sig)$/.exec(key.slice(prefix.length)) ?? [];
+      if (number === undefined || Number(number) > seq || open.has(Number(number))) continue;
+      if (modifiedAt > stored.modifiedAt) return false;
+      found.add(`${number}.${extension}`);
+    }
+    if (found.size !== 2 * (seq - open.size)) return false;
+  }
+  return true;
 }
 
 interface SummaryContent {

@@ -36,7 +36,7 @@ import {
 } from './expire.ts';
 import { readActiveHolds } from './holds.ts';
 import { listSetObjectSizes, verifyOpenLog } from './open-log.ts';
-import { isSummaryDue, putRetentionSummary } from './put-summary.ts';
+import { areExpiredDocumentsUntouched, isSummaryDue, putRetentionSummary } from './put-summary.ts';
 import { DAY_MS, listSlotObjectsSince } from './slots.ts';
 import { readRetentionSummary } from './summary.ts';
 import { deleteUnreferencedChunks, getChunkRunPrefix } from './sweep-chunks.ts';
@@ -101,7 +101,10 @@ export async function planRetention(request: RetentionRequest): Promise<Retentio
   const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
   const summary = await readRetentionSummary(vault, node, { trust, isOwnOnly: true });
   const plan = await planRetentionSinceSummary(request, trust, summary);
-  const isStale = summary !== undefined && plan.leftovers.some(mayBelongToExpiredSet);
+  if (summary === undefined) return plan;
+  const isStale =
+    plan.leftovers.some(mayBelongToExpiredSet) ||
+    (plan.nextSummary !== undefined && !(await areExpiredDocumentsUntouched(vault, summary)));
   return isStale ? planRetentionSinceSummary(request, trust, undefined) : plan;
 }
 

@@ -158,6 +158,16 @@ describe('after a summary', () => {
     await expect(retain(vault, addHours(8))).rejects.toThrow(RetentionRefused);
   });
 
+  test.each<[string, (vault: CountingVault) => unknown]>([
+    ['missing', (vault) => vault.remove(getManifestKey(node, 5))],
+    ['changed', (vault) => vault.overwrite(getManifestKey(node, 5), Buffer.from('{}'))],
+  ])('retention refuses before the next one if an expired manifest is %s', async (_, spoil) => {
+    const vault = small.copy();
+    await spoil(vault);
+    await sealBackups({ vault, keys, node }, [addHours(200)]);
+    await expect(retain(vault, addHours(200))).rejects.toThrow(RetentionRefused);
+  });
+
   test('a restore refuses a backup that does not cite the expired one before it', async () => {
     const vault = small.copy();
     const before = await readManifest(vault, node, 37);
