@@ -9,6 +9,7 @@ import type { Json } from '../shared/json.ts';
 import { FileExists } from '../shared/new-file.ts';
 import { PACKAGE_ROOT } from '../shared/package-root.ts';
 import { UsageError } from '../shared/usage-error.ts';
+import type { NewConfigRequest } from './create-config.ts';
 import { writeIfAbsent } from './create-keys.ts';
 
 export const NewAwsConfigJson = z.object({
@@ -31,13 +32,16 @@ const APP_FILE = 'ledgerhold-app.cjs';
  */
 export async function writeAwsConfigAndCdkApp(
   { resolvePath, childEnv: env }: Pick<BaseContext, 'resolvePath' | 'childEnv'>,
-  { configFile, protocol }: { readonly configFile: string; readonly protocol: string },
+  { configFile, protocol: choice }: NewConfigRequest,
 ): Promise<NewAwsConfig> {
+  // A choice that is no ledger is an Ethereum client.
+  const [protocol, client] = ledgers.some(({ name }) => name === choice) ? [choice, 'besu'] : ['ethereum', choice];
   const file = resolvePath(configFile);
   const account = /^\d{12}$/.exec(env['AWS_ACCOUNT_ID'] ?? '')?.[0] ?? null;
   const region =
     [env['AWS_REGION'], env['AWS_DEFAULT_REGION']].find((each) => REGION_NAME.test(each ?? '')) ?? EXAMPLE.region;
   const text = (await readAwsExample(protocol))
+    .replace('client: besu', `client: ${client}`)
     .replaceAll(EXAMPLE.account, account ?? EXAMPLE.account)
     .replaceAll(EXAMPLE.region, region)
     .replaceAll('arn:aws:', `arn:${getRegionPartition(region)}:`);

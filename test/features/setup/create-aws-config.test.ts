@@ -35,6 +35,11 @@ test.each(['splice', 'splice-sv', 'canton', 'ethereum', 'multichain'])(
   },
 );
 
+test('an Ethereum client stands for its ledger', async () => {
+  expect(await init('geth')).toMatchObject({ protocol: 'ethereum' });
+  expect(read('c.yaml')).toContain('client: geth');
+});
+
 test('an existing CDK app and an existing config stay as they are', async () => {
   writeFileSync(join(folder, 'cdk.json'), '{}');
   expect(await init('canton')).toMatchObject({ cdkFiles: [] });
