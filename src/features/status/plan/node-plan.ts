@@ -86,7 +86,7 @@ export async function planNodeBackup(
 }
 
 /** What retention would do after the next run, or why it would refuse. */
-async function previewRetention(
+export async function previewRetention(
   ctx: Context,
   vault: Vault,
   node: string,

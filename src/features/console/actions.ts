@@ -1,0 +1,135 @@
+import { formatBytes } from '../../core/format-bytes.ts';
+import { formatCount } from '../../core/format-count.ts';
+import type { MemberFault } from '../../core/members/members.ts';
+import { formatSetId } from '../../core/names.ts';
+import { backUpNode, type NodeBackup } from '../backup/back-up-node.ts';
+import { setChainSchedule } from '../backup/chain/schedules.ts';
+import { testMemberDestinations } from '../members/check.ts';
+import { type DeliverResult, deliverToMembers } from '../members/deliver.ts';
+import type { MemberResult } from '../members/member-result.ts';
+import { resumeMemberIfCheckPasses } from '../members/resume.ts';
+import { suspendMember } from '../members/update.ts';
+import type { Context, VaultContext } from '../shared/context.ts';
+import { type VerifyResult, verifyBackups } from '../verify/verify-backups.ts';
+import type { OutcomeJson } from './contract.ts';
+import type { Task } from './jobs.ts';
+import type { ConsoleSource } from './service.ts';
+import type { Verifications } from './vault-reader.ts';
+
+/** The actions that need the config. Each calls the use case of its command. */
+export function createOperatorActions(base: Context): ConsoleSource['actions'] {
+  const createTask = (title: string, run: (ctx: Context) => Promise<OutcomeJson>): Task => ({
+    title,
+    run: (report) => run({ ...base, report }),
+  });
+  return {
+    backup: ({ node }) =>
+      createTask(`Back up ${node}`, async (ctx) => describeBackup(await backUpNode(ctx, { node, reason: 'manual' }))),
+    schedule: (request) =>
+      createTask(`Schedule ${request.node}`, async (ctx) => {
+        const { enabled, timesADay } = await setChainSchedule(ctx, request);
+        const frequency = ['once', 'twice'][timesADay - 1] ?? `${timesADay} times`;
+        return succeed(enabled ? `Backed up ${frequency} a day, from the next slot on` : 'Scheduled backups are off');
+      }),
+    deliver: ({ member }) =>
+      createTask(`Deliver to ${member ?? 'all members'}`, async (ctx) =>
+        describeDelivery(await deliverToMembers(ctx, member === undefined ? {} : { member })),
+      ),
+    check: ({ member }) =>
+      createTask(`Check ${member}`, async (ctx) => {
+        const { status, checked } = await testMemberDestinations(ctx, { member });
+        if (status === 'CHECK_ASKED') return succeed('The check was started on AWS');
+        if (checked.length === 0) return { severity: 'warn', message: 'It has no destination yet', details: [] };
+        if (status === 'CHECKED') return succeed('The destination passed the check');
+        const details = checked.flatMap(({ check }) => check?.faults ?? []).map(formatFault);
+        return { severity: 'fail', message: 'The destination failed the check', details };
+      }),
+    suspend: ({ member, reason }) =>
+      createTask(`Suspend ${member}`, async (ctx) => {
+        await suspendMember(ctx, { member, reason });
+        return succeed('Deliveries are stopped. Its files stay');
+      }),
+    resume: ({ member }) =>
+      createTask(`Resume ${member}`, async (ctx) => describeResume(await resumeMemberIfCheckPasses(ctx, { member }))),
+  };
+}
+
+/** Verifies one backup, or else each node's newest and all chains. Notes the results in `verifications`. */
+export const createVerifyTask = (
+  ctx: VaultContext,
+  { backup }: { readonly backup?: string | undefined },
+  verifications: Verifications,
+): Task => ({
+  title: `Verify ${backup ?? 'the newest backups'}`,
+  async run(report) {
+    const at = ctx.clock.now().toISOString();
+    // Without the checkpoint, because the page says that the bytes were read at this time.
+    const request = { sets: backup === undefined ? 'newest' : [backup], mode: 'bytes', checkpoint: false } as const;
+    const result = await verifyBackups({ ...ctx, report }, request);
+    for (const { set, status } of result.report.sets) verifications.set(set, { at, status, lastBlock: null });
+    for (const { node, status, head } of result.report.chains)
+      verifications.set(node, { at, status, lastBlock: head?.number ?? null });
+    return describeVerification(result);
+  },
+});
+
+export const succeed = (message: string): OutcomeJson => ({ severity: 'ok', message, details: [] });
+
+const formatFault = ({ message, remedy }: MemberFault): string => `${message}. ${remedy}`;
+
+export function describeVerification({ report }: VerifyResult): OutcomeJson {
+  const { status, sets, chains, members, findings } = report;
+  const details = [...findings, ...[...sets, ...chains, ...members].flatMap((each) => each.findings)].map(
+    ({ text }) => text,
+  );
+  if (status === 'violated') return { severity: 'fail', message: 'Verification failed', details };
+  if (status === 'unknown') return { severity: 'warn', message: 'Not everything could be verified', details };
+  const counts = [
+    ...(sets.length > 0 ? [formatCount(sets.length, 'backup')] : []),
+    ...(chains.length > 0 ? [formatCount(chains.length, 'chain')] : []),
+  ];
+  const bytes = [...sets, ...chains].reduce((sum, each) => sum + each.bytes, 0);
+  return { severity: 'ok', message: `Verified ${counts.join(' and ')}; ${formatBytes(bytes)} read`, details };
+}
+
+const BACKUP_SHORTCOMINGS: Readonly<Partial<Record<NodeBackup['status'], string>>> = {
+  SEALED_UNPROVEN: 'but it is not known whether its databases fit together',
+  SEALED_WITHOUT_IDENTITIES: 'but without the node’s identities',
+  SEALED_INCOMPLETE: 'but it is incomplete',
+};
+
+function describeBackup(result: NodeBackup): OutcomeJson {
+  const { manifest, warnings } = result.kind === 'set' ? result.set : result.chain;
+  const sealed = `Backup ${formatSetId(manifest.value.node, manifest.value.seq)} is sealed`;
+  const shortcoming = BACKUP_SHORTCOMINGS[result.status];
+  if (shortcoming !== undefined) return { severity: 'warn', message: `${sealed}, ${shortcoming}`, details: warnings };
+  return { severity: warnings.length > 0 ? 'warn' : 'ok', message: sealed, details: warnings };
+}
+
+function describeDelivery(result: DeliverResult): OutcomeJson {
+  if (result.status === 'STARTED') return succeed('The delivery was started on AWS');
+  if (result.status === 'NOBODY_TO_DELIVER_TO')
+    return { severity: 'warn', message: 'Nothing was delivered: deliveries are paused or not set up', details: [] };
+  const { ends, unreadable, damages } = result;
+  const objects = formatCount(
+    ends.reduce((sum, each) => sum + each.objects, 0),
+    'object',
+  );
+  if (result.status === 'DELIVERED') return succeed(`Delivered ${objects}`);
+  const details = [
+    ...ends
+      .filter(({ outcome }) => outcome !== 'whole' && outcome !== 'off')
+      .map(({ member, fault }) => `${member}: ${fault === undefined ? 'still lacks files' : formatFault(fault)}`),
+    ...unreadable.map(({ id, fault }) => `${id}: ${formatFault(fault)}`),
+    ...damages.map(formatFault),
+  ];
+  return { severity: 'fail', message: `The delivery is incomplete after ${objects}`, details };
+}
+
+function describeResume({ status, member, isRefused, remedy }: MemberResult): OutcomeJson {
+  if (isRefused !== true && status !== 'CHECK_FAILED') return succeed('Deliveries continue');
+  const details = [...(member.check?.faults ?? []).map(formatFault), ...(remedy === undefined ? [] : [remedy])];
+  return status === 'CHECK_ASKED'
+    ? { severity: 'warn', message: 'Not resumed yet: a check was started on AWS', details }
+    : { severity: 'fail', message: 'Not resumed: the destination failed the check', details };
+}

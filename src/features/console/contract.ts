@@ -1,0 +1,308 @@
+import * as z from 'zod';
+import { BlockRef, Evidence } from '../../core/chain/chain.ts';
+import { Backlog, Replaced } from '../../core/chain/observations.ts';
+import { ChainSettings } from '../../core/chain/settings.ts';
+import { Assessment } from '../../core/findings.ts';
+import { DestinationRequest, StatusView } from '../../core/members/api.ts';
+import { DeliveryTotals } from '../../core/members/delivery.ts';
+import { Member, MemberId } from '../../core/members/members.ts';
+import { MAX_SEQ, NodeName } from '../../core/names.ts';
+import { Report } from '../../core/report/report.ts';
+import { DrillRecord } from '../../core/sets/drill.ts';
+import { Manifest } from '../../core/sets/manifest.ts';
+import { Reading } from '../../core/sets/positions.ts';
+import type { Json } from '../shared/json.ts';
+
+// Everything that passes between the console's server and its page. The page is type-checked against this file with
+// the browser's types, so it imports only from src/core.
+
+export const Problem = z.object({ name: z.string(), message: z.string(), remedy: z.string() });
+
+/** The result of a `verify` that this console has run. */
+const Verification = z.object({ at: z.string(), status: z.enum(['proven', 'violated', 'unknown']) });
+
+/** Null if the console has no trusted key. */
+const Signature = z.enum(['good', 'wrong', 'missing', 'untrusted']).nullable();
+
+const Capture = z.object({
+  component: z.string(),
+  /** Null if the capture has not started, or its receipt cannot be read. */
+  startedAt: z.string().nullable(),
+  endedAt: z.string().nullable(),
+  source: z.string().nullable(),
+  bytes: z.number().nullable(),
+  encodings: z.array(z.string()),
+  reading: Reading.nullable(),
+});
+
+const Run = z.object({
+  slot: z.string(),
+  since: z.string(),
+  captures: z.array(Capture),
+  /** For a chain, once the validators have agreed on the last block. */
+  blocks: z.object({ first: z.int(), last: z.int(), exported: z.int() }).nullable(),
+});
+
+const NodeActivity = z.object({
+  name: z.string(),
+  isChain: z.boolean(),
+  /** Whether the config has the node, so that it can be backed up from here. */
+  isConfigured: z.boolean(),
+  /** The number of the newest backup, or 0. */
+  newest: z.int(),
+  run: Run.nullable(),
+  /** The last of the recent runs that failed, even if a later one has succeeded. */
+  lastFailure: z.object({ at: z.string(), message: z.string(), remedy: z.string().optional() }).nullable(),
+});
+
+const BackupId = z.string().regex(/^[a-z0-9-]{1,24}\/\d{1,8}$/);
+
+export const Action = z.discriminatedUnion('kind', [
+  z.strictObject({ kind: z.literal('backup'), node: NodeName }),
+  z.strictObject({ kind: z.literal('verify'), backup: BackupId.optional() }),
+  z.strictObject({ kind: z.literal('schedule'), node: NodeName, ...ChainSettings.shape }),
+  z.strictObject({ kind: z.literal('deliver'), member: MemberId.optional() }),
+  z.strictObject({ kind: z.literal('check'), member: MemberId }),
+  z.strictObject({ kind: z.literal('suspend'), member: MemberId, reason: z.string().optional() }),
+  z.strictObject({ kind: z.literal('resume'), member: MemberId }),
+  z.strictObject({ kind: z.literal('register-copy'), destination: DestinationRequest }),
+  z.strictObject({ kind: z.literal('check-copy') }),
+  z.strictObject({ kind: z.literal('pause-copy') }),
+  z.strictObject({ kind: z.literal('resume-copy') }),
+  z.strictObject({ kind: z.literal('verify-copy') }),
+  z.strictObject({ kind: z.literal('leave') }),
+]);
+export type Action = z.infer<typeof Action>;
+
+const Outcome = z.object({
+  severity: z.enum(['ok', 'warn', 'fail']),
+  message: z.string(),
+  details: z.array(z.string()),
+});
+
+/** An action that was started. */
+export const Job = z.object({
+  id: z.int(),
+  action: Action,
+  title: z.string(),
+  /** The last line of progress. */
+  progress: z.string().nullable(),
+  /** Null while the action runs. */
+  outcome: Outcome.nullable(),
+});
+
+/** What every view shows around its content. The page polls it. */
+export const ConsoleState = z.object({
+  now: z.string(),
+  network: z.string().nullable(),
+  /** The URL of the vault, or of the members' API. */
+  location: z.string(),
+  /** Set if this is a member's console. */
+  member: z.string().nullable(),
+  /** The fingerprints of the trusted keys. */
+  keys: z.array(z.string()),
+  /** Why the vault's content cannot be relied on. */
+  fault: Problem.extend({ kind: z.enum(['empty', 'damaged', 'newer', 'unreachable']) }).nullable(),
+  nodes: z.array(NodeActivity),
+  /** The kinds of action that are allowed. */
+  actions: z.array(z.string()),
+  jobs: z.array(Job),
+});
+
+const RestoreTest = z.object({
+  ...DrillRecord.pick({ set: true, endedAt: true, outcome: true, rtoMilliseconds: true, steps: true }).shape,
+  number: z.int(),
+  signature: Signature,
+});
+
+const Overview = z.object({
+  assessment: Assessment,
+  nodes: z.array(
+    z.object({
+      node: z.string(),
+      /** The number of backups on each of the last 30 days in UTC, oldest first. */
+      days: z.array(z.object({ day: z.string(), backups: z.int() })),
+      lastTest: RestoreTest.nullable(),
+    }),
+  ),
+  command: z.string(),
+});
+
+const BackupSummary = z.object({
+  id: z.string(),
+  seq: z.int(),
+  ...Manifest.pick({ slot: true, reason: true, sealedAt: true }).shape,
+  verdict: z.enum(['proven', 'unknown', 'violated']),
+  bytes: z.number(),
+  /** Why retention has removed the backup's files. Null if it is kept. */
+  expiredBecause: z.array(z.string()).nullable(),
+  lacksIdentities: z.boolean(),
+  signature: Signature,
+  verification: Verification.nullable(),
+});
+
+const Backups = z.object({
+  /** Newest first. */
+  backups: z.array(z.union([BackupSummary, z.object({ id: z.string(), seq: z.int(), problem: Problem })])),
+  /** `from` of the adjacent pages. */
+  newer: z.int().nullable(),
+  older: z.int().nullable(),
+  command: z.string(),
+});
+
+const Backup = z.object({
+  ...BackupSummary.shape,
+  ...Manifest.pick({ protocol: true, signer: true, facts: true }).shape,
+  manifest: z.string(),
+  captures: z.array(Capture),
+  positions: Manifest.shape.verdict,
+  commands: z.object({ show: z.string(), verify: z.string(), restore: z.string() }),
+});
+
+const Chain = z.object({
+  /** Null without the chain's config, unless the vault has a schedule. */
+  schedule: z.object({ ...ChainSettings.shape, at: z.string().nullable(), by: z.string().nullable() }).nullable(),
+  head: BlockRef.nullable(),
+  sealedAt: z.string().nullable(),
+  backlog: Backlog.nullable(),
+  replaced: z.array(Replaced.extend({ at: z.string(), set: z.string() })),
+  evidence: Evidence.nullable(),
+  /** The files of the newest backups, newest first. */
+  files: z.array(
+    z.object({
+      name: z.string(),
+      seq: z.int(),
+      exportedAt: z.string(),
+      first: z.int(),
+      last: z.int(),
+      transactions: z.int(),
+      bytes: z.number(),
+      sha256: z.string(),
+      /** False if a reorganisation has replaced the file. */
+      isCanonical: z.boolean(),
+    }),
+  ),
+  /** `backups` for a longer list. Null if there is none. */
+  more: z.int().nullable(),
+  verification: Verification.extend({ lastBlock: z.int().nullable() }).nullable(),
+  commands: z.object({ schedule: z.string(), history: z.string(), backup: z.string(), verify: z.string() }),
+});
+
+const Lag = StatusView.shape.behind;
+
+const Members = z.object({
+  members: z.array(
+    z.object({
+      ...Member.pick({ member: true, state: true, destination: true, check: true, fault: true, retry: true }).shape,
+      isTarget: z.boolean(),
+      isDisabled: z.boolean(),
+      totals: DeliveryTotals,
+      lastReceiptAt: z.string().nullable(),
+      behind: Lag,
+      progress: z.number().nullable(),
+      estimateSeconds: z.number().nullable(),
+      receiptsCommand: z.string(),
+    }),
+  ),
+  unreadable: z.array(z.object({ member: z.string(), problem: Problem })),
+  warnings: z.array(z.string()),
+  command: z.string(),
+});
+
+const Recovery = z.object({
+  /** Newest first. */
+  tests: z.array(RestoreTest),
+  /** The keys of test records that cannot be read. */
+  unreadable: z.array(z.string()),
+  restores: z.array(z.object({ at: z.string(), isUndone: z.boolean(), text: z.string() })),
+  steps: z.array(z.object({ text: z.string(), command: z.string() })),
+  testCommand: z.string(),
+});
+
+const OwnCopy = z.object({
+  /** Null if the member has not registered. */
+  status: StatusView.nullable(),
+  needsAttention: z.boolean(),
+  next: z.object({ text: z.string(), command: z.string().nullable() }).nullable(),
+  verification: Verification.extend({ message: z.string() }).nullable(),
+  commands: z.object({ status: z.string(), register: z.string(), verify: z.string() }),
+});
+
+const OwnFiles = z.object({
+  /** The newest files, newest first. */
+  files: z.array(
+    z.object({
+      node: z.string(),
+      key: z.string(),
+      size: z.number(),
+      firstBlock: z.int(),
+      lastBlock: z.int(),
+      sealedAt: z.string(),
+      delivered: z.boolean(),
+    }),
+  ),
+  total: z.int(),
+  command: z.string(),
+});
+
+/** A file that the browser saves. */
+const Download = z.object({ name: z.string(), text: z.string() });
+
+const None = z.object({});
+const OfNode = z.object({ node: NodeName });
+const Seq = z.coerce.number().int().min(1).max(MAX_SEQ);
+const Period = z.object({ from: z.iso.date(), to: z.iso.date() });
+
+/** The most backups whose files the Chain view lists. The download has them all. */
+export const MAX_CHAIN_BACKUPS = 320;
+
+/** `GET /api/views/NAME` takes `query`, and returns a `Snapshot` of `data`. */
+export const VIEWS = {
+  overview: { query: None, data: Overview },
+  backups: { query: OfNode.extend({ from: Seq.optional() }), data: Backups },
+  backup: { query: OfNode.extend({ seq: Seq }), data: Backup },
+  retention: {
+    query: OfNode,
+    /** By backup: what the next run of retention would do, and why. */
+    data: z.object({ decisions: z.record(z.string(), z.object({ keep: z.boolean(), reasons: z.array(z.string()) })) }),
+  },
+  chain: { query: OfNode.extend({ backups: Seq.max(MAX_CHAIN_BACKUPS).optional() }), data: Chain },
+  history: { query: OfNode.extend({ format: z.enum(['json', 'kaleido']) }), data: Download },
+  members: { query: None, data: Members },
+  recovery: { query: OfNode, data: Recovery },
+  report: { query: Period, data: z.object({ report: Report, html: Download, command: z.string() }) },
+  runbook: { query: z.object({ name: z.string().regex(/^[a-z-]{1,60}$/) }), data: z.object({ markdown: z.string() }) },
+  copy: { query: None, data: OwnCopy },
+  /** The page changes `version` when it needs a new listing. */
+  files: { query: z.object({ version: z.string().max(2000).optional() }), data: OwnFiles },
+  template: {
+    query: z.object({
+      kind: z.enum(['cdk', 'cloudformation', 'terraform', 'json']),
+      bucket: z.string().max(63).optional(),
+    }),
+    data: Download,
+  },
+} as const;
+
+export type ViewName = keyof typeof VIEWS;
+export type ViewQuery<Name extends ViewName> = z.infer<(typeof VIEWS)[Name]['query']>;
+export type ViewData<Name extends ViewName> = Json<(typeof VIEWS)[Name]['data']>;
+
+export interface Snapshot<Data> {
+  readonly data: Data;
+  readonly readAt: string;
+  /** When the data should long have been read again. */
+  readonly staleAt: string;
+}
+
+export type ActionJson = Json<typeof Action>;
+export type CaptureJson = Json<typeof Capture>;
+export type ConsoleStateJson = Json<typeof ConsoleState>;
+export type JobJson = Json<typeof Job>;
+export type NodeActivityJson = Json<typeof NodeActivity>;
+export type OutcomeJson = Json<typeof Outcome>;
+export type ProblemJson = Json<typeof Problem>;
+export type RestoreTestJson = Json<typeof RestoreTest>;
+export type RunJson = Json<typeof Run>;
+export type SignatureJson = Json<typeof Signature>;
+export type VerificationJson = Json<typeof Verification>;

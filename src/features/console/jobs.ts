@@ -1,0 +1,72 @@
+import type { BaseContext } from '../shared/context.ts';
+import { describeError } from '../shared/describe-error.ts';
+import type { ActionJson, JobJson, OutcomeJson } from './contract.ts';
+
+export interface Task {
+  readonly title: string;
+  readonly run: (report: BaseContext['report']) => Promise<OutcomeJson>;
+}
+
+/** Runs actions in the background, because a backup outlasts any request. */
+export interface JobRunner {
+  /** Starts the task, unless the same action is still running. */
+  start(action: ActionJson, task: Task): JobJson;
+  /** The running jobs and the newest finished ones, oldest first. */
+  list(): JobJson[];
+  waitUntilIdle(): Promise<void>;
+}
+
+const MAX_FINISHED_JOBS = 20;
+const MAX_DETAILS = 20;
+
+export function createJobRunner(onFinished: () => void): JobRunner {
+  const jobs = new Map<number, JobJson>();
+  const running = new Set<Promise<void>>();
+  let lastId = 0;
+
+  async function runJob(job: JobJson, task: Task): Promise<void> {
+    const warnings: string[] = [];
+    const outcome = await task
+      .run(({ type, message }) => {
+        if (type === 'warning') warnings.push(message);
+        else if (jobs.get(job.id)?.outcome === null) jobs.set(job.id, { ...job, progress: message });
+      })
+      .catch(toFailure);
+    onFinished();
+    jobs.set(job.id, { ...job, outcome: addWarnings(outcome, warnings) });
+    const finished = [...jobs.values()].filter((each) => each.outcome !== null);
+    for (const { id } of finished.slice(0, -MAX_FINISHED_JOBS)) jobs.delete(id);
+  }
+
+  return {
+    start(action, task) {
+      const same = [...jobs.values()].find(
+        (each) => each.outcome === null && JSON.stringify(each.action) === JSON.stringify(action),
+      );
+      if (same !== undefined) return same;
+      lastId += 1;
+      const job = { id: lastId, action, title: task.title, progress: null, outcome: null };
+      jobs.set(job.id, job);
+      const done: Promise<void> = runJob(job, task).finally(() => running.delete(done));
+      running.add(done);
+      return job;
+    },
+    list: () => [...jobs.values()],
+    waitUntilIdle: async () => void (await Promise.all(running)),
+  };
+}
+
+function toFailure(error: unknown): OutcomeJson {
+  const { message, remedy } = describeError(error);
+  return { severity: 'fail', message, details: [remedy] };
+}
+
+function addWarnings({ severity, message, details }: OutcomeJson, warnings: readonly string[]): OutcomeJson {
+  const all = [...new Set([...details, ...warnings])];
+  const omitted = all.length > MAX_DETAILS ? [`and ${all.length - MAX_DETAILS} more`] : [];
+  return {
+    severity: severity === 'ok' && warnings.length > 0 ? 'warn' : severity,
+    message,
+    details: [...all.slice(0, MAX_DETAILS), ...omitted],
+  };
+}

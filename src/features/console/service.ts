@@ -1,0 +1,109 @@
+import type * as z from 'zod';
+import { defineError } from '../../core/errors.ts';
+import type { BaseContext } from '../shared/context.ts';
+import { describeError } from '../shared/describe-error.ts';
+import { UsageError } from '../shared/usage-error.ts';
+import { createReadCache, type ReadCache } from './cache.ts';
+import {
+  Action,
+  ConsoleState,
+  type ConsoleStateJson,
+  type JobJson,
+  type ProblemJson,
+  type Snapshot,
+  VIEWS,
+  type ViewData,
+  type ViewName,
+  type ViewQuery,
+} from './contract.ts';
+import { createJobRunner, type Task } from './jobs.ts';
+import { redactJson } from './redact.ts';
+
+/** What the web server offers. Requests are untrusted. Results fit their schema, and have no credentials. */
+export interface ConsoleService {
+  readState(): Promise<ConsoleStateJson>;
+  readView(name: string, query: unknown): Promise<Snapshot<unknown>>;
+  /** Throws `ActionNotAllowed` or `UsageError`. */
+  startAction(request: unknown): JobJson;
+  /** Makes the next requests read everything again. */
+  refresh(): void;
+  describeProblem(error: unknown): ProblemJson;
+  /** Resolves when no action is running. They stop when the context's signal aborts. */
+  waitUntilIdle(): Promise<void>;
+}
+
+export interface ConsoleOptions {
+  readonly allowActions: boolean;
+}
+
+/** What a console shows and does: a vault for its operator, or the members' API for a member. */
+export interface ConsoleSource {
+  readonly secrets: readonly string[];
+  readState(): Promise<Omit<ConsoleStateJson, 'now' | 'actions' | 'jobs'>>;
+  /** Changes when the views must be read again at once. Rejects if the source is unreachable. */
+  readVersion(): Promise<string>;
+  /** How long a view is reused while the version is the same. */
+  readonly maxAgeMs: number;
+  readonly views: { readonly [Name in ViewName]?: (query: ViewQuery<Name>) => Promise<ViewData<Name>> };
+  readonly actions: { readonly [Kind in Action['kind']]?: (action: Extract<Action, { kind: Kind }>) => Task };
+}
+
+export const ActionNotAllowed = defineError('ActionNotAllowed', 'refused');
+
+export function createConsoleService(
+  { clock }: BaseContext,
+  { allowActions }: ConsoleOptions,
+  createSource: (cache: ReadCache) => ConsoleSource,
+): ConsoleService {
+  const cache = createReadCache(clock);
+  const source = createSource(cache);
+  const jobs = createJobRunner(cache.clear);
+  const redact = <Value>(value: Value) => redactJson(value, source.secrets);
+  const actions = allowActions ? Object.keys(source.actions) : [];
+  return {
+    async readState() {
+      // First the jobs: the state of a finished one must already show its effect.
+      const listed = jobs.list();
+      const state = await source.readState();
+      return redact(ConsoleState.parse({ ...state, now: clock.now().toISOString(), actions, jobs: listed }));
+    },
+    async readView(name, request) {
+      if (!Object.hasOwn(source.views, name))
+        throw new UsageError('this console has no such view', 'Choose one from the menu.');
+      const view = name as ViewName;
+      const query = parseRequest(VIEWS[view].query, request);
+      const read = source.views[view] as (query: unknown) => Promise<unknown>;
+      const options = { version: await source.readVersion(), maxAgeMs: source.maxAgeMs };
+      return cache.read(`${view} ${JSON.stringify(query)}`, options, async () =>
+        redact(VIEWS[view].data.parse(await read(query))),
+      );
+    },
+    startAction(request) {
+      if (!allowActions)
+        throw new ActionNotAllowed('this console is read-only', 'Start it again with --allow-actions.');
+      const action = parseRequest(Action, request);
+      const createTask = source.actions[action.kind] as ((action: Action) => Task) | undefined;
+      if (createTask === undefined) {
+        const remedy = 'An operator’s actions need the config; verifying needs --public-key or the config.';
+        throw new ActionNotAllowed(`this console cannot run the action ${action.kind}`, remedy);
+      }
+      return redact(jobs.start(action, createTask(action)));
+    },
+    refresh: cache.clear,
+    describeProblem: (error) => redact(toProblem(error)),
+    waitUntilIdle: jobs.waitUntilIdle,
+  };
+}
+
+export function toProblem(error: unknown): ProblemJson {
+  const { name, message, remedy } = describeError(error);
+  return { name, message, remedy };
+}
+
+function parseRequest<Schema extends z.ZodType>(schema: Schema, request: unknown): z.infer<Schema> {
+  const parsed = schema.safeParse(request);
+  if (parsed.success) return parsed.data;
+  const [issue] = parsed.error.issues;
+  const field = issue?.path.length ? String(issue.path.at(-1)) : 'the request';
+  throw new UsageError(`${field} is not valid: ${issue?.message}`, 'Correct it and try again.');
+}

@@ -1,0 +1,100 @@
+import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../../vault/concurrency.ts';
+import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
+import { type Context, createContext, type VaultContext } from '../shared/context.ts';
+import { createOperatorActions, createVerifyTask } from './actions.ts';
+import { listKnownNodes, readNodeActivity, readVaultCondition, toVaultFault } from './activity.ts';
+import type { ReadCache } from './cache.ts';
+import { listKnownSecrets } from './redact.ts';
+import { type ConsoleOptions, type ConsoleService, type ConsoleSource, createConsoleService } from './service.ts';
+import type { VaultReader, Verifications } from './vault-reader.ts';
+import { readBackup, readBackups, readRetention } from './views/backups.ts';
+import { readChain, readHistoryDownload } from './views/chain.ts';
+import { readMembers } from './views/members.ts';
+import { createOverviewReader } from './views/overview.ts';
+import { readRecovery } from './views/recovery.ts';
+import { readReport } from './views/report.ts';
+import { readRunbook } from './views/runbook.ts';
+
+/** How long a view is reused while no run starts or ends. Requests to a bucket cost money. */
+const MAX_AGE_MS = { folder: 4000, bucket: 60_000 };
+/** The requests of one poll share one reading of the activity. */
+const ACTIVITY_INTERVAL_MS = 1000;
+
+/** Opens the console of a vault. An unreachable vault is no error: the page shows it. */
+export async function openVaultConsole(ctx: VaultContext, options: ConsoleOptions): Promise<ConsoleService> {
+  const loaded = ctx.access.vault === undefined ? ctx.findConfig() : undefined;
+  const configured = loaded && createContext(ctx, loaded, ctx.access);
+  const vault = await ctx.openVault();
+  // A mistyped --public-key ends the command. The config's key may be out of reach, which the checks then report.
+  if (ctx.access.publicKey !== undefined) await ctx.readTrustedKeys();
+  const secrets = await listKnownSecrets(ctx.childEnv, loaded);
+  return createConsoleService(ctx, options, (cache) => createVaultSource({ ctx, configured, vault, secrets }, cache));
+}
+
+interface VaultDeps {
+  readonly ctx: VaultContext;
+  readonly configured: Context | undefined;
+  readonly vault: Vault;
+  readonly secrets: readonly string[];
+}
+
+function createVaultSource({ ctx, configured, vault, secrets }: VaultDeps, cache: ReadCache): ConsoleSource {
+  const maxAgeMs = vault.url.startsWith('file:') ? MAX_AGE_MS.folder : MAX_AGE_MS.bucket;
+  const verifications: Verifications = new Map();
+
+  const readInventory = async () => {
+    const [known, keys] = await Promise.all([listKnownNodes(vault, configured), ctx.readTrustedKeys().catch(() => [])]);
+    return { known, trust: await loadPinnedAndEndorsedKeys(vault, keys) };
+  };
+  const readActivity = async () => {
+    const condition = await readVaultCondition(vault);
+    const version = JSON.stringify(condition);
+    const { known, trust } = (await cache.read('inventory', { maxAgeMs, version }, readInventory)).data;
+    const nodes = await mapConcurrent(known, (node) => readNodeActivity(vault, configured, node, ctx.clock.now()));
+    return { ...condition, nodes, trust };
+  };
+  const readSharedActivity = async () =>
+    (await cache.read('activity', { maxAgeMs: ACTIVITY_INTERVAL_MS, graceMs: 0 }, readActivity)).data;
+  const withReader =
+    <Query, Data>(read: (reader: VaultReader, query: Query) => Promise<Data>) =>
+    async (query: Query) => {
+      const { nodes, trust } = await readSharedActivity();
+      return read({ ctx, configured, vault, trust, nodes, verifications }, query);
+    };
+
+  return {
+    secrets,
+    async readState() {
+      const common = { location: vault.url, member: null };
+      const configuredNetwork = configured?.config.network ?? null;
+      try {
+        const { network, fault, nodes, trust } = await readSharedActivity();
+        return { ...common, network: network ?? configuredNetwork, fault, nodes, keys: [...trust.keys()] };
+      } catch (error) {
+        return { ...common, network: configuredNetwork, fault: toVaultFault(error), nodes: [], keys: [] };
+      }
+    },
+    async readVersion() {
+      const { fault, nodes } = await readSharedActivity();
+      return JSON.stringify([fault, nodes.map(({ name, newest, lastFailure }) => [name, newest, lastFailure?.at])]);
+    },
+    maxAgeMs,
+    views: {
+      overview: withReader(createOverviewReader(ctx)),
+      backups: withReader(readBackups),
+      backup: withReader(readBackup),
+      retention: withReader(readRetention),
+      chain: withReader(readChain),
+      history: withReader(readHistoryDownload),
+      members: withReader(readMembers),
+      recovery: withReader(readRecovery),
+      report: withReader(readReport),
+      runbook: readRunbook,
+    },
+    actions: {
+      verify: (action) => createVerifyTask(ctx, action, verifications),
+      ...(configured && createOperatorActions(configured)),
+    },
+  };
+}

@@ -1,0 +1,41 @@
+import type { AnyNode } from '../../config/nodes.ts';
+import { listChainCompanionNodes } from '../../config/payloads.ts';
+import type { Vault } from '../../core/vault.ts';
+import type { Document } from '../../vault/documents.ts';
+import { getSignatureKey } from '../../vault/layout.ts';
+import { checkTrustedSignature, type Trust } from '../../vault/trust.ts';
+import type { Context, VaultContext } from '../shared/context.ts';
+import type { NodeActivityJson, SignatureJson, VerificationJson } from './contract.ts';
+
+/** What the views of a vault are read with. */
+export interface VaultReader {
+  readonly ctx: VaultContext;
+  /** Undefined with `--vault`: a config in the working directory may describe another vault. */
+  readonly configured: Context | undefined;
+  readonly vault: Vault;
+  readonly trust: Trust;
+  readonly nodes: readonly NodeActivityJson[];
+  /** What this console has verified: backups by id, and chains by name. */
+  readonly verifications: Verifications;
+}
+
+export type Verifications = Map<string, VerificationJson & { readonly lastBlock: number | null }>;
+
+export const listConfiguredNodes = (configured: Context | undefined): AnyNode[] =>
+  configured === undefined ? [] : [...configured.config.nodes, ...listChainCompanionNodes(configured.config)];
+
+/** Formats a command that reads the same vault with the same keys. */
+export const formatVaultCommand = ({ ctx }: VaultReader, ...argv: readonly string[]): string =>
+  ctx.formatCommand(argv, ctx.access);
+
+export const checkSignature = async (
+  { vault, trust }: VaultReader,
+  { key, bytes, value }: Document<{ readonly signer: string }>,
+): Promise<SignatureJson> =>
+  trust.size === 0
+    ? null
+    : checkTrustedSignature(vault, trust, value.signer, bytes, (digest) => getSignatureKey(key, digest));
+
+/** Up to `count` numbers from `first` down to 1. */
+export const countDown = (first: number, count: number): number[] =>
+  Array.from({ length: Math.min(first, count) }, (_, n) => first - n);

@@ -1,0 +1,86 @@
+import type { Finding } from '../../../core/proof.ts';
+import { describeRestoreEntry } from '../../../core/restore/restore-log.ts';
+import { DrillRecord } from '../../../core/sets/drill.ts';
+import { mapConcurrent } from '../../../vault/concurrency.ts';
+import { readDocument } from '../../../vault/documents.ts';
+import { getDrillKey, getDrillsPrefix } from '../../../vault/layout.ts';
+import { findNewestNumber } from '../../../vault/numbered.ts';
+import { readRestoresNewestFirst } from '../../../vault/restores.ts';
+import { readOrAddFinding } from '../../../vault/verify-log.ts';
+import type { ViewData, ViewQuery } from '../contract.ts';
+import { checkSignature, countDown, formatVaultCommand, type VaultReader } from '../vault-reader.ts';
+
+type Recovery = ViewData<'recovery'>;
+
+const MAX_TESTS = 30;
+const MAX_RESTORES = 10;
+
+export async function readRecovery(reader: VaultReader, { node }: ViewQuery<'recovery'>): Promise<Recovery> {
+  const { ctx, configured } = reader;
+  const isChain = reader.nodes.some((each) => each.name === node && each.isChain);
+  const identity = isChain || configured?.config.encryption === 'none' ? {} : { identity: getIdentity(reader) };
+  const [tests, restores] = await Promise.all([readRestoreTests(reader, node, MAX_TESTS), readRestores(reader, node)]);
+  return {
+    ...tests,
+    restores,
+    steps: listRestoreSteps(reader, node, isChain, identity),
+    testCommand: ctx.formatCommand(['drill', '--node', node], { ...ctx.access, ...identity }),
+  };
+}
+
+const getIdentity = ({ configured }: VaultReader): string => {
+  const encryption = configured?.config.encryption;
+  return typeof encryption === 'object' && encryption.kms !== undefined ? 'kms' : 'IDENTITY_FILE';
+};
+
+export async function readRestoreTests(
+  reader: VaultReader,
+  node: string,
+  count: number,
+): Promise<Pick<Recovery, 'tests' | 'unreadable'>> {
+  const keyOf = (n: number) => getDrillKey(node, n);
+  const newest = await findNewestNumber(reader.vault, { prefix: getDrillsPrefix(node), keyOf });
+  const damaged: Finding[] = [];
+  const tests = await mapConcurrent(countDown(newest, count), async (number) => {
+    const key = keyOf(number);
+    const record = await readOrAddFinding(damaged, key, () => readDocument(reader.vault, key, DrillRecord));
+    return record === undefined ? [] : [{ ...record.value, number, signature: await checkSignature(reader, record) }];
+  });
+  return { tests: tests.flat(), unreadable: damaged.map(({ about }) => about) };
+}
+
+async function readRestores({ vault }: VaultReader, node: string): Promise<Recovery['restores']> {
+  const restores: Recovery['restores'][number][] = [];
+  for await (const { value } of readRestoresNewestFirst(vault, node)) {
+    if (value.act !== 'restored' && value.act !== 'undone') continue;
+    restores.push({ at: value.at, isUndone: value.act === 'undone', text: describeRestoreEntry(value) });
+    if (restores.length === MAX_RESTORES) break;
+  }
+  return restores;
+}
+
+function listRestoreSteps(
+  reader: VaultReader,
+  node: string,
+  isChain: boolean,
+  identity: { readonly identity?: string },
+): Recovery['steps'] {
+  const { ctx, configured } = reader;
+  const file = `restore-${node}.json`;
+  const plan = formatVaultCommand(reader, 'restore', 'plan', '--node', node, '--out', file);
+  // A chain's next command depends on the client and its data directory, which only the plan knows.
+  if (isChain) return [{ text: 'Write the plan. It prints the commands for your client.', command: plan }];
+  const { publicKey } = ctx.access;
+  const formatApply = (flag: string) =>
+    ctx.formatCommand(['restore', 'apply', file, flag], { ...(publicKey && { publicKey }), ...identity });
+  const approval = {
+    text: 'A second person approves the plan.',
+    command: ctx.formatCommand(['restore', 'approve', file]),
+  };
+  return [
+    { text: 'Write the plan. It chooses the backup, and says what would be lost.', command: plan },
+    { text: 'Check everything without changing anything.', command: formatApply('--dry-run') },
+    ...((configured?.config.restore?.people ?? 1) >= 2 ? [approval] : []),
+    { text: 'Stop the old node so that it cannot start again, then restore.', command: formatApply('--fenced') },
+  ];
+}

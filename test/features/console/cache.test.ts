@@ -1,0 +1,48 @@
+import { setImmediate } from 'node:timers/promises';
+import { expect, test } from '@jest/globals';
+import { createReadCache } from '../../../src/features/console/cache.ts';
+
+function createFixture() {
+  const world = { now: 0, loads: 0, isFailing: false };
+  const cache = createReadCache({ now: () => new Date(world.now) });
+  const load = async () => {
+    if (world.isFailing) throw new Error('unreachable');
+    world.loads += 1;
+    return world.loads;
+  };
+  const read = async (version = 'a') => {
+    const { data } = await cache.read('key', { version, maxAgeMs: 1000, graceMs: 1000 }, load);
+    await setImmediate();
+    return data;
+  };
+  return { world, read };
+}
+
+test('readers share one load until the version changes', async () => {
+  const { read } = createFixture();
+  expect([...(await Promise.all([read(), read()])), await read(), await read('b')]).toEqual([1, 1, 1, 2]);
+});
+
+test('an aging result is served once more while it is read again; an old one is not', async () => {
+  const { world, read } = createFixture();
+  await read();
+  world.now = 1500;
+  expect([await read(), await read()]).toEqual([1, 2]);
+  world.now = 9000;
+  expect(await read()).toBe(3);
+});
+
+test('a failure in the background does not leave the old result in place', async () => {
+  const { world, read } = createFixture();
+  await read();
+  Object.assign(world, { now: 1500, isFailing: true });
+  await read();
+  await expect(read()).rejects.toThrow('unreachable');
+});
+
+test('a clock that steps back does not keep a result', async () => {
+  const { world, read } = createFixture();
+  await read();
+  world.now = -60_000;
+  expect(await read()).toBe(2);
+});

@@ -1,0 +1,173 @@
+import { beforeAll, describe, expect, test } from '@jest/globals';
+import { Fence, NodeName } from '../../../src/core/names.ts';
+import { VaultUnavailable } from '../../../src/core/vault.ts';
+import { countBackupsByDay } from '../../../src/features/console/views/overview.ts';
+import { CountingVault } from '../../fakes/counting-vault.ts';
+import { openToyConsole } from '../../support/console/service.ts';
+import { buildToyVault, type ToyVault } from '../../support/console/toy-vault.ts';
+import { sealBackups } from '../../support/growth/long-lives.ts';
+import { buildToyRun, createToySteps } from '../../support/sets/toy-sets.ts';
+
+const NOW = new Date('2026-11-21T09:30:00Z');
+const NODE = { node: 'validator-1' };
+const getManifestKey = (seq: number) => `sets/validator-1/manifests/${String(seq).padStart(8, '0')}.json`;
+
+let original: ToyVault;
+beforeAll(async () => {
+  original = await buildToyVault({ backups: 30, chainBackups: 22, members: 2, now: NOW });
+});
+
+async function openCopy(allowActions = false) {
+  const toy = { ...original, vault: original.vault.copy() };
+  return { ...toy, ...(await openToyConsole(toy, NOW, allowActions)) };
+}
+
+describe('the views', () => {
+  test('page through the backups, newest first', async () => {
+    const { read } = await openCopy();
+    const first = await read('backups', NODE);
+    expect(first).toMatchObject({ newer: null, older: 5 });
+    expect(first.backups.map(({ seq }) => seq)).toEqual(Array.from({ length: 25 }, (_, n) => 30 - n));
+    const second = await read('backups', { ...NODE, from: '5' });
+    expect(second).toMatchObject({ newer: 30, older: null, backups: [5, 4, 3, 2, 1].map((seq) => ({ seq })) });
+  });
+
+  test('list the newest files of a chain, and download all', async () => {
+    const { read } = await openCopy();
+    const chain = await read('chain', { node: 'settlement' });
+    expect(chain).toMatchObject({ head: { number: 21 }, more: 80, evidence: { answers: [{ outcome: 'agrees' }] } });
+    expect(chain.files.map(({ first }) => first)).toEqual(Array.from({ length: 20 }, (_, n) => 21 - n));
+    const { text } = await read('history', { node: 'settlement', format: 'kaleido' });
+    expect(JSON.parse(text).history).toHaveLength(22);
+  });
+
+  test('show a run while it runs, and its backup as soon as it is sealed', async () => {
+    const { service, read, wait, clock, vault, keys } = await openCopy();
+    const steps = createToySteps(
+      { vault, keys, now: clock.now },
+      buildToyRun('live', { node: NodeName.parse('validator-1') }),
+    );
+    await read('backups', NODE);
+    await steps.claim();
+    await steps.capture(Fence.parse(1));
+    wait(2);
+    const { run } = (await service.readState()).nodes[0]!;
+    expect(run?.captures).toMatchObject([
+      { component: 'app', reading: { counters: [{ value: '5' }] } },
+      { component: 'ledger', reading: { counters: [{ value: '7' }] } },
+    ]);
+    await steps.seal();
+    wait(2);
+    expect((await service.readState()).nodes[0]).toMatchObject({ newest: 31, run: null });
+    expect((await read('backups', NODE)).backups[0]).toMatchObject({ id: 'validator-1/31', slot: 'live' });
+  });
+
+  test('count each day’s backups without reading most manifests', async () => {
+    const read = new Set<number>();
+    const days = await countBackupsByDay(10_000, NOW, async (seq) => {
+      read.add(seq);
+      return new Date(NOW.getTime() - (10_000 - seq) * 300_000).toISOString().slice(0, 10);
+    });
+    expect(days.map(({ backups }) => backups)).toEqual([...Array.from({ length: 29 }, () => 288), 115]);
+    expect(days.at(-1)?.day).toBe('2026-11-21');
+    expect(read.size).toBeLessThan(350);
+  });
+});
+
+describe('a backup counts as verified', () => {
+  test('only after its bytes were read, and not if they have changed', async () => {
+    const { service, read, vault } = await openCopy(true);
+    const artifact = [...vault.objects.keys()].find((key) => key.endsWith('participant.bin'))!;
+    vault.overwrite(artifact, vault.objects.get(artifact)!.toReversed());
+    expect((await read('backup', { ...NODE, seq: 30 })).verification).toBeNull();
+    for (const backup of ['validator-1/30', 'validator-1/1']) service.startAction({ kind: 'verify', backup });
+    await service.waitUntilIdle();
+    expect((await service.readState()).jobs.map(({ outcome }) => outcome?.severity)).toEqual(['ok', 'fail']);
+    const statuses = [30, 29, 1].map(async (seq) => (await read('backup', { ...NODE, seq })).verification?.status);
+    expect(await Promise.all(statuses)).toEqual(['proven', undefined, 'violated']);
+  });
+});
+
+describe('a vault that is not in order', () => {
+  test('is empty', async () => {
+    const { service } = await openToyConsole({ ...original, vault: new CountingVault() }, NOW);
+    expect(await service.readState()).toMatchObject({ fault: { kind: 'empty' }, nodes: [] });
+  });
+
+  test.each([
+    ['damaged', 'format.json', '{'],
+    ['newer', 'format.json', '{"format":"ledgerhold/vault/2"}'],
+    ['newer', 'format-2.json', '{}'],
+  ])('is %s if %s has %s', async (kind, key, text) => {
+    const { service, vault } = await openCopy();
+    vault.overwrite(key, Buffer.from(text));
+    expect((await service.readState()).fault?.kind).toBe(kind);
+  });
+
+  test('is damaged, not empty, without its format.json', async () => {
+    const { service, vault } = await openCopy();
+    await vault.remove('format.json');
+    expect((await service.readState()).fault?.kind).toBe('damaged');
+  });
+
+  test('is unreachable at the next poll, and no view is served from memory', async () => {
+    const { service, read, wait, vault } = await openCopy();
+    await read('overview');
+    const fail = () => {
+      throw new VaultUnavailable('https://user:hunter2@s3.internal does not answer', 'Check the network.');
+    };
+    Object.assign(vault, { read: fail, stat: fail, list: fail });
+    wait(5);
+    expect((await service.readState()).fault).toMatchObject({
+      kind: 'unreachable',
+      message: 'https://***@s3.internal does not answer',
+    });
+    await expect(read('overview')).rejects.toThrow(VaultUnavailable);
+  });
+
+  test('has backups that are listed as what they are', async () => {
+    const { read, vault } = await openCopy();
+    const edit = (seq: number, from: string, to: string) =>
+      vault.overwrite(
+        getManifestKey(seq),
+        Buffer.from(
+          Buffer.from(vault.objects.get(getManifestKey(seq))!)
+            .toString()
+            .replace(from, to),
+        ),
+      );
+    edit(30, '{', '[');
+    edit(29, 'manifest/1', 'manifest/2');
+    edit(28, '"schedule"', '"manual"');
+    await vault.remove(getManifestKey(27));
+    expect((await read('backups', NODE)).backups.slice(0, 5)).toMatchObject([
+      { problem: { name: 'NotADocument' } },
+      { problem: { name: 'UnknownFormat' } },
+      { signature: 'missing' },
+      { problem: { name: 'NoSuchKey' } },
+      { signature: 'good' },
+    ]);
+    expect((await read('overview')).assessment.needsAttention).toBe(true);
+  });
+});
+
+describe('polling an unchanged bucket', () => {
+  async function countPolls(toy: ToyVault) {
+    const { service, read, wait } = await openToyConsole(toy, NOW);
+    const poll = async () => {
+      wait(5);
+      await Promise.all([service.readState(), read('overview'), read('backups', NODE), read('members')]);
+    };
+    await poll();
+    return toy.vault.count(poll);
+  }
+
+  test('costs no more requests after many more backups', async () => {
+    const small = await countPolls({ ...original, vault: original.vault.copy() });
+    const vault = original.vault.copy();
+    const later = Array.from({ length: 150 }, (_, n) => new Date(NOW.getTime() + (n + 1) * 1000));
+    await sealBackups({ vault, keys: original.keys, node: 'validator-1' }, later);
+    expect(await countPolls({ ...original, vault })).toBeLessThanOrEqual(small + 2);
+    expect(small).toBeLessThan(30);
+  });
+});
