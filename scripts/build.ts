@@ -72,12 +72,26 @@ const getCdkBundleOptions = (peers: readonly string[], outdir: string): BuildOpt
   logLevel: 'warning',
 });
 
-/** Builds `dist/`: the CLI, its workflows, and the constructs with the bundles of the steps. */
+/** The console's page. Preact is bundled, so the page makes no request but to its own server. */
+export const getPageBundleOptions = (outdir: string): BuildOptions => ({
+  absWorkingDir: root,
+  entryPoints: { page: 'src/web/page/main.tsx', style: 'src/web/page/style.css' },
+  outdir,
+  bundle: true,
+  minify: true,
+  format: 'esm',
+  target: ['chrome123', 'firefox128', 'safari17.5'],
+  legalComments: 'eof',
+  logLevel: 'warning',
+});
+
+/** Builds `dist/`: the CLI, the console's page, the workflows, and the constructs with the bundles of the steps. */
 async function main(): Promise<void> {
   const { default: manifest } = await import('../package.json', { with: { type: 'json' } });
   const dist = join(root, 'dist');
   const { metafile } = await build(getCliBundleOptions(Object.keys(manifest.dependencies), dist));
   await removeStaleChunks(dist, new Set(Object.keys(metafile?.outputs ?? {}).map((output) => resolve(root, output))));
+  await build(getPageBundleOptions(join(dist, 'console')));
   const { emitWorkflows } = await import('./emit-workflows.ts');
   emitWorkflows(join(dist, 'workflows'));
   await build(getCdkBundleOptions(Object.keys(manifest.peerDependencies), dist));

@@ -1,0 +1,76 @@
+import { setImmediate } from 'node:timers/promises';
+import type { Page } from 'playwright-core';
+import { launchChromium } from '../test/support/console/browser.ts';
+import { startConsoleProgram } from '../test/support/console/program.ts';
+import { openToyConsole } from '../test/support/console/service.ts';
+import { buildToyVault, type ToyVault, writeToyFolder } from '../test/support/console/toy-vault.ts';
+import type { BenchResult } from './result.ts';
+
+const SIZE = { backups: 10_000, chainBackups: 120, members: 50 };
+const FIRST_VIEW_MS = 1000;
+const OTHER_VIEW_MS = 100;
+
+/** What each view shows once it has its data. */
+const VIEWS = {
+  backups: 'Backups of validator-1',
+  chain: 'Blocks 0 to',
+  members: '50 members',
+  recovery: 'To restore',
+};
+
+/**
+ * Times the built console in Chromium on a folder: from opening the link of a new process to the Overview, and from a
+ * click to each other view. Also counts the requests that polling would make in a bucket.
+ */
+export async function run(): Promise<BenchResult> {
+  const now = new Date();
+  const toy = await buildToyVault({ ...SIZE, now });
+  console.log(`requests of a poll, and of a minute of polls: ${(await countRequests(toy, now)).join(', ')}`);
+  await using folder = await writeToyFolder(toy);
+  await using browser = await launchChromium();
+  const page = await browser.newPage();
+  await using program = await startConsoleProgram(folder.args, folder);
+  await page.goto(await program.takeLink(), { waitUntil: 'commit' });
+  const first = await measureUntilShown(page, 'nodes restorable');
+  // A person reads the Overview first.
+  await page.waitForTimeout(2000);
+  const others: number[] = [];
+  for (const [view, text] of Object.entries(VIEWS)) {
+    others.push(await measureUntilShown(page, text, view));
+    console.log(`${view}: ${others.at(-1)?.toFixed(0)} ms`);
+  }
+  const slowest = Math.max(...others);
+  return {
+    name: 'console',
+    unit: 'ms',
+    ours: first,
+    peer: { name: `the slowest other view (goal: ${OTHER_VIEW_MS} ms)`, value: slowest },
+    ratio: first / slowest,
+    limit: { name: 'goal for the first view', value: FIRST_VIEW_MS },
+  };
+}
+
+/** By the page's own clock, up to the first frame with the text. Counts from the page's start unless it opens `view`. */
+const measureUntilShown = (page: Page, text: string, view?: string): Promise<number> =>
+  page.evaluate(`new Promise((resolve) => {
+    const start = ${view === undefined ? 0 : `(location.hash = '#/${view}', performance.now())`};
+    const check = () => document.body?.textContent.includes('${text}')
+      ? setTimeout(() => resolve(performance.now() - start))
+      : requestAnimationFrame(check);
+    requestAnimationFrame(check);
+  })`);
+
+async function countRequests(toy: ToyVault, now: Date): Promise<number[]> {
+  const { service, read, wait } = await openToyConsole(toy, now);
+  const poll = async (times: number) => {
+    for (let n = 0; n < times; n += 1) {
+      wait(5);
+      await service.readState();
+      await read('overview');
+      // Waits for what is read in the background.
+      for (let seen = -1; seen !== toy.vault.requests; await setImmediate()) seen = toy.vault.requests;
+    }
+  };
+  await poll(1);
+  return [await toy.vault.count(() => poll(1)), await toy.vault.count(() => poll(12))];
+}

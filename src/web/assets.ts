@@ -1,0 +1,36 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { PACKAGE_ROOT } from '../features/shared/package-root.ts';
+import { UsageError } from '../features/shared/usage-error.ts';
+
+/** The page's files by path. No part of a request is ever used as a file name. */
+export type Assets = ReadonlyMap<string, { readonly type: string; readonly text: string }>;
+
+const HTML = `<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<title>Ledgerhold</title>
+<link rel="icon" href="/icon.svg">
+<link rel="stylesheet" href="/style.css">
+<script type="module" src="/page.js"></script>
+</head>
+<body><noscript>The Ledgerhold console needs JavaScript.</noscript></body>
+</html>
+`;
+
+const ICON = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 24 24"><rect width="24" height="24" rx="5" fill="#2456b3"/><path d="M7 7.5h6M7 12h10M7 16.5h10" stroke="#fff" stroke-width="2" stroke-linecap="round"/></svg>`;
+
+export async function loadAssets(): Promise<Assets> {
+  const readBuiltFile = (name: string) =>
+    readFile(join(PACKAGE_ROOT, 'dist/console', name), 'utf8').catch((cause: unknown) => {
+      throw new UsageError('the console’s page is not built', 'Run `npm run build`.', { cause });
+    });
+  return new Map([
+    ['/', { type: 'text/html', text: HTML }],
+    ['/icon.svg', { type: 'image/svg+xml', text: ICON }],
+    ['/style.css', { type: 'text/css', text: await readBuiltFile('style.css') }],
+    ['/page.js', { type: 'text/javascript', text: await readBuiltFile('page.js') }],
+  ]);
+}

@@ -1,0 +1,30 @@
+import { shownJobs } from '../store.ts';
+import { Icon } from './icon.tsx';
+import { Sentence } from './text.tsx';
+
+function dismiss(id: number): void {
+  shownJobs.value = shownJobs.value.filter((job) => job.id !== id);
+}
+
+/** The progress and results of actions. They stay across views. */
+export const Jobs = () => (
+  <section class="jobs" aria-label="Actions" aria-live="polite">
+    {shownJobs.value.map(({ id, title, progress, outcome }) => (
+      <div key={id} class={`job ${outcome?.severity ?? 'active'}`}>
+        <Icon name={outcome?.severity ?? 'active'} />
+        <div>
+          <strong>{title}</strong>
+          <Sentence text={outcome?.message ?? progress ?? 'Running'} />
+          {outcome?.details.map((text) => (
+            <Sentence key={text} text={text} />
+          ))}
+        </div>
+        {outcome !== null && (
+          <button type="button" class="icon-button" aria-label={`Dismiss: ${title}`} onClick={() => dismiss(id)}>
+            <Icon name="close" />
+          </button>
+        )}
+      </div>
+    ))}
+  </section>
+);

@@ -1,0 +1,194 @@
+import type { ComponentChildren } from 'preact';
+import { useEffect, useId, useState } from 'preact/hooks';
+import type { NodeActivityJson, ProblemJson, Snapshot } from '../../../features/console/contract.ts';
+import { linkTo, route } from '../route.ts';
+import { isOutOfTouch, now, type Resource, state } from '../store.ts';
+import { Icon } from './icon.tsx';
+import { Ago, capitalize, Sentence, Text, type Tone } from './text.tsx';
+
+interface WithChildren {
+  children?: ComponentChildren;
+}
+
+export function Page({ title, above, tools, children }: WithChildren & PageProps) {
+  useEffect(() => {
+    document.title = `${title} · Ledgerhold`;
+  }, [title]);
+  return (
+    <div class="stack">
+      <div class="page-head">
+        <div>
+          {above}
+          <h1>{title}</h1>
+        </div>
+        <div class="buttons">{tools}</div>
+      </div>
+      {children}
+    </div>
+  );
+}
+
+interface PageProps {
+  title: string;
+  above?: ComponentChildren;
+  tools?: ComponentChildren;
+}
+
+interface PanelProps extends WithChildren {
+  title: string;
+  /** How far the panel's figures can be trusted. */
+  basis?: ComponentChildren;
+  tools?: ComponentChildren;
+  /** The command that shows or does the same. */
+  command?: string | undefined;
+}
+
+export function Panel({ title, basis, tools, command, children }: PanelProps) {
+  const id = useId();
+  return (
+    <section class="panel" aria-labelledby={id}>
+      <div class="panel-head">
+        <h2 id={id}>{title}</h2>
+        {basis}
+        <div class="buttons">{tools}</div>
+      </div>
+      <div class="panel-body">{children}</div>
+      {command !== undefined && <Command text={command} />}
+    </section>
+  );
+}
+
+export function Command({ text }: { text: string }) {
+  const [isCopied, setCopied] = useState(false);
+  const copy = async () => {
+    await navigator.clipboard.writeText(text);
+    setCopied(true);
+    setTimeout(() => setCopied(false), 2000);
+  };
+  return (
+    <div class="command">
+      <code>{text}</code>
+      <button
+        type="button"
+        class="icon-button"
+        aria-label={isCopied ? 'Copied' : 'Copy the command'}
+        title="Copy the command"
+        onClick={() => void copy()}
+      >
+        <Icon name={isCopied ? 'check' : 'copy'} />
+      </button>
+    </div>
+  );
+}
+
+export const Notice = ({ tone, title, children }: WithChildren & { tone: Tone; title: string }) => (
+  <div class={`notice ${tone}`} role={tone === 'fail' ? 'alert' : undefined}>
+    <Icon name={tone} />
+    <div>
+      <strong>
+        <Text text={title} />
+      </strong>
+      {children}
+    </div>
+  </div>
+);
+
+export const ProblemNotice = ({ problem }: { problem: ProblemJson }) => (
+  <Notice tone="fail" title={capitalize(problem.message)}>
+    <Sentence text={problem.remedy} />
+  </Notice>
+);
+
+export const Empty = ({ title, children }: WithChildren & { title: string }) => (
+  <div class="empty">
+    <strong>{title}</strong>
+    <p>{children}</p>
+  </div>
+);
+
+export const Loading = ({ text = 'Loading' }: { text?: string }) => (
+  <div class="loading" role="status">
+    <span class="note">{text}…</span>
+    <i />
+    <i />
+    <i />
+  </div>
+);
+
+interface LoadedProps<Data> {
+  view: Resource<Snapshot<Data>>;
+  /** For what is not polled, and so cannot go stale. */
+  isStatic?: boolean;
+  loadingText?: string;
+  children: (data: Data) => ComponentChildren;
+}
+
+/** Shows a view's data, or that it is loading or has failed. Data that could not be renewed stays, in grey. */
+export function Loaded<Data>({ view: { value, problem }, isStatic, loadingText, children }: LoadedProps<Data>) {
+  // The shell already says why nothing can be read.
+  const isExplained = isOutOfTouch.value || problem?.message === state.value.value?.fault?.message;
+  const notice = problem !== undefined && !isExplained && <ProblemNotice problem={problem} />;
+  if (value === undefined) {
+    if (problem === undefined) return <Loading {...(loadingText !== undefined && { text: loadingText })} />;
+    return notice || <Unreadable />;
+  }
+  const isOld = isStatic !== true && (isOutOfTouch.value || now.value > Date.parse(value.staleAt));
+  const isStale = problem !== undefined || isOld;
+  return (
+    <>
+      {notice}
+      {isStale && (
+        <p class="note" role="status">
+          Stale: this was read <Ago at={value.readAt} />, and may no longer be true.
+        </p>
+      )}
+      <div class={isStale ? 'stack stale' : 'stack'}>{children(value.data)}</div>
+    </>
+  );
+}
+
+const Unreadable = () => (
+  <div class="panel">
+    <Empty title="Nothing is known">This view fills in as soon as it can be read.</Empty>
+  </div>
+);
+
+export const Facts = ({ children }: WithChildren) => <dl class="facts">{children}</dl>;
+
+export const Fact = ({ label, children }: WithChildren & { label: string }) => (
+  <div>
+    <dt>{label}</dt>
+    <dd>{children}</dd>
+  </div>
+);
+
+interface NodePageProps {
+  title: string;
+  nodes: readonly NodeActivityJson[];
+  /** Shown if there is no node. */
+  empty: ComponentChildren;
+  tools?: (node: NodeActivityJson) => ComponentChildren;
+  children: (node: NodeActivityJson) => ComponentChildren;
+}
+
+/** A view of the node that the address names, or of the first one. */
+export function NodePage({ title, nodes, empty, tools, children }: NodePageProps) {
+  const [view = '', name] = route.value;
+  const node = name === undefined ? nodes[0] : nodes.find((each) => each.name === name);
+  const missing = nodes.length === 0 ? empty : <Empty title="There is no such node">Choose one above.</Empty>;
+  const fallback = isOutOfTouch.value ? <Unreadable /> : <div class="panel">{missing}</div>;
+  return (
+    <Page title={title} tools={node && tools?.(node)}>
+      {nodes.length > 0 && (
+        <nav class="tabs" aria-label="Nodes">
+          {nodes.map((each) => (
+            <a key={each.name} href={linkTo(view, each.name)} aria-current={each === node ? 'true' : undefined}>
+              {each.name}
+            </a>
+          ))}
+        </nav>
+      )}
+      {node === undefined ? fallback : children(node)}
+    </Page>
+  );
+}

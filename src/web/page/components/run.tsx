@@ -1,0 +1,142 @@
+import { formatBytes } from '../../../core/format-bytes.ts';
+import type { CaptureJson, NodeActivityJson, RunJson } from '../../../features/console/contract.ts';
+import { formatDuration, formatNumber, formatPercent, formatPosition, formatTime } from '../format.ts';
+import { now } from '../store.ts';
+import { Notice, Panel } from './layout.tsx';
+import { Table } from './table.tsx';
+import { Ago, Basis, Note, Sentence, Status, Text } from './text.tsx';
+
+export const Meter = ({ fraction, label, tone }: { fraction: number; label: string; tone?: string }) => (
+  <div class={`meter ${tone ?? ''}`} role="img" aria-label={label}>
+    <i style={{ width: formatPercent(fraction) }} />
+  </div>
+);
+
+/** The captures of a run on one time axis, each with the position that it has read. */
+export function Timeline({ captures, isLive }: { captures: readonly CaptureJson[]; isLive: boolean }) {
+  const spans = captures
+    .map((capture) => {
+      const start = capture.startedAt === null ? undefined : Date.parse(capture.startedAt);
+      const open = isLive && start !== undefined ? Math.max(start, now.value) : start;
+      return { capture, start, end: capture.endedAt === null ? open : Date.parse(capture.endedAt) };
+    })
+    .toSorted((a, b) => (a.start ?? Number.MAX_VALUE) - (b.start ?? Number.MAX_VALUE));
+  const first = Math.min(...spans.flatMap(({ start }) => start ?? []));
+  const length = Math.max(1, ...spans.map(({ end = first }) => end - first || 0));
+  return (
+    <Table
+      rows={spans}
+      getKey={({ capture }) => capture.component}
+      columns={[
+        {
+          title: 'Component',
+          kind: 'wide',
+          cell: ({ capture }) => (
+            <>
+              <strong>{capture.component}</strong>
+              <Note>
+                <Text text={capture.source ?? ''} />
+              </Note>
+            </>
+          ),
+        },
+        {
+          title: 'Timeline',
+          kind: 'wide',
+          cell: ({ capture, start, end = 0 }) => {
+            if (start === undefined || (!isLive && capture.endedAt === null))
+              return isLive ? <Note>Waiting</Note> : <Status tone="fail">Its receipt cannot be read</Status>;
+            const took = formatDuration((end - start) / 1000);
+            const offset = `from +${formatDuration((start - first) / 1000)}`;
+            return (
+              <>
+                <div class={capture.endedAt === null ? 'meter span live' : 'meter span'}>
+                  <i
+                    style={{
+                      left: formatPercent((start - first) / length),
+                      width: formatPercent((end - start) / length),
+                    }}
+                  />
+                </div>
+                <Note>{capture.endedAt === null ? `Capturing for ${took}, ${offset}` : `${took}, ${offset}`}</Note>
+              </>
+            );
+          },
+        },
+        { title: 'Position', cell: ({ capture }) => <Position reading={capture.reading} /> },
+        {
+          title: 'Stored',
+          kind: 'number',
+          cell: ({ capture }) => (
+            <>
+              {capture.bytes === null ? '–' : formatBytes(capture.bytes)}
+              <Note>{capture.encodings.join(', ')}</Note>
+            </>
+          ),
+        },
+      ]}
+    />
+  );
+}
+
+function Position({ reading }: { reading: CaptureJson['reading'] }) {
+  if (reading?.status === 'unknown') {
+    return (
+      <Status tone="unknown">
+        <Text text={reading.reason} />
+      </Status>
+    );
+  }
+  if (reading === null || reading.counters.length === 0) return <>–</>;
+  return (
+    <>
+      {reading.counters.map(({ name, scope, value, unit }) => (
+        <div key={`${name} ${scope}`} title={scope}>
+          <span class="muted">{name}</span> {formatPosition(value, unit)}
+        </div>
+      ))}
+    </>
+  );
+}
+
+function ChainProgress({ blocks }: { blocks: RunJson['blocks'] }) {
+  if (blocks === null) return <p>The validators are being asked which block they agree on.</p>;
+  const total = Math.max(0, blocks.last - blocks.first + 1);
+  const text = `${formatNumber(blocks.exported)} of ${formatNumber(total)} blocks exported, up to block ${formatNumber(blocks.last)}`;
+  return (
+    <>
+      <p>{text}</p>
+      <Meter fraction={total === 0 ? 1 : blocks.exported / total} label={text} tone="live" />
+    </>
+  );
+}
+
+export function RunPanel({ node: { run, isChain } }: { node: NodeActivityJson }) {
+  if (run === null) return null;
+  const started = (
+    <Status tone="active">
+      Started <Ago at={run.since} />
+    </Status>
+  );
+  return (
+    <Panel title="Backup in progress" basis={<Basis kind="recorded" />} tools={started}>
+      {isChain ? (
+        <div class="padded">
+          <ChainProgress blocks={run.blocks} />
+        </div>
+      ) : (
+        <Timeline captures={run.captures} isLive />
+      )}
+    </Panel>
+  );
+}
+
+export function LastFailure({ node: { lastFailure } }: { node: NodeActivityJson }) {
+  if (lastFailure === null) return null;
+  return (
+    <Notice tone="warn" title={`A run failed at ${formatTime(lastFailure.at)}`}>
+      <Sentence text={lastFailure.message} />
+      {lastFailure.remedy !== undefined && <Sentence text={lastFailure.remedy} />}
+    </Notice>
+  );
+}

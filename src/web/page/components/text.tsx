@@ -1,0 +1,112 @@
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import type { SignatureJson, VerificationJson } from '../../../features/console/contract.ts';
+import { formatRelativeTime, formatTime } from '../format.ts';
+import { now, state } from '../store.ts';
+import { Icon } from './icon.tsx';
+
+/** `ok` is green, and only for what a check has found good. */
+export type Tone = 'ok' | 'warn' | 'fail' | 'unknown' | 'neutral' | 'active';
+
+const MAX_TEXT_LENGTH = 600;
+
+/** Text from the vault or a server. What is between backticks is a command; a very long text is folded. */
+export function Text({ text }: { text: string }) {
+  const [isOpen, setOpen] = useState(false);
+  const isLong = text.length > MAX_TEXT_LENGTH;
+  const shown = isLong && !isOpen ? `${text.slice(0, MAX_TEXT_LENGTH)}…` : text;
+  return (
+    <>
+      {shown.split(/`([^`]+)`/).map((part, n) => (n % 2 === 1 ? <code key={n}>{part}</code> : part))}
+      {isLong && (
+        <button type="button" class="link" onClick={() => setOpen(!isOpen)}>
+          {isOpen ? 'Show less' : 'Show all'}
+        </button>
+      )}
+    </>
+  );
+}
+
+/** Messages start in lower case. A first word that may be a name stays as it is. */
+export function capitalize(text: string): string {
+  const [first = ''] = text.split(' ', 1);
+  const isName = !/^[a-z]+$/.test(first) || state.peek().value?.nodes.some(({ name }) => name === first) === true;
+  return isName ? text : text.charAt(0).toUpperCase() + text.slice(1);
+}
+
+export const Sentence = ({ text }: { text: string }) => (
+  <p>
+    <Text text={`${capitalize(text)}${/[.!?]$/.test(text) ? '' : '.'}`} />
+  </p>
+);
+
+export const Status = ({ tone, children }: { tone: Tone; children: ComponentChildren }) => (
+  <span class={`status ${tone}`}>
+    <Icon name={tone} />
+    <span>{children}</span>
+  </span>
+);
+
+export const Note = ({ children }: { children: ComponentChildren }) => <span class="note">{children}</span>;
+
+export const Ago = ({ at }: { at: string }) => (
+  <time dateTime={at} title={formatTime(at)}>
+    {formatRelativeTime(at, now.value)}
+  </time>
+);
+
+/** A time, and below it how long ago that was. */
+export const When = ({ at }: { at: string }) => (
+  <>
+    <time dateTime={at}>{formatTime(at)}</time>
+    <Note>{formatRelativeTime(at, now.value)}</Note>
+  </>
+);
+
+export const Digest = ({ value }: { value: string }) => (
+  <code class="plain" title={value}>
+    {value.slice(0, 12)}…
+  </code>
+);
+
+export type BasisKind = 'verified' | 'recorded' | 'unknown';
+
+const BASIS_MEANINGS = {
+  verified: 'Checked here against a trusted key',
+  recorded: 'As it was recorded; not checked here',
+  unknown: 'Could not be determined',
+};
+
+/** Says how far a figure can be trusted. With `at`, also when it was verified, and with which key. */
+export function Basis({ kind, at }: { kind: BasisKind; at?: string | undefined }) {
+  const [key, ...others] = state.value.value?.keys ?? [];
+  const keys = others.length > 0 ? `${others.length + 1} keys` : `key ${key?.slice(0, 8)}`;
+  return (
+    <span class={`basis basis-${kind}`} title={BASIS_MEANINGS[kind]}>
+      <Icon name={kind} />
+      <span>
+        {capitalize(kind)}
+        {kind === 'verified' && at !== undefined && (
+          <>
+            {' '}
+            <Ago at={at} />
+            {key !== undefined && `, ${keys}`}
+          </>
+        )}
+      </span>
+    </span>
+  );
+}
+
+/** What `verify` has found, or "Recorded" if it has not run in this console. */
+export function VerificationBasis({ verification }: { verification: VerificationJson | null }) {
+  if (verification === null) return <Basis kind="recorded" />;
+  if (verification.status === 'violated') return <Status tone="fail">Failed verification</Status>;
+  return <Basis kind={verification.status === 'proven' ? 'verified' : 'unknown'} at={verification.at} />;
+}
+
+export const SIGNATURE_FAULTS: Readonly<Partial<Record<NonNullable<SignatureJson>, readonly [Tone, string]>>> = {
+  wrong: ['fail', 'Wrong signature'],
+  missing: ['fail', 'Signature missing'],
+  untrusted: ['warn', 'Unknown signer'],
+};

@@ -1,0 +1,48 @@
+const UNITS = [
+  [86_400, 'd'],
+  [3600, 'h'],
+  [60, 'min'],
+  [1, 's'],
+] as const;
+
+/** `320 ms`, `1.4 s`, `3 min 20 s`, `2 d 4 h`: at most the two largest units. */
+export function formatDuration(seconds: number): string {
+  if (seconds > 0 && seconds < 0.9995) return `${Math.max(1, Math.round(seconds * 1000))} ms`;
+  if (seconds < 10) return `${Number(Math.max(0, seconds).toFixed(1))} s`;
+  const total = Math.round(seconds);
+  const first = UNITS.findIndex(([size]) => total >= size);
+  return UNITS.slice(first, first + 2)
+    .map(([size, unit], n) => [Math.floor((n === 0 ? total : total % (UNITS[first]?.[0] ?? 1)) / size), unit] as const)
+    .filter(([count]) => count > 0)
+    .map(([count, unit]) => `${count} ${unit}`)
+    .join(' ');
+}
+
+/** Like `formatDuration`, but seconds count only in the first minute, so that the page stays still. */
+export const formatAge = (seconds: number): string =>
+  formatDuration(seconds < 60 ? Math.floor(seconds) : Math.floor(seconds / 60) * 60);
+
+export function formatRelativeTime(instant: string, now: number): string {
+  const seconds = (now - Date.parse(instant)) / 1000;
+  if (Math.abs(seconds) < 10) return 'just now';
+  return seconds < 0 ? `in ${formatAge(-seconds)}` : `${formatAge(seconds)} ago`;
+}
+
+/** `2026-11-21 09:00 UTC`. The vault and the commands use UTC too. */
+export const formatTime = (instant: string): string => `${instant.slice(0, 10)} ${instant.slice(11, 16)} UTC`;
+
+export const formatNumber = (value: number | bigint): string => value.toLocaleString('en-US');
+
+/** A ledger's counter. It may exceed 2^53, and one in microseconds is a time. */
+export function formatPosition(value: string, unit: string): string {
+  if (!/^-?\d+$/.test(value)) return value;
+  const date = new Date(Number(BigInt(value) / 1000n));
+  if (unit !== 'microseconds' || value.startsWith('-') || Number.isNaN(date.getTime()))
+    return formatNumber(BigInt(value));
+  return `${date.toISOString().slice(0, -1).replace('T', ' ')}${value.padStart(3, '0').slice(-3)}`;
+}
+
+export const formatFrequency = (timesADay: number): string =>
+  `${['Once', 'Twice'][timesADay - 1] ?? `${timesADay} times`} a day`;
+
+export const formatPercent = (fraction: number): string => `${100 * Math.min(1, Math.max(0, fraction || 0))}%`;

@@ -1,0 +1,12 @@
+import { signal } from '@preact/signals';
+
+const readRoute = (): readonly string[] => location.hash.replace(/^#\/?/, '').split('/').filter(Boolean);
+
+/** The parts of the address after `#/`, such as `backups`, `validator-1`, `7`. */
+export const route = signal(readRoute());
+
+export function updateRoute(): void {
+  route.value = readRoute();
+}
+
+export const linkTo = (...parts: readonly (string | number)[]): string => `#/${parts.join('/')}`;

@@ -1,0 +1,140 @@
+import { formatBytes } from '../../../core/format-bytes.ts';
+import type { ViewData } from '../../../features/console/contract.ts';
+import { ActionButton } from '../components/buttons.tsx';
+import { Empty, Fact, Facts, Loaded, Notice, Page, Panel } from '../components/layout.tsx';
+import { Timeline } from '../components/run.tsx';
+import { Table } from '../components/table.tsx';
+import { Note, Sentence, Status, Text, When } from '../components/text.tsx';
+import { formatDuration, formatPosition } from '../format.ts';
+import { linkTo } from '../route.ts';
+import { useView } from '../store.ts';
+import { Consistency, Evidence, Retention } from './backups.tsx';
+
+type Backup = ViewData<'backup'>;
+type Comparison = Backup['positions']['comparisons'][number];
+
+export function BackupView({ node, seq }: { node: string; seq: string }) {
+  const view = useView('backup', { node, seq });
+  const id = `${node}/${seq}`;
+  const isKept = view.value?.data.expiredBecause === null;
+  return (
+    <Page
+      title={`Backup ${id}`}
+      above={<a href={linkTo('backups', node)}>All backups of {node}</a>}
+      tools={isKept && <ActionButton action={{ kind: 'verify', backup: id }} label="Verify" isPrimary />}
+    >
+      <Loaded view={view}>
+        {(backup) => (
+          <>
+            <Panel title="Summary" basis={<Evidence backup={backup} />} command={backup.commands.verify}>
+              <Facts>
+                <Fact label="Sealed">
+                  <When at={backup.sealedAt} />
+                </Fact>
+                <Fact label="Consistency">
+                  <Consistency backup={backup} />
+                </Fact>
+                <Fact label="Reason">
+                  {backup.reason}
+                  <Note>slot {backup.slot}</Note>
+                </Fact>
+                <Fact label="Size">{formatBytes(backup.bytes)}</Fact>
+                <Fact label="Retention">
+                  <Retention backup={backup} />
+                </Fact>
+              </Facts>
+            </Panel>
+            <Panel title="Captures" basis={<Evidence backup={backup} />} command={backup.commands.show}>
+              <Timeline captures={backup.captures} isLive={false} />
+            </Panel>
+            <Panel title="Positions" basis={<Evidence backup={backup} />} command={backup.commands.show}>
+              <Positions backup={backup} />
+            </Panel>
+            <Panel
+              title="Manifest"
+              basis={<Evidence backup={backup} />}
+              command={isKept ? backup.commands.restore : backup.commands.show}
+            >
+              <dl class="pairs">
+                {[
+                  ['SHA-256', backup.manifest],
+                  ['signer', backup.signer],
+                  ['ledger', backup.protocol],
+                  ...Object.entries(backup.facts),
+                ].map(([label = '', text = '']) => (
+                  <Fact key={label} label={label}>
+                    <Text text={text} />
+                  </Fact>
+                ))}
+              </dl>
+            </Panel>
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+function Positions({ backup: { positions, verification } }: { backup: Backup }) {
+  const reasons =
+    positions.status === 'unknown' ? positions.reasons : positions.status === 'violated' ? positions.violations : [];
+  const side = ({ component, counter, value }: Comparison['lower'], unit: string) => (
+    <>
+      <strong>{formatPosition(value, unit)}</strong>
+      <Note>
+        {component}, {counter}
+      </Note>
+    </>
+  );
+  const result = ({ difference, unit }: Comparison) => {
+    const distance = difference.replace('-', '');
+    const gap = unit === 'microseconds' ? formatDuration(Number(distance) / 1e6) : formatPosition(distance, unit);
+    if (Number(difference) > 0) return <Status tone="fail">Reader is {gap} ahead</Status>;
+    const tone = verification?.status === 'proven' ? 'ok' : 'neutral';
+    return <Status tone={tone}>{distance === '0' ? 'Equal' : `Reader is ${gap} behind`}</Status>;
+  };
+  return (
+    <>
+      {reasons.length > 0 && (
+        <div class="padded">
+          <Notice tone={positions.status === 'violated' ? 'fail' : 'warn'} title="The databases may not fit together">
+            {reasons.map((reason) => (
+              <Sentence key={reason} text={reason} />
+            ))}
+          </Notice>
+        </div>
+      )}
+      {positions.comparisons.length + reasons.length === 0 && (
+        <Empty title="Nothing to compare">No part of this backup reads from another.</Empty>
+      )}
+      {positions.comparisons.length > 0 && (
+        <>
+          <p class="padded muted">
+            A database that reads from another must not be ahead of it, or the restored node forks.
+          </p>
+          <Table
+            rows={positions.comparisons}
+            getKey={(each) => JSON.stringify(each)}
+            columns={[
+              {
+                title: 'Rule',
+                kind: 'wide',
+                cell: ({ law, scope = '' }) => (
+                  <>
+                    <Text text={law} />
+                    <Note>
+                      <span title={scope}>{scope.length > 40 ? `${scope.slice(0, 40)}…` : scope}</span>
+                    </Note>
+                  </>
+                ),
+              },
+              { title: 'Reader', cell: ({ lower, unit }) => side(lower, unit) },
+              { title: 'Source', cell: ({ upper, unit }) => side(upper, unit) },
+              { title: 'Result', kind: 'wide', cell: result },
+            ]}
+          />
+        </>
+      )}
+    </>
+  );
+}

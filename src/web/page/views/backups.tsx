@@ -1,0 +1,178 @@
+import { useState } from 'preact/hooks';
+import { formatBytes } from '../../../core/format-bytes.ts';
+import type { NodeActivityJson, ProblemJson, ViewData } from '../../../features/console/contract.ts';
+import { fetchView, toProblem } from '../api.ts';
+import { ActionButton } from '../components/buttons.tsx';
+import { Icon } from '../components/icon.tsx';
+import { Empty, Loaded, NodePage, Panel, ProblemNotice } from '../components/layout.tsx';
+import { LastFailure, RunPanel } from '../components/run.tsx';
+import { type Column, Table } from '../components/table.tsx';
+import { capitalize, Note, SIGNATURE_FAULTS, Status, Text, VerificationBasis, When } from '../components/text.tsx';
+import { formatNumber } from '../format.ts';
+import { linkTo } from '../route.ts';
+import { useView } from '../store.ts';
+
+type Row = ViewData<'backups'>['backups'][number];
+export type BackupSummary = Exclude<Row, { readonly problem: unknown }>;
+type Decisions = ViewData<'retention'>['decisions'];
+
+export const BackupsView = ({ nodes }: { nodes: readonly NodeActivityJson[] }) => (
+  <NodePage
+    title="Backups"
+    nodes={nodes}
+    empty={<Empty title="No backups of databases or keys">A chain’s blocks are under Chain.</Empty>}
+    tools={(node) => <BackUpButton node={node} />}
+  >
+    {(node) => (
+      <>
+        <RunPanel node={node} />
+        <LastFailure node={node} />
+        <BackupList key={node.name} node={node} />
+      </>
+    )}
+  </NodePage>
+);
+
+export const BackUpButton = ({ node }: { node: NodeActivityJson }) =>
+  node.isConfigured ? (
+    <ActionButton action={{ kind: 'backup', node: node.name }} label="Back up now" isPrimary />
+  ) : null;
+
+function BackupList({ node }: { node: NodeActivityJson }) {
+  const [from, setFrom] = useState<number | undefined>(undefined);
+  const [retention, setRetention] = useState<{ decisions?: Decisions; problem?: ProblemJson; isBusy?: true }>({});
+  const view = useView('backups', { node: node.name, from });
+  const explain = async () => {
+    setRetention({ isBusy: true });
+    setRetention(
+      await fetchView('retention', { node: node.name }).then(
+        ({ data }) => data,
+        (error: unknown) => ({ problem: toProblem(error) }),
+      ),
+    );
+  };
+  const pageButton = (label: string, target: number | null) => (
+    <button
+      type="button"
+      aria-disabled={target === null}
+      onClick={() => target !== null && setFrom(target === node.newest ? undefined : target)}
+    >
+      {label}
+    </button>
+  );
+  return (
+    <Loaded view={view}>
+      {({ backups, newer, older, command }) => (
+        <>
+          {retention.problem !== undefined && <ProblemNotice problem={retention.problem} />}
+          <Panel
+            title={`Backups of ${node.name}`}
+            command={command}
+            tools={
+              <>
+                {node.isConfigured && backups.length > 0 && (
+                  <button type="button" onClick={() => void explain()}>
+                    {retention.isBusy && <Icon name="active" />}
+                    Why is each kept?
+                  </button>
+                )}
+                {(newer ?? older) !== null && (
+                  <>
+                    <Note>
+                      {formatNumber(backups[0]?.seq ?? 0)} to {formatNumber(backups.at(-1)?.seq ?? 0)}
+                    </Note>
+                    {pageButton('Newer', newer)}
+                    {pageButton('Older', older)}
+                  </>
+                )}
+              </>
+            }
+          >
+            {backups.length === 0 ? (
+              <Empty title="No backups yet">
+                <Text text={`Take the first with \`ledgerhold backup --node ${node.name}\`.`} />
+              </Empty>
+            ) : (
+              <Table rows={backups} getKey={({ id }) => id} columns={listColumns(node.name, retention.decisions)} />
+            )}
+          </Panel>
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+const ifReadable =
+  (cell: Column<BackupSummary>['cell']): Column<Row>['cell'] =>
+  (row) =>
+    'problem' in row ? '–' : cell(row);
+
+const listColumns = (node: string, decisions: Decisions | undefined): Column<Row>[] => [
+  {
+    title: 'Backup',
+    cell: (row) => (
+      <>
+        <a href={linkTo('backups', node, row.seq)}>
+          <strong>{row.id}</strong>
+        </a>
+        <Note>{'problem' in row ? '' : row.reason}</Note>
+      </>
+    ),
+  },
+  { title: 'Sealed', cell: ifReadable(({ sealedAt }) => <When at={sealedAt} />) },
+  {
+    title: 'Consistency',
+    cell: (row) =>
+      'problem' in row ? (
+        <>
+          <Status tone="fail">Unreadable</Status>
+          <Note>
+            <Text text={`${row.problem.message}. ${row.problem.remedy}`} />
+          </Note>
+        </>
+      ) : (
+        <Consistency backup={row} />
+      ),
+  },
+  { title: 'Evidence', cell: ifReadable((backup) => <Evidence backup={backup} />) },
+  { title: 'Retention', cell: ifReadable((backup) => <Retention backup={backup} decision={decisions?.[backup.id]} />) },
+  { title: 'Size', kind: 'number', cell: ifReadable(({ bytes }) => formatBytes(bytes)) },
+];
+
+export function Consistency({ backup: { verdict, verification, lacksIdentities } }: { backup: BackupSummary }) {
+  return (
+    <>
+      {verdict === 'proven' && (
+        <Status tone={verification?.status === 'proven' ? 'ok' : 'neutral'}>Fits together</Status>
+      )}
+      {verdict === 'unknown' && <Status tone="warn">Not known to fit</Status>}
+      {verdict === 'violated' && <Status tone="fail">Does not fit</Status>}
+      {lacksIdentities && (
+        <Note>
+          <Status tone="warn">Without identities</Status>
+        </Note>
+      )}
+    </>
+  );
+}
+
+export function Evidence({ backup: { signature, verification } }: { backup: BackupSummary }) {
+  const fault = signature === null ? undefined : SIGNATURE_FAULTS[signature];
+  if (fault !== undefined) return <Status tone={fault[0]}>{fault[1]}</Status>;
+  return <VerificationBasis verification={verification} />;
+}
+
+export function Retention({ backup, decision }: { backup: BackupSummary; decision?: Decisions[string] | undefined }) {
+  const { expiredBecause } = backup;
+  const kept = decision?.keep === false ? 'expires next' : 'kept';
+  return (
+    <>
+      <span class={expiredBecause === null ? undefined : 'muted'}>
+        {capitalize(expiredBecause === null ? kept : 'expired')}
+      </span>
+      <Note>
+        <Text text={(expiredBecause ?? decision?.reasons ?? []).join('; ')} />
+      </Note>
+    </>
+  );
+}

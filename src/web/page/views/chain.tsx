@@ -1,0 +1,292 @@
+import { useState } from 'preact/hooks';
+import { formatBytes } from '../../../core/format-bytes.ts';
+import type { NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
+import { ActionButton, DownloadButton } from '../components/buttons.tsx';
+import { Empty, Fact, Facts, Loaded, NodePage, Notice, Panel } from '../components/layout.tsx';
+import { LastFailure, RunPanel } from '../components/run.tsx';
+import { Table } from '../components/table.tsx';
+import { Ago, Basis, Digest, Note, Sentence, Status, Text, VerificationBasis, When } from '../components/text.tsx';
+import { formatFrequency, formatNumber, formatTime } from '../format.ts';
+import { isAllowed, startAction, useView } from '../store.ts';
+import { BackUpButton } from './backups.tsx';
+
+type Chain = ViewData<'chain'>;
+type Schedule = NonNullable<Chain['schedule']>;
+
+export const ChainView = ({ nodes }: { nodes: readonly NodeActivityJson[] }) => (
+  <NodePage
+    title="Chain"
+    nodes={nodes}
+    empty={
+      <Empty title="No chain">
+        The blocks of an Ethereum network appear here once the config or the vault has one.
+      </Empty>
+    }
+    tools={(node) => (
+      <>
+        {node.newest > 0 && <ActionButton action={{ kind: 'verify' }} label="Verify" />}
+        <BackUpButton node={node} />
+      </>
+    )}
+  >
+    {(node) => <ChainDetails key={node.name} node={node} />}
+  </NodePage>
+);
+
+function ChainDetails({ node }: { node: NodeActivityJson }) {
+  const [backups, setBackups] = useState<number | undefined>(undefined);
+  const view = useView('chain', { node: node.name, backups });
+  return (
+    <>
+      <RunPanel node={node} />
+      <LastFailure node={node} />
+      <Loaded view={view}>
+        {(chain) => (
+          <>
+            {chain.replaced.map(({ first, last, at, set }) => (
+              <Notice key={set} tone="warn" title={`Final blocks ${first} to ${last} were replaced`}>
+                <Sentence text={`This was found at ${formatTime(at)}. Backup ${set} has the earlier branch`} />
+              </Notice>
+            ))}
+            <Coverage chain={chain} />
+            <div class="columns">
+              <SchedulePanel node={node} chain={chain} />
+              <Validators chain={chain} />
+            </div>
+            <Files node={node.name} chain={chain} onMore={setBackups} />
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+/** A verification covers the chain only until it grows. */
+function ChainBasis({ chain: { verification, head } }: { chain: Chain }) {
+  if (verification?.status !== 'proven' || verification.lastBlock === (head?.number ?? null))
+    return <VerificationBasis verification={verification} />;
+  return (
+    <span class="note">
+      <Basis kind="recorded" /> · verified up to block {formatNumber(verification.lastBlock ?? 0)}
+    </span>
+  );
+}
+
+function Coverage({ chain }: { chain: Chain }) {
+  const { head, sealedAt, backlog, files, commands } = chain;
+  if (head === null || sealedAt === null) {
+    return (
+      <Panel title="Coverage" command={commands.backup}>
+        <Empty title="No blocks are backed up yet">The first backup exports the chain from genesis.</Empty>
+      </Panel>
+    );
+  }
+  const ranges = files.filter(({ isCanonical }) => isCanonical).toReversed();
+  const earlier = ranges[0]?.first ?? head.number + 1;
+  const missing = Math.max(0, (backlog?.newest ?? 0) - head.number);
+  const segment = (first: number, last: number, kind?: string) => (
+    <i key={first} class={kind} style={{ flexGrow: String(last - first + 1) }} title={`Blocks ${first} to ${last}`} />
+  );
+  return (
+    <Panel title="Coverage" basis={<ChainBasis chain={chain} />} command={commands.verify}>
+      <Facts>
+        <Fact label="Backed up">
+          <span class="figure">Blocks 0 to {formatNumber(head.number)}</span>
+        </Fact>
+        <Fact label="Last backup">
+          <When at={sealedAt} />
+        </Fact>
+        <Fact label="Newest block">
+          <Digest value={head.hash} />
+        </Fact>
+        <Fact label="Left out by that backup">
+          {missing === 0 ? 'Nothing' : <Status tone="warn">{formatNumber(missing)} blocks</Status>}
+          <Note>
+            <Text text={backlog?.causes.join('; ') ?? ''} />
+          </Note>
+        </Fact>
+      </Facts>
+      <div class="padded">
+        <div
+          class={ranges.length > 60 ? 'coverage dense' : 'coverage'}
+          role="img"
+          aria-label={`Blocks 0 to ${head.number}`}
+        >
+          {earlier > 0 && segment(0, earlier - 1)}
+          {ranges.map(({ first, last }) => segment(first, last))}
+          {missing > 0 && segment(head.number + 1, head.number + missing, 'missing')}
+        </div>
+        <div class="axis">
+          <span>Genesis</span>
+          <span>Block {formatNumber(head.number + missing)}</span>
+        </div>
+      </div>
+    </Panel>
+  );
+}
+
+function SchedulePanel({ node, chain: { schedule, commands } }: { node: NodeActivityJson; chain: Chain }) {
+  if (schedule === null) {
+    return (
+      <Panel title="Schedule" basis={<Basis kind="unknown" />} command={commands.schedule}>
+        <Empty title="The vault has no schedule">It is in the config, which this console does not have.</Empty>
+      </Panel>
+    );
+  }
+  return (
+    <Panel title="Schedule" basis={<Basis kind="recorded" />} command={commands.schedule}>
+      <Facts>
+        <Fact label="Scheduled backups">
+          <span class="figure">{schedule.enabled ? formatFrequency(schedule.timesADay) : 'Off'}</span>
+        </Fact>
+        <Fact label="Set by">
+          <Text text={schedule.by ?? 'The config'} />
+          <Note>{schedule.at !== null && <Ago at={schedule.at} />}</Note>
+        </Fact>
+      </Facts>
+      {node.isConfigured && isAllowed('schedule') && <ScheduleForm node={node.name} schedule={schedule} />}
+    </Panel>
+  );
+}
+
+const FREQUENCIES = [1, 2, 3, 4] as const;
+
+function ScheduleForm({ node, schedule }: { node: string; schedule: Schedule }) {
+  const [changes, setChanges] = useState<Partial<Schedule>>({});
+  const { enabled, timesADay } = { ...schedule, ...changes };
+  const save = (event: SubmitEvent) => {
+    event.preventDefault();
+    void startAction({ kind: 'schedule', node, enabled, timesADay }, 'Save the schedule');
+  };
+  return (
+    <form class="padded fields" onSubmit={save}>
+      <label class="choice">
+        <input
+          type="checkbox"
+          checked={enabled}
+          onChange={({ currentTarget }) => setChanges({ ...changes, enabled: currentTarget.checked })}
+        />
+        Enabled
+      </label>
+      <select
+        aria-label="Frequency"
+        value={timesADay}
+        onChange={({ currentTarget }) =>
+          setChanges({ ...changes, timesADay: FREQUENCIES[currentTarget.selectedIndex] ?? timesADay })
+        }
+      >
+        {FREQUENCIES.map((each) => (
+          <option key={each} value={each}>
+            {formatFrequency(each)}
+          </option>
+        ))}
+      </select>
+      <button type="submit">Save</button>
+    </form>
+  );
+}
+
+const ANSWERS = {
+  agrees: ['neutral', 'Agreed'],
+  behind: ['warn', 'Behind'],
+  silent: ['warn', 'Unreachable'],
+  differs: ['fail', 'Has another block'],
+  'another chain': ['fail', 'On another chain'],
+} as const;
+
+function Validators({ chain }: { chain: Chain }) {
+  const { evidence, commands } = chain;
+  if (evidence === null) {
+    return (
+      <Panel title="Validators" basis={<Basis kind="unknown" />} command={commands.verify}>
+        <Empty title="No answers yet">Each backup asks the validators which block they agree on.</Empty>
+      </Panel>
+    );
+  }
+  const { end, answers, rule } = evidence;
+  return (
+    <Panel
+      title={`Validators on block ${formatNumber(end.number)}`}
+      basis={<ChainBasis chain={chain} />}
+      tools={<Note>{rule} must agree</Note>}
+      command={commands.verify}
+    >
+      <Table
+        rows={answers}
+        getKey={({ validator, number }) => `${validator} ${number}`}
+        columns={[
+          { title: 'Validator', cell: ({ validator }) => <Text text={validator} /> },
+          {
+            title: 'Answer',
+            cell: ({ outcome, detail = '' }) => (
+              <>
+                <Status tone={ANSWERS[outcome][0]}>{ANSWERS[outcome][1]}</Status>
+                <Note>
+                  <Text text={detail} />
+                </Note>
+              </>
+            ),
+          },
+          { title: 'Block hash', cell: ({ hash }) => (hash === null ? '–' : <Digest value={hash} />) },
+        ]}
+      />
+    </Panel>
+  );
+}
+
+function Files({ node, chain, onMore }: { node: string; chain: Chain; onMore: (backups: number) => void }) {
+  const { files, more, head, commands } = chain;
+  const downloads = head !== null && (
+    <>
+      <DownloadButton view="history" query={{ node, format: 'json' }} label="Download history" />
+      <DownloadButton view="history" query={{ node, format: 'kaleido' }} label="In Kaleido’s format" />
+    </>
+  );
+  return (
+    <Panel
+      title="History"
+      basis={head !== null && <ChainBasis chain={chain} />}
+      tools={downloads}
+      command={commands.history}
+    >
+      {files.length === 0 ? (
+        <Empty title="No files">
+          {head === null ? 'Each backup adds its blocks here.' : 'The newest backups found no new blocks.'}
+        </Empty>
+      ) : (
+        <Table
+          rows={files}
+          getKey={({ name }) => name}
+          columns={[
+            {
+              title: 'Blocks',
+              kind: 'wide',
+              cell: ({ first, last, name, isCanonical }) => (
+                <>
+                  <strong>
+                    {formatNumber(first)} to {formatNumber(last)}
+                  </strong>{' '}
+                  {!isCanonical && <Status tone="warn">Replaced by a reorganisation</Status>}
+                  <Note>
+                    <Text text={name} />
+                  </Note>
+                </>
+              ),
+            },
+            { title: 'Exported', cell: ({ exportedAt }) => <When at={exportedAt} /> },
+            { title: 'SHA-256', cell: ({ sha256 }) => <Digest value={sha256} /> },
+            { title: 'Transactions', kind: 'number', cell: ({ transactions }) => formatNumber(transactions) },
+            { title: 'Size', kind: 'number', cell: ({ bytes }) => formatBytes(bytes) },
+          ]}
+        />
+      )}
+      {more !== null && (
+        <div class="padded">
+          <button type="button" onClick={() => onMore(more)}>
+            Show older files
+          </button>
+        </div>
+      )}
+    </Panel>
+  );
+}

@@ -1,0 +1,202 @@
+import { formatBytes } from '../../../core/format-bytes.ts';
+import { formatCount } from '../../../core/format-count.ts';
+import type { ViewData } from '../../../features/console/contract.ts';
+import { ActionButton, ConfirmButton } from '../components/buttons.tsx';
+import { Command, Empty, Loaded, Notice, Page, Panel } from '../components/layout.tsx';
+import { Meter } from '../components/run.tsx';
+import { Table } from '../components/table.tsx';
+import { Ago, Basis, Note, Sentence, Status, Text } from '../components/text.tsx';
+import { formatDuration, formatNumber } from '../format.ts';
+import { isAllowed, startAction, useView } from '../store.ts';
+
+type Member = ViewData<'members'>['members'][number];
+
+export function MembersView() {
+  const view = useView('members');
+  const hasMembers = (view.value?.data.members.length ?? 0) > 0;
+  return (
+    <Page
+      title="Members"
+      tools={hasMembers && <ActionButton action={{ kind: 'deliver' }} label="Deliver now" isPrimary />}
+    >
+      <Loaded view={view}>
+        {({ members, unreadable, warnings, command }) => (
+          <>
+            {unreadable.map(({ member, problem }) => (
+              <Notice key={member} tone="fail" title={`The records of ${member} cannot be read`}>
+                <Sentence text={problem.message} />
+                <Sentence text={problem.remedy} />
+              </Notice>
+            ))}
+            {warnings.map((warning) => (
+              <Notice key={warning} tone="warn" title={warning} />
+            ))}
+            {members.map((member) => (
+              <Faults key={member.member} member={member} />
+            ))}
+            <Panel title={formatCount(members.length, 'member')} basis={<Basis kind="recorded" />} command={command}>
+              {members.length === 0 ? (
+                <Empty title="No members yet">
+                  <Text text="A member receives the chain’s files in its own bucket or folder: `ledgerhold members add`." />
+                </Empty>
+              ) : (
+                <MemberTable members={members} />
+              )}
+            </Panel>
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+const MemberTable = ({ members }: { members: readonly Member[] }) => (
+  <Table
+    rows={members}
+    getKey={({ member }) => member}
+    columns={[
+      {
+        title: 'Member',
+        kind: 'wide',
+        cell: ({ member, destination }) => (
+          <>
+            <strong>{member}</strong>
+            <Note>
+              <Text text={formatDestination(destination)} />
+            </Note>
+          </>
+        ),
+      },
+      {
+        title: 'State',
+        cell: (member) => (
+          <>
+            {member.isDisabled ? <Status tone="neutral">Disabled in the config</Status> : <MemberState {...member} />}
+            <Note>
+              {member.check === null ? (
+                'never checked'
+              ) : (
+                <>
+                  checked <Ago at={member.check.at} />
+                </>
+              )}
+            </Note>
+          </>
+        ),
+      },
+      { title: 'Backlog', cell: (member) => (member.state === 'left' ? '–' : <Backlog {...member} />) },
+      {
+        title: 'Delivered',
+        kind: 'wide',
+        cell: ({ totals, lastReceiptAt, receiptsCommand }) => (
+          <>
+            {formatTotals(totals)}
+            {lastReceiptAt !== null && (
+              <details class="note">
+                <summary>
+                  last receipt <Ago at={lastReceiptAt} />
+                </summary>
+                <Command text={receiptsCommand} />
+              </details>
+            )}
+          </>
+        ),
+      },
+      isAllowed('check') && { title: 'Actions', kind: 'wide', cell: (member) => <MemberActions member={member} /> },
+    ]}
+  />
+);
+
+export const formatTotals = ({ files, bytes }: Member['totals']): string =>
+  `${formatCount(files, 'file')}, ${formatBytes(bytes)}`;
+
+export function formatDestination(destination: Member['destination']): string {
+  if (destination === null) return 'No destination yet';
+  return destination.kind === 'folder' ? destination.path : `s3://${destination.bucket}, ${destination.region}`;
+}
+
+const STATES = {
+  invited: ['unknown', 'Not ready'],
+  checked: ['neutral', 'Paused'],
+  active: ['neutral', 'Active'],
+  degraded: ['warn', 'Failing'],
+  suspended: ['fail', 'Suspended'],
+  left: ['neutral', 'Left'],
+} as const;
+
+export const MemberState = ({ state }: Pick<Member, 'state'>) => (
+  <Status tone={STATES[state][0]}>{STATES[state][1]}</Status>
+);
+
+export function Backlog({
+  behind,
+  progress,
+  estimateSeconds,
+}: Pick<Member, 'behind' | 'progress' | 'estimateSeconds'>) {
+  if (progress === null) return <span class="muted">Nothing to deliver</span>;
+  const blocks = behind.reduce((sum, chain) => sum + chain.blocks, 0);
+  const [since] = behind.flatMap(({ behindSince }) => behindSince ?? []).toSorted();
+  const lacking =
+    blocks === 0 ? 'Records are missing' : `${formatNumber(blocks)} ${blocks === 1 ? 'block' : 'blocks'} behind`;
+  return (
+    <>
+      {since === undefined ? 'Has everything' : lacking}
+      <Meter fraction={progress} label={`${Math.floor(progress * 100)} % delivered`} />
+      {since !== undefined && (
+        <Note>
+          oldest from <Ago at={since} />
+          {estimateSeconds !== null && `, about ${formatDuration(estimateSeconds)} left`}
+        </Note>
+      )}
+    </>
+  );
+}
+
+export function Faults({ member }: { member: Pick<Member, 'member' | 'state' | 'fault' | 'check' | 'retry'> }) {
+  const { state, fault, check, retry } = member;
+  if (state === 'left') return null;
+  const faults = [
+    ...(fault === null ? [] : [fault]),
+    ...(check?.faults ?? []).filter(({ name }) => name !== fault?.name),
+  ];
+  return (
+    <>
+      {faults.map(({ name, message, remedy }) => (
+        <Notice key={name} tone={state === 'degraded' ? 'warn' : 'fail'} title={`${member.member}: ${name}`}>
+          <Sentence text={message} />
+          <Sentence text={remedy} />
+          {retry !== null && (
+            <Note>
+              Next try <Ago at={retry.at} />, after {formatCount(retry.failures, 'failure')} in a row
+            </Note>
+          )}
+        </Notice>
+      ))}
+    </>
+  );
+}
+
+function MemberActions({ member: { member, state, destination } }: { member: Member }) {
+  if (state === 'left' || destination === null) return <>–</>;
+  const isReceiving = state === 'active' || state === 'degraded';
+  const suspend = (form: FormData) => {
+    const reason = (form.get('reason') as string).trim();
+    void startAction({ kind: 'suspend', member, ...(reason !== '' && { reason }) }, `Suspend ${member}`);
+  };
+  return (
+    <div class="buttons">
+      <ActionButton action={{ kind: 'check', member }} label="Check" subject={member} />
+      {isReceiving && <ActionButton action={{ kind: 'deliver', member }} label="Deliver" subject={`to ${member}`} />}
+      {!isReceiving && <ActionButton action={{ kind: 'resume', member }} label="Resume" subject={member} />}
+      {state !== 'suspended' && (
+        <ConfirmButton label="Suspend" subject={member} question={`Suspend ${member}?`} onConfirm={suspend}>
+          <p>It receives nothing until you resume it. Its files stay.</p>
+          <label>
+            Reason, which the member sees
+            <input name="reason" maxLength={300} />
+          </label>
+        </ConfirmButton>
+      )}
+    </div>
+  );
+}

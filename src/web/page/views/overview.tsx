@@ -1,0 +1,267 @@
+import type { Finding, Recovery } from '../../../core/findings.ts';
+import { formatCount } from '../../../core/format-count.ts';
+import type { ConsoleStateJson, NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
+import { ActionButton } from '../components/buttons.tsx';
+import { Icon } from '../components/icon.tsx';
+import { Command, Empty, Loaded, Page, Panel } from '../components/layout.tsx';
+import { Meter } from '../components/run.tsx';
+import { Table } from '../components/table.tsx';
+import { Ago, Basis, capitalize, Note, Sentence, Status, Text, type Tone } from '../components/text.tsx';
+import { formatAge, formatTime } from '../format.ts';
+import { linkTo } from '../route.ts';
+import { now, useView } from '../store.ts';
+import { TestBasis, TestOutcome } from './recovery.tsx';
+
+type Overview = ViewData<'overview'>;
+
+export function OverviewView({ current }: { current: ConsoleStateJson }) {
+  const view = useView('overview');
+  const hasBackups = current.nodes.some(({ newest }) => newest > 0);
+  return (
+    <Page
+      title="Overview"
+      tools={hasBackups && <ActionButton action={{ kind: 'verify' }} label="Verify newest backups" />}
+    >
+      <Loaded view={view}>
+        {(overview) => (
+          <>
+            <Summary overview={overview} current={current} />
+            {overview.assessment.findings.length > 0 && (
+              <Panel title="Problems" command={overview.command}>
+                <ul class="problems">
+                  {overview.assessment.findings.map((finding, n) => (
+                    <Problem key={`${finding.id} ${finding.subject} ${n}`} finding={finding} current={current} />
+                  ))}
+                </ul>
+              </Panel>
+            )}
+            <Panel title="Nodes" command={overview.command}>
+              <Nodes overview={overview} nodes={current.nodes} />
+            </Panel>
+            <SkippedChecks checks={overview.assessment.notChecked} />
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+/** Puts the checks' result into one line. Green needs their consent, and a vault that can be read. */
+function describeAssessment({ assessment }: Overview, { fault }: ConsoleStateJson): readonly [Tone, string] {
+  const { needsAttention, findings, recovery } = assessment;
+  const failures = findings.filter(({ severity }) => severity === 'fail').length;
+  if (failures > 0) return ['fail', `${formatCount(failures, 'problem needs', 'problems need')} attention`];
+  if (recovery.some(({ restorable }) => restorable === 'no')) return ['fail', 'Not every node can be restored'];
+  if (fault !== null || recovery.length === 0 || recovery.some(({ restorable }) => restorable === 'unknown'))
+    return ['unknown', 'It is not known whether every node can be restored'];
+  if (needsAttention) return ['warn', 'Every node can be restored, but something needs attention'];
+  if (findings.length > 0)
+    return ['warn', `Every node can be restored, with ${formatCount(findings.length, 'warning')}`];
+  return ['ok', 'Every node can be restored'];
+}
+
+function Summary({ overview, current }: { overview: Overview; current: ConsoleStateJson }) {
+  const [tone, text] = describeAssessment(overview, current);
+  const { recovery, checkedAt } = overview.assessment;
+  const restorable = recovery.filter((each) => each.restorable === 'yes').length;
+  return (
+    <div class={`summary ${tone}`} role="status">
+      <Icon name={tone} />
+      <div>
+        <strong>{text}</strong>
+        <p aria-live="off">
+          {restorable} of {formatCount(recovery.length, 'node')} restorable · checked <Ago at={checkedAt} />
+        </p>
+      </div>
+    </div>
+  );
+}
+
+const SEVERITY_LABELS = { fail: 'Failure', warn: 'Warning', unknown: 'Unknown', ok: 'OK' };
+
+function Problem({ finding, current }: { finding: Finding; current: ConsoleStateJson }) {
+  const { severity, subject, message, remedy = '', alarm, runbook } = finding;
+  const node = current.nodes.find(({ name }) => name === subject);
+  const [, runbookName] = /([a-z-]+)\.md$/.exec(runbook ?? '') ?? [];
+  const commands = new Set(Array.from(remedy.matchAll(/`(ledgerhold [^`]+)`/g), ([, command = '']) => command));
+  return (
+    <li>
+      <Status tone={severity}>{SEVERITY_LABELS[severity]}</Status>
+      <div>
+        <div class="problem-head">
+          <strong>{node === undefined ? subject : <a href={linkToNode(node)}>{subject}</a>}</strong>
+          {alarm !== undefined && <code>{alarm}</code>}
+          {runbookName !== undefined && (
+            <a href={linkTo('runbook', runbookName)} aria-label={`Runbook for ${alarm ?? runbookName}`}>
+              Runbook
+            </a>
+          )}
+        </div>
+        <Sentence text={message} />
+        {remedy !== '' && (
+          <div class="muted">
+            <Sentence text={remedy} />
+          </div>
+        )}
+        {[...commands].map((command) => (
+          <Command key={command} text={command} />
+        ))}
+      </div>
+    </li>
+  );
+}
+
+const linkToNode = ({ name, isChain }: NodeActivityJson): string => linkTo(isChain ? 'chain' : 'backups', name);
+
+function Nodes({ overview, nodes }: { overview: Overview; nodes: readonly NodeActivityJson[] }) {
+  const { recovery, checkedAt } = overview.assessment;
+  const rows = nodes.map((node) => ({
+    ...overview.nodes.find((each) => each.node === node.name),
+    activity: node,
+    recovery: recovery.find((each) => each.node === node.name),
+  }));
+  if (rows.length === 0)
+    return <Empty title="No nodes">A node appears here with its config, or its first backup.</Empty>;
+  return (
+    <Table
+      rows={rows}
+      getKey={({ activity }) => activity.name}
+      columns={[
+        {
+          title: 'Node',
+          kind: 'wide',
+          cell: ({ activity }) => (
+            <>
+              <a href={linkToNode(activity)}>
+                <strong>{activity.name}</strong>
+              </a>
+              <Note>
+                {activity.isChain ? 'Chain' : 'Node'}, {formatCount(activity.newest, 'backup')} taken
+              </Note>
+            </>
+          ),
+        },
+        { title: 'Restorable', cell: (row) => <Restorable recovery={row.recovery} checkedAt={checkedAt} /> },
+        { title: 'Loss if it failed now', cell: (row) => <Loss recovery={row.recovery} checkedAt={checkedAt} /> },
+        { title: 'Next run', cell: (row) => <NextRun node={row.activity} at={row.recovery?.nextRunAt} /> },
+        {
+          title: 'Last restore test',
+          cell: ({ lastTest, activity }) =>
+            lastTest === undefined || lastTest === null ? (
+              <span class="muted">None yet</span>
+            ) : (
+              <>
+                <TestOutcome test={lastTest} />{' '}
+                <a href={linkTo('recovery', activity.name)}>
+                  <Ago at={lastTest.endedAt} />
+                </a>
+                <Note>
+                  <TestBasis test={lastTest} />
+                </Note>
+              </>
+            ),
+        },
+        { title: 'Last 30 days', kind: 'wide', cell: ({ days = [] }) => <Days days={days} /> },
+      ]}
+    />
+  );
+}
+
+interface RecoveryProps {
+  recovery: Recovery | undefined;
+  checkedAt: string;
+}
+
+function Restorable({ recovery, checkedAt }: RecoveryProps) {
+  const { restorable = 'unknown', backup, reason } = recovery ?? { reason: 'not in the config' };
+  const tones = { yes: 'ok', no: 'fail', unknown: 'unknown' } as const;
+  return (
+    <>
+      <Status tone={tones[restorable]}>{capitalize(restorable)}</Status>
+      {backup !== undefined && <span class="muted"> from {backup}</span>}
+      {reason !== undefined && (
+        <Note>
+          <Text text={reason} />
+        </Note>
+      )}
+      {restorable === 'yes' && (
+        <Note>
+          <Basis kind="verified" at={checkedAt} />
+        </Note>
+      )}
+    </>
+  );
+}
+
+function Loss({ recovery, checkedAt }: RecoveryProps) {
+  if (recovery?.lossSeconds === undefined)
+    return recovery?.restorable === 'no' ? <strong>Everything</strong> : <Basis kind="unknown" />;
+  const { maxLossSeconds } = recovery;
+  const seconds = recovery.lossSeconds + Math.max(0, (now.value - Date.parse(checkedAt)) / 1000);
+  const target = maxLossSeconds === undefined ? 'no target' : `of at most ${formatAge(maxLossSeconds)}`;
+  return (
+    <>
+      <strong>{formatAge(seconds)}</strong> <span class="muted">{target}</span>
+      {maxLossSeconds !== undefined && (
+        <Meter
+          fraction={seconds / maxLossSeconds}
+          label={`${Math.round((100 * seconds) / maxLossSeconds)} % of the target`}
+          tone={seconds > maxLossSeconds ? 'fail' : ''}
+        />
+      )}
+      <Note>
+        <Basis kind={recovery.restorable === 'yes' ? 'verified' : 'recorded'} />
+      </Note>
+    </>
+  );
+}
+
+function NextRun({ node, at }: { node: NodeActivityJson; at: string | undefined }) {
+  if (node.run !== null) {
+    return (
+      <a href={linkToNode(node)}>
+        <Status tone="active">Running now</Status>
+      </a>
+    );
+  }
+  if (at === undefined) return node.isConfigured ? <span class="muted">Not scheduled</span> : <Basis kind="unknown" />;
+  return (
+    <>
+      <Ago at={at} />
+      <Note>{formatTime(at)}</Note>
+    </>
+  );
+}
+
+function Days({ days }: { days: Overview['nodes'][number]['days'] }) {
+  const summary = `Backups on ${formatCount(days.filter(({ backups }) => backups > 0).length, 'day')}`;
+  return (
+    <>
+      <div class="days" role="img" aria-label={`${summary} of the last ${days.length}`}>
+        {days.map(({ day, backups }) => (
+          <i key={day} class={backups > 0 ? 'filled' : undefined} title={`${day}: ${formatCount(backups, 'backup')}`} />
+        ))}
+      </div>
+      <Note>
+        <Basis kind="recorded" /> · {summary.toLowerCase()}
+      </Note>
+    </>
+  );
+}
+
+function SkippedChecks({ checks }: { checks: Overview['assessment']['notChecked'] }) {
+  if (checks.length === 0) return null;
+  return (
+    <details class="panel">
+      <summary>{formatCount(checks.length, 'check')} did not run here</summary>
+      <Table
+        rows={checks}
+        getKey={({ id }) => id}
+        columns={[
+          { title: 'Check', kind: 'wide', cell: ({ title }) => capitalize(title) },
+          { title: 'Reason', kind: 'wide', cell: ({ reason }) => <Sentence text={reason} /> },
+        ]}
+      />
+    </details>
+  );
+}

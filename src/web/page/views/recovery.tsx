@@ -1,0 +1,150 @@
+import type { NodeActivityJson, RestoreTestJson, ViewData } from '../../../features/console/contract.ts';
+import { Command, Empty, Loaded, NodePage, Notice, Panel } from '../components/layout.tsx';
+import { Table } from '../components/table.tsx';
+import { Basis, capitalize, Note, Sentence, SIGNATURE_FAULTS, Status, Text, When } from '../components/text.tsx';
+import { formatDuration, formatPercent, formatTime } from '../format.ts';
+import { useView } from '../store.ts';
+
+export const RecoveryView = ({ nodes }: { nodes: readonly NodeActivityJson[] }) => (
+  <NodePage title="Recovery" nodes={nodes} empty={<Empty title="Nothing to restore">The vault has no node yet.</Empty>}>
+    {({ name }) => <NodeRecovery node={name} />}
+  </NodePage>
+);
+
+function NodeRecovery({ node }: { node: string }) {
+  return (
+    <Loaded view={useView('recovery', { node })}>
+      {({ tests, unreadable, restores, steps, testCommand }) => (
+        <>
+          {unreadable.map((key) => (
+            <Notice key={key} tone="fail" title={`The record ${key} cannot be read`} />
+          ))}
+          <Panel title={`To restore ${node}`} tools={<Note>The console never restores. Run these in a terminal.</Note>}>
+            <ol class="steps">
+              {steps.map(({ text, command }) => (
+                <li key={command}>
+                  {text}
+                  <Command text={command} />
+                </li>
+              ))}
+            </ol>
+          </Panel>
+          <Panel title="Restore tests" command={testCommand}>
+            {tests.length === 0 ? (
+              <Empty title="No restore test yet">
+                Only a test shows that the node comes back, and how long that takes.
+              </Empty>
+            ) : (
+              <>
+                <TimeChart tests={tests} />
+                <Tests tests={tests} />
+              </>
+            )}
+          </Panel>
+          <Restores restores={restores} />
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+export function TestOutcome({ test: { outcome, signature } }: { test: RestoreTestJson }) {
+  if (outcome === 'passed') return <Status tone={signature === 'good' ? 'ok' : 'neutral'}>Passed</Status>;
+  return outcome === 'failed' ? <Status tone="fail">Failed</Status> : <Status tone="unknown">Inconclusive</Status>;
+}
+
+export function TestBasis({ test: { signature } }: { test: RestoreTestJson }) {
+  const fault = signature === null ? undefined : SIGNATURE_FAULTS[signature];
+  if (fault !== undefined) return <Status tone={fault[0]}>{fault[1]}</Status>;
+  return <Basis kind={signature === 'good' ? 'verified' : 'recorded'} />;
+}
+
+const formatRecoveryTime = ({ rtoMilliseconds }: RestoreTestJson): string =>
+  rtoMilliseconds === 0 ? '–' : formatDuration(rtoMilliseconds / 1000);
+
+function TimeChart({ tests }: { tests: readonly RestoreTestJson[] }) {
+  const longest = Math.max(...tests.map(({ rtoMilliseconds }) => rtoMilliseconds));
+  if (tests.length < 2 || longest === 0) return null;
+  const oldestFirst = tests.toReversed();
+  const label = `Time to restore, at most ${formatDuration(longest / 1000)}`;
+  return (
+    <div class="padded">
+      <Note>{label}</Note>
+      <div class="chart" role="img" aria-label={`${label}. The table has each value.`}>
+        {oldestFirst.map((test) => (
+          <i
+            key={test.number}
+            class={test.outcome}
+            style={{ height: formatPercent(test.rtoMilliseconds / longest) }}
+            title={`${formatTime(test.endedAt)}: ${test.outcome}, ${formatRecoveryTime(test)}`}
+          />
+        ))}
+      </div>
+      <div class="axis">
+        <span>{oldestFirst[0]?.endedAt.slice(0, 10)}</span>
+        <span>{tests[0]?.endedAt.slice(0, 10)}</span>
+      </div>
+    </div>
+  );
+}
+
+const Tests = ({ tests }: { tests: readonly RestoreTestJson[] }) => (
+  <Table
+    rows={tests}
+    getKey={({ number }) => number}
+    columns={[
+      { title: 'Ended', cell: ({ endedAt }) => <When at={endedAt} /> },
+      {
+        title: 'Result',
+        cell: (test) => (
+          <>
+            <TestOutcome test={test} />
+            <Note>
+              <TestBasis test={test} />
+            </Note>
+          </>
+        ),
+      },
+      { title: 'Backup', cell: ({ set }) => <Text text={set} /> },
+      { title: 'Time to restore', cell: (test) => <strong>{formatRecoveryTime(test)}</strong> },
+      { title: 'Steps', kind: 'wide', cell: (test) => <Steps test={test} /> },
+    ]}
+  />
+);
+
+function Steps({ test: { outcome, steps } }: { test: RestoreTestJson }) {
+  const decisive = outcome === 'passed' ? undefined : steps.find((step) => step.outcome === outcome);
+  return (
+    <>
+      {decisive !== undefined && <Sentence text={decisive.text} />}
+      <details class="test-steps">
+        <summary>{steps.length === 1 ? '1 step' : `${steps.length} steps`}</summary>
+        {steps.map((step, n) => (
+          <p key={n}>
+            <Text text={step.name} />: {step.outcome}, {formatDuration(step.milliseconds / 1000)}
+            <Note>
+              <Text text={step.text} />
+            </Note>
+          </p>
+        ))}
+      </details>
+    </>
+  );
+}
+
+function Restores({ restores }: Pick<ViewData<'recovery'>, 'restores'>) {
+  if (restores.length === 0) return null;
+  return (
+    <Panel title="Past restores" basis={<Basis kind="recorded" />}>
+      <Table
+        rows={restores}
+        getKey={({ at, text }) => at + text}
+        columns={[
+          { title: 'Time', cell: ({ at }) => <When at={at} /> },
+          { title: 'Event', cell: ({ isUndone }) => (isUndone ? 'Undone' : 'Restored') },
+          { title: 'Details', kind: 'wide', cell: ({ text }) => <Text text={capitalize(text)} /> },
+        ]}
+      />
+    </Panel>
+  );
+}

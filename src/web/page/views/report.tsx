@@ -1,0 +1,140 @@
+import { useState } from 'preact/hooks';
+import type { ViewData } from '../../../features/console/contract.ts';
+import { saveFile } from '../api.ts';
+import { Icon } from '../components/icon.tsx';
+import { Command, Empty, Loaded, Page, Panel } from '../components/layout.tsx';
+import { Table } from '../components/table.tsx';
+import { Ago, Basis, Digest, Note, Sentence, Status, Text } from '../components/text.tsx';
+import { formatTime } from '../format.ts';
+import { now, useView } from '../store.ts';
+
+type Control = ViewData<'report'>['report']['controls'][number];
+
+const DAY_MS = 86_400_000;
+const DEFAULT_DAYS = 30;
+
+const RESULTS = {
+  met: ['ok', 'Met', 'Every requirement was met'],
+  'not-met': ['fail', 'Not met', 'Not every requirement was met'],
+  unknown: ['unknown', 'Unknown', 'It is not known whether every requirement was met'],
+  'not-applicable': ['neutral', 'Not applicable', ''],
+} as const;
+
+const formatDay = (time: number): string => new Date(time).toISOString().slice(0, 10);
+
+export function ReportView() {
+  const [period, setPeriod] = useState(() => ({
+    from: formatDay(now.peek() - (DEFAULT_DAYS - 1) * DAY_MS),
+    to: formatDay(now.peek()),
+  }));
+  const view = useView('report', period, { isPolled: false });
+  const submit = (event: SubmitEvent) => {
+    event.preventDefault();
+    const form = new FormData(event.target as HTMLFormElement);
+    setPeriod({ from: form.get('from') as string, to: form.get('to') as string });
+  };
+  const form = (
+    <form class="fields" onSubmit={submit}>
+      <label class="choice">
+        From <input type="date" name="from" defaultValue={period.from} required />
+      </label>
+      <label class="choice">
+        To <input type="date" name="to" defaultValue={period.to} required />
+      </label>
+      <button type="submit">Show</button>
+    </form>
+  );
+  return (
+    <Page title="Report" tools={form}>
+      <Loaded view={view} isStatic loadingText="Verifying the period’s manifests">
+        {({ report, html, command }) => (
+          <>
+            <div class={`summary ${RESULTS[report.result][0]}`}>
+              <Icon name={RESULTS[report.result][0]} />
+              <div>
+                <strong>{RESULTS[report.result][2]}</strong>
+                <p>
+                  {formatTime(report.from)} to {formatTime(report.to)} · made <Ago at={report.createdAt} />
+                </p>
+              </div>
+              <button type="button" onClick={() => saveFile(html)}>
+                <Icon name="download" />
+                Download, unsigned
+              </button>
+            </div>
+            {report.controls.map((control) => (
+              <ControlPanel key={control.id} control={control} />
+            ))}
+            <Panel title="For an auditor">
+              <div class="padded">
+                <p>This command writes the report with its JSON and a signature, which can be verified offline.</p>
+                <Command text={command} />
+                <strong>What the report cannot show</strong>
+                <ul>
+                  {report.limits.map((limit) => (
+                    <li key={limit}>
+                      <Text text={limit} />
+                    </li>
+                  ))}
+                </ul>
+              </div>
+            </Panel>
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+const Result = ({ result }: Pick<Control, 'result'>) => <Status tone={RESULTS[result][0]}>{RESULTS[result][1]}</Status>;
+
+const ControlPanel = ({ control: { title, criterion, result, rows } }: { control: Control }) => (
+  <Panel title={title} basis={<Result result={result} />} tools={<Note>{criterion}</Note>}>
+    {rows.length === 0 ? (
+      <Empty title="Nothing to assess" />
+    ) : (
+      <div class="report">
+        <Table
+          rows={rows}
+          getKey={({ subject, text }) => subject + text}
+          columns={[
+            { title: 'Subject', cell: ({ subject }) => <strong>{subject}</strong> },
+            {
+              title: 'Result',
+              cell: (row) => (
+                <>
+                  <Result result={row.result} />
+                  <Note>{row.result !== 'not-applicable' && <Basis kind={row.basis} />}</Note>
+                </>
+              ),
+            },
+            {
+              title: 'Finding',
+              kind: 'wide',
+              cell: ({ text, details }) => (
+                <>
+                  <Sentence text={text} />
+                  {details.map((detail) => (
+                    <Note key={detail}>
+                      <Text text={detail} />
+                    </Note>
+                  ))}
+                </>
+              ),
+            },
+            {
+              title: 'Evidence',
+              kind: 'wide',
+              cell: ({ evidence }) =>
+                evidence.map(({ key, sha256 }) => (
+                  <Note key={key}>
+                    {key} <Digest value={sha256} />
+                  </Note>
+                )),
+            },
+          ]}
+        />
+      </div>
+    )}
+  </Panel>
+);

@@ -1,0 +1,77 @@
+import { mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type EthereumNode, startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
+import { buildBranch } from '../chain/toy-network.ts';
+import { buildToyChain } from '../chain/writer.ts';
+import { runCli } from '../cli/cli.ts';
+import { type CliFixture, startCliFixture } from '../cli/world.ts';
+
+/** A toy validator on PostgreSQL and a chain, with one config for both. Nothing is backed up yet. */
+export interface Consortium extends AsyncDisposable {
+  readonly cwd: string;
+  readonly env: Readonly<Record<string, string>>;
+  readonly validator: CliFixture;
+  /** The chain's monitor, which is also its first validator. */
+  readonly monitor: EthereumNode;
+  /** Lets all validators have the blocks up to this one. At first they have block 0. */
+  setHead(block: number): void;
+  /** Runs a command as if it were `hoursAgo`. Rejects unless it succeeds. */
+  run(args: readonly string[], hoursAgo?: number): Promise<void>;
+  /** Registers a member with a folder, which it returns. */
+  addMember(id: string, hoursAgo?: number): Promise<string>;
+}
+
+export async function startConsortium({
+  blocks,
+  blocksPerFile,
+}: {
+  blocks: number;
+  blocksPerFile: number;
+}): Promise<Consortium> {
+  const chain = await buildToyChain(buildBranch(blocks, 1));
+  const startNode = () => startFakeEthereumNode({ blocks: chain.blocks, head: 0 });
+  const nodes = await Promise.all([startNode(), startNode(), startNode()]);
+  const [monitor] = nodes;
+  const validator = await startCliFixture();
+  const { folder: cwd, env } = validator;
+  const validators = ['alpine-bank', 'harbour-trust', 'meridian'].map(
+    (name, n) => `{ name: ${name}, rpc: "${nodes[n]?.url}" }`,
+  );
+  await validator.config(
+    'ledgerhold.yaml',
+    `${validator.yaml}    every: 24 hours
+  - name: settlement
+    protocol: ethereum
+    client: geth
+    enabled: false
+    blocksPerFile: ${blocksPerFile}
+    monitor: { rpc: "${monitor.url}" }
+    validators: [${validators.join(', ')}]
+`,
+  );
+  const run: Consortium['run'] = async (args, hoursAgo = 0) => {
+    const now = () => new Date(Date.now() - hoursAgo * 3_600_000);
+    const { exit, stdout, stderr } = await runCli(args, { cwd, env: { ...process.env, ...env }, now });
+    if (exit !== 0) throw new Error(`${args.join(' ')} has exited with ${exit}: ${stdout}${stderr}`);
+  };
+  return {
+    cwd,
+    env,
+    validator,
+    monitor,
+    run,
+    setHead(block) {
+      for (const node of nodes) node.setHead(block);
+    },
+    async addMember(id, hoursAgo) {
+      const folder = join(cwd, 'members', id);
+      await mkdir(folder, { recursive: true });
+      await run(['members', 'add', id, '--folder', folder, '--deliver'], hoursAgo);
+      return folder;
+    },
+    async [Symbol.asyncDispose]() {
+      for (const node of nodes) await node[Symbol.asyncDispose]();
+      await validator.stop();
+    },
+  };
+}
