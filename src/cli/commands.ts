@@ -43,6 +43,11 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('./commands/sets/status.ts'),
   },
   {
+    name: 'console',
+    summary: 'show nodes, backups, chains and members in a browser',
+    load: () => import('./commands/console.ts'),
+  },
+  {
     name: 'verify',
     summary: 'verify backups, using only the vault and a trusted public key',
     load: () => import('./commands/verify.ts'),
