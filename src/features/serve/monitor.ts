@@ -54,9 +54,10 @@ function toFoundAlarms(findings: readonly Finding[]): FoundAlarm[] {
     const { subject = '', alarm = '' } = group[0] ?? {};
     if (!isServeAlarm(alarm)) return [];
     const getCause = ({ id, code }: Finding) => (alarm === 'CHECK_FAILED' ? id : (code ?? ''));
-    const what = group
-      .map(({ message, remedy }) => (remedy === undefined ? message : `${message}. ${remedy}`))
-      .join(' ');
+    // The notification names the subject by itself.
+    const describe = ({ message, remedy }: Finding) =>
+      [message.startsWith(`${subject}: `) ? message.slice(subject.length + 2) : message, remedy].filter(Boolean).join('. ');
+    const what = group.map(describe).join(' ');
     return [{ alarm, node: subject, reason: [...new Set(group.map(getCause))].sort().join(', '), what }];
   });
 }

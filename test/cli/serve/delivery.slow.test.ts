@@ -119,10 +119,10 @@ test('what keeps everybody from being read back keeps nobody from being told of'
   const [newest = ''] = (await readdir(versions)).toSorted().toReversed();
   await writeFile(join(versions, newest), '{}');
   await rename(join(world.cwd, 'signing-key.pem'), join(world.cwd, 'lost.pem'));
-  const { turns, notes, raised } = await turnsHere();
+  const { turns, notes, listAlarms } = await turnsHere();
   await turns(AbortSignal.any([]));
   expect(notes.join()).toMatch(/what members have was not read back: .*signing-key/);
-  expect(raised).toEqual([['MEMBER_SUSPENDED', 'bank-b']]);
+  expect(await listAlarms()).toEqual([['MEMBER_SUSPENDED', 'bank-b']]);
 });
 
 test('a vault that cannot be reached as a turn begins is told, and ends nothing', async () => {
