@@ -10,6 +10,7 @@ import { getManifestKey, getTombstoneKey } from '../../../src/vault/layout.ts';
 import { claimSlotLease } from '../../../src/vault/leases.ts';
 import { SETS } from '../../../src/vault/manifest-log.ts';
 import { readManifest } from '../../../src/vault/manifests.ts';
+import { acceptOpenRollbacks } from '../../../src/vault/rollbacks.ts';
 import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
 import { listKeptSeqs, readKeptSetsNewestFirst } from '../../../src/vault/sets/kept.ts';
 import { RetentionRefused } from '../../../src/vault/sets/retain.ts';
@@ -38,6 +39,7 @@ async function buildVault(count: number): Promise<CountingVault> {
   const times = listTimesUpTo(NOW, count, 4);
   const getLedgerEnd = (time: Date) => times.indexOf(time) + (times.indexOf(time) < 9 ? 1000 : 0);
   await sealBackups({ vault, keys, node }, times, { getLedgerEnd });
+  await acceptOpenRollbacks({ vault, clock: { now: () => NOW } }, node, 'a test');
   await retain(vault);
   return vault;
 }
