@@ -1,11 +1,12 @@
 import { constants, type Stats } from 'node:fs';
-import { type FileHandle, lstat, open, readdir } from 'node:fs/promises';
+import { type FileHandle, lstat, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type ByteRange, NoSuchKey, type StoredObject } from '../core/vault.ts';
 import { mapLazilyInGrowingBatches } from '../vault/concurrency.ts';
 import { clampToHalfOpenRange } from '../vault/get-small.ts';
-import { assertValidPrefix, isValidKey } from '../vault/keys.ts';
+import { assertValidPrefix } from '../vault/keys.ts';
 import { ignoreOrTranslateDiskErrors, translateDiskErrors } from './disk-errors.ts';
+import { listFolderKeys } from './folder-names.ts';
 import {
   type FolderTree,
   getStatsIfRegularFile,
@@ -111,18 +112,9 @@ const MAX_EAGER_ENTRIES = 4;
 /** Lists the matching entries of the folder `folderKey` (empty, or ending in `/`) in key order. */
 async function listFolderEntries(query: ListQuery, folderKey: string): Promise<Entry[]> {
   const { tree, prefix, after } = query;
-  const found =
-    (await ignoreOrTranslateDiskErrors(
-      tree.root,
-      NOT_FOUND_CODES,
-      readdir(join(tree.root, folderKey), { withFileTypes: true }),
-    )) ?? [];
-  // A folder is sorted with its slash, as its keys are: `a-b` before `a/b` before `a0`.
-  const wanted = found
-    .map((entry) => folderKey + (entry.isDirectory() ? `${entry.name}/` : entry.name))
-    .filter((key) => key > after || (key.endsWith('/') && after.startsWith(key)))
-    .filter((key) => key.startsWith(prefix) && isValidKey(key.endsWith('/') ? `${key}x` : key))
-    .sort();
+  const wanted = (await listFolderKeys(tree, folderKey)).filter(
+    (key) => (key > after || (key.endsWith('/') && after.startsWith(key))) && key.startsWith(prefix),
+  );
   if (folderKey === '' || wanted.length > MAX_EAGER_ENTRIES) return wanted;
   const expanded = await Promise.all(
     wanted.map(async (key) =>

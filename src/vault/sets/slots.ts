@@ -4,7 +4,7 @@ import { getLeasesPrefix, parseKeyNumber } from '../layout.ts';
 export const DAY_MS = 86_400_000;
 
 /** A folder with at most this many objects is listed whole, because a second request would cost more. */
-const MAX_OLD_OBJECTS = 200;
+const MAX_OLD_OBJECTS = 100;
 
 const DATED_SLOT = /^\d{4}-\d\d-\d\dT/;
 
