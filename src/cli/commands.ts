@@ -134,6 +134,11 @@ export const COMMANDS: readonly CommandEntry[] = [
   },
   { name: 'notify', summary: 'send a test notification', load: () => import('./commands/notify.ts') },
   {
+    name: 'prune',
+    summary: 'remove the backups that retention does not keep',
+    load: () => import('./commands/sets/prune.ts'),
+  },
+  {
     name: 'keys',
     summary: 'rotate the key that signs backups',
     load: () => import('./commands/keys.ts'),

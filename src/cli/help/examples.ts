@@ -134,6 +134,10 @@ export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   'splice data-snapshot': [['Store the state of the confirmed time', 'splice data-snapshot --at 2026-11-21T08:00:00Z']],
   'splice place-snapshot': [['Write the stored state to a file', `splice place-snapshot ${IDENTITY}`]],
   'splice remove-snapshot': [['Remove a stored state', 'splice remove-snapshot --at 2026-11-21T08:00:00Z']],
+  prune: [
+    ['Show what would be removed', 'prune --dry-run'],
+    ['Apply retention to one node', 'prune --node validator-1'],
+  ],
   serve: [
     ['Run as a service', 'serve -c /etc/ledgerhold/ledgerhold.yaml'],
     ['From cron, do what is due', 'serve --once --quiet'],
