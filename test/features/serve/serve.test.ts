@@ -1,10 +1,11 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { createSchedule } from '../../../src/core/time/schedule.ts';
 import { createAlarmBoard, type Notification } from '../../../src/features/serve/alarm-board.ts';
+import { hasBackupForDueSlot } from '../../../src/features/serve/due-slot.ts';
 import { runScheduler, runSchedulerOnce, type ServePorts } from '../../../src/features/serve/scheduler.ts';
 import type { RunResult, SlotSteps } from '../../../src/features/serve/slot-work.ts';
 import { readAllSetsOrThrow } from '../../../src/vault/manifests.ts';
-import { findNewestTrustedSetWithProvenVerdict, hasSetForSlot } from '../../../src/vault/sets/newest.ts';
+import { findNewestTrustedSetWithProvenVerdict, readManifestsNewestFirst } from '../../../src/vault/sets/newest.ts';
 import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -178,7 +179,8 @@ describe('serving', () => {
       const steps = {
         ...ports.steps,
         backup,
-        isSealed: (name: string, slot: string) => hasSetForSlot(vault, name, slot),
+        isSealed: (name: string, slot: string) =>
+          hasBackupForDueSlot(readManifestsNewestFirst(vault, name), slot, time.now()),
       };
       return { ...ports, steps, clock: time, pause: time.pause };
     };
