@@ -14,10 +14,6 @@ export async function* readManifestsNewestFirst(vault: Vault, node: string): Asy
   }
 }
 
-/** Whether a scheduled slot has a set. */
-export const hasSetForSlot = (vault: Vault, node: string, slot: string): Promise<boolean> =>
-  hasManifestForSlot(readManifestsNewestFirst(vault, node), slot);
-
 /** Fields of manifests of sets and of histories. */
 interface SealedManifestFields {
   readonly slot: string;
