@@ -1,3 +1,4 @@
+import { NEEDS } from '../../core/checks/results.ts';
 import type { Assessment, Finding, Recovery } from '../../core/findings.ts';
 import { formatSeconds, formatTable } from '../../features/shared/format.ts';
 
@@ -24,8 +25,10 @@ export function formatNextRun({ nextRunAt }: Recovery, now: Date): string | unde
 
 /** One line for each check that could not run, and one for all checks that were left out for the same reason. */
 export function formatNotChecked({ notChecked }: Assessment): string[] {
-  return [...Map.groupBy(notChecked, ({ reason }) => reason)].map(
-    ([reason, checks]) => `not checked: ${[...new Set(checks.map(({ title }) => title))].join(', ')} (${reason})`,
+  return [...Map.groupBy(notChecked, ({ reason }) => reason)].map(([reason, checks]) =>
+    reason === NEEDS.probe
+      ? 'not checked: this machine, the logins and the keys (`ledgerhold doctor` tests them)'
+      : `not checked: ${[...new Set(checks.map(({ title }) => title))].join(', ')} (${reason})`,
   );
 }
 

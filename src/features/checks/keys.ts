@@ -38,8 +38,8 @@ export const signingCheck: Check = {
 
 /** Checks that the public key is also kept elsewhere, and that the private key cannot be committed by mistake. */
 export const publicKeyCopyCheck: Check = {
-  id: 'signing',
-  title: 'signing key',
+  id: 'public-key',
+  title: 'public key',
   run: async (ctx) => {
     const { keyFile } = ctx.config.signing;
     // Any machine can fetch the public key of a KMS key. `signingCheck` reports a key file that cannot be used.

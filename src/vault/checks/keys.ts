@@ -1,5 +1,5 @@
 import type { CheckFinding, CheckInfo } from '../../core/checks/results.ts';
-import { toFailFinding, toUnknownFinding } from '../../core/checks/results.ts';
+import { toFailFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { KmsKeyStatus } from '../../core/kms.ts';
 import { formatSetRanges } from '../../core/rotation/format-set-ranges.ts';
@@ -36,7 +36,12 @@ export async function checkKmsKeys(
   const checkKey = async (key: string): Promise<CheckFinding[]> => {
     const { fault, unseen } = await inspectKey(key);
     if (unseen !== undefined)
-      return [toUnknownFinding(`the KMS key ${key} is not watched: ${unseen}`, 'Allow kms:DescribeKey on it.')];
+      return [
+        {
+          ...toWarnFinding(`the KMS key ${key} is not watched: ${unseen}`, 'Allow kms:DescribeKey on it.'),
+          error: unseen,
+        },
+      ];
     if (fault === undefined) return [];
     const sets = own.ofVault.includes(key) ? kept.all : (kept.byKey.get(key) ?? []);
     const loss = sets.length === 0 ? '' : `: ${formatSetRanges(sets)} cannot be restored without it`;
