@@ -1,0 +1,79 @@
+import { expect, test } from '@jest/globals';
+import { App, Stack } from 'aws-cdk-lib';
+import { Match, Template } from 'aws-cdk-lib/assertions';
+import { createBackupStacks } from '../../../lib/backup-stacks.ts';
+import { createSecondVaultStack } from '../../../lib/copies/second-vault-stack.ts';
+import { buildReportsProps, Reports } from '../../../lib/reports/reports.ts';
+import { UNBUNDLED } from '../../../lib/step-lambda.ts';
+import { Config } from '../../../src/config/schema.ts';
+import { ACCOUNT, createIamSimulator, REGION } from '../../support/iam.ts';
+
+function createStacks(reports?: object) {
+  const app = new App({ context: { [UNBUNDLED]: true } });
+  const config = Config.parse({
+    network: 'acme',
+    vault: { folder: 'v' },
+    secondVault: { s3: { bucket: 'second', account: '222222222222', region: 'eu-west-1' } },
+    encryption: 'none',
+    signing: { kms: 'k' },
+    timeZone: 'Europe/Zurich',
+    aws: { account: ACCOUNT, region: REGION, reports },
+    nodes: [
+      {
+        name: 'consortium',
+        protocol: 'ethereum',
+        client: 'besu',
+        monitor: { rpc: 'https://monitor.invalid' },
+        validators: [{ name: 'bank-a', rpc: 'https://bank-a.invalid' }],
+      },
+    ],
+  });
+  const [{ backup }] = createBackupStacks(app, config);
+  const props = buildReportsProps(config);
+  // In the vault's own stack, because the simulator does not resolve the exports of another.
+  const stack = props && Stack.of(new Reports(Stack.of(backup), 'Reports', { ...props, storage: backup.storage }));
+  const second = createSecondVaultStack(app, config);
+  return { app, stack, secondPolicies: JSON.stringify(second && Template.fromStack(second).toJSON()) };
+}
+
+test('without aws.reports there are no reports, and the second vault admits no further role', () => {
+  const { stack, secondPolicies } = createStacks();
+  expect([stack, secondPolicies.includes('_Report')]).toEqual([undefined, false]);
+});
+
+test('the scheduled Lambda may add reports and read documents, and nothing else of the vaults', async () => {
+  const { app, stack, secondPolicies } = createStacks({ every: 'quarter' });
+  if (stack === undefined) throw new Error('there is no stack');
+  Template.fromStack(stack).hasResourceProperties('AWS::Scheduler::Schedule', {
+    ScheduleExpression: 'cron(0 7 1 1,4,7,10 ? *)',
+    ScheduleExpressionTimezone: 'Europe/Zurich',
+    Target: Match.objectLike({ Input: '{"last":"quarter"}' }),
+  });
+  const iam = createIamSimulator(app);
+  const first = 'arn:aws:s3:::Storage-Vault/acme';
+  const second = 'arn:aws:s3:::second';
+  const context = { 's3:if-none-match': '*', 's3:ObjectCreationOperation': 'true' };
+  for (const [action, resource, isAllowed] of [
+    ['s3:PutObject', `${first}/reports/report-1.html`, true],
+    ['s3:PutObjectRetention', `${first}/reports/report-1.html`, true],
+    ['s3:GetObject', `${first}/sets/a/manifests/00000001.json`, true],
+    ['s3:GetObject', `${second}/sets/a/manifests/00000001.json`, true],
+    ['s3:PutObject', `${first}/sets/a/manifests/00000001.json`, false],
+    ['s3:DeleteObject', `${first}/reports/report-1.html`, false],
+    ['s3:GetObject', `${first}/sets/a/runs/s/1/identities.json.kms`, false],
+    ['s3:GetObject', `${second}/chain/a/s-block-0-9.rlp`, false],
+    ['s3:PutObject', `${second}/reports/report-1.html`, false],
+    ['kms:Decrypt', `arn:aws:kms:${REGION}:${ACCOUNT}:key/Storage-EnvelopeKey`, false],
+  ] as const) {
+    const account = resource.startsWith(second) ? '222222222222' : ACCOUNT;
+    const call = {
+      role: 'Reports/WriteReport',
+      action,
+      resource,
+      account,
+      ...(action === 's3:PutObject' && { context }),
+    };
+    expect([action, resource, await iam(call)]).toEqual([action, resource, isAllowed]);
+  }
+  expect(secondPolicies).toContain(':role/ledgerhold-acme_Report');
+});
