@@ -1,3 +1,6 @@
+import { isSecondVaultCopiedOnAws } from '../../../config/from-aws.ts';
+import { explainWhyNotCopyable } from '../../../core/snapshots/copies.ts';
+import { SourceUnusable } from '../../../core/snapshots/rds.ts';
 import { listRdsSources, type SnapshotSource } from '../../backup/snapshot-sources.ts';
 import type { DeployCheck } from '../../doctor/deploy/check.ts';
 import { type CheckFinding, catchErrorAsFinding, toOkFinding, toWarnFinding } from '../check.ts';
@@ -28,9 +31,12 @@ export const createRdsSnapshotReadinessCheck = (
     // Queries the databases one at a time, because RDS rate-limits API calls per account.
     for (const source of sources) {
       findings.push(
-        ...(await catchErrorAsFinding(async () =>
-          describeSourceAndCheckEncryption(source, await inspect(source, copied)),
-        )),
+        ...(await catchErrorAsFinding(async () => {
+          const found = await inspect(source, copied);
+          const refusal = explainWhyNotCopyable({ kind: source.kind, source: source.id, engine: found.engine });
+          if (refusal && isSecondVaultCopiedOnAws(config)) throw new SourceUnusable(refusal.message, refusal.remedy);
+          return describeSourceAndCheckEncryption(source, found);
+        })),
       );
     }
     return findings;
