@@ -30,10 +30,10 @@ beforeEach(() => {
 
 const asked: (string | undefined)[] = [];
 
-async function found(more = '') {
+async function found(more = '', hasDefaultKey = true) {
   const config = parseConfig('ledgerhold.yaml', text + more);
   const context = { config, nodes: config.nodes.map((node) => ({ node })) } as unknown as CheckContext;
-  const isDefaultKey = async () => true;
+  const isDefaultKey = async () => hasDefaultKey;
   const client = rds.client({ maxAttempts: 1 });
   const check = createRdsSnapshotReadinessCheck(async (region) => {
     asked.push(region);
@@ -73,6 +73,14 @@ test('the default key fails where there is a second vault, and no encryption is 
     expect.stringMatching(/^ok participant/),
     expect.stringMatching(/^warn participant: ledger-1 is not encrypted/),
   ]);
+});
+
+test('a Multi-AZ cluster fails where its snapshots are to be copied', async () => {
+  rds.addCluster('mediator-1', { Engine: 'postgres', KmsKeyId: 'own' });
+  const aws = "aws: { account: '111111111111', region: eu-central-1 }\n";
+  const second = "secondVault: { s3: { bucket: second, account: '222222222222', region: eu-west-1 } }\n";
+  expect((await found(aws + second, false))[1]).toMatch(/^fail .*mediator-1 is a Multi-AZ DB cluster/);
+  expect((await found(aws, false))[1]).toMatch(/^ok /);
 });
 
 test('they are looked for in the Region of the config', async () => {
