@@ -8,7 +8,7 @@ export function formatDoctorReport({ checks, hasRestarted }: DoctorReport): stri
   const sections = WORST_SEVERITY_FIRST.map((severity) => all.filter(({ level }) => level === severity));
   const lines = sections.flatMap((findings) => [
     ...findings.flatMap(({ level, title, text, remedy }) => [
-      `${level.padEnd(7)}  ${title}: ${text}`,
+      `${level.padEnd(7)}  ${title.padEnd(TITLE_WIDTH)}  ${text}`,
       ...(remedy === undefined ? [] : [`         → ${remedy}`]),
     ]),
     ...(findings.length === 0 ? [] : ['']),
@@ -18,6 +18,9 @@ export function formatDoctorReport({ checks, hasRestarted }: DoctorReport): stri
   );
   return [...lines, `${counts.join(', ')}. ${hasRestarted ? 'Nothing else' : 'Nothing'} was changed.`];
 }
+
+/** Most titles fit. A column for the longest would leave the text half of a terminal. */
+const TITLE_WIDTH = 15;
 
 const SUMMARY_LABELS: Readonly<Record<Severity, string>> = {
   fail: 'to fix',
