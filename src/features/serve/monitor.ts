@@ -56,9 +56,13 @@ function toFoundAlarms(findings: readonly Finding[]): FoundAlarm[] {
     const getCause = ({ id, code }: Finding) => (alarm === 'CHECK_FAILED' ? id : (code ?? ''));
     // The notification names the subject by itself.
     const describe = ({ message, remedy }: Finding) =>
-      [message.startsWith(`${subject}: `) ? message.slice(subject.length + 2) : message, remedy].filter(Boolean).join('. ');
+      [message.startsWith(`${subject}: `) ? message.slice(subject.length + 2) : message, remedy]
+        .filter(Boolean)
+        .join('. ');
     const what = group.map(describe).join(' ');
-    return [{ alarm, node: subject, reason: [...new Set(group.map(getCause))].sort().join(', '), what }];
+    return [
+      { alarm, node: subject, reason: [...new Set(group.map(getCause).filter(Boolean))].sort().join(', '), what },
+    ];
   });
 }
 

@@ -93,7 +93,12 @@ export const spoolCheck: NodeCheck<LightningNode> = {
     if (size === 0) return [{ level: 'ok', text: `${name}: no change waits for its replica` }];
     const text = `${name}: it is running without its replica, and ${formatBytes(size)} of changes are only in ${spool}`;
     return [
-      { level: 'fail', text, remedy: 'Start the replica. Until then, a loss of this folder closes every channel.' },
+      {
+        level: 'fail',
+        alarm: 'REPLICA_FAILING',
+        text,
+        remedy: 'Start the replica. Until then, a loss of this folder closes every channel.',
+      },
     ];
   },
 };

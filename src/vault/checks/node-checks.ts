@@ -50,6 +50,7 @@ const restorableCheck: VaultCheck = {
     const toProblem = (text: string) =>
       (schedule?.enabled === false || isExpected ? toWarnFinding : toFailFinding)(text, remedy);
     if (newest === undefined) {
+      if (schedule?.enabled === false) return [];
       const isLate = schedule?.enabled === true && !isExpected && !isRecent(schedule.since);
       return [{ ...toWarnFinding(`${name} has no backup yet`, remedy), ...(isLate && { alarm: 'RPO_EXCEEDED' }) }];
     }

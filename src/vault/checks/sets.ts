@@ -71,7 +71,10 @@ async function checkSet(node: CheckedNode, seq: number, ports: VaultCheckPorts):
   return {
     id,
     status,
-    rejection: rejection && { ...rejection, text: `${id}: ${rejection.text}` },
+    rejection: rejection && {
+      ...rejection,
+      text: `${id}${rejection.cause === 'other-source' ? ' was not captured from the sources in the config' : ''}: ${rejection.text}`,
+    },
     doubt: snapshots.find(({ level }) => level === 'unknown')?.text,
   };
 }

@@ -3,6 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import type { Check } from '../../../src/features/checks/check.ts';
 import { isUnencryptedRemoteUrl } from '../../../src/protocols/multichain/endpoint.ts';
 import { deriveKey } from '../../fakes/multichain/codec.ts';
 import { makeNetwork, type Network } from '../../fakes/multichain/network.ts';
@@ -121,7 +122,7 @@ nodes:
     late.answer('pause', 'mining');
     await config(`, standby: { rpc: '${late.origin}', ${auth} }`);
     const text = `the standby of master ${how}, and master at 40`;
-    expect((await cli('doctor')).stdout).toMatch(new RegExp(`^fail +${text}`, 'm'));
+    expect((await cli('doctor')).stdout).toMatch(new RegExp(`^fail +MultiChain standby +${text}`, 'm'));
     expect(await sync()).toMatchObject({
       code: 'STANDBY_OUT_OF_STEP',
       error: {
@@ -195,7 +196,7 @@ nodes:
       `BOTH CAN SPEND THE SAME ASSETS: ${master.origin} may send, ${standby.origin} may send`,
     );
     standby.answer('pause', 'mining');
-    expect(await status()).toContain(`senders   ${master.origin} may send, ${standby.origin} is paused`);
+    expect(await status()).toContain(`senders     ${master.origin} may send, ${standby.origin} is paused`);
     await master[Symbol.asyncDispose]();
     expect(await status()).toContain(`${master.origin} cannot be asked, ${standby.origin} is paused`);
     expect((await cli('status', '--json')).json()).toMatchObject({

@@ -112,6 +112,12 @@ const CHECKS_WITH_FIELDS = [
   'members',
 ];
 
+/** Advice, such as to keep the genesis file, is left out: monitors take any warning for an event. */
+const isStatusWarning = ({ id, code, alarm }: Assessment['findings'][number]): boolean =>
+  code === 'OTHER_SOURCE' ||
+  ['halted', 'old-nodes', 'signing'].includes(id) ||
+  (alarm !== undefined && !CHECKS_WITH_FIELDS.includes(id));
+
 export const toStatusJson = (result: NetworkStatus): Json<typeof StatusJson> => ({
   network: result.network,
   vault: result.vault,
@@ -122,7 +128,7 @@ export const toStatusJson = (result: NetworkStatus): Json<typeof StatusJson> => 
     ...result.unreadableMembers.map(toUnreadableMemberJson),
   ],
   warnings: result.assessment.findings
-    .filter(({ id, code }) => !CHECKS_WITH_FIELDS.includes(id) || code === 'OTHER_SOURCE')
+    .filter(isStatusWarning)
     .map(({ message, remedy }) => (remedy === undefined ? message : `${message}. ${remedy}`)),
   assessment: result.assessment,
 });
