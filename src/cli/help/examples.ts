@@ -36,6 +36,7 @@ export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['See whether the backups are up to date', 'status'],
     ['Keep it on the screen', 'status --watch'],
   ],
+  console: [['Serve the console on this machine', 'console']],
   verify: [
     ['Verify the newest backup of each node', 'verify'],
     ['Also decrypt it and read its contents', `verify --deep ${IDENTITY}`],
