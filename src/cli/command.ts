@@ -16,11 +16,16 @@ export interface CliContext {
   note(line: string): void;
   /** Writes a warning to stderr, also with `--quiet`. */
   warn(line: string): void;
+  /** Formats all later lines on stderr, including a failure of the command. */
+  setLogFormat(format: LogFormat): void;
   /** Replaces the whole screen on stdout. Resolves to false if stdout is closed. */
   redraw(lines: readonly string[]): Promise<boolean>;
   /** Shows the progress of several tasks: bars on a terminal, else lines. */
   progress(names: readonly string[]): Promise<ProgressView>;
 }
+
+/** Makes one line of a log for programs. `fields` describe a failure. */
+export type LogFormat = (level: 'info' | 'warn' | 'error', message: string, fields?: object) => string;
 
 /** The environment variable that names the config if `--config` does not. */
 export const CONFIG_VARIABLE = 'LEDGERHOLD_CONFIG';

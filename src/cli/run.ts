@@ -25,7 +25,8 @@ const STILL_ENDING =
   'Ending: waiting for running work, a few minutes at most. Send the same signal again to end at once.';
 
 /** Runs a command line, given without the program's name. Resolves to the exit code. Never rejects. */
-export async function runCommandLine(args: readonly string[], deps: CliDeps): Promise<ExitCode> {
+export async function runCommandLine(args: readonly string[], given: CliDeps): Promise<ExitCode> {
+  const deps = { ...given, log: {} };
   const abort = new AbortController();
   let reported: NodeJS.Timeout | undefined;
   const stopListening = deps.onSignal((signal) => {
@@ -97,10 +98,11 @@ function toAbortReasonOrUsageError(error: unknown, signal: AbortSignal): unknown
 }
 
 function createCliContext(
-  { cwd, env, clock, stdout, stderr }: CliDeps,
+  { cwd, env, clock, stdout, stderr, log = {} }: CliDeps,
   flags: GlobalFlags,
   signal: AbortSignal,
 ): CliContext {
-  const { note, warn, redraw, progress } = createScreen({ stdout, stderr, env }, flags);
-  return { flags, cwd, env, clock, signal, note, warn, redraw, progress };
+  const { note, warn, redraw, progress } = createScreen({ stdout, stderr, env, log }, flags);
+  const setLogFormat: CliContext['setLogFormat'] = (format) => void (log.format = format);
+  return { flags, cwd, env, clock, signal, note, warn, setLogFormat, redraw, progress };
 }

@@ -1,5 +1,5 @@
 import { escapeAndTruncateLine, escapeInvisible } from '../../core/printable.ts';
-import type { CliContext, CommandResult, GlobalFlags } from '../command.ts';
+import type { CliContext, CommandResult, GlobalFlags, LogFormat } from '../command.ts';
 import { colorStateWords, paint, shouldUseColor } from './color.ts';
 import { formatFailure, toFailureJson } from './failure.ts';
 import { createLineBasedProgressView, type ProgressView } from './progress.ts';
@@ -18,6 +18,8 @@ export interface Streams {
   readonly stdout: Sink;
   readonly stderr: Sink;
   readonly env?: CliContext['env'];
+  /** Shared by all screens of a command line, so that a command can change the format for all of them. */
+  readonly log?: { format?: LogFormat };
 }
 
 /**
@@ -37,19 +39,20 @@ export interface Screen {
 /** A terminal without a size, as in some containers, reports 0 columns. */
 export const getTerminalWidth = ({ columns = 0 }: Sink): number => (columns > 0 ? columns : 80);
 
-export function createScreen({ stdout, stderr, env = {} }: Streams, flags: GlobalFlags): Screen {
+export function createScreen({ stdout, stderr, env = {}, log }: Streams, flags: GlobalFlags): Screen {
   const layOut = (sink: Sink, lines: readonly string[], color: typeof colorErrorName = colorStateWords): string => {
     const escaped = lines.map(escapeAndTruncateLine);
     const wrapped = sink.isTTY === true ? wrapLines(escaped, getTerminalWidth(sink)) : escaped;
     const hasColor = shouldUseColor(sink.isTTY === true, env);
     return wrapped.map((line, index) => `${hasColor ? color(line, index) : line}\n`).join('');
   };
-  const writeStderr = (line: string) => void stderr.write(layOut(stderr, [line]));
-  const note = (line: string) => (flags.quiet ? undefined : writeStderr(line));
+  const writeStderr = (text: string, ...entry: Parameters<LogFormat>) =>
+    void stderr.write(log?.format === undefined ? text : `${log.format(...entry)}\n`);
+  const note = (line: string) => (flags.quiet ? undefined : writeStderr(layOut(stderr, [line]), 'info', line));
   const writeJson = (value: object) => void stdout.write(`${escapeInvisible(JSON.stringify(value, replaceBigint))}\n`);
   return {
     note,
-    warn: (line) => writeStderr(`warning: ${line}`),
+    warn: (line) => writeStderr(layOut(stderr, [`warning: ${line}`]), 'warn', line),
     redraw: (lines) => {
       const text = `${stdout.isTTY === true ? CLEAR : ''}${layOut(stdout, lines)}`;
       return new Promise((resolve) => stdout.write(text, (error) => resolve(error === undefined || error === null)));
@@ -66,7 +69,10 @@ export function createScreen({ stdout, stderr, env = {} }: Streams, flags: Globa
       else stdout.write(layOut(stdout, text));
     },
     failure: (error, exit) => {
-      stderr.write(layOut(stderr, formatFailure(error, exit), colorErrorName));
+      const lines = formatFailure(error, exit);
+      // A service is stopped by a signal in the normal course of things.
+      const level = exit > 128 ? 'info' : 'error';
+      writeStderr(layOut(stderr, lines, colorErrorName), level, lines.join('\n'), toFailureJson(error));
       if (flags.json) writeJson({ ok: false, ...toFailureJson(error) });
     },
   };

@@ -65,6 +65,14 @@ export interface FoundAlarm extends RaisedAlarm {
 const WORK_ALARM =
   /\/(RUN_FAILED|ORDER_VIOLATED|CONSENSUS_STALLED|DISK_TOO_FULL|RETENTION_FAILED|SET_DAMAGED|SECOND_VAULT_BEHIND)$/;
 
+/** The notifications that wait for a channel. */
+export interface Backlog {
+  readonly channel: string;
+  readonly count: number;
+  /** Why the last attempt failed. */
+  readonly error: LedgerholdError | undefined;
+}
+
 /** Sends a notification when an alarm is raised, when its reason changes, and when it is cleared. */
 export interface AlarmBoard {
   /** Raises an alarm. Sends no further notification while `reason` stays the same. */
@@ -76,6 +84,9 @@ export interface AlarmBoard {
   /** Raises the alarms that the checks have found, and clears all others that no failed work holds and `keeps` rejects. */
   sync(found: readonly FoundAlarm[], keeps: (alarm: RaisedAlarm) => boolean, signal: AbortSignal): Promise<void>;
   isRaised(alarm: string, node: string): boolean;
+  listRaised(): RaisedAlarm[];
+  /** One for each channel. */
+  listBacklogs(): Backlog[];
   /** Whether none of this process's own work has failed. */
   isQuiet(): boolean;
   /** Sends queued notifications, except to a channel that failed less than a minute ago. */
@@ -161,6 +172,12 @@ export function createAlarmBoard({ network, clock, channels, warn, known }: Boar
       }
     },
     isRaised: (alarm, node) => reasons.has(`${node}/${alarm}`),
+    listRaised: () =>
+      [...reasons].flatMap(([key, reason]) => {
+        const [node = '', alarm = ''] = key.split('/');
+        return isServeAlarm(alarm) ? [{ alarm, node, reason }] : [];
+      }),
+    listBacklogs: () => outboxes.map((box) => box.getBacklog()),
     isQuiet: () => raised.size === 0,
     flush: flushAllChannelQueues,
   };
@@ -181,6 +198,7 @@ const MAX_STUCK_SKIPS = 3;
 
 interface Outbox {
   put(notification: Notification): void;
+  getBacklog(): Backlog;
   flush(signal: AbortSignal): Promise<void>;
 }
 
@@ -190,6 +208,7 @@ function createNotificationRetryQueue(channel: Channel, clock: Clock, warn: (lin
   let last: Promise<void> = Promise.resolve();
   let adopted: Promise<void> | undefined;
   let savedCount = 0;
+  let lastError: LedgerholdError | undefined;
   let failedAt = Number.NEGATIVE_INFINITY;
   const loadUnsentNotifications = async () => {
     const earlier = (await channel.unsent?.read()) ?? [];
@@ -226,6 +245,7 @@ function createNotificationRetryQueue(channel: Channel, clock: Clock, warn: (lin
         if (!(error instanceof LedgerholdError)) throw error;
         refusals.push(`${notification.node}: ${notification.alarm} ${notification.state}: ${error.message}`);
         remedy = error.remedy;
+        lastError = error;
         if (error instanceof NotificationRefused) refused.add(notification);
         const isStuck = Math.abs(clock.now().getTime() - Date.parse(notification.at)) >= STUCK_AFTER_MS;
         if (error instanceof NotificationRefused || (isStuck && refusals.length <= MAX_STUCK_SKIPS)) continue;
@@ -248,6 +268,7 @@ function createNotificationRetryQueue(channel: Channel, clock: Clock, warn: (lin
       warn(`${channel.name} did not accept a notification, which is sent again later: ${refusals.at(-1)}. ${remedy}`);
   };
   return {
+    getBacklog: () => ({ channel: channel.name, count: waiting.length, error: lastError }),
     put: (notification) => {
       if (waiting.push(notification) > OUTBOX_LIMIT) waiting.shift();
     },
