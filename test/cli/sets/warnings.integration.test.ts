@@ -43,7 +43,8 @@ describe('doctor’s look at Scan', () => {
     const node = { name: 'validator-1', protocol: 'splice', ...(scan === undefined ? {} : { scan }) };
     const signal = AbortSignal.any([]);
     const path = (name: string) => join(import.meta.dirname, 'nowhere', name);
-    const context = { nodes: [{ node }], vault: new MemoryVault(), signal, path } as unknown as CheckContext;
+    const loaded = { config: { network: 'acme' }, secrets: { env: process.env }, path };
+    const context = { ...loaded, nodes: [{ node }], vault: new MemoryVault(), signal } as unknown as CheckContext;
     return ledgerChecks.find(({ id }) => id === 'scan')?.run(context) ?? [];
   };
 
