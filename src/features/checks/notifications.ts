@@ -2,8 +2,9 @@ import { constants } from 'node:fs';
 import { access } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { findSecretReferences, readSecret } from '../../config/secrets.ts';
+import { type CheckFinding, catchErrorAsFinding, toFailFinding, toOkFinding } from '../../core/checks/results.ts';
 import type { LoadedConfig } from '../shared/config.ts';
-import { type Check, type CheckFinding, catchErrorAsFinding, toFailFinding, toOkFinding } from './check.ts';
+import type { Check } from './check.ts';
 
 /** Checks that the secrets and the program for notifications exist. Sends no notification. */
 export const notificationsCheck: Check = {
