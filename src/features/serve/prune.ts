@@ -18,6 +18,8 @@ export interface PruneRequest {
   /** Default: all enabled nodes. */
   readonly node?: string | undefined;
   readonly dryRun?: boolean | undefined;
+  /** Also expires damaged backups that are older than a whole one. */
+  readonly damaged?: boolean | undefined;
 }
 
 /** With `dryRun`, the fields say what would be removed. */
@@ -48,7 +50,8 @@ export interface PruneResult {
 const NOTHING = { expired: [], kept: [], bytes: 0 };
 
 /** Applies the config's retention to the first vault, as `serve` does after each backup. A node's failure is a result. */
-export async function pruneBackups(base: Context, { node, dryRun = false }: PruneRequest): Promise<PruneResult> {
+export async function pruneBackups(base: Context, request: PruneRequest): Promise<PruneResult> {
+  const { node, dryRun = false } = request;
   const selected = selectNamedOrEnabledNodes(base.config, node);
   const ctx = { ...base, vault: await base.openVault() };
   // Perhaps its disk is not mounted, and retention must not write below the mount point.
@@ -60,7 +63,7 @@ export async function pruneBackups(base: Context, { node, dryRun = false }: Prun
   const nodes: PrunedNode[] = [];
   for (const each of selected) {
     try {
-      nodes.push(await pruneNode(ctx, each, dryRun));
+      nodes.push(await pruneNode(ctx, each, request));
     } catch (error) {
       ctx.signal.throwIfAborted();
       if (!(error instanceof LedgerholdError)) throw error;
@@ -70,7 +73,8 @@ export async function pruneBackups(base: Context, { node, dryRun = false }: Prun
   return { dryRun, nodes };
 }
 
-async function pruneNode(ctx: ServeContext, node: AnyNode, dryRun: boolean): Promise<PrunedNode> {
+async function pruneNode(ctx: ServeContext, node: AnyNode, request: PruneRequest): Promise<PrunedNode> {
+  const { dryRun = false } = request;
   const { name } = node;
   if (isChainNode(node)) {
     if (!dryRun) for (const line of await sweepUnfinishedFiles(ctx, ctx.config.vault)) logProgress(ctx, line);
@@ -78,7 +82,7 @@ async function pruneNode(ctx: ServeContext, node: AnyNode, dryRun: boolean): Pro
   }
   if (runsOnAws(ctx.config, node)) return { node: name, skipped: 'aws', ...NOTHING };
   logProgress(ctx, `${name}: reading its backups`);
-  const { plan, damaged, apply } = await prepareNodeRetention(ctx, name);
+  const { plan, damaged, apply } = await prepareNodeRetention(ctx, name, request.damaged);
   const planned = {
     node: name,
     ...summarizePlan(plan),

@@ -8,6 +8,7 @@ import type { VolumeJanitor } from '../../core/sets/volumes.ts';
 import type { SnapshotJanitor } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
 import { refillReserveFile, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
+import { expireDamagedSetsToo } from '../../vault/sets/expire-damaged.ts';
 import {
   applyRetention,
   type KeepCounts,
@@ -40,7 +41,11 @@ export async function applyNodeRetention(
   return { done: describeRetention(await apply(signal)), damaged };
 }
 
-export async function prepareNodeRetention(ctx: ServeContext, node: string): Promise<PreparedRetention> {
+export async function prepareNodeRetention(
+  ctx: ServeContext,
+  node: string,
+  expiresDamaged = false,
+): Promise<PreparedRetention> {
   const { config } = ctx;
   const named = requireNamedOrOnlyNode(config, node);
   const keep = isSetNode(named) ? getNodeRetention(config, named) : {};
@@ -50,7 +55,7 @@ export async function prepareNodeRetention(ctx: ServeContext, node: string): Pro
     rds: await openRdsJanitor(config, node),
     volumes: await openVolumeJanitor(ctx, config, node),
   };
-  return prepareRetention(ctx, first, node, keep);
+  return prepareRetention(ctx, first, node, keep, expiresDamaged);
 }
 
 /** Removes from the second vault what has expired in the first, and unfinished files. Resolves to lines for the log. */
@@ -96,12 +101,13 @@ async function prepareRetention(
   { vault, location, rds, volumes }: RetentionTarget,
   node: string,
   keep: KeepCounts,
+  expiresDamaged = false,
 ): Promise<PreparedRetention> {
   const { clock } = ctx;
   const signer = await openSigner(ctx);
   const publicKeys = await readConfigPublicKeys(ctx, signer);
   const { timeZone } = ctx.config;
-  const plan = await planRetention({
+  const usual = await planRetention({
     vault,
     node,
     keep,
@@ -112,6 +118,7 @@ async function prepareRetention(
     ...(rds && { snapshots: await rds.list(node) }),
     ...(volumes && { volumes: await volumes.list(node) }),
   });
+  const plan = expiresDamaged ? expireDamagedSetsToo(usual) : usual;
   const janitor = await openJanitor(location, ctx.path);
   const folder = location.folder === undefined ? undefined : ctx.path(location.folder);
   const writing = folder === undefined ? vault : withReserveReleaseOnDiskFull(vault, folder);
