@@ -14,7 +14,7 @@ import { logProgress, logWarning } from './context.ts';
 import { createMemberDeliveryAndCheckJob } from './delivery.ts';
 import type { FailureRecorder } from './failures.ts';
 import type { ServedNode } from './node-schedule.ts';
-import type { ServePorts } from './scheduler.ts';
+import type { ServePorts } from './scheduler/ports.ts';
 import { listServedNodes } from './served-nodes.ts';
 import { createSlotSteps } from './steps.ts';
 

@@ -7,7 +7,8 @@ import { probeStateFolder } from '../shared/state.ts';
 import { logProgress, logWarning } from './context.ts';
 import type { ServeFailure } from './failures.ts';
 import { prepareServe } from './ports.ts';
-import { runScheduler, runSchedulerOnce } from './scheduler.ts';
+import { runSchedulerOnce } from './scheduler/once.ts';
+import { runScheduler } from './scheduler/scheduler.ts';
 import type { ServedSlot } from './slot-work.ts';
 
 export interface ServeResult {

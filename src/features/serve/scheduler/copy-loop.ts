@@ -1,0 +1,33 @@
+import { copyToSecondVaultAndUpdateAlarms, type ServedSlot } from '../slot-work.ts';
+import { type RunQueue, waitAtMost } from '../turns.ts';
+import type { ServePorts } from './ports.ts';
+import { computeBackoffSeconds, createRepeatableEvent } from './waiting.ts';
+
+/**
+ * Copies to the second vault beside the runs, so that a slow or hanging copy delays no backup. One copy serves all nodes
+ * whose slots end together.
+ */
+export function createCopyLoop(ports: ServePorts, queue: RunQueue, signal: AbortSignal, onCopied: () => void) {
+  const waiting = new Map<string, ServedSlot>();
+  const requested = createRepeatableEvent();
+  const request = (served: ServedSlot) => {
+    waiting.set(served.node, served);
+    requested.fire();
+  };
+  const run = async () => {
+    for (let failures = 0; ; ) {
+      signal.throwIfAborted();
+      const next = requested.next();
+      if (waiting.size > 0) {
+        await queue.waitUntilIdle();
+        const served = [...waiting.values()];
+        const errors = await copyToSecondVaultAndUpdateAlarms(served, ports, signal);
+        failures = errors.length === 0 ? 0 : failures + 1;
+        for (const each of served) if (failures === 0 && waiting.get(each.node) === each) waiting.delete(each.node);
+        if (ports.steps.copy !== undefined) onCopied();
+      }
+      await waitAtMost(computeBackoffSeconds(failures), next, ports.pause, signal);
+    }
+  };
+  return { request, run };
+}

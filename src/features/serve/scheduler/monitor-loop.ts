@@ -1,0 +1,36 @@
+import { assessAndUpdateAlarms, pingIfAllIsWell } from '../monitor.ts';
+import { type RunQueue, waitAtMost } from '../turns.ts';
+import type { ServePorts } from './ports.ts';
+import { createRepeatableEvent } from './waiting.ts';
+
+const CHECK_SECONDS = 300;
+
+/**
+ * Runs the checks periodically, so that a hanging run raises an alarm too, and after work has ended. Nodes whose runs end
+ * together share one pass. The dead man's switch is pinged only right after a pass.
+ */
+export function createMonitorLoop(ports: ServePorts, queue: RunQueue, signal: AbortSignal) {
+  const { checkSeconds = CHECK_SECONDS, pingSeconds = Infinity, pause } = ports;
+  const requested = createRepeatableEvent();
+  let hasSucceeded = false;
+  const request = (isSuccess = false) => {
+    hasSucceeded ||= isSuccess;
+    requested.fire();
+  };
+  const run = async () => {
+    let next = requested.next();
+    for (let untilPing = pingSeconds; ; ) {
+      const seconds = Math.min(checkSeconds, untilPing);
+      if (await waitAtMost(seconds, next, pause, signal)) await queue.waitUntilIdle();
+      else untilPing -= seconds;
+      signal.throwIfAborted();
+      next = requested.next();
+      const isPingDue = hasSucceeded || untilPing <= 0;
+      hasSucceeded = false;
+      if (untilPing <= 0) untilPing = pingSeconds;
+      const assessment = await assessAndUpdateAlarms(ports, signal);
+      if (isPingDue) await pingIfAllIsWell(assessment, ports, signal);
+    }
+  };
+  return { request, run };
+}

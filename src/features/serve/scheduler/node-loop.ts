@@ -1,0 +1,89 @@
+import { isInFuture } from '../../../core/time/future.ts';
+import { toSlot } from '../../../core/time/schedule.ts';
+import { chooseDueOrContinuationSlot, readCurrentSchedule, type ServedNode } from '../node-schedule.ts';
+import { isSealedWithMoreToExport, runBackupAndRetention, type ServedSlot, type SlotResult } from '../slot-work.ts';
+import { createRunQueue, type RunQueue } from '../turns.ts';
+import type { ServePorts } from './ports.ts';
+import { computeBackoffSeconds } from './waiting.ts';
+
+/** The longest single sleep, so that a changed clock or a laptop's wake-up is noticed within this time. */
+const MAX_PAUSE_SECONDS = 30;
+
+/** Seconds before retrying a slot that another process is working on. */
+const RECHECK_SECONDS = 60;
+
+export const createQueueForNodes = (nodes: readonly ServedNode[], { pause }: ServePorts): RunQueue =>
+  createRunQueue(
+    nodes.map(({ schedule }) => schedule.everySeconds),
+    pause,
+  );
+
+/** Works on one node, slot after slot. Retries a slot until its work is done or the next slot is due. */
+export async function runNodeLoop(
+  node: ServedNode,
+  ports: ServePorts,
+  queue: RunQueue,
+  signal: AbortSignal,
+  onSlotEnded: (served: ServedSlot) => void,
+) {
+  let failures = 0;
+  let current = '';
+  for (;;) {
+    const done = await queue.run(() => runNewestDueSlot(node, ports, signal));
+    if (done === undefined) {
+      await ports.pause(RECHECK_SECONDS, signal);
+      continue;
+    }
+    const { due, slot, end, schedule } = done;
+    if (end.state !== 'running') onSlotEnded(done);
+    if (isSealedWithMoreToExport(end)) continue;
+    failures = end.state !== 'failed' ? 0 : slot === current ? failures + 1 : 1;
+    current = slot;
+    const retrySeconds =
+      end.state === 'done' ? Infinity : computeRetryDelaySeconds(end, failures, schedule.everySeconds);
+    await sleepWhileSlotIsDue(node, due, retrySeconds, ports, signal);
+  }
+}
+
+/** The retry delay: 1, 2, 4, 8, 16, 30, 30 … minutes, at most a quarter of the period. A 4-hour slot gets 12 attempts. */
+function computeRetryDelaySeconds(slotResult: SlotResult, failureCount: number, everySeconds: number): number {
+  const longest = everySeconds / 4;
+  if (slotResult.state === 'running') return Math.min(RECHECK_SECONDS, longest);
+  return Math.min(computeBackoffSeconds(failureCount), longest);
+}
+
+/**
+ * Works on the newest slot that is due. Older missed slots are skipped, because their state is gone. Undefined: no slot is
+ * due.
+ */
+export async function runNewestDueSlot(node: ServedNode, ports: ServePorts, signal: AbortSignal) {
+  signal.throwIfAborted();
+  const { slot: due, schedule } = await readCurrentSchedule(node, ports.clock.now(), ports.log, ports.recordFailure);
+  if (due === undefined) return undefined;
+  const slot = toSlot(await chooseDueOrContinuationSlot(node, due, ports.clock.now(), ports.log));
+  const end = await runBackupAndRetention(node.name, slot, ports, signal);
+  return { node: node.name, due, slot, end, schedule };
+}
+
+/**
+ * Sleeps until a slot other than `due` is due, or for `maxSeconds`. It waits for no fixed time, because the clock may step in
+ * either direction, and a chain's settings may change.
+ */
+async function sleepWhileSlotIsDue(
+  node: ServedNode,
+  due: Date,
+  maxSeconds: number,
+  { clock, pause, log }: ServePorts,
+  signal: AbortSignal,
+): Promise<void> {
+  for (let remaining = maxSeconds; remaining > 0; ) {
+    const now = clock.now();
+    const { slot, schedule } = await readCurrentSchedule(node, now, log);
+    if (slot !== undefined && slot.getTime() !== due.getTime()) return;
+    const seconds = Math.min(remaining, MAX_PAUSE_SECONDS, (schedule.next(now).getTime() - now.getTime()) / 1000);
+    await pause(seconds, signal);
+    // After a step back within the slot, its backup is dated in the future, and another one is needed.
+    if (isInFuture(now, clock.now())) return;
+    remaining -= seconds;
+  }
+}

@@ -1,0 +1,70 @@
+import type { Assessment } from '../../../core/findings.ts';
+import { assessAndUpdateAlarms, pingIfAllIsWell } from '../monitor.ts';
+import type { ServedNode } from '../node-schedule.ts';
+import {
+  copyToSecondVaultAndUpdateAlarms,
+  getSlotRun,
+  isSealedWithMoreToExport,
+  type ServedSlot,
+  type SlotResult,
+} from '../slot-work.ts';
+import { waitAtMost } from '../turns.ts';
+import { createQueueForNodes, runNewestDueSlot } from './node-loop.ts';
+import type { ServePorts } from './ports.ts';
+
+/** Seconds between the deliveries of `serve --once` while runs are still under way. */
+const EARLY_DELIVERY_SECONDS = 300;
+
+/**
+ * Does the due work of each node once. A long chain gets run after run until it is exported. Resolves in the order of the
+ * nodes; rejects when `signal` aborts.
+ */
+export async function runSchedulerOnce(
+  nodes: readonly ServedNode[],
+  ports: ServePorts,
+  signal: AbortSignal,
+): Promise<{ readonly slots: readonly ServedSlot[]; readonly assessment: Assessment }> {
+  const queue = createQueueForNodes(nodes, ports);
+  const slots: ServedSlot[] = [];
+  const runs = nodes.map((node) =>
+    queue.run(async () => void slots.push(...(await runDueSlotAndContinuations(node, ports, signal)))),
+  );
+  const copyAndDeliver = async () => {
+    const sealed = slots.filter(({ end }) => getSlotRun(end) !== undefined);
+    const [errors] = await Promise.all([
+      copyToSecondVaultAndUpdateAlarms(sealed, ports, signal),
+      ports.deliver?.(signal),
+    ]);
+    return errors;
+  };
+  const ended = Promise.allSettled(runs);
+  try {
+    // The backups of the other nodes do not wait for a slow one.
+    while (!(await waitAtMost(EARLY_DELIVERY_SECONDS, ended, ports.pause))) await copyAndDeliver();
+  } finally {
+    await ended;
+  }
+  await Promise.all(runs);
+  const copyErrors = await copyAndDeliver();
+  const ends = nodes
+    .flatMap(({ name }) => slots.filter(({ node }) => node === name))
+    .map((served) => ({ ...served, end: addErrorsAfterRun(served.end, copyErrors) }));
+  const assessment = await assessAndUpdateAlarms(ports, signal);
+  if (ends.some(({ end }) => end.state === 'done')) await pingIfAllIsWell(assessment, ports, signal);
+  return { slots: ends, assessment };
+}
+
+function addErrorsAfterRun(end: SlotResult, errors: readonly unknown[]): SlotResult {
+  const run = getSlotRun(end);
+  if (run === undefined || errors.length === 0) return end;
+  return { state: 'failed', run, errors: [...(end.state === 'failed' ? end.errors : []), ...errors] };
+}
+
+async function runDueSlotAndContinuations(node: ServedNode, ports: ServePorts, signal: AbortSignal) {
+  const results: ServedSlot[] = [];
+  for (;;) {
+    const done = await runNewestDueSlot(node, ports, signal);
+    if (done !== undefined) results.push(done);
+    if (done === undefined || !isSealedWithMoreToExport(done.end)) return results;
+  }
+}

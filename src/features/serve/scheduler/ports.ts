@@ -1,0 +1,14 @@
+import type { Clock } from '../../../core/ports.ts';
+import type { MonitorPorts } from '../monitor.ts';
+import type { SlotPorts } from '../slot-work.ts';
+
+/** The ports that `serve` needs. */
+export interface ServePorts extends SlotPorts, MonitorPorts {
+  readonly clock: Clock;
+  /** Delivers to the members. May be called again while it runs. Rejects only when `signal` aborts. */
+  readonly deliver?: (signal: AbortSignal) => Promise<void>;
+  /** Seconds between the checks, which also follow each run. Default: 5 minutes. */
+  readonly checkSeconds?: number;
+  /** Seconds between extra pings while all is well. Without it, pings only follow successful runs. */
+  readonly pingSeconds?: number;
+}

@@ -1,0 +1,42 @@
+import { setMaxListeners } from 'node:events';
+import type { ServedNode } from '../node-schedule.ts';
+import { getSlotRun, type ServedSlot } from '../slot-work.ts';
+import { createCopyLoop } from './copy-loop.ts';
+import { runDeliveryLoop } from './delivery-loop.ts';
+import { createMonitorLoop } from './monitor-loop.ts';
+import { createQueueForNodes, runNodeLoop } from './node-loop.ts';
+import type { ServePorts } from './ports.ts';
+import { createRepeatableEvent } from './waiting.ts';
+
+/** Serves until `signal` aborts. Rejects with its reason after everything has stopped. */
+export async function runScheduler(
+  nodes: readonly ServedNode[],
+  ports: ServePorts,
+  signal: AbortSignal,
+): Promise<never> {
+  const end = new AbortController();
+  // Lift the listener limit, because every node's loop adds abort listeners to this signal.
+  setMaxListeners(0, end.signal);
+  const abortAllLoops = () => end.abort(signal.reason);
+  if (signal.aborted) abortAllLoops();
+  signal.addEventListener('abort', abortAllLoops, { once: true });
+  const queue = createQueueForNodes(nodes, ports);
+  const monitor = createMonitorLoop(ports, queue, end.signal);
+  const sealed = createRepeatableEvent();
+  const copies = createCopyLoop(ports, queue, end.signal, monitor.request);
+  const onSlotEnded = (served: ServedSlot) => {
+    if (getSlotRun(served.end) !== undefined) copies.request(served);
+    monitor.request(served.end.state === 'done');
+    if (getSlotRun(served.end)?.outcome === 'sealed') sealed.fire();
+  };
+  const loops = [
+    ...nodes.map((node) => runNodeLoop(node, ports, queue, end.signal, onSlotEnded)),
+    copies.run(),
+    runDeliveryLoop(ports, sealed, end, monitor.request),
+    monitor.run(),
+  ];
+  // If one loop ends, all end. Wait for all of them.
+  await Promise.allSettled(loops.map((loop) => loop.catch((error: unknown) => end.abort(error))));
+  signal.removeEventListener('abort', abortAllLoops);
+  throw end.signal.reason;
+}

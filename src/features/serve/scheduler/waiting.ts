@@ -1,0 +1,13 @@
+export type RepeatableEvent = ReturnType<typeof createRepeatableEvent>;
+
+/** Creates a repeatable event: `fire` resolves the promise that `next` returned, and starts a new one. */
+export function createRepeatableEvent() {
+  let event = Promise.withResolvers<void>();
+  const resolveAndRearmEvent = () => {
+    event.resolve();
+    event = Promise.withResolvers();
+  };
+  return { fire: resolveAndRearmEvent, next: () => event.promise };
+}
+
+export const computeBackoffSeconds = (failureCount: number): number => Math.min(60 * 2 ** (failureCount - 1), 1800);
