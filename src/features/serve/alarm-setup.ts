@@ -16,7 +16,7 @@ import { logWarning, type ServeContext } from './context.ts';
 import type { ServedNode } from './node-schedule.ts';
 import { createReceivers } from './notifications/receivers.ts';
 import { pingDeadMansSwitch } from './notify.ts';
-import type { ServePorts } from './scheduler.ts';
+import type { ServePorts } from './scheduler/ports.ts';
 
 /** Creates the alarm board with the config's channels, and with the alarms that earlier processes left raised. */
 export async function openAlarmBoard(ctx: ServeContext, nodes: readonly ServedNode[]): Promise<AlarmBoard> {
