@@ -2,9 +2,12 @@ import { spawn } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda';
-import { CreateBucketCommand, PutBucketPolicyCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
+import { CreateBucketCommand, DeleteObjectCommand, PutBucketPolicyCommand, S3Client } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { PROGRAM, waitForResult } from '../support/cli/world.ts';
+import { findAccessibilityViolations, openConsolePage } from '../support/console/browser.ts';
+import { describeWithChromium } from '../support/console/describe.ts';
+import { startConsoleProgram } from '../support/console/program.ts';
 import { type DeployedMembers, deployMembers } from '../support/emulators/deployed-members.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { REGION } from '../support/emulators/ministack.ts';
@@ -34,43 +37,78 @@ describeWithEmulator('ministack', 'a deployed network, as its members and audito
     await world?.[Symbol.asyncDispose]();
   });
 
-  /** The built program, with the emulator's credentials and without a config. */
-  const start = (...args: string[]) =>
-    spawn(process.execPath, [PROGRAM, ...args], {
-      cwd: join(world.ministack.home, 'cdk.out'),
-      env: { ...world.ministack.env, AWS_EC2_METADATA_DISABLED: 'true' },
-    });
-  const run = (...args: string[]) => waitForResult(start(...args, '--json'));
+  /** The emulator's credentials, in a folder without a config. */
+  const getProcessOptions = () => ({
+    cwd: join(world.ministack.home, 'cdk.out'),
+    env: { ...world.ministack.env, AWS_EC2_METADATA_DISABLED: 'true' },
+  });
+  const run = (...args: string[]) =>
+    waitForResult(spawn(process.execPath, [PROGRAM, ...args, '--json'], getProcessOptions()));
 
   async function createBucket(Bucket: string, Policy: string): Promise<void> {
     await s3.send(new CreateBucketCommand({ Bucket }));
     await s3.send(new PutBucketPolicyCommand({ Bucket, Policy }));
   }
 
-  const waitForFiles = (member: string) =>
-    pollUntilDefined(async () => (await world.lacking(member)).length === 0 || undefined, 'the earlier files', 200);
-
-  test('with commands, a member registers, gets the earlier files, verifies them and leaves', async () => {
+  test('with commands, a member registers, gets the earlier files, verifies them and notices a loss', async () => {
     const member = (...args: string[]) => run('member', ...args, '--api', api, '--member', 'bank-a');
     const bucket = ['--bucket', 'bank-a-files'];
     await createBucket('bank-a-files', String((await member('template', '--for', 'json', ...bucket)).json['template']));
     expect((await member('register', ...bucket, '--region', REGION)).json).toMatchObject({ code: 'CHECKED' });
     expect((await member('resume')).json).toMatchObject({ code: 'ACTIVE' });
-    await waitForFiles('bank-a');
+    const hasFiles = async () => /"delivered":true/.test((await member('files')).stdout) || undefined;
+    await pollUntilDefined(hasFiles, 'the earlier files', 1000);
     const verify = () => member('verify', '--public-key', publicKey);
     expect((await verify()).json).toMatchObject({ code: 'PROVEN', chains: [{ head: { number: 13 } }] });
-    expect((await member('files')).json).toMatchObject({ chains: [{ files: [{ lastBlock: 13 }] }] });
-    expect((await member('leave')).json).toMatchObject({ code: 'LEFT' });
-    const Key = `ledgerhold/acme/bank-a/keys/${'0'.repeat(64)}.pem`;
-    await s3.send(new PutObjectCommand({ Bucket: 'bank-a-files', Key, Body: 'no key', IfNoneMatch: '*' }));
-    expect((await verify()).status).toBe(1);
+    const Key = 'ledgerhold/acme/bank-a/chain/consortium/manifests/00000001.json';
+    await s3.send(new DeleteObjectCommand({ Bucket: 'bank-a-files', Key }));
+    expect(await verify()).toMatchObject({ status: 1, stdout: expect.stringMatching(/DELIVERY_MISSING/) });
+  });
+
+  describeWithChromium('in the console', (getBrowser) => {
+    test('a member registers, gets the earlier files, verifies them and stops', async () => {
+      const args = ['--api', api, '--member', 'bank-b', '--public-key', publicKey, '--allow-actions'];
+      await using program = await startConsoleProgram(args, getProcessOptions());
+      await using view = await openConsolePage(getBrowser(), program);
+      const { page, panel } = view;
+      const press = async (name: string, result: string) => {
+        await page.getByRole('button', { name, exact: true }).last().click();
+        await view.waitForResult(result);
+      };
+      await page.getByLabel('Bucket name').fill('bank-b-files');
+      await page.getByLabel('Template for').selectOption('json');
+      await createBucket('bank-b-files', (await view.download('Download template')).text);
+      expect(await findAccessibilityViolations(page)).toEqual([]);
+      await page.getByRole('textbox', { name: 'Region' }).fill(REGION);
+      await press('Register', 'The bucket passed the check');
+      expect(await world.lacking('bank-b')).not.toEqual([]);
+
+      await press('Start deliveries', 'You receive all missing files');
+      await panel('Deliveries').getByText('Has everything').waitFor();
+      await panel('Files').getByText('Delivered', { exact: true }).waitFor();
+      expect(await world.lacking('bank-b')).toEqual([]);
+      await press('Verify my copy', 'Verified 1 chain');
+      await panel('Verification').getByText('Verified 1 chain').waitFor();
+      expect(await findAccessibilityViolations(page)).toEqual([]);
+
+      await press('Pause deliveries', 'Deliveries are paused');
+      expect(await world.member('bank-b')).toMatchObject({ environmentBackupTarget: false });
+      await panel('Deliveries').getByRole('button', { name: 'Leave' }).click();
+      await page.getByRole('dialog').getByRole('button', { name: 'Leave' }).click();
+      await view.waitForResult('You keep your files');
+      expect([(await world.member('bank-b'))?.state, await world.lacking('bank-b')]).toEqual(['left', []]);
+      await page.setViewportSize({ width: 360, height: 800 });
+      expect([await findAccessibilityViolations(page), view.faults]).toEqual([[], []]);
+      const { secretAccessKey } = world.ministack.connection.credentials;
+      expect(view.answers.filter((answer) => answer.includes(secretAccessKey))).toEqual([]);
+    });
   });
 
   test('the schedule’s call stores a report, which verifies', async () => {
     const schedule = (await listSchedules(world.ministack)).find(({ Target }) => Target.Input === '{"last":"day"}');
     const lambda = new LambdaClient(world.ministack.connection);
     const answer = await lambda.send(
-      new InvokeCommand({ FunctionName: schedule?.Target.Arn, Payload: schedule?.Target.Input }),
+      new InvokeCommand({ FunctionName: schedule?.Target.Arn, Payload: schedule?.Target.Input ?? '' }),
     );
     lambda.destroy();
     const output = JSON.parse(answer.Payload?.transformToString() ?? '');

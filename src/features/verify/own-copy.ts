@@ -1,5 +1,8 @@
+import type { StatusView } from '../../core/members/api.ts';
 import { isAwsBucketDestination } from '../../core/members/destination.ts';
 import { getMemberPrefix } from '../../core/names.ts';
+import { createViolation, type Finding } from '../../core/proof.ts';
+import { addFindingsAndRecomputeStatus, type VerifyReport } from '../../vault/verify/verify.ts';
 import type { MemberClient } from '../members/client/client.ts';
 import { type BaseContext, createVaultContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -10,13 +13,13 @@ export interface OwnCopyRequest extends Pick<VerifyRequest, 'remember' | 'compar
   readonly publicKey: readonly string[];
 }
 
-/** Verifies everything in a member's bucket, with the member's credentials. The API only says where it is. */
+/** Verifies everything in a member's bucket, with the member's credentials. The API says where it is. */
 export async function verifyOwnCopy(
   base: BaseContext,
   client: MemberClient,
   { publicKey, ...request }: OwnCopyRequest,
 ): Promise<VerifyResult> {
-  const { destination, chainFiles } = await client.call('getMember');
+  const { destination, chainFiles, behind } = await client.call('getMember');
   if (!isAwsBucketDestination(destination)) {
     const remedy = 'Register one. For a folder or another S3 server, run `ledgerhold verify --all --vault URL`.';
     throw new UsageError(`${client.member} has no bucket on AWS`, remedy);
@@ -25,5 +28,24 @@ export async function verifyOwnCopy(
   const { bucket, region } = destination;
   const vault = `s3://${bucket}/${getMemberPrefix(network, client.member)}?region=${region}`;
   const ctx = createVaultContext(base, { vault, publicKey }, () => undefined);
-  return verifyBackups(ctx, { ...request, sets: 'all', mode: chainFiles ? 'bytes' : 'without-chain-files' });
+  const result = await verifyBackups(ctx, {
+    ...request,
+    sets: 'all',
+    mode: chainFiles ? 'bytes' : 'without-chain-files',
+  });
+  return {
+    ...result,
+    report: addFindingsAndRecomputeStatus(result.report, findMissingDeliveries(behind, result.report)),
+  };
+}
+
+/** A copy that has lost its newest manifests is valid by itself. Only the record of deliveries shows the loss. */
+function findMissingDeliveries(recorded: StatusView['behind'], { chains }: VerifyReport): Finding[] {
+  return recorded.flatMap(({ node, block }) => {
+    const copy = chains.find((chain) => chain.node === node);
+    // After a reorganisation, a newer history may end earlier.
+    if (block === null || (copy?.head?.number ?? -1) >= block || (copy?.orphaned ?? 0) > 0) return [];
+    const text = `the operator has recorded ${node} as delivered up to block ${block}, but the copy ends before it`;
+    return [createViolation('DELIVERY_MISSING', node, text)];
+  });
 }
