@@ -58,7 +58,7 @@ const restorableCheck: VaultCheck = {
     if (usable === undefined) {
       const text = `${name} cannot be restored: ${rejection?.text}`;
       // The next run ends these two by itself, and `doctor` is run before it.
-      if (rejection?.cause === 'other-source') return [{ ...toOtherSourceFinding(text), alarm: 'RPO_EXCEEDED' }];
+      if (rejection?.cause === 'other-source') return [{ ...toOtherSourceFinding(name, text), alarm: 'RPO_EXCEEDED' }];
       if (rejection?.cause === 'unverified' && isRecent(newest.sealedAt)) return [toWarnFinding(text, remedy)];
       return [toProblem(text)];
     }
@@ -71,7 +71,7 @@ const restorableCheck: VaultCheck = {
       isOverdue
         ? toProblem(Number.isFinite(limit) ? `${text}; the limit is ${formatSeconds(limit)}` : text)
         : toOkFinding(text),
-      ...(rejection?.cause === 'other-source' ? [toOtherSourceFinding(rejection.text)] : []),
+      ...(rejection?.cause === 'other-source' ? [toOtherSourceFinding(name, rejection.text)] : []),
       ...(doubt === undefined ? [] : [toWarnFinding(`${usable.id}: ${doubt}`, 'Check it where that is possible.')]),
       ...(unfit === undefined
         ? []
@@ -80,9 +80,13 @@ const restorableCheck: VaultCheck = {
   },
 };
 
-const SOURCE_REMEDY =
-  'Run `ledgerhold backup`; on AWS, first deploy the config with `npx cdk deploy --all`. If the config is the outdated one, correct it.';
-const toOtherSourceFinding = (text: string) => ({ ...toWarnFinding(text, SOURCE_REMEDY), code: 'OTHER_SOURCE' });
+const toOtherSourceFinding = (node: string, text: string): CheckFinding => ({
+  ...toWarnFinding(
+    text,
+    `Run \`ledgerhold backup --node ${node}\`; on AWS, first deploy the config with \`npx cdk deploy --all\`. If the config is the outdated one, correct it.`,
+  ),
+  code: 'OTHER_SOURCE',
+});
 const FIT_REMEDY = 'Back up the source now: its backup must be newer than those of its readers.';
 const VERIFY_REMEDY = 'Run `ledgerhold verify --all`, and put back what it names from another copy of the vault.';
 

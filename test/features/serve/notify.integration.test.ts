@@ -2,6 +2,7 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import type { AlarmBoard } from '../../../src/features/serve/alarm-board.ts';
 import {
   type Channel,
   createAlarmBoard,
@@ -149,6 +150,11 @@ describe('a webhook', () => {
   });
 });
 
+function endFailure(alarms: AlarmBoard, node: string): Promise<void> {
+  alarms.release('RUN_FAILED', node);
+  return alarms.sync([], () => false, signal);
+}
+
 describe('the board of alarms', () => {
   /** A channel that tells nobody while it is down, and never takes a notice of the node `refused`. */
   function board(
@@ -186,14 +192,14 @@ describe('the board of alarms', () => {
     await alarms.raise('RUN_FAILED', 'a', 'slot-2 TypeError', { what: 'down still' }, signal);
     await alarms.raise('RUN_FAILED', 'b', 'slot-1 TypeError', { what: 'down' }, signal);
     expect(alarms.isQuiet()).toBe(false);
-    for (const node of ['a', 'a', 'b']) await alarms.clear('RUN_FAILED', node, 'sealed', signal);
+    for (const node of ['a', 'a', 'b']) await endFailure(alarms, node);
     expect(alarms.isQuiet()).toBe(true);
     expect(told).toEqual([
       'a RUN_FAILED raised down',
       'a RUN_FAILED raised down still',
       'b RUN_FAILED raised down',
-      'a RUN_FAILED cleared sealed',
-      'b RUN_FAILED cleared sealed',
+      'a RUN_FAILED cleared the problem has ended',
+      'b RUN_FAILED cleared the problem has ended',
     ]);
   });
 
@@ -207,7 +213,7 @@ describe('the board of alarms', () => {
     const { alarms, told, state, warnings, aMinuteLater } = board();
     state.down = true;
     await alarms.raise('RUN_FAILED', 'a', '1', { what: 'down' }, signal);
-    await alarms.clear('RUN_FAILED', 'a', 'sealed', signal);
+    await endFailure(alarms, 'a');
     expect(told).toEqual([]);
     expect(warnings[1]).toBe(
       'test did not accept a notification, which is sent again later: a: RUN_FAILED raised: down. wait',
@@ -217,7 +223,7 @@ describe('the board of alarms', () => {
     state.down = false;
     await aMinuteLater();
     await Promise.all([alarms.flush(signal), alarms.flush(signal)]);
-    expect(told).toEqual(['a RUN_FAILED raised down', 'a RUN_FAILED cleared sealed']);
+    expect(told).toEqual(['a RUN_FAILED raised down', 'a RUN_FAILED cleared the problem has ended']);
   });
 
   test('tells at the next start what could not be told, before anything newer, and once', async () => {
@@ -256,8 +262,8 @@ describe('the board of alarms', () => {
     expect(warnings[1]).toContain('sent again later: refused: RUN_FAILED raised: it answered 413');
     await aMinuteLater();
     await alarms.raise('RUN_FAILED', 'a', '1', { what: 'down' }, signal);
-    await alarms.clear('RUN_FAILED', 'a', 'sealed', signal);
-    expect(told).toEqual(['a RUN_FAILED raised down', 'a RUN_FAILED cleared sealed']);
+    await endFailure(alarms, 'a');
+    expect(told).toEqual(['a RUN_FAILED raised down', 'a RUN_FAILED cleared the problem has ended']);
     const refused = 'test refused a notification, which is not sent again: refused: RUN_FAILED raised: it answered 413';
     expect(warnings.filter((line) => line === refused)).toHaveLength(1);
   });
@@ -292,8 +298,8 @@ describe('the board of alarms', () => {
       expect(once.told).toEqual(told);
     }
     const { alarms, told } = await started();
-    await alarms.clear('RUN_FAILED', 'a', 'sealed', signal);
-    expect(told).toEqual(['a RUN_FAILED cleared sealed']);
+    await endFailure(alarms, 'a');
+    expect(told).toEqual(['a RUN_FAILED cleared the problem has ended']);
     expect(await file.read()).toBeUndefined();
   });
 
@@ -312,8 +318,8 @@ describe('the board of alarms', () => {
     const { alarms, told } = board();
     alarms.adopt('RUN_FAILED', 'a', 'slot-1 TypeError');
     await alarms.raise('RUN_FAILED', 'a', 'slot-1 TypeError', { what: 'down' }, signal);
-    await alarms.clear('RUN_FAILED', 'a', 'sealed', signal);
-    expect(told).toEqual(['a RUN_FAILED cleared sealed']);
+    await endFailure(alarms, 'a');
+    expect(told).toEqual(['a RUN_FAILED cleared the problem has ended']);
   });
 });
 
