@@ -3,7 +3,7 @@ import { acknowledgeWildcards } from './acknowledge-wildcards.ts';
 
 /** One IAM permission. Actions have no wildcards; resource wildcards must not match what belongs to others. */
 export interface Grant {
-  /** Why the role needs it, in one sentence for reviewers. `docs/permissions.md` shows it. */
+  /** Why the role needs it, in one sentence for reviewers. `spec/permissions.md` shows it. */
   readonly because: string;
   readonly actions: readonly string[];
   readonly resources: readonly string[];

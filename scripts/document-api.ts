@@ -78,4 +78,4 @@ function toJsonSchema(schema: z.ZodType, io: 'input' | 'output' = 'output'): obj
 
 export const renderOpenApi = (): string => `${JSON.stringify(buildOpenApi(), null, 2)}\n`;
 
-if (import.meta.main) writeFileSync(join(import.meta.dirname, '../docs/api/openapi.json'), renderOpenApi());
+if (import.meta.main) writeFileSync(join(import.meta.dirname, '../spec/openapi.json'), renderOpenApi());

@@ -17,7 +17,7 @@ export function createExampleApp(): App {
   return app;
 }
 
-/** Renders `docs/permissions.md` for policy reviewers, from the app's CloudFormation resources. */
+/** Renders `spec/permissions.md` for policy reviewers, from the app's CloudFormation resources. */
 export function renderPermissionsPage(app: App): string {
   return `# Permissions
 
@@ -90,4 +90,4 @@ function createValueFormatter(paths: ReadonlyMap<string, string>): ValueFormatte
   return formatValue;
 }
 
-if (import.meta.main) writeFileSync(join(ROOT, 'docs/permissions.md'), renderPermissionsPage(createExampleApp()));
+if (import.meta.main) writeFileSync(join(ROOT, 'spec/permissions.md'), renderPermissionsPage(createExampleApp()));

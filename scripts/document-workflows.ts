@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { AllowedMachine, State, States } from '../src/core/allowed-asl.ts';
 
-const FOLDER = join(import.meta.dirname, '../docs/workflows');
+const FOLDER = join(import.meta.dirname, '../spec/workflows');
 
 /** Renders a workflow's documentation page from its state machine definition. */
 export function renderWorkflowPage(name: string, { StartAt, States, TimeoutSeconds }: AllowedMachine): string {

@@ -67,7 +67,7 @@ function createRouter(ports: ApiPorts): Hono<Env> {
       return context.json(route.answer.parse(answer) as object, route.status);
     });
   }
-  const unknown = 'docs/api/openapi.json lists all routes.';
+  const unknown = 'spec/openapi.json lists all routes.';
   app.notFound((context) =>
     buildErrorResponse(context, new ApiRefused('NoSuchRoute', 'there is no such route', unknown), ports),
   );

@@ -117,7 +117,7 @@ const TLS = 'SecurityPolicy_TLS13_1_3_2025_09';
 
 /**
  * Allows signed calls from any account, but only on the members' paths. The Lambda then checks the list of members,
- * which is too long for a policy (`docs/decisions/0015-the-list-of-members.md`). The caller's account must allow the
+ * which is too long for a policy (`decisions/0015-the-list-of-members.md`). The caller's account must allow the
  * call too, as must ours for the operator's own principals.
  */
 const buildMemberAccessPolicy = (operatorAccount: string): PolicyDocument =>

@@ -16,7 +16,7 @@ export function buildDeliveryRoleArn(scope: Construct, { network, namedRegion }:
 /**
  * The role that members allow into their buckets. Each session is limited to one bucket and prefix of a listed
  * account, so this policy is the union of what any delivery or check may do. It may delete only test files, to verify
- * that the member denies it. The member list is too long for a policy: `docs/decisions/0015-the-list-of-members.md`.
+ * that the member denies it. The member list is too long for a policy: `decisions/0015-the-list-of-members.md`.
  */
 export function createDeliveryRole(
   scope: Construct,

@@ -8,7 +8,7 @@ import { splitStreamIntoHeadAndRest } from '../io/chunks.ts';
 import { CHUNK_BYTES, decryptStream, encryptStream, type StreamKey } from '../io/sealed-stream.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
 
-/** The format: `docs/formats/kms-envelope-v1.md`. */
+/** The format: `spec/formats/kms-envelope-v1.md`. */
 const MAGIC = 'ledgerhold/kms-envelope/1\n';
 const MAX_HEADER_BYTES = 16_384;
 

@@ -25,7 +25,7 @@ export const KnownMember = z.strictObject({
 });
 export type KnownMember = z.infer<typeof KnownMember>;
 
-/** The result of a full verification of a vault's documents. Specified in `docs/formats/checkpoint-v1.md`. */
+/** The result of a full verification of a vault's documents. Specified in `spec/formats/checkpoint-v1.md`. */
 export const Checkpoint = z.strictObject({
   format: z.literal('ledgerhold/checkpoint/1'),
   vault: z.string(),

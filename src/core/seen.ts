@@ -22,7 +22,7 @@ export const SEALS_REMEMBERED = 100;
 const isContiguous = (seals: readonly Seal[]): boolean => seals.every(({ seq }, n) => seq === (seals[0]?.seq ?? 0) + n);
 const getLogName = ({ kind, node }: { readonly kind: string; readonly node: string }): string => `${kind}/${node}`;
 
-/** The manifests that a reader saw when it last verified the vault. Specified in `docs/formats/seen-v1.md`. */
+/** The manifests that a reader saw when it last verified the vault. Specified in `spec/formats/seen-v1.md`. */
 export const Seen = z.strictObject({
   format: z.literal('ledgerhold/seen/1'),
   network: NetworkName,

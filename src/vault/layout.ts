@@ -1,4 +1,4 @@
-/** The keys of all objects in a vault, version 1. `docs/formats/vault-v1.md` specifies them. */
+/** The keys of all objects in a vault, version 1. `spec/formats/vault-v1.md` specifies them. */
 
 const padToEightDigits = (n: number): string => String(n).padStart(8, '0');
 

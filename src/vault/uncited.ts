@@ -16,7 +16,7 @@ export const isChainKey = (node: string, key: string): boolean =>
 const isObservationsKey = (node: string, key: string): boolean =>
   isChainKey(node, key) && key.includes('/runs/') && key.endsWith('/observations.json');
 
-/** The top folders of a vault. `docs/formats/vault-v1.md` describes them. */
+/** The top folders of a vault. `spec/formats/vault-v1.md` describes them. */
 const FOLDERS = [
   'keys',
   'sets',

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Checks the newest set of a node and restores its databases with sha256sum, openssl, age, zstd, pg_restore and psql
-# alone, by what docs/formats/vault-v1.md says. Usage: standard-tools.sh VAULT PUBLIC_KEY IDENTITY NODE SERVER_URL
+# alone, by what spec/formats/vault-v1.md says. Usage: standard-tools.sh VAULT PUBLIC_KEY IDENTITY NODE SERVER_URL
 # Each component's dump goes into a database `<component>` of the server, which must exist and be empty.
 set -euo pipefail
 vault=$1 public_key=$2 identity=$3 node=$4 server=$5

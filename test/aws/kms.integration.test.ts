@@ -62,7 +62,7 @@ function fakeKms() {
   return { client, mock, given };
 }
 
-/** A reader written from docs/formats/kms-envelope-v1.md alone. */
+/** A reader written from spec/formats/kms-envelope-v1.md alone. */
 function readByTheDocument(file: Buffer, dataKey: Uint8Array): Buffer {
   const headEnd = file.indexOf('\n', file.indexOf('\n') + 1) + 1;
   const aad = createHash('sha256').update(file.subarray(0, headEnd)).digest();

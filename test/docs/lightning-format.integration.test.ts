@@ -12,7 +12,7 @@ import { MemoryVault } from '../fakes/memory-vault.ts';
 test('an entry in the vault can be checked by hand, as its page says', async () => {
   const cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-entry-'));
   try {
-    const page = readFileSync(join(import.meta.dirname, '../../docs/formats/lightning-vault-v1.md'), 'utf8');
+    const page = readFileSync(join(import.meta.dirname, '../../spec/formats/lightning-vault-v1.md'), 'utf8');
     const [, commands = ''] = /```sh\n([^`]*openssl[^`]*)```/.exec(page) ?? [];
     await generateSigningKeyFile(join(cwd, 'key-file.pem'));
     const signer = await createKeyFileSigner(join(cwd, 'key-file.pem'));

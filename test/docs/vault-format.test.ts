@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { protocols } from '../../src/protocols/registry.ts';
 
-const PAGE = readFileSync(join(import.meta.dirname, '../../docs/formats/vault-v1.md'), 'utf8');
+const PAGE = readFileSync(join(import.meta.dirname, '../../spec/formats/vault-v1.md'), 'utf8');
 const rows = PAGE.split('\n').filter((line) => line.startsWith('| `'));
 const namesIn = (cell = ''): string[] => [...cell.matchAll(/`([^`]+)`/g)].flatMap(([, name]) => name ?? []);
 

@@ -9,9 +9,9 @@ interface Operation {
 }
 const { paths } = buildOpenApi() as { paths: Record<string, Record<string, Operation>> };
 
-describe('docs/api/openapi.json', () => {
+describe('spec/openapi.json', () => {
   test('is what the API is made of (node scripts/document-api.ts)', () => {
-    expect(readFileSync(new URL('../../docs/api/openapi.json', import.meta.url), 'utf8')).toBe(renderOpenApi());
+    expect(readFileSync(new URL('../../spec/openapi.json', import.meta.url), 'utf8')).toBe(renderOpenApi());
   });
 
   test('has every route, and says that a body has no other fields', () => {

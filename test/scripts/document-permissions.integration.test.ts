@@ -19,7 +19,7 @@ const unexplained = (of: App) =>
 
 describe('the permissions of a deployed network', () => {
   test('are on the page, each with its reason; if not: node scripts/document-permissions.ts', () => {
-    const page = readFileSync(join(import.meta.dirname, '../../docs/permissions.md'), 'utf8');
+    const page = readFileSync(join(import.meta.dirname, '../../spec/permissions.md'), 'utf8');
     expect(page).toBe(renderPermissionsPage(app));
   });
 

@@ -8,7 +8,7 @@ import { loadBuiltWorkflow } from '../support/workflows.ts';
 test.each(['backup', 'chain', 'retention', 'second-vault'] as const)(
   'the page of %s is made of it; if not: node scripts/document-workflows.ts',
   (name) => {
-    const page = readFileSync(join(import.meta.dirname, `../../docs/workflows/${name}.md`), 'utf8');
+    const page = readFileSync(join(import.meta.dirname, `../../spec/workflows/${name}.md`), 'utf8');
     expect(page).toBe(renderWorkflowPage(name, parseAllowedMachine(loadBuiltWorkflow(name))));
   },
 );

@@ -187,7 +187,7 @@ const MEMBER = '/members/{id}';
 const BACKUP = '/nodes/{id}/backup';
 const HISTORY = '/nodes/{id}/history';
 
-/** All routes of the API. The router, the gateway, its policy and `docs/api/openapi.json` are made from this. */
+/** All routes of the API. The router, the gateway, its policy and `spec/openapi.json` are made from this. */
 export const ROUTES = {
   getMember: {
     method: 'GET',

@@ -195,7 +195,7 @@ describeWithPostgres('a database that has everything', () => {
     expect(await readAllRows(there, 'behind')).toEqual(await readAllRows(there, 'origin'));
   });
 
-  test('has its settings and rights by hand too, as docs/formats/vault-v1.md says', async () => {
+  test('has its settings and rights by hand too, as spec/formats/vault-v1.md says', async () => {
     for (const statement of [
       'CREATE DATABASE plain OWNER node CONNECTION LIMIT 9',
       'ALTER DATABASE plain SET search_path TO ledger, public',

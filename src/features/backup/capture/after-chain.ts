@@ -13,7 +13,7 @@ export const ChainNotSealed = defineError('ChainNotSealed', 'refused', (chain: s
 
 /**
  * Wraps a capture so that it records the chain's newest sealed block. The captured payloads are complete up to that
- * block. See `docs/decisions/0013-payloads-after-the-chain.md`.
+ * block. See `decisions/0013-payloads-after-the-chain.md`.
  */
 export const withChainHeadNote = (chain: string, vault: Vault, capture: LocalCapture): LocalCapture => ({
   ...capture,
