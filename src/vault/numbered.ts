@@ -28,20 +28,27 @@ export async function listDocumentNumbersAndGapStarts(vault: Vault, prefix: stri
 const DOCUMENTS_PER_PAGE = 256;
 
 /** The results of earlier searches, by vault and prefix. They only say where the next search starts. */
-const newestFound = new WeakMap<Vault, Map<string, number>>();
+const newestFound = new WeakMap<Vault, Map<string, Promise<number>>>();
 
 /**
  * The newest document number, or 0 if there is none. Needs few listings, even for long sequences. After an earlier call
  * with this vault, or given its result as `previousNewest`, one listing is usually enough.
  */
 export async function findNewestNumber(vault: Vault, numbered: NumberedKeys, previousNewest = 0): Promise<number> {
-  const found = newestFound.get(vault) ?? new Map<string, number>();
-  newestFound.set(vault, found);
-  const start = Math.max(0, (found.get(numbered.prefix) ?? previousNewest) - 1);
-  const later = await findNewestAfter(vault, numbered, start);
-  // Nothing after the start: the vault has gone back.
-  const newest = later === start && start > 0 ? await findNewestAfter(vault, numbered, 0) : later;
-  found.set(numbered.prefix, newest);
+  const searches = newestFound.get(vault) ?? new Map<string, Promise<number>>();
+  newestFound.set(vault, searches);
+  const earlier = searches.get(numbered.prefix);
+  const search = async () => {
+    const start = Math.max(0, ((await earlier?.catch(() => undefined)) ?? previousNewest) - 1);
+    const later = await findNewestAfter(vault, numbered, start);
+    // Nothing after the start: the vault has gone back.
+    return later === start && start > 0 ? findNewestAfter(vault, numbered, 0) : later;
+  };
+  const searching = search();
+  // Callers that come during the first search, which is the long one, wait for it.
+  if (earlier === undefined) searches.set(numbered.prefix, searching);
+  const newest = await searching;
+  searches.set(numbered.prefix, searching);
   return newest;
 }
 
