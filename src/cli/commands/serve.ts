@@ -1,27 +1,53 @@
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { toSlot } from '../../core/time/schedule.ts';
 import { ServeJson, toServeJson } from '../../features/serve/json.ts';
+import type { ListenAddress } from '../../features/serve/metrics/server.ts';
 import { serveOnce, serveUntilAborted } from '../../features/serve/serve.ts';
+import type { Context } from '../../features/shared/context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
 import { getExitCode, pickWorstExitCode } from '../exit-codes.ts';
 import { formatFindings } from '../render/assessment.ts';
 import { toFailureJson } from '../render/failure.ts';
+import { createJsonLogFormat } from '../render/json-log.ts';
 import { formatServedSlots, formatServeFailures } from '../render/serve.ts';
 import { getCheckExitCode } from '../status-codes.ts';
 import { BACKUP_EXITS } from './sets/backup.ts';
 
 interface Options {
   readonly once?: boolean;
+  readonly listen?: ListenAddress;
+  readonly logFormat?: 'text' | 'json';
 }
 
 export function define(command: Command, act: HandlerFactory): void {
-  command.option('--once', 'do only what is due now, for cron').action(act<Options>(runServe));
+  command
+    .option('--once', 'do only what is due now, for cron')
+    .addOption(
+      new Option('--listen <address>', 'serve /metrics and /healthz at HOST:PORT; at :PORT on all interfaces')
+        .argParser(parseListenAddress)
+        .conflicts('once'),
+    )
+    .addOption(
+      new Option(
+        '--log-format <format>',
+        'the format of the log on stderr; default: text, or json with --json',
+      ).choices(['text', 'json']),
+    )
+    .action(act<Options>(runServe));
 }
 
-async function runServe(cli: CliContext, { once }: Options): Promise<CommandResult> {
-  const ctx = await loadContext(withTimestampedLogLines(cli));
-  if (once !== true) return serveUntilAborted(ctx);
+function parseListenAddress(text: string): ListenAddress {
+  const [, ipv6, host = ipv6, port] = /^(?:\[([\da-f:.]+)\]|([\w.-]+))?:(\d{1,5})$/i.exec(text) ?? [];
+  if (port === undefined || Number(port) > 65_535)
+    throw new InvalidArgumentError('it must be HOST:PORT or :PORT, such as 127.0.0.1:9464.');
+  return { ...(host !== undefined && { host }), port: Number(port) };
+}
+
+async function runServe(cli: CliContext, { once, listen, logFormat }: Options): Promise<CommandResult> {
+  const isJsonLog = logFormat === undefined ? cli.flags.json : logFormat === 'json';
+  const ctx = await (isJsonLog ? loadContextWithJsonLog(cli) : loadContext(withTimestampedLogLines(cli)));
+  if (once !== true) return serveUntilAborted(ctx, listen);
   const result = await serveOnce(ctx);
   const { errors, shortcomings, assessment } = result;
   const alarming = assessment.findings.filter(({ alarm }) => alarm !== undefined);
@@ -37,6 +63,15 @@ async function runServe(cli: CliContext, { once }: Options): Promise<CommandResu
     schema: ServeJson,
     text: [...formatServedSlots(result.slots), ...formatServeFailures(result.failures), ...formatFindings(alarming)],
   };
+}
+
+async function loadContextWithJsonLog(cli: CliContext): Promise<Context> {
+  // An invalid config is logged as JSON too.
+  cli.setLogFormat(createJsonLogFormat(cli.clock));
+  const ctx = await loadContext(cli);
+  const nodes = ctx.config.nodes.map(({ name }) => name);
+  cli.setLogFormat(createJsonLogFormat(cli.clock, nodes));
+  return ctx;
 }
 
 /** Adds the time to each line on stderr, for the log of a service. */

@@ -1,6 +1,6 @@
 import { isSetNode } from '../../config/order.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
-import { Config } from '../../config/schema.ts';
+import type { Config } from '../../config/schema.ts';
 import { findSecretReferences, readSecret, SecretMissing } from '../../config/secrets.ts';
 import { pause } from '../../local/timers.ts';
 import { getSetLedger } from '../../protocols/registry.ts';

@@ -4,8 +4,12 @@ import { toSlot } from '../../core/time/schedule.ts';
 import type { SetBackupStatus } from '../backup/sets/backup.ts';
 import type { Context } from '../shared/context.ts';
 import { probeStateFolder } from '../shared/state.ts';
+import type { Backlog } from './alarm-board.ts';
 import { logProgress, logWarning } from './context.ts';
 import type { ServeFailure } from './failures.ts';
+import type { ServeMetrics } from './metrics/metrics.ts';
+import type { ListenAddress } from './metrics/server.ts';
+import { NotificationFailed } from './notify.ts';
 import { prepareServe } from './ports.ts';
 import { runSchedulerOnce } from './scheduler/once.ts';
 import { runScheduler } from './scheduler/scheduler.ts';
@@ -36,13 +40,33 @@ export async function serveOnce(ctx: Context): Promise<ServeResult> {
   const shortcomings: SetBackupStatus[] = [];
   if (sealed.some(({ verdict }) => verdict === 'unknown')) shortcomings.push('SEALED_UNPROVEN');
   if (sealed.some(({ identities }) => identities?.state === 'missing')) shortcomings.push('SEALED_WITHOUT_IDENTITIES');
-  const failures = [...unique.values()];
+  const failures = [...unique.values(), ...ports.alarms.listBacklogs().flatMap(toUnsentFailure)];
   const errors = slots.flatMap(({ end }) => (end.state === 'failed' ? end.errors : []));
   return { slots, failures, errors: [...errors, ...failures.map(({ error }) => error)], shortcomings, assessment };
 }
 
-/** Runs this machine's schedules until the context's signal aborts, and then rejects with the signal's reason. */
-export async function serveUntilAborted(ctx: Context): Promise<never> {
+function toUnsentFailure({ channel, count, error: cause }: Backlog): ServeFailure[] {
+  if (count === 0 || cause === undefined) return [];
+  const message = `${channel} has not accepted ${count === 1 ? 'a notification' : `${count} notifications`}: ${cause.message}`;
+  const error = new NotificationFailed(message, `${cause.remedy} The next \`serve\` tries again.`, { cause });
+  return [{ step: 'notification', error }];
+}
+
+/**
+ * Runs this machine's schedules until the context's signal aborts, and then rejects with the signal's reason. Serves
+ * `/metrics` and `/healthz` at `listen`.
+ */
+export async function serveUntilAborted(ctx: Context, listen?: ListenAddress): Promise<never> {
+  if (listen === undefined) return runSchedules(ctx);
+  const { createServeMetrics } = await import('./metrics/metrics.ts');
+  const { startMetricsServer } = await import('./metrics/server.ts');
+  const metrics = createServeMetrics(ctx.config.network, ctx.clock);
+  // First of all, so that a slow vault fails no liveness probe.
+  const server = await startMetricsServer(ctx, listen, metrics);
+  return runSchedules(ctx, metrics).finally(() => server.close());
+}
+
+async function runSchedules(ctx: Context, metrics?: ServeMetrics): Promise<never> {
   await warnOfUnwritableStateFolder(ctx);
   const { nodes, ports } = await prepareServe(ctx);
   const now = ctx.clock.now();
@@ -53,7 +77,8 @@ export async function serveUntilAborted(ctx: Context): Promise<never> {
     }
     logProgress(ctx, `${name}: last due ${toSlot(schedule.last(now))}, next ${toSlot(schedule.next(now))}`);
   }
-  return runScheduler(nodes, ports, ctx.signal);
+  const names = nodes.map(({ name }) => name);
+  return runScheduler(nodes, metrics?.observe(names, ports) ?? ports, ctx.signal);
 }
 
 /** Also creates the folder, by which an operator's commands find the state of a service. */

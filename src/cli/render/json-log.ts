@@ -1,0 +1,11 @@
+import type { Clock } from '../../core/ports.ts';
+import { escapeInvisible } from '../../core/printable.ts';
+import type { LogFormat } from '../command.ts';
+
+/** One JSON object a line. A message that starts with the name of one of `nodes` is about that node. */
+export const createJsonLogFormat =
+  (clock: Clock, nodes: readonly string[] = []): LogFormat =>
+  (level, message, fields) => {
+    const node = nodes.find((name) => message.startsWith(`${name}: `) || message.startsWith(`${name}/`));
+    return escapeInvisible(JSON.stringify({ time: clock.now().toISOString(), level, node, message, ...fields }));
+  };

@@ -1,0 +1,125 @@
+import { Counter, Gauge, Registry } from 'prom-client';
+import { type Assessment, Recovery } from '../../../core/findings.ts';
+import type { Clock } from '../../../core/ports.ts';
+import type { AlarmBoard } from '../alarm-board.ts';
+import type { ServePorts } from '../scheduler/ports.ts';
+import type { SlotSteps } from '../slot-work.ts';
+import { METRICS, type MetricLabels, type MetricName, STALE_AFTER_SECONDS, toFullMetricName } from './names.ts';
+
+type ObservedPorts = Pick<ServePorts, 'assess' | 'alarms' | 'steps'>;
+
+/** The metrics of one `serve`. They come from memory: a scrape runs no check and reads no vault. */
+export interface ServeMetrics {
+  /** Returns the same ports, which also record their assessments and runs. */
+  observe<Ports extends ObservedPorts>(nodes: readonly string[], ports: Ports): Ports;
+  /** Resolves to Prometheus's text format. */
+  render(): Promise<string>;
+}
+
+interface RunStatistics {
+  sealed: number;
+  failed: number;
+  lastSeconds?: number;
+}
+
+type AddSample = <Name extends MetricName>(name: Name, labels: MetricLabels<Name>, value: number | undefined) => void;
+
+export function createServeMetrics(network: string, clock: Clock): ServeMetrics {
+  const readSeconds = () => clock.now().getTime() / 1000;
+  const startedAt = readSeconds();
+  const runs = new Map<string, RunStatistics>();
+  let alarms: AlarmBoard | undefined;
+  let last: { readonly assessment: Assessment; readonly endedAt: number } | undefined;
+
+  const recordRuns =
+    (steps: SlotSteps): SlotSteps['backup'] =>
+    async (node, slot, signal) => {
+      const statistics = runs.get(node) ?? { sealed: 0, failed: 0 };
+      const start = readSeconds();
+      const run = await steps.backup(node, slot, signal).catch((error: unknown) => {
+        if (!signal.aborted) statistics.failed += 1;
+        throw error;
+      });
+      if (run.outcome === 'sealed') {
+        statistics.sealed += 1;
+        statistics.lastSeconds = Math.max(0, readSeconds() - start);
+      }
+      return run;
+    };
+
+  const addSamples = (add: AddSample) => {
+    // The clock may also have stepped back.
+    const isStale = Math.abs(readSeconds() - (last?.endedAt ?? startedAt)) > STALE_AFTER_SECONDS;
+    const assessment = isStale ? undefined : last?.assessment;
+    const raised = alarms?.listRaised() ?? [];
+    const needsAttention = isStale || raised.length > 0 || assessment?.needsAttention;
+    add('start_time_seconds', {}, startedAt);
+    add('assessment_timestamp_seconds', {}, last?.endedAt);
+    add('assessment_stale', {}, Number(isStale));
+    add('needs_attention', {}, needsAttention === undefined ? undefined : Number(needsAttention));
+    for (const { alarm, node } of raised) add('alarm_raised', { alarm, subject: node }, 1);
+    for (const { channel, count } of alarms?.listBacklogs() ?? [])
+      add('notifications_unsent', { receiver: channel }, count);
+    for (const [node, { sealed, failed, lastSeconds }] of runs) {
+      add('runs_total', { node, result: 'sealed' }, sealed);
+      add('runs_total', { node, result: 'failed' }, failed);
+      add('last_run_duration_seconds', { node }, lastSeconds);
+    }
+    if (assessment !== undefined) addAssessment(add, assessment);
+    else
+      for (const node of last?.assessment.recovery.map((each) => each.node) ?? runs.keys())
+        addRestorable(add, node, 'unknown');
+  };
+
+  return {
+    observe: (nodes, ports) => {
+      for (const node of nodes) runs.set(node, { sealed: 0, failed: 0 });
+      alarms = ports.alarms;
+      const assess = async () => {
+        const assessment = await ports.assess();
+        last = { assessment, endedAt: readSeconds() };
+        return assessment;
+      };
+      return { ...ports, assess, steps: { ...ports.steps, backup: recordRuns(ports.steps) } };
+    },
+    render: () => renderSamples(network, addSamples),
+  };
+}
+
+function addAssessment(add: AddSample, { checkedAt, recovery, findings, notChecked }: Assessment): void {
+  for (const { node, restorable, lossSeconds, maxLossSeconds, nextRunAt } of recovery) {
+    addRestorable(add, node, restorable);
+    // A time instead of an age, so that the age is also right between two assessments.
+    if (lossSeconds !== undefined)
+      add('recovery_point_timestamp_seconds', { node }, toSeconds(checkedAt) - lossSeconds);
+    add('max_loss_seconds', { node }, maxLossSeconds);
+    if (nextRunAt !== undefined) add('next_run_timestamp_seconds', { node }, toSeconds(nextRunAt));
+  }
+  for (const { id, subject, severity } of findings) add('findings', { check: id, subject, severity }, 1);
+  for (const { id, subject = '' } of notChecked) add('checks_skipped', { check: id, subject }, 1);
+}
+
+function addRestorable(add: AddSample, node: string, restorable: Recovery['restorable']): void {
+  for (const state of Recovery.shape.restorable.options)
+    add('restorable', { node, state }, Number(state === restorable));
+}
+
+const toSeconds = (time: string): number => Date.parse(time) / 1000;
+
+/** Each scrape gets a new registry, so that nothing that has ended stays in it. Samples with the same labels add up. */
+function renderSamples(network: string, addSamples: (add: AddSample) => void): Promise<string> {
+  const registry = new Registry();
+  const metrics = new Map<MetricName, Counter | Gauge>();
+  const createMetric = (name: MetricName) => {
+    const { help, labels } = METRICS[name];
+    const options = { name: toFullMetricName(name), help, labelNames: ['network', ...labels], registers: [registry] };
+    return name.endsWith('_total') ? new Counter<string>(options) : new Gauge<string>(options);
+  };
+  addSamples((name, labels, value) => {
+    if (value === undefined) return;
+    const metric = metrics.get(name) ?? createMetric(name);
+    metrics.set(name, metric);
+    metric.inc({ network, ...labels }, value);
+  });
+  return registry.metrics();
+}

@@ -1,1 +1,0 @@
-export type { ServePorts } from './scheduler/ports.ts';
