@@ -1,0 +1,221 @@
+# Generated from src/core/alarms/alarms.ts by `node scripts/generate-monitoring.ts`.
+groups:
+  - name: ledgerhold
+    rules:
+      - alert: LedgerholdRunFailed
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="RUN_FAILED"}) == 1
+        labels:
+          severity: warning
+          alarm: RUN_FAILED
+        annotations:
+          summary: RUN_FAILED for {{ $labels.subject }} ({{ $labels.network }})
+          description: a run failed; the older the newest set, the more urgent this is
+          runbook: docs/runbooks/run-failed.md
+      - alert: LedgerholdOrderViolated
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="ORDER_VIOLATED"}) == 1
+        labels:
+          severity: critical
+          alarm: ORDER_VIOLATED
+        annotations:
+          summary: ORDER_VIOLATED for {{ $labels.subject }} ({{ $labels.network }})
+          description: the captures of a run violate the order that the ledger needs; such a set must not be restored
+          runbook: docs/runbooks/order-violated.md
+      - alert: LedgerholdSetUnproven
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="SET_UNPROVEN"}) == 1
+        labels:
+          severity: warning
+          alarm: SET_UNPROVEN
+        annotations:
+          summary: SET_UNPROVEN for {{ $labels.subject }} ({{ $labels.network }})
+          description: a set was sealed, but its positions could not be read, so only receipts prove its order
+          runbook: docs/runbooks/set-unproven.md
+      - alert: LedgerholdIdentitiesMissing
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="IDENTITIES_MISSING"}) == 1
+        labels:
+          severity: warning
+          alarm: IDENTITIES_MISSING
+        annotations:
+          summary: IDENTITIES_MISSING for {{ $labels.subject }} ({{ $labels.network }})
+          description: "the newest set has the databases but not the node’s identities, because the validator does not give them out. This is the default of Splice from 0.10 on: set enableKeyDownload: true (Helm, splice-participant), or start with compose-enable-key-download.yaml (compose). If the keys are in KMS, write identities: { keptElsewhere: … }"
+          runbook: docs/runbooks/identities-missing.md
+      - alert: LedgerholdSetDamaged
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="SET_DAMAGED"}) == 1
+        labels:
+          severity: critical
+          alarm: SET_DAMAGED
+        annotations:
+          summary: SET_DAMAGED for {{ $labels.subject }} ({{ $labels.network }})
+          description: a part of a set is missing, incomplete or changed
+          runbook: docs/runbooks/set-damaged.md
+      - alert: LedgerholdRpoExceeded
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="RPO_EXCEEDED"}) == 1
+        labels:
+          severity: critical
+          alarm: RPO_EXCEEDED
+        annotations:
+          summary: RPO_EXCEEDED for {{ $labels.subject }} ({{ $labels.network }})
+          description: the newest proven set is older than one and a half times `every`, or its age is unknown
+          runbook: docs/runbooks/rpo-exceeded.md
+      - alert: LedgerholdReplicationUnsafe
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="REPLICATION_UNSAFE"}) == 1
+        labels:
+          severity: warning
+          alarm: REPLICATION_UNSAFE
+        annotations:
+          summary: REPLICATION_UNSAFE for {{ $labels.subject }} ({{ $labels.network }})
+          description: a database does not replicate as it must; if its standby takes over, the network can fork
+          runbook: docs/runbooks/replication-unsafe.md
+      - alert: LedgerholdReplicaFailing
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="REPLICA_FAILING"}) == 1
+        labels:
+          severity: critical
+          alarm: REPLICA_FAILING
+        annotations:
+          summary: REPLICA_FAILING for {{ $labels.subject }} ({{ $labels.network }})
+          description: "the replica of a Lightning node does not answer, lacks its newest changes, or could not be restored: the loss of the node’s machine could close its channels"
+          runbook: docs/runbooks/replica-failing.md
+      - alert: LedgerholdDiskTooFull
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="DISK_TOO_FULL"}) == 1
+        labels:
+          severity: critical
+          alarm: DISK_TOO_FULL
+        annotations:
+          summary: DISK_TOO_FULL for {{ $labels.subject }} ({{ $labels.network }})
+          description: a run did not start, because the vault’s disk has no room for its set
+          runbook: docs/runbooks/disk-too-full.md
+      - alert: LedgerholdRetentionFailed
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="RETENTION_FAILED"}) == 1
+        labels:
+          severity: warning
+          alarm: RETENTION_FAILED
+        annotations:
+          summary: RETENTION_FAILED for {{ $labels.subject }} ({{ $labels.network }})
+          description: old sets could not be removed; the vault grows until they are
+          runbook: docs/runbooks/retention-failed.md
+      - alert: LedgerholdSecondVaultBehind
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="SECOND_VAULT_BEHIND"}) == 1
+        labels:
+          severity: warning
+          alarm: SECOND_VAULT_BEHIND
+        annotations:
+          summary: SECOND_VAULT_BEHIND for {{ $labels.subject }} ({{ $labels.network }})
+          description: the second vault lacks files of the first one
+          runbook: docs/runbooks/second-vault-behind.md
+      - alert: LedgerholdConsensusStalled
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="CONSENSUS_STALLED"}) == 1
+        labels:
+          severity: critical
+          alarm: CONSENSUS_STALLED
+        annotations:
+          summary: CONSENSUS_STALLED for {{ $labels.subject }} ({{ $labels.network }})
+          description: a node of a chain stands still, differs or does not answer, so no new block is agreed on and none is exported
+          runbook: docs/runbooks/consensus-stalled.md
+      - alert: LedgerholdBlocksReplaced
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="BLOCKS_REPLACED"}) == 1
+        labels:
+          severity: critical
+          alarm: BLOCKS_REPLACED
+        annotations:
+          summary: BLOCKS_REPLACED for {{ $labels.subject }} ({{ $labels.network }})
+          description: a chain has replaced final blocks that were backed up; confirmed transactions may be gone
+          runbook: docs/runbooks/blocks-replaced.md
+      - alert: LedgerholdMemberSuspended
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="MEMBER_SUSPENDED"}) == 1
+        labels:
+          severity: warning
+          alarm: MEMBER_SUSPENDED
+        annotations:
+          summary: MEMBER_SUSPENDED for {{ $labels.subject }} ({{ $labels.network }})
+          description: a member’s store refuses us, or is not the registered one; nothing is delivered until a person corrects this
+          runbook: docs/runbooks/member-suspended.md
+      - alert: LedgerholdMemberLags
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="MEMBER_LAGS"}) == 1
+        labels:
+          severity: warning
+          alarm: MEMBER_LAGS
+        annotations:
+          summary: MEMBER_LAGS for {{ $labels.subject }} ({{ $labels.network }})
+          description: a member lacks files that were sealed more than six hours ago, or on AWS no delivery has run for three hours
+          runbook: docs/runbooks/member-lags.md
+      - alert: LedgerholdBackfillStalled
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="BACKFILL_STALLED"}) == 1
+        labels:
+          severity: warning
+          alarm: BACKFILL_STALLED
+        annotations:
+          summary: BACKFILL_STALLED for {{ $labels.subject }} ({{ $labels.network }})
+          description: a member still lacks older files, and has got none for two hours
+          runbook: docs/runbooks/backfill-stalled.md
+      - alert: LedgerholdKeyEndangered
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="KEY_ENDANGERED"}) == 1
+        labels:
+          severity: critical
+          alarm: KEY_ENDANGERED
+        annotations:
+          summary: KEY_ENDANGERED for {{ $labels.subject }} ({{ $labels.network }})
+          description: a key that backups need is disabled or scheduled for deletion; without it every copy is lost
+          runbook: docs/runbooks/key-endangered.md
+      - alert: LedgerholdDrillFailed
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="DRILL_FAILED"}) == 1
+        labels:
+          severity: warning
+          alarm: DRILL_FAILED
+        annotations:
+          summary: DRILL_FAILED for {{ $labels.subject }} ({{ $labels.network }})
+          description: "the last drill of a node did not pass: its newest set could perhaps not be restored"
+          runbook: docs/runbooks/drill-failed.md
+      - alert: LedgerholdClockWrong
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="CLOCK_WRONG"}) == 1
+        labels:
+          severity: critical
+          alarm: CLOCK_WRONG
+        annotations:
+          summary: CLOCK_WRONG for {{ $labels.subject }} ({{ $labels.network }})
+          description: "the newest backup is dated in the future, so its age is not known: a clock is or was wrong"
+          runbook: docs/runbooks/clock-wrong.md
+      - alert: LedgerholdNodeWentBack
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="NODE_WENT_BACK"}) == 1
+        labels:
+          severity: critical
+          alarm: NODE_WENT_BACK
+        annotations:
+          summary: NODE_WENT_BACK for {{ $labels.subject }} ({{ $labels.network }})
+          description: "a node’s position has fallen, and no restore is recorded: the node has lost data that an older backup has"
+          runbook: docs/runbooks/node-went-back.md
+      - alert: LedgerholdVaultBehind
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="VAULT_BEHIND"}) == 1
+        labels:
+          severity: critical
+          alarm: VAULT_BEHIND
+        annotations:
+          summary: VAULT_BEHIND for {{ $labels.subject }} ({{ $labels.network }})
+          description: the second vault or a member has newer backups than the vault, which has gone back to an older state
+          runbook: docs/runbooks/vault-behind.md
+      - alert: LedgerholdCheckFailed
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="CHECK_FAILED"}) == 1
+        labels:
+          severity: critical
+          alarm: CHECK_FAILED
+        annotations:
+          summary: CHECK_FAILED for {{ $labels.subject }} ({{ $labels.network }})
+          description: a check without an alarm of its own has failed; `ledgerhold status` names it
+          runbook: docs/runbooks/check-failed.md
+      - alert: LedgerholdWatchdogSilent
+        expr: min by (namespace, network) (ledgerhold_assessment_stale{network!=""}) == 1
+        labels:
+          severity: critical
+          alarm: WATCHDOG_SILENT
+        annotations:
+          summary: The checks of {{ $labels.network }} hang
+          description: "serve has not finished its checks for 15 minutes: do not trust the other alerts until this one ends"
+          runbook: docs/runbooks/watchdog-silent.md
+      - alert: LedgerholdSilent
+        expr: (group by (namespace, network) (last_over_time(ledgerhold_assessment_timestamp_seconds{network!=""}[1d])) unless on (namespace, network) ledgerhold_assessment_timestamp_seconds{network!=""}) or on () absent(ledgerhold_assessment_timestamp_seconds{network!=""})
+        for: 15m
+        labels:
+          severity: critical
+          alarm: SILENT
+        annotations:
+          summary: No checks from serve{{ with $labels.network }} of {{ . }}{{ end }}
+          description: "serve has stopped, restarts again and again, or cannot be scraped: there may be no backups, and no other alert"
+          runbook: docs/runbooks/silent.md

@@ -1,0 +1,29 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from '@jest/globals';
+import { renderMonitoringFiles } from '../../scripts/generate-monitoring.ts';
+import { listRules } from '../../scripts/monitoring/rules.ts';
+import { ALARMS, isServeAlarm } from '../../src/core/alarms/alarms.ts';
+import { METRICS } from '../../src/features/serve/metrics/names.ts';
+
+const resolve = (path: string) => join(import.meta.dirname, '../..', path);
+
+test.each(Object.entries(renderMonitoringFiles()))(
+  '%s is current: run scripts/generate-monitoring.ts',
+  (path, text) => {
+    expect(readFileSync(resolve(path), 'utf8')).toBe(text);
+  },
+);
+
+test('each alarm of serve has a rule, and each rule a runbook', () => {
+  const rules = listRules();
+  expect(rules.map(({ labels }) => labels.alarm)).toEqual(
+    expect.arrayContaining(Object.keys(ALARMS).filter(isServeAlarm)),
+  );
+  expect(rules.filter(({ annotations }) => !existsSync(resolve(annotations.runbook)))).toEqual([]);
+});
+
+test('the manual names each metric', () => {
+  const page = readFileSync(resolve('docs/monitoring.md'), 'utf8');
+  expect(Object.keys(METRICS).filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
+});
