@@ -1,0 +1,6 @@
+apiVersion: v2
+name: ledgerhold
+description: Backup and disaster recovery for distributed-ledger nodes
+type: application
+version: 0.1.0
+appVersion: 0.1.0

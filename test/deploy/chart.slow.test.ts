@@ -1,0 +1,135 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { Ajv } from 'ajv';
+import { parse, stringify } from 'yaml';
+import { parseConfig } from '../../src/config/parse.ts';
+import { generateAgeIdentity } from '../../src/io/age.ts';
+import { CHART, findResource, type Resource, renderChart } from '../support/deploy/chart.ts';
+import { readImage } from '../support/deploy/container.ts';
+import { CHART_TOOLS, describeWithPrograms, ROOT, runProgram } from '../support/deploy/tools.ts';
+
+const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
+
+const EVERYTHING = {
+  image: { repository: 'example.test/ledgerhold', tag: '1' },
+  imagePullSecrets: [{ name: 'pull' }],
+  config: { network: 'acme' },
+  secrets: ['keys', 'databases'],
+  persistence: { storageClass: 'fast' },
+  restore: { args: ['plan', '--set', 3], identitySecret: 'identity' },
+  serviceMonitor: { enabled: true, labels: { release: 'prometheus' } },
+  prometheusRule: { enabled: true, labels: { release: 'prometheus' } },
+  dashboard: { enabled: true },
+  serviceAccount: { annotations: { a: 'b' } },
+  env: [{ name: 'A', value: 'b' }],
+  extraVolumes: [{ name: 'more', emptyDir: {} }],
+  extraVolumeMounts: [{ name: 'more', mountPath: '/more' }],
+  podAnnotations: { a: 'b' },
+  podLabels: { a: 'b' },
+  nodeSelector: { a: 'b' },
+  tolerations: [{ operator: 'Exists' }],
+};
+
+/** The API server drops the fields that a custom resource's schema lacks, so they are errors here. */
+const forbidUnknownFields = (_key: unknown, value: unknown): unknown =>
+  typeof value === 'object' && value !== null && 'type' in value && 'properties' in value
+    ? { additionalProperties: false, ...value }
+    : value;
+
+describeWithPrograms(['helm', 'kubernetes-validate', 'promtool'], 'the chart', () => {
+  let folder = '';
+  let resources: Resource[] = [];
+  beforeAll(() => {
+    folder = mkdtempSync(join(tmpdir(), 'ledgerhold-chart-'));
+    resources = renderChart(EVERYTHING);
+  });
+  afterAll(() => rmSync(folder, { recursive: true }));
+  const write = (name: string, documents: readonly unknown[]) => {
+    writeFileSync(join(folder, name), documents.map((each) => stringify(each, { version: '1.1' })).join('---\n'));
+    return join(folder, name);
+  };
+
+  test('passes helm lint, and has the package’s version', () => {
+    expect(runProgram(['helm', 'lint', '--strict', CHART, '--values', write('values.yaml', [EVERYTHING])])).toContain(
+      '0 chart(s) failed',
+    );
+    const { version } = JSON.parse(read('package.json'));
+    expect(parse(read(`${CHART}/Chart.yaml`))).toMatchObject({ version, appVersion: version });
+  });
+
+  test('fits the schemas of Kubernetes, with all values and with the fewest', () => {
+    const all = [...resources, ...renderChart({ config: 'network: acme' })];
+    const builtIn = all.filter(({ kind }) => !['ServiceMonitor', 'PrometheusRule'].includes(kind));
+    const report = runProgram(['kubernetes-validate', '--strict', write('built-in.yaml', builtIn)]);
+    expect(report.match(/ passed for /g)).toHaveLength(builtIn.length);
+  });
+
+  test.each(['ServiceMonitor', 'PrometheusRule'])('its %s fits the schema of the Prometheus Operator', (kind) => {
+    const definition = parse(
+      readFileSync(join(CHART_TOOLS, `${kind.toLowerCase()}s.yaml`), 'utf8'),
+      forbidUnknownFields,
+    );
+    const ajv = new Ajv({ strict: false, validateFormats: false, code: { regExp: toGoRegExp } });
+    ajv.validate(definition.spec.versions[0].schema.openAPIV3Schema, findResource(resources, kind));
+    expect(ajv.errors).toBeNull();
+  });
+
+  test('its rules are valid, and look only at the release’s own Service', () => {
+    const { spec } = findResource(resources, 'PrometheusRule');
+    expect(runProgram(['promtool', 'check', 'rules', write('rules.yaml', [spec])])).toContain('SUCCESS');
+    const scopes = JSON.stringify(spec)
+      .replaceAll('\\"', '')
+      .match(/(?<=ledgerhold_\w+\{)[^,}]*(, service=[\w-]+)?/g);
+    expect(new Set(scopes)).toEqual(
+      new Set([`namespace=ledger, service=${findResource(resources, 'Service').metadata.name}`]),
+    );
+  });
+
+  test('stops serve during a restore, and gives it no identity', () => {
+    const deployment = findResource(resources, 'Deployment');
+    expect(deployment.spec?.replicas).toBe(0);
+    expect(JSON.stringify(deployment)).not.toContain('identity');
+    expect(renderChart({ config: 'network: acme' }).map(({ kind }) => kind)).not.toContain('Job');
+  });
+
+  test.each([
+    [{}, 'config is missing'],
+    [{ config: 'network: acme', image: {} }, 'image.repository is missing'],
+    [{ config: 'network: acme', secret: ['keys'] }, 'secret'],
+  ])('refuses the values %j', (values, message) => {
+    expect(() => renderChart(values)).toThrow(message);
+  });
+});
+
+/** Go writes the flag for ignoring case inside the pattern. */
+const toGoRegExp = Object.assign(
+  (pattern: string) => new RegExp(pattern.replace('(?i)', ''), pattern.includes('(?i)') ? 'i' : ''),
+  { code: 'toGoRegExp' },
+);
+
+describeWithPrograms(['dockerfile-utils', 'check-jsonschema'], 'the image and its compose service', () => {
+  test.each(['Dockerfile', 'lib/dump-image/Dockerfile'])('%s passes the linter', (file) => {
+    expect(runProgram(['dockerfile-utils', 'lint', file])).toBe('');
+  });
+
+  test('the service fits the compose specification, and runs the image’s command as its user', () => {
+    const file = 'deploy/compose/compose.yaml';
+    expect(runProgram(['check-jsonschema', '--builtin-schema', 'vendor.compose-spec', file])).toContain('ok');
+    const { command, user } = readImage();
+    expect(parse(read(file)).services.ledgerhold).toMatchObject({
+      command,
+      user: expect.stringContaining(user),
+      read_only: true,
+    });
+  });
+
+  test('its config is valid once the placeholders are replaced', async () => {
+    const { recipient } = await generateAgeIdentity();
+    const text = read('deploy/compose/ledgerhold.yaml')
+      .replace('age1-put-your-recipient-here', recipient)
+      .replaceAll('put-your-', '');
+    expect(parseConfig('ledgerhold.yaml', text).nodes).toMatchObject([{ protocol: 'splice' }]);
+  });
+});

@@ -1,0 +1,106 @@
+import { mkdtemp, readdir, rm, stat } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { reserveFreePorts } from '../../src/io/process/supervised-program.ts';
+import { type CliFixture, readText, startCliFixture, waitForResult } from '../support/cli/world.ts';
+import { findResource, renderChart } from '../support/deploy/chart.ts';
+import { type Cluster, startPod, stopPod } from '../support/deploy/container.ts';
+import { describeWithPrograms } from '../support/deploy/tools.ts';
+import { describeWithPostgres } from '../support/postgres.ts';
+import { pollUntilDefined } from '../support/processes.ts';
+import { describeWithMount } from '../support/small-disk.ts';
+
+function defineTests() {
+  let world: CliFixture;
+  let cluster: Cluster;
+  let values: { config: string; secrets: string[]; port: number };
+  const listClaim = (path = '.') => readdir(join(cluster.folder, 'backup-ledgerhold', path));
+
+  beforeAll(async () => {
+    world = await startCliFixture();
+    const secrets = {
+      keys: { 'signing-key.pem': await readText(world, 'signing-key.pem') },
+      validator: world.env,
+      identity: { 'identity.txt': await readText(world, 'identity.txt') },
+    };
+    cluster = { folder: await mkdtemp(join(tmpdir(), 'ledgerhold-pod-')), secrets };
+    const config = world.yaml
+      .replace('./vault', '/var/lib/ledgerhold/vault')
+      .replace('./signing-key.pem', '/run/secrets/ledgerhold/signing-key.pem')
+      .replaceAll('env: ', 'file: /run/secrets/ledgerhold/');
+    const [port = 0] = await reserveFreePorts(1);
+    values = { config, secrets: ['keys', 'validator'], port };
+  });
+  afterAll(async () => {
+    await world.stop();
+    await rm(cluster.folder, { recursive: true });
+  });
+
+  /** Runs serve's pod until its node can be restored, and resolves to its log. */
+  async function serveUntilRestorable(): Promise<Record<string, string>[]> {
+    const resources = renderChart(values);
+    const pod = startPod(cluster, resources, 'Deployment');
+    const result = waitForResult(pod);
+    const get = (path = '') => fetch(`http://127.0.0.1:${values.port}${path}`);
+    try {
+      const metrics = await pollUntilDefined(
+        async () => {
+          if (pod.exitCode !== null) throw new Error((await result).stderr);
+          const text = await get('/metrics').then(
+            (response) => response.text(),
+            () => '',
+          );
+          return text.includes('ledgerhold_assessment_timestamp_seconds') ? text : undefined;
+        },
+        'the first checks',
+        200,
+      );
+      const probe = findResource(resources, 'Deployment').spec?.template?.spec.containers[0].livenessProbe;
+      expect((await get(probe?.httpGet.path)).status).toBe(200);
+      stopPod(pod);
+      const { status, stderr } = await result;
+      const log = stderr
+        .trimEnd()
+        .split('\n')
+        .map((line) => JSON.parse(line));
+      expect(log.filter(({ level }) => level !== 'info')).toEqual([]);
+      expect(metrics).toContain('ledgerhold_restorable{network="acme",node="validator-1",state="yes"} 1');
+      expect(status).toBe(143);
+      return log;
+    } finally {
+      pod.kill('SIGKILL');
+    }
+  }
+
+  const restore = (...args: string[]) =>
+    waitForResult(startPod(cluster, renderChart({ ...values, restore: { args, identitySecret: 'identity' } }), 'Job'));
+
+  test('serve backs up a validator, not as root, and ends on SIGTERM', async () => {
+    expect(await serveUntilRestorable()).toContainEqual(
+      expect.objectContaining({
+        node: 'validator-1',
+        message: expect.stringContaining('sealed as validator-1/1, order proven'),
+      }),
+    );
+    expect((await stat(join(cluster.folder, 'backup-ledgerhold/vault'))).uid).toBe(1000);
+  });
+
+  test('one Job plans a restore, and the next applies it', async () => {
+    expect(await restore('plan', '--out', 'plan.json')).toMatchObject({ status: 0 });
+    await world.network.halt();
+    expect(await restore('apply', 'plan.json', '--fenced', '--json')).toMatchObject({
+      status: 0,
+      json: { code: 'RESTORED' },
+    });
+  });
+
+  test('the next pod of serve finds the same state folder', async () => {
+    await serveUntilRestorable();
+    expect((await listClaim()).filter((name) => name.startsWith('acme-'))).toHaveLength(1);
+  });
+}
+
+describeWithPrograms(['helm', 'unshare', 'setpriv'], 'the chart’s pods', () =>
+  describeWithMount('with their user and volumes', () => describeWithPostgres('beside a validator', defineTests)),
+);

@@ -1,0 +1,121 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { quoteShellArg } from '../../../src/core/shell-quote.ts';
+import { findResource, type Pod, type Resource } from './chart.ts';
+import { ROOT } from './tools.ts';
+
+type Files = Readonly<Record<string, string>>;
+
+/** Reads what the Dockerfile's last stage says about running the image. */
+export function readImage() {
+  const stage =
+    readFileSync(join(ROOT, 'Dockerfile'), 'utf8')
+      .split(/^FROM /m)
+      .at(-1) ?? '';
+  const read = (word: string) => [...stage.matchAll(new RegExp(`^${word} (.*)$`, 'gm'))].map(([, rest = '']) => rest);
+  return {
+    copied: read('COPY').map((line) => line.split(' ').at(-1) ?? ''),
+    env: read('ENV'),
+    user: read('USER').join(),
+    workdir: read('WORKDIR').join(),
+    entrypoint: JSON.parse(read('ENTRYPOINT').join()) as string[],
+    command: JSON.parse(read('CMD').join()) as string[],
+  };
+}
+
+/** Writes files as the kubelet does: root's, for the pod's group, behind links into a folder whose name changes. */
+function writeProjectedFiles(folder: string, files: Files, mode = 0o644, fsGroup?: number): void {
+  const version = mkdtempSync(join(folder, '..version-'));
+  chmodSync(version, 0o755);
+  symlinkSync(basename(version), join(folder, '..data'));
+  for (const [name, text] of Object.entries(files)) {
+    writeFileSync(join(version, name), text);
+    chownSync(join(version, name), 0, fsGroup ?? 0);
+    chmodSync(join(version, name), fsGroup === undefined ? mode : mode | 0o440);
+    symlinkSync(join('..data', name), join(folder, name));
+  }
+}
+
+export interface Cluster {
+  /** Holds the volumes. A claim keeps its files from pod to pod, in the subfolder of its name. */
+  readonly folder: string;
+  readonly secrets: Readonly<Record<string, Files>>;
+}
+
+function createVolume(cluster: Cluster, resources: readonly Resource[], pod: Pod, name: string): string {
+  const {
+    configMap,
+    secret,
+    projected,
+    persistentVolumeClaim: claim,
+  } = pod.volumes.find((each) => each.name === name) ?? {};
+  const { fsGroup } = pod.securityContext;
+  const folder = claim ? join(cluster.folder, claim.claimName) : mkdtempSync(join(cluster.folder, `${name}-`));
+  mkdirSync(folder, { recursive: true });
+  chownSync(folder, 0, fsGroup ?? 0);
+  chmodSync(folder, claim ? 0o2775 : 0o2777);
+  const secrets = secret ? [secret.secretName] : (projected?.sources.map((each) => each.secret.name) ?? []);
+  const files = configMap
+    ? resources.find(({ kind, metadata }) => kind === 'ConfigMap' && metadata.name === configMap.name)?.data
+    : Object.fromEntries(secrets.flatMap((each) => Object.entries(cluster.secrets[each] ?? {})));
+  if (configMap || secrets.length > 0)
+    writeProjectedFiles(folder, files ?? {}, (secret ?? projected)?.defaultMode, fsGroup);
+  return folder;
+}
+
+/**
+ * Runs a rendered pod without an engine: as process 1, with its user, its volumes and a root that has only this machine's
+ * programs and what the Dockerfile copies. It shares this machine's network. Needs root. The returned process is the
+ * parent of process 1, and takes it along when it is killed.
+ */
+export function startPod(cluster: Cluster, resources: readonly Resource[], kind: 'Deployment' | 'Job'): ChildProcess {
+  const pod = findResource(resources, kind).spec?.template?.spec;
+  if (pod === undefined) throw new Error(`the ${kind} has no pod`);
+  const [{ args, volumeMounts, securityContext }] = pod.containers;
+  const { runAsUser, runAsGroup, fsGroup = runAsGroup } = pod.securityContext;
+  const image = readImage();
+  const root = mkdtempSync(join(cluster.folder, 'root-'));
+  const bind = (source: string, target: string, isReadOnly = true) => [
+    'bind',
+    source,
+    root + target,
+    isReadOnly ? 'ro' : 'rw',
+  ];
+  const ids = [`--reuid=${runAsUser}`, `--regid=${runAsGroup}`, `--groups=${fsGroup}`];
+  const asUser = ['setpriv', ...ids, '--no-new-privs', '--bounding-set=-all', '--pdeathsig=keep'];
+  const withEnvironment = ['env', '-i', `--chdir=${image.workdir}`, 'PATH=/usr/local/bin:/usr/bin:/bin', ...image.env];
+  const steps = [
+    ['mount', '-t', 'tmpfs', '-o', 'mode=755', 'tmpfs', root],
+    ...['/usr', '/bin', '/lib', '/lib64', '/etc/alternatives', '/etc/hosts'].map((path) => bind(path, path)),
+    ...['/dev/null', '/dev/urandom'].map((path) => bind(path, path, false)),
+    ['ln', '-s', '/proc/self/fd', `${root}/dev/fd`],
+    ['mkdir', `${root}/proc`],
+    ['mount', '-t', 'proc', 'proc', `${root}/proc`],
+    ['mount', '-t', 'tmpfs', '-o', 'mode=755', 'tmpfs', `${root}/usr/local`],
+    bind(process.execPath, '/usr/local/bin/node'),
+    ['mount', '-o', 'remount,bind,ro', `${root}/usr/local`],
+    ...image.copied.map((path) => bind(join(ROOT, basename(path)), path)),
+    ...volumeMounts.map(({ name, mountPath, readOnly = false }) =>
+      bind(createVolume(cluster, resources, pod, name), mountPath, readOnly),
+    ),
+    ...(securityContext.readOnlyRootFilesystem ? [['mount', '-o', 'remount,bind,ro', root]] : []),
+    ['exec', 'chroot', root, ...asUser, ...withEnvironment, ...image.entrypoint, ...args],
+  ];
+  const script = `bind() {
+      [ -e "$1" ] || return 0
+      if [ -d "$1" ]; then mkdir -p "$2"; else mkdir -p "$(dirname "$2")" && touch "$2"; fi
+      mount --bind -o "$3" "$1" "$2"
+    }
+    umask 022
+    ${steps.map((step) => step.map(quoteShellArg).join(' ')).join('\n')}`;
+  return spawn('unshare', ['--mount', '--pid', '--kill-child', 'sh', '-ec', script], {
+    env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' },
+  });
+}
+
+/** Sends SIGTERM to the pod's process 1, as the kubelet does. */
+export function stopPod({ pid }: ChildProcess): void {
+  const child = Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8'), 10);
+  if (child > 1) process.kill(child, 'SIGTERM');
+}
