@@ -1,0 +1,34 @@
+# Everything is in .ci/run, so that the gate is the same on every machine.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  gate:
+    runs-on: ubuntu-24.04
+    # Debian and root, as the gate is developed. Some tests mount file systems and run commands as other users.
+    container:
+      image: node:24-bookworm
+      options: --init --cap-add SYS_ADMIN --security-opt apparmor=unconfined --security-opt seccomp=unconfined
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/cache@v4
+        with:
+          path: ~/.cache/ledgerhold
+          key: tools-${{ runner.arch }}-${{ hashFiles('scripts/install-*.sh') }}
+          restore-keys: tools-${{ runner.arch }}-
+      - run: .ci/run

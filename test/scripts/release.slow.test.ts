@@ -1,0 +1,59 @@
+import { createHash } from 'node:crypto';
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { ROOT, runProgram } from '../support/deploy/tools.ts';
+
+const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+const name = `ledgerhold-${manifest.version}`;
+let checkout = '';
+
+const run = (...argv: string[]) => runProgram(argv, '', checkout);
+const read = (path: string) => readFileSync(join(checkout, path));
+
+function commit(changes: object): void {
+  // The real build takes long, and `own-cdk-app.slow.test.ts` installs what it makes.
+  const scripts = { prepare: 'mkdir dist && touch dist/ledgerhold.js' };
+  writeFileSync(join(checkout, 'package.json'), JSON.stringify({ ...manifest, scripts, ...changes }));
+  run('git', 'add', '.');
+  run('git', '-c', 'user.name=test', '-c', 'user.email=test@example.test', 'commit', '--quiet', '--message', 'Test');
+}
+
+beforeAll(() => {
+  checkout = mkdtempSync(join(tmpdir(), 'ledgerhold-release-'));
+  for (const path of ['.gitignore', 'package-lock.json', 'scripts/release.sh', 'deploy', 'SECURITY.md'])
+    cpSync(join(ROOT, path), join(checkout, path), { recursive: true });
+  run('git', 'init', '--quiet');
+  commit({});
+});
+afterAll(() => rmSync(checkout, { recursive: true }));
+
+test('a release has the tarball, an SBOM of exactly the run-time packages, and their checksums', () => {
+  run('sh', 'scripts/release.sh');
+  const toLine = (file: string) =>
+    `${createHash('sha256')
+      .update(read(`release/${file}`))
+      .digest('hex')}  ${file}\n`;
+  expect(String(read('release/SHA256SUMS'))).toBe(toLine(`${name}.tgz`) + toLine(`${name}.cdx.json`));
+  expect(run('tar', '-tf', `release/${name}.tgz`).split('\n')).toEqual(
+    expect.arrayContaining(
+      ['dist/ledgerhold.js', 'deploy/helm/Chart.yaml', 'SECURITY.md'].map((path) => `package/${path}`),
+    ),
+  );
+  const sbom = JSON.parse(String(read(`release/${name}.cdx.json`)));
+  const locked = Object.entries<{ dev?: true; version: string }>(JSON.parse(String(read('package-lock.json'))).packages)
+    .filter(([path, { dev }]) => path !== '' && dev !== true)
+    .map(([path, { version }]) => `${path.split('node_modules/').at(-1)}@${version}`);
+  expect(sbom.metadata.component).toMatchObject({ name: 'ledgerhold', version: manifest.version });
+  expect(new Set(sbom.components.map((each: Record<string, string>) => each['bom-ref']))).toEqual(new Set(locked));
+});
+
+test('it refuses an existing folder, uncommitted changes, and a chart of another version', () => {
+  expect(() => run('sh', 'scripts/release.sh', 'deploy')).toThrow('exists already');
+  writeFileSync(join(checkout, 'notes.txt'), '');
+  expect(() => run('sh', 'scripts/release.sh', 'other')).toThrow('has changes');
+  commit({ version: '99.0.0' });
+  expect(() => run('sh', 'scripts/release.sh', 'other')).toThrow('version is not 99.0.0');
+  expect(existsSync(join(checkout, 'other'))).toBe(false);
+});
