@@ -6,8 +6,8 @@ import { type ErrorKind, LedgerholdError } from '../../src/core/errors.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const FOLDERS = '{src,lambdas,lib}';
-/** The class of them all, one that is always caught and told as a reading, one that has another one's name, and the API's. */
-const NEVER_SEEN = ['LedgerholdError', 'PositionUnclear', 'FailedOnAws', 'ApiRefused'];
+/** The class of them all, one that is always caught and told as a reading, two that have another one's name, and the API's. */
+const NEVER_SEEN = ['LedgerholdError', 'PositionUnclear', 'FailedOnAws', 'MemberFaultError', 'ApiRefused'];
 
 class OfKind extends LedgerholdError {
   override readonly name = 'OfKind';
