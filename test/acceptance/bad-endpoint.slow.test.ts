@@ -5,7 +5,7 @@ import { type CliFixture, type ProgramResult, startCliFixture } from '../support
 import { describeWithPostgres } from '../support/postgres.ts';
 import { pollUntilDefined } from '../support/processes.ts';
 
-/** As the table of docs/protocols/splice-identities.md has them. */
+/** As the table of spec/ledgers/splice.md has them. */
 const FAULTS: readonly (readonly [fault: EndpointFault, name: string])[] = [
   // The whole call has 30 s, in which the others are tried.
   ['stall', 'RequestTimedOut'],

@@ -49,7 +49,7 @@ export function getIdentitiesEndpoint({ url }: { readonly url: string }): string
 }
 
 /**
- * Fetches and validates the identities. `docs/protocols/splice-identities.md` lists all errors with their exit codes.
+ * Fetches and validates the identities. `spec/ledgers/splice.md` lists all errors with their exit codes.
  */
 export async function fetchIdentities(source: IdentitiesSource, { http, now, signal }: Calls): Promise<Identities> {
   const endpoint = getIdentitiesEndpoint(source);
