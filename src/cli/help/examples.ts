@@ -141,6 +141,7 @@ export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   ],
   serve: [
     ['Run as a service', 'serve -c /etc/ledgerhold/ledgerhold.yaml'],
+    ['With metrics and JSON logs', 'serve --listen :9464 --log-format json'],
     ['From cron, do what is due', 'serve --once --quiet'],
   ],
   'notify test': [
