@@ -1,5 +1,5 @@
 import { awsAlarms } from '../../src/core/alarms/alarms.ts';
-import { WatchedNode } from '../../src/core/alarms/watched-node.ts';
+import type { WatchedNode } from '../../src/core/alarms/watched-node.ts';
 import { toAssessment } from '../../src/core/checks/results.ts';
 import { LedgerholdError } from '../../src/core/errors.ts';
 import type { Assessment } from '../../src/core/findings.ts';
@@ -10,7 +10,7 @@ import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Inspector } from '../../src/vault/checks/inspect.ts';
 import { createInspector } from '../../src/vault/checks/inspect.ts';
 import { checkKmsKeys, KEYS_CHECK } from '../../src/vault/checks/keys.ts';
-import { createVaultCheckJobs } from '../../src/vault/checks/node-checks.ts';
+import { createVaultCheckJobs, VAULT_CHECKS } from '../../src/vault/checks/node-checks.ts';
 import type { CheckedNode } from '../../src/vault/checks/ports.ts';
 import { memoize, runCheckJob } from '../../src/vault/checks/run.ts';
 import { mapConcurrent } from '../../src/vault/concurrency.ts';
@@ -62,16 +62,17 @@ export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts)
   // With no nodes configured, report 1 anyway, because 0 would look like a watchdog that could measure nothing.
   gauges.set('NodesWatched', nodes.length === 0 ? 1 : watched, { network });
   gauges.set('NodesUnreadable', nodes.length - watched, { network });
-  journal.note('not checked', { needs: 'the config or the running nodes; `ledgerhold status` has both' });
+  journal.note('not checked', {
+    except: [...VAULT_CHECKS, KEYS_CHECK].map(({ id }) => id).join(' '),
+    needs: 'the config or the running nodes; `ledgerhold status` has both',
+  });
   measurer.throwUnexpectedError();
   return { watched, unreadable: nodes.length - watched };
 }
 
 /** An alarm for each node would count against the 500 resources of a stack, so the newer alarms share one. */
-const isReportedByCheckFailed = ({ alarm, severity }: Assessment['findings'][number]): boolean =>
-  alarm !== undefined &&
-  severity !== 'unknown' &&
-  (alarm === 'CHECK_FAILED' || !awsAlarms.some((name) => name === alarm));
+const isReportedByCheckFailed = ({ alarm }: Assessment['findings'][number]): boolean =>
+  alarm !== undefined && (alarm === 'CHECK_FAILED' || !awsAlarms.some((name) => name === alarm));
 
 const toCheckedNode = ({ node, everySeconds, timeZone, chain, credentials, identities }: WatchedNode): CheckedNode => ({
   name: node,

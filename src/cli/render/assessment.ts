@@ -23,12 +23,17 @@ export function formatNextRun({ nextRunAt }: Recovery, now: Date): string | unde
   );
 }
 
+/** Stand for long lists of checks, by the reason why they were left out. */
+const SUMMARIES: Readonly<Record<string, string>> = {
+  [NEEDS.probe]: 'this machine, the logins and the keys (`ledgerhold doctor` tests them)',
+  [NEEDS.config]: `schedules, running nodes, second vault and AWS (${NEEDS.config})`,
+};
+
 /** One line for each check that could not run, and one for all checks that were left out for the same reason. */
 export function formatNotChecked({ notChecked }: Assessment): string[] {
-  return [...Map.groupBy(notChecked, ({ reason }) => reason)].map(([reason, checks]) =>
-    reason === NEEDS.probe
-      ? 'not checked: this machine, the logins and the keys (`ledgerhold doctor` tests them)'
-      : `not checked: ${[...new Set(checks.map(({ title }) => title))].join(', ')} (${reason})`,
+  return [...Map.groupBy(notChecked, ({ reason }) => reason)].map(
+    ([reason, checks]) =>
+      `not checked: ${SUMMARIES[reason] ?? `${[...new Set(checks.map(({ title }) => title))].join(', ')} (${reason})`}`,
   );
 }
 

@@ -1,6 +1,5 @@
 import { type AlarmName, getRunbookPath } from '../alarms/alarms.ts';
-import type { ErrorKind } from '../errors.ts';
-import { getErrorMessage, LedgerholdError } from '../errors.ts';
+import { type ErrorKind, getErrorMessage, LedgerholdError } from '../errors.ts';
 import type { Assessment, Finding, Recovery, Severity } from '../findings.ts';
 
 /** What a check needs besides the vault, and how a caller that lacks it says so. */
@@ -35,6 +34,8 @@ export interface CheckFinding {
   readonly subject?: string;
   /** The error that kept the check from running. */
   readonly error?: unknown;
+  /** The check has left something out, and the text says what. */
+  readonly isSkipped?: boolean;
 }
 
 /** What one check found about one subject. */
@@ -49,6 +50,12 @@ export const toOkFinding = (text: string): CheckFinding => ({ level: 'ok', text 
 export const toWarnFinding = (text: string, remedy: string): CheckFinding => ({ level: 'warn', text, remedy });
 export const toFailFinding = (text: string, remedy: string): CheckFinding => ({ level: 'fail', text, remedy });
 export const toUnknownFinding = (text: string, remedy: string): CheckFinding => ({ level: 'unknown', text, remedy });
+
+/** Listed as "not checked". `doctor` shows it as a warning. */
+export const toSkippedFinding = (text: string, remedy: string): CheckFinding => ({
+  ...toWarnFinding(text, remedy),
+  isSkipped: true,
+});
 
 /** The kind of problem that a finding reports. Undefined for the levels `ok` and `warn`. */
 export function getProblemKind({ level, kind }: CheckFinding): ErrorKind | undefined {
@@ -83,8 +90,8 @@ export async function catchErrorAsFinding(
  * A node or service that cannot be asked from here says nothing about the backups. Only an unreadable vault is a problem
  * in itself.
  */
-const isUnchecked = ({ needs }: CheckInfo, { level, alarm, error }: CheckFinding): boolean =>
-  needs !== 'vault' && (error !== undefined || (level === 'unknown' && alarm === undefined));
+const isUnchecked = ({ needs }: CheckInfo, { level, alarm, error, isSkipped }: CheckFinding): boolean =>
+  isSkipped ?? (needs !== 'vault' && (error !== undefined || (level === 'unknown' && alarm === undefined)));
 
 function toFinding({ check, subject, checkedAt }: CheckResult, found: CheckFinding): Finding {
   const { level, text, code, remedy, error } = found;
@@ -130,7 +137,10 @@ export function toAssessment({ now, results, skipped, recovery }: CheckRun): Ass
     ...unchecked.map(({ result: { check, subject }, found }) => ({ ...check, subject, reason: found.text })),
     ...skipped.map((check) => ({ ...check, subject: undefined, reason: NEEDS[check.needs] })),
   ].map(({ id, title, subject, reason }) => ({ id, title, ...(subject !== undefined && { subject }), reason }));
-  const isAtRisk = ({ restorable, maxLossSeconds }: Recovery) => restorable !== 'yes' && maxLossSeconds !== undefined;
+  // Only the config can say that a node has no schedule on purpose.
+  const lacksConfig = skipped.some(({ needs }) => needs === 'config');
+  const isAtRisk = ({ restorable, maxLossSeconds }: Recovery) =>
+    restorable !== 'yes' && (lacksConfig || maxLossSeconds !== undefined);
   return {
     checkedAt: now.toISOString(),
     needsAttention: findings.some(({ alarm }) => alarm !== undefined) || recovery.some(isAtRisk),

@@ -1,3 +1,10 @@
+import {
+  type CheckFinding,
+  catchErrorAsFinding,
+  toFailFinding,
+  toOkFinding,
+  toWarnFinding,
+} from '../../core/checks/results.ts';
 import { formatIsoSeconds } from '../../core/names.ts';
 import { formatRecoverySettingResetArgs } from '../../core/restore/server-steps.ts';
 import { type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
@@ -13,15 +20,7 @@ import {
   readServerArchive,
 } from '../restore/plan/wal/servers.ts';
 import { formatSeconds } from '../shared/format.ts';
-import {
-  type Check,
-  type CheckContext,
-  type CheckFinding,
-  catchErrorAsFinding,
-  toFailFinding,
-  toOkFinding,
-  toWarnFinding,
-} from './check.ts';
+import type { Check, CheckContext } from './check.ts';
 
 /** Checks that pgBackRest has a complete and current archive of every server for which the config names one. */
 export const archivesCheck: Check = {

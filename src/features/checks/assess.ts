@@ -1,44 +1,47 @@
 import { setMaxListeners } from 'node:events';
 import type { AnyNode } from '../../config/nodes.ts';
-import { isChainNode, isSetNode } from '../../config/order.ts';
-import type { CheckInfo, CheckResult, CheckRun, Need } from '../../core/checks/results.ts';
-import { NEEDS, toAssessment, toOkFinding } from '../../core/checks/results.ts';
+import {
+  type CheckInfo,
+  type CheckResult,
+  type CheckRun,
+  type Need,
+  toAssessment,
+  toFailFinding,
+} from '../../core/checks/results.ts';
 import { getErrorMessage, LedgerholdError } from '../../core/errors.ts';
 import type { Assessment, Recovery } from '../../core/findings.ts';
 import type { KmsKeyStatus } from '../../core/kms.ts';
-import type { Clock } from '../../core/ports.ts';
-import type { SetNode } from '../../protocols/node-schema.ts';
 import { getProtocol } from '../../protocols/registry.ts';
-import type { Inspector } from '../../vault/checks/inspect.ts';
-import { createInspector, toRecovery } from '../../vault/checks/inspect.ts';
-import { checkKmsKeys, KEYS_CHECK } from '../../vault/checks/keys.ts';
+import { createInspector, type Inspector, toRecovery } from '../../vault/checks/inspect.ts';
+import { checkKmsKeys, KEYS_CHECK, type KeyPorts } from '../../vault/checks/keys.ts';
 import { createVaultCheckJobs } from '../../vault/checks/node-checks.ts';
-import type { CheckedNode, LivePosition } from '../../vault/checks/ports.ts';
-import type { CheckJob } from '../../vault/checks/run.ts';
-import { runCheckJob, withTimeLimit } from '../../vault/checks/run.ts';
+import type { CheckedNode } from '../../vault/checks/ports.ts';
+import { type CheckJob, runCheckJob, withTimeLimit } from '../../vault/checks/run.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
 import { readVaultFormat } from '../../vault/format.ts';
-import type { RetainedSets } from '../../vault/rotation/retained-sets.ts';
 import { createCachedRetainedSetsReader } from '../../vault/rotation/retained-sets.ts';
 import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';
-import type { PreparedNode } from '../shared/nodes.ts';
-import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { createSnapshotExistenceVerifier } from '../verify/snapshots.ts';
-import type { CheckContext, ListedCheck } from './check.ts';
+import type { CheckContext } from './check.ts';
 import { listConfiguredCheckedNodes, listStoredCheckedNodes } from './checked-nodes.ts';
+import { createReuseCache, openLiveNodes } from './live-nodes.ts';
 import { checkMembers, MEMBERS_CHECK } from './members.ts';
-import { positionsCheck, readLivePositions } from './positions.ts';
-import { CHECKS } from './registry.ts';
+import { positionsCheck } from './positions.ts';
+import { ALL_CHECKS, createConfigCheckJobs } from './registry.ts';
 
 export interface AssessOptions {
   /** What the checks may use. Default: everything but probes. */
   readonly reach?: readonly Need[];
   /** The names of the nodes to check. Default: all. */
   readonly nodes?: readonly string[] | undefined;
+  /** Also runs the config's checks for nodes whose schedule is off. */
+  readonly includesDisabled?: boolean;
   /** The time limit of each check of a running node. */
   readonly timeoutSeconds?: number;
+  /** Starts all checks at once, and gives them this long. */
+  readonly deadlineSeconds?: number;
   /** When the wait for a node's first backup began. Default: when the config was last changed. */
   readonly watchedSince?: Date;
   /** Runs the checks one at a time, and calls this before each. */
@@ -51,12 +54,6 @@ const DEFAULT_REACH: readonly Need[] = ['vault', 'config', 'node', 'aws'];
 const NODE_TIMEOUT_SECONDS = 20;
 const VAULT_TIMEOUT_SECONDS = 120;
 const CHECK_CONCURRENCY = 16;
-
-/** How long a caller that polls reuses the answers of running nodes and of AWS. A failure is checked again sooner. */
-const REUSE_SECONDS = 55;
-const REUSE_FAILURE_SECONDS = 20;
-
-const CONFIG_CHECK: CheckInfo = { id: 'config', title: 'config', needs: 'node' };
 
 /** Runs all checks once: can each node be restored now, how much would be lost, and must a person act? */
 export const assessNetwork = (ctx: VaultContext, options: AssessOptions = {}): Promise<Assessment> =>
@@ -71,49 +68,22 @@ export function createAssessor(ctx: VaultContext, options: AssessOptions = {}): 
 /** Creates a function that runs the checks. A problem becomes a finding: it rejects only if the vault cannot be opened. */
 export function createCheckRunner(base: VaultContext, options: AssessOptions): () => Promise<CheckRun> {
   const { clock, signal } = base;
-  const { timeoutSeconds = NODE_TIMEOUT_SECONDS, onCheck } = options;
+  const { timeoutSeconds = NODE_TIMEOUT_SECONDS, includesDisabled = false } = options;
   const ctx = findContextOfVault(base);
-  const reach = (options.reach ?? DEFAULT_REACH).filter((need) => ctx !== undefined || need === 'vault');
-  const reuse = createReuseCache(clock);
-  let listRetainedSets: (() => Promise<RetainedSets>) | undefined;
+  const reach = ctx === undefined ? ['vault'] : (options.reach ?? DEFAULT_REACH);
+  const live = ctx && reach.includes('node') ? openLiveNodes(ctx, timeoutSeconds) : undefined;
+  const runJobs = createJobRunner(base, { ...options, timeoutSeconds });
+  let keyPorts: KeyPorts | undefined;
   // Every running check listens to it.
   setMaxListeners(0, signal);
-
-  const prepareNode = (configured: Context, node: SetNode) =>
-    reuse(`prepare ${node.name}`, () =>
-      withTimeLimit(timeoutSeconds, signal, () => prepareNodeDatabasesAndOrder(configured, node)),
-    );
-  const readPositions = async () =>
-    ctx === undefined || !reach.includes('node')
-      ? new Map<string, LivePosition>()
-      : reuse(
-          'positions',
-          () => readLivePositions(ctx, (node) => prepareNode(ctx, node), timeoutSeconds),
-          () => true,
-        );
-  const runJob = (job: CheckJob): Promise<CheckResult> => {
-    const { id, needs } = job.check;
-    onCheck?.(job.check);
-    // The positions have a limit for each database, and AWS has the limits of its clients.
-    const isLimited = needs === 'node' && id !== positionsCheck.id;
-    const limit = isLimited ? timeoutSeconds : Math.max(timeoutSeconds, VAULT_TIMEOUT_SECONDS);
-    const run = () => runCheckJob(job, { clock, signal, timeoutSeconds: limit });
-    if (needs !== 'node' && needs !== 'aws') return run();
-    return reuse(`${id} ${job.subject}`, run, ({ findings }) => findings.some(({ level }) => level === 'fail'));
-  };
 
   return async () => {
     const now = clock.now();
     const vault = await base.openVault();
     const network = ctx?.config.network ?? (await readVaultFormat(vault))?.network ?? '';
-    const all = ctx
-      ? await listConfiguredCheckedNodes(
-          ctx,
-          // Without access to the nodes, the deployment is not asked for its databases either.
-          (node) => (reach.includes('node') ? prepareNode(ctx, node) : Promise.reject(new Error(NEEDS.node))),
-          options.watchedSince,
-        )
-      : await listStoredCheckedNodes(vault);
+    const all = await (ctx
+      ? listConfiguredCheckedNodes(ctx, live, options.watchedSince)
+      : listStoredCheckedNodes(vault));
     const selected = all.filter(
       ({ name, schedule }) => options.nodes?.some((each) => [name, schedule?.chain].includes(each)) ?? true,
     );
@@ -124,50 +94,68 @@ export function createCheckRunner(base: VaultContext, options: AssessOptions): (
       lookupProtocol: getProtocol,
       readTrust: async () => loadPinnedAndEndorsedKeys(vault, await readKeysIfAny(base, ctx, options)),
       verifySnapshots: createSnapshotExistenceVerifier(base),
-      readLivePositions: readPositions,
+      ...(live && { readLivePositions: live.readPositions }),
       inspectSecret: async (id) =>
         (await import('../../aws/secret-states.ts')).inspectSecret(id, ctx?.config.aws?.region),
     });
-    listRetainedSets ??= createCachedRetainedSetsReader(vault, clock);
-    const keyPorts = { listRetainedSets, inspectKey };
+    keyPorts ??= { inspectKey, listRetainedSets: createCachedRetainedSetsReader(vault, clock) };
+    const keys = keyPorts;
     const jobs: CheckJob[] = [
       ...(ctx
         ? createConfigCheckJobs(
-            {
-              ...ctx,
-              vault,
-              readLivePositions: readPositions,
-              isProbing: reach.includes('probe'),
-              publicKeys: undefined,
-              decrypt: undefined,
-              ...options.keys,
-            },
-            await selectEnabledNodes(ctx, selected, inspector, options),
-            (node) => prepareNode(ctx, node),
+            { ...ctx, vault, isProbing: reach.includes('probe'), ...options.keys },
+            await selectConfiguredNodes(ctx, selected, includesDisabled ? undefined : inspector),
+            live,
           )
         : []),
       ...selected.flatMap((node) => createVaultCheckJobs(node, inspector)),
-      { check: KEYS_CHECK, subject: network, run: () => checkKmsKeys(keyPorts) },
+      { check: KEYS_CHECK, subject: network, run: () => checkKmsKeys(keys) },
       { check: MEMBERS_CHECK, subject: network, run: () => checkMembers(vault, ctx?.config, now) },
     ];
-    const { runnable = [], skipped = [] } = Object.groupBy(jobs, ({ check }) =>
-      reach.includes(check.needs) ? 'runnable' : 'skipped',
-    );
-    const results = await mapConcurrent(runnable, runJob, onCheck ? 1 : CHECK_CONCURRENCY);
+    if (ctx === undefined && all.length === 0) jobs.push(createEmptyVaultJob(vault.url));
+    const results = await runJobs(jobs.filter(({ check }) => reach.includes(check.needs)));
+    const hasRun = new Set(results.map(({ check }) => check.id));
+    // Without a config, nothing says which of the other checks apply.
+    const applicable = ctx
+      ? new Set(jobs.map(({ check }) => check))
+      : ALL_CHECKS.filter(({ id, needs }) => needs !== 'vault' || id === 'schedule').map(toCheckThatNeedsConfig);
     return {
       now,
       results,
-      skipped: [...new Set([...skipped.map(({ check }) => check), ...(ctx ? [] : [ALL_CONFIG_CHECKS])])],
+      skipped: [...applicable].filter(({ id }) => !hasRun.has(id)),
       recovery: await mapConcurrent(selected, (node) => readRecoveryOrUnknown(node, inspector, results)),
     };
   };
 }
 
-const ALL_CONFIG_CHECKS: CheckInfo = {
-  id: 'config',
-  title: 'schedules, running nodes, second vault and AWS',
-  needs: 'config',
-};
+/** A mistyped path, or a disk that is not mounted, must not pass as a vault without problems. */
+const createEmptyVaultJob = (url: string): CheckJob => ({
+  check: { id: 'restorable', title: 'restore point', needs: 'vault', alarm: 'RPO_EXCEEDED' },
+  subject: url,
+  run: async () => [toFailFinding(`${url} has no backups`, 'Check the vault’s address, and that its disk is mounted.')],
+});
+
+const toCheckThatNeedsConfig = (check: CheckInfo): CheckInfo => ({ ...check, needs: 'config' });
+
+/** Creates a function that runs checks within their time limits, and reuses the answers of running nodes and of AWS. */
+function createJobRunner(
+  { clock, signal }: VaultContext,
+  { timeoutSeconds, deadlineSeconds, onCheck }: AssessOptions & { readonly timeoutSeconds: number },
+): (jobs: readonly CheckJob[]) => Promise<CheckResult[]> {
+  const reuse = createReuseCache(clock);
+  const runJob = (job: CheckJob): Promise<CheckResult> => {
+    const { id, needs } = job.check;
+    onCheck?.(job.check);
+    // The positions are read in turns, each with this limit.
+    const isOfNode = needs === 'node' && id !== positionsCheck.id;
+    const limit = deadlineSeconds ?? (isOfNode ? timeoutSeconds : Math.max(timeoutSeconds, VAULT_TIMEOUT_SECONDS));
+    const run = () => runCheckJob(job, { clock, signal, timeoutSeconds: limit });
+    if (needs !== 'node' && needs !== 'aws') return run();
+    return reuse(`${id} ${job.subject}`, run, ({ findings }) => findings.some(({ level }) => level === 'fail'));
+  };
+  const concurrency = deadlineSeconds === undefined ? CHECK_CONCURRENCY : Number.POSITIVE_INFINITY;
+  return (jobs) => mapConcurrent(jobs, runJob, onCheck ? 1 : concurrency);
+}
 
 /** The config says nothing about a vault that the caller has named. */
 function findContextOfVault(base: VaultContext): Context | undefined {
@@ -190,53 +178,19 @@ async function readKeysIfAny(base: VaultContext, ctx: Context | undefined, { key
 const inspectKey = async (key: string): Promise<KmsKeyStatus> =>
   (await import('../../aws/open.ts')).openKeyInspector()(key);
 
-/** The nodes whose running state is checked: those that are named, or else those whose schedule in force is on. */
-async function selectEnabledNodes(
-  { config }: Context,
+/** With `schedules`, leaves out the nodes whose schedule in force is off. */
+async function selectConfiguredNodes(
+  { config, signal }: Context,
   selected: readonly CheckedNode[],
-  inspector: Inspector,
-  options: AssessOptions,
+  schedules: Pick<Inspector, 'readSchedule'> | undefined,
 ): Promise<AnyNode[]> {
-  const enabled = await mapConcurrent(selected, async (node) => {
-    const schedule = await withTimeLimit(VAULT_TIMEOUT_SECONDS, undefined, () => inspector.readSchedule(node)).catch(
-      () => node.schedule,
-    );
-    return schedule?.enabled === true || (options.nodes !== undefined && options.reach?.includes('probe') === true)
-      ? node.name
-      : undefined;
+  const names = await mapConcurrent(selected, async (node) => {
+    if (schedules === undefined) return node.name;
+    const read = () => schedules.readSchedule(node);
+    const schedule = await withTimeLimit(VAULT_TIMEOUT_SECONDS, signal, read).catch(() => node.schedule);
+    return schedule?.enabled === true ? node.name : undefined;
   });
-  return config.nodes.filter(({ name }) => enabled.includes(name));
-}
-
-function createConfigCheckJobs(
-  ctx: Omit<CheckContext, 'nodes' | 'setNodes' | 'chains'>,
-  enabled: readonly AnyNode[],
-  prepareNode: (node: SetNode) => Promise<PreparedNode>,
-): CheckJob[] {
-  const createJob = (check: ListedCheck, subject: string, nodes: readonly AnyNode[]): CheckJob => ({
-    check,
-    subject,
-    run: async (signal) => {
-      const setNodes = nodes.filter(isSetNode);
-      const prepared = check.needs === 'config' ? [] : await Promise.allSettled(setNodes.map(prepareNode));
-      const resolved = prepared.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
-      return check.run({ ...ctx, signal, setNodes, nodes: resolved, chains: nodes.filter(isChainNode) });
-    },
-  });
-  const describeOrder = async (node: SetNode) => {
-    const { waves } = (await prepareNode(node)).plan;
-    return [toOkFinding(`${node.name}: ${waves.map((wave) => wave.join(' + ')).join(' → ')}`)];
-  };
-  return [
-    ...enabled
-      .filter(isSetNode)
-      .map((node) => ({ check: CONFIG_CHECK, subject: node.name, run: () => describeOrder(node) })),
-    ...CHECKS.filter((check) => check.appliesTo?.(ctx.config) ?? true).flatMap((check) =>
-      check.forEach === undefined
-        ? createJob(check, ctx.config.network, enabled)
-        : enabled.filter(check.forEach).map((node) => createJob(check, node.name, [node])),
-    ),
-  ];
+  return config.nodes.filter(({ name }) => names.includes(name));
 }
 
 /** The `restorable` check has read the same, so if that failed or ran out of time, this is not waited for again. */
@@ -247,28 +201,12 @@ async function readRecoveryOrUnknown(
 ): Promise<Recovery> {
   const { findings = [] } =
     results.find(({ check, subject }) => check.id === 'restorable' && subject === node.name) ?? {};
-  const unknown = (reason: string) => ({
+  const toUnknown = (reason: string): Recovery => ({
     ...toRecovery(node.name, { rejections: [] }, node.schedule, 0, inspector.now),
-    restorable: 'unknown' as const,
+    restorable: 'unknown',
     reason,
   });
   const failure = findings.find(({ error }) => error !== undefined);
-  if (failure !== undefined) return unknown(failure.text);
-  return inspector.readRecovery(node).catch((error: unknown) => unknown(getErrorMessage(error)));
-}
-
-/** Creates a cache whose values expire, also when the clock steps back. */
-function createReuseCache(clock: Clock) {
-  const entries = new Map<string, { at: number; seconds: number; value: Promise<unknown> }>();
-  return <T>(key: string, load: () => Promise<T>, isShortLived: (value: T) => boolean = () => false): Promise<T> => {
-    const now = clock.now().getTime();
-    const known = entries.get(key);
-    if (known !== undefined && Math.abs(now - known.at) < known.seconds * 1000) return known.value as Promise<T>;
-    const value = load();
-    const entry = { at: now, seconds: REUSE_SECONDS, value };
-    entries.set(key, entry);
-    const shorten = (isShort: boolean) => Object.assign(entry, isShort && { seconds: REUSE_FAILURE_SECONDS });
-    void value.then(isShortLived, () => true).then(shorten);
-    return value;
-  };
+  if (failure !== undefined) return toUnknown(failure.text);
+  return inspector.readRecovery(node).catch((error: unknown) => toUnknown(getErrorMessage(error)));
 }

@@ -1,5 +1,12 @@
 import type { EthereumNode } from '../../config/nodes.ts';
 import { describeReplacedFinalBlocks } from '../../core/chain/observations.ts';
+import {
+  type CheckFinding,
+  catchErrorAsFinding,
+  toFailFinding,
+  toOkFinding,
+  toWarnFinding,
+} from '../../core/checks/results.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { ChainNode } from '../../protocols/ethereum/nodes/chain-node.ts';
@@ -7,15 +14,7 @@ import { BlockMissing, HistoryPruned } from '../../protocols/ethereum/nodes/erro
 import { type FoundEnd, findAgreedEndAndOrphanedRecords, RECONNECT_REMEDY } from '../../vault/chain/find-end.ts';
 import { describeDissentingValidators } from '../backup/chain/run-warnings.ts';
 import { openConfiguredChain, openMonitorAndValidatorClients } from '../backup/chain/source.ts';
-import {
-  type Check,
-  type CheckContext,
-  type CheckFinding,
-  catchErrorAsFinding,
-  toFailFinding,
-  toOkFinding,
-  toWarnFinding,
-} from './check.ts';
+import type { Check, CheckContext } from './check.ts';
 import { checkGenesis } from './genesis.ts';
 
 /** Checks that a chain's nodes share a genesis and agree, and that the monitor has the blocks for the next run. */

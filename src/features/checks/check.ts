@@ -1,36 +1,26 @@
 import type { AnyNode } from '../../config/nodes.ts';
-import { Config } from '../../config/schema.ts';
+import type { Config } from '../../config/schema.ts';
 import type { CheckFinding, CheckInfo } from '../../core/checks/results.ts';
-import {
-  catchErrorAsFinding,
-  toFailFinding,
-  toOkFinding,
-  toUnknownFinding,
-  toWarnFinding,
-} from '../../core/checks/results.ts';
 import type { ByteFilter } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
-import { EthereumNode } from '../../protocols/ethereum/schema.ts';
+import type { EthereumNode } from '../../protocols/ethereum/schema.ts';
 import type { SetNode } from '../../protocols/node-schema.ts';
 import type { LivePosition } from '../../vault/checks/ports.ts';
 import type { Context } from '../shared/context.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
-
-export {
-  type CheckFinding,
-  type CheckFinding as Finding,
-  catchErrorAsFinding,
-  toFailFinding,
-  toOkFinding,
-  toUnknownFinding,
-  toWarnFinding,
-} from '../../core/checks/results.ts';
 
 /** A check that needs the config. An error that it throws is reported as its finding. */
 export interface Check {
   readonly id: string;
   readonly title: string;
   run(ctx: CheckContext): Promise<readonly CheckFinding[]>;
+}
+
+/** A check of the AWS account that needs no vault, so that it also runs before the first deployment. */
+export interface AccountCheck extends Pick<Check, 'id' | 'title'> {
+  run(
+    ctx: Pick<Context, 'config'> & { readonly nodes: readonly { readonly node: SetNode }[] },
+  ): Promise<readonly CheckFinding[]>;
 }
 
 /** A check with its place in the list. */
@@ -45,14 +35,14 @@ export interface CheckContext extends Context {
   readonly vault: Vault;
   /** The nodes to check that are backed up in sets. */
   readonly setNodes: readonly SetNode[];
-  /** Those whose addresses were resolved, unless the check needs only the config. The `config` check reports the others. */
+  /** Those whose addresses were resolved, for a check of running nodes or a probe. The `config` check reports the others. */
   readonly nodes: readonly PreparedNode[];
   readonly chains: readonly EthereumNode[];
   readonly readLivePositions: () => Promise<ReadonlyMap<string, LivePosition>>;
   /** Whether a check may also write, as when it times a commit. */
   readonly isProbing: boolean;
   /** Copies of the public key that are kept elsewhere, if given. */
-  readonly publicKeys: readonly string[] | undefined;
+  readonly publicKeys?: readonly string[] | undefined;
   /** Decrypts with the given identity, if any. */
-  readonly decrypt: ByteFilter | undefined;
+  readonly decrypt?: ByteFilter | undefined;
 }

@@ -9,19 +9,19 @@ import { listChainCompanionNodes } from '../../config/payloads.ts';
 import { getRestoreAgeLimit } from '../../config/restore-policy.ts';
 import { toEnabledWatchedNodes } from '../../config/watched-nodes.ts';
 import type { Vault } from '../../core/vault.ts';
-import { EthereumNode } from '../../protocols/ethereum/schema.ts';
+import type { EthereumNode } from '../../protocols/ethereum/schema.ts';
 import type { SetNode } from '../../protocols/node-schema.ts';
 import type { CheckedNode } from '../../vault/checks/ports.ts';
 import { listVaultSubfolderNames } from '../../vault/manifests.ts';
 import { getDeploymentIfChainRunsOnAws } from '../backup/chain/on-aws.ts';
 import { listDeployedSourceAddresses, listLocalAndDeployedSourceAddresses } from '../backup/source-addresses.ts';
 import type { Context } from '../shared/context.ts';
-import type { PreparedNode } from '../shared/nodes.ts';
+import type { LiveNodes } from './live-nodes.ts';
 
 /** Describes the config's nodes, and the private payloads of its chains, for the checks of the vault. */
 export async function listConfiguredCheckedNodes(
   ctx: Context,
-  prepareNode: (node: SetNode) => Promise<PreparedNode>,
+  live: LiveNodes | undefined,
   watchedSince: Date | undefined,
 ): Promise<CheckedNode[]> {
   const { config } = ctx;
@@ -38,12 +38,11 @@ export async function listConfiguredCheckedNodes(
     since,
     ...(chain && { chain: chain.name }),
   });
-  const readSources = (node: SetNode) =>
-    prepareNode(node).then(
-      (prepared) => listLocalAndDeployedSourceAddresses(config, prepared),
-      // The `config` check reports why the addresses are not known.
-      () => listDeployedSourceAddresses(config, node),
-    );
+  const readSources = async (node: SetNode) => {
+    // The `config` check reports why the addresses are not known.
+    const prepared = await live?.prepare(node).catch(() => undefined);
+    return prepared ? listLocalAndDeployedSourceAddresses(config, prepared) : listDeployedSourceAddresses(config, node);
+  };
   return [...config.nodes, ...listChainCompanionNodes(config)].map((node): CheckedNode => {
     const { name } = node;
     if (isChainNode(node)) return { name, kind: 'chain', schedule: toSchedule(node, node) };

@@ -1,9 +1,15 @@
 import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
-import type { CheckFinding } from '../../core/checks/results.ts';
-import { catchErrorAsFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
+import {
+  type CheckFinding,
+  toFailFinding,
+  toOkFinding,
+  toSkippedFinding,
+  toWarnFinding,
+} from '../../core/checks/results.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { formatCount } from '../../core/format-count.ts';
+import { withTimeLimit } from '../../vault/checks/run.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
 import type { SecondVaultState } from '../../vault/copies/inspect-copy.ts';
 import { inspectSecondVault } from '../../vault/copies/inspect-copy.ts';
@@ -18,6 +24,9 @@ import type { Check, CheckContext } from './check.ts';
 /** `serve` and the workflow on AWS copy at least every hour. */
 const MAX_COPY_LAG_SECONDS = 2 * 3600;
 
+/** Below the limit of the check, because a second vault that hangs is a fault, and no reason to leave it unchecked. */
+const SECOND_VAULT_TIMEOUT_SECONDS = 100;
+
 /** Checks that the second vault has a node's backups, intact, and none that the first vault has lost. */
 export const secondVaultCheck: Check = {
   id: 'second-vault',
@@ -27,24 +36,17 @@ export const secondVaultCheck: Check = {
     if (secondVault === undefined) return [];
     const second = await openVault(secondVault, ctx.path);
     const nodes = [...ctx.setNodes, ...ctx.chains, ...listChainCompanionNodes({ nodes: ctx.chains })];
-    const findings: CheckFinding[] = [];
-    for (const { name } of nodes) {
-      const found = await inspectSecondVault(ctx.vault, second, name);
-      const unmounted =
-        found.state === 'empty' &&
-        (
-          await catchErrorAsFinding(async () => {
-            await assertDiskStillMounted(secondVault, ctx.path);
-            return [];
-          })
-        )[0];
-      findings.push(
-        unmounted
-          ? toFailFinding(unmounted.text, unmounted.remedy ?? '')
-          : describeSecondVault(ctx, name, second.url, found),
-      );
-    }
-    return findings;
+    return mapConcurrent(nodes, async ({ name }) => {
+      const found = await withTimeLimit(SECOND_VAULT_TIMEOUT_SECONDS, ctx.signal, async () => {
+        const state = await inspectSecondVault(ctx.vault, second, name);
+        if (state.state === 'empty') await assertDiskStillMounted(secondVault, ctx.path);
+        return state;
+      }).catch((error: unknown): SecondVaultState => {
+        if (error instanceof LedgerholdError) return { state: 'unreachable', error };
+        throw error;
+      });
+      return describeSecondVault(ctx, name, second.url, found);
+    });
   },
 };
 
@@ -59,10 +61,10 @@ function describeSecondVault(
     const { state, error } = found;
     // The vault of another account is closed to this one on purpose.
     if (state === 'unreachable' && isSecondVaultCopiedOnAws(config))
-      return {
-        ...toWarnFinding(`${url} is not checked: ${error.message}`, 'Run `ledgerhold status --vault` in its account.'),
-        error,
-      };
+      return toSkippedFinding(
+        `${url} is not checked: ${error.message}`,
+        'Run `ledgerhold status --vault` in its account.',
+      );
     const finding = { ...toFailFinding(error.message, error.remedy), code: state, kind: error.kind };
     return state === 'behind' || state === 'forked' ? { ...finding, alarm: 'VAULT_BEHIND' } : finding;
   }
@@ -82,13 +84,19 @@ export const memberCopiesCheck: Check = {
   title: 'members’ copies',
   run: async (ctx) => {
     const { vault, config, clock, signal, isProbing } = ctx;
-    const members = (await readMembers(vault)).members
+    const readable = (await readMembers(vault)).members
       .map(({ value }) => value)
       .filter(
         (member) => member.environmentBackupTarget && member.check?.reads === true && !isMemberDisabled(config, member),
-      )
-      .filter(({ destination }) => destination?.kind === 'folder' || (isProbing && config.aws === undefined));
-    if (members.length === 0) return [];
+      );
+    const members = readable.filter(
+      ({ destination }) => destination?.kind === 'folder' || (isProbing && config.aws === undefined),
+    );
+    const skipped =
+      isProbing || members.length === readable.length
+        ? []
+        : [toSkippedFinding('deliveries compare the copies in buckets', 'Run `ledgerhold deliver`.')];
+    if (members.length === 0) return skipped;
     const openDestination = await createDestinationOpener(ctx, clock);
     const found = await mapConcurrent(members, (member) =>
       findRunsOnlyAtMember(vault, member, openDestination(member), signal).catch((error: unknown) => {
@@ -97,6 +105,9 @@ export const memberCopiesCheck: Check = {
         throw error;
       }),
     );
-    return found.flatMap((error) => (error === undefined ? [] : toFailFinding(error.message, error.remedy)));
+    return [
+      ...found.flatMap((error) => (error === undefined ? [] : toFailFinding(error.message, error.remedy))),
+      ...skipped,
+    ];
   },
 };

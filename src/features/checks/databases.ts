@@ -1,3 +1,11 @@
+import {
+  type CheckFinding,
+  catchErrorAsFinding,
+  toFailFinding,
+  toOkFinding,
+  toUnknownFinding,
+  toWarnFinding,
+} from '../../core/checks/results.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { type Reading } from '../../core/sets/positions.ts';
 import { formatSourceWithoutCredentials, type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
@@ -15,16 +23,7 @@ import { NotTheOwner } from '../restore/apply/errors.ts';
 import { resolveSourcesWithSuperuserLogin } from '../restore/plan/sources.ts';
 import { getDatabaseVolumes } from '../shared/node-snapshots.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
-import {
-  type Check,
-  type CheckContext,
-  type CheckFinding,
-  catchErrorAsFinding,
-  toFailFinding,
-  toOkFinding,
-  toUnknownFinding,
-  toWarnFinding,
-} from './check.ts';
+import type { Check, CheckContext } from './check.ts';
 
 /** Checks that every database is reachable, can be dumped, belongs to its component, and has a readable position. */
 export const databasesCheck: Check = {

@@ -1,6 +1,7 @@
+import { listChainCompanionNodes } from '../../config/payloads.ts';
 import { getRestoreAgeLimit } from '../../config/restore-policy.ts';
-import type { CheckFinding } from '../../core/checks/results.ts';
 import {
+  type CheckFinding,
   catchErrorAsFinding,
   getProblemKind,
   toFailFinding,
@@ -9,11 +10,13 @@ import {
   toWarnFinding,
 } from '../../core/checks/results.ts';
 import { formatSetId } from '../../core/names.ts';
+import type { Finding } from '../../core/proof.ts';
 import { classifySetAge, getAgeWarning } from '../../core/restore/set-age.ts';
 import type { SetNode } from '../../protocols/node-schema.ts';
 import { getManifestKey } from '../../vault/layout.ts';
 import { readHeadManifest, SETS } from '../../vault/manifest-log.ts';
 import { findNewestSetSeq } from '../../vault/manifests.ts';
+import { readChainBackupStatus } from '../backup/chain/status.ts';
 import { readNodeBackupStatus } from '../backup/node-status.ts';
 import type { Check, CheckContext } from './check.ts';
 
@@ -27,6 +30,10 @@ export const documentsCheck: Check = {
       findings.push(...(await catchErrorAsFinding(() => checkNewestSetManifestAndAge(ctx, node))));
       findings.push(...(await checkDamagedDocuments(ctx, node.name)));
     }
+    for (const { name } of listChainCompanionNodes({ nodes: ctx.chains }))
+      findings.push(...(await checkDamagedDocuments(ctx, name)));
+    for (const { name } of ctx.chains)
+      findings.push(...(await readChainBackupStatus(ctx.vault, name, ctx.clock.now())).damaged.map(toDamageFinding));
     return findings.map((each) => (getProblemKind(each) === 'violation' ? { ...each, alarm: 'SET_DAMAGED' } : each));
   },
 };
@@ -48,9 +55,12 @@ async function checkNewestSetManifestAndAge({ vault, clock }: CheckContext, node
 async function checkDamagedDocuments({ vault, clock }: CheckContext, node: string): Promise<CheckFinding[]> {
   const head = getManifestKey(node, await findNewestSetSeq(vault, node));
   const { damaged } = await readNodeBackupStatus(vault, node, clock.now());
-  const remedy = 'Run `ledgerhold verify --all`, and compare the files that it names with another copy of the vault.';
   // Skips damage to the newest manifest, which `checkNewestSetManifestAndAge` reports.
-  return damaged
-    .filter(({ about }) => about !== head)
-    .map(({ level, text }) => (level === 'violation' ? toFailFinding(text, remedy) : toUnknownFinding(text, remedy)));
+  return damaged.filter(({ about }) => about !== head).map(toDamageFinding);
 }
+
+const DAMAGE_REMEDY =
+  'Run `ledgerhold verify --all`, and compare the files that it names with another copy of the vault.';
+
+const toDamageFinding = ({ level, text }: Finding): CheckFinding =>
+  (level === 'violation' ? toFailFinding : toUnknownFinding)(text, DAMAGE_REMEDY);

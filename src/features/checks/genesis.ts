@@ -1,5 +1,12 @@
 import { isNativeError } from 'node:util/types';
 import type { EthereumNode } from '../../config/nodes.ts';
+import {
+  type CheckFinding,
+  catchErrorAsFinding,
+  toFailFinding,
+  toOkFinding,
+  toWarnFinding,
+} from '../../core/checks/results.ts';
 import { MAX_JSON_FILE_BYTES } from '../../core/input/limits.ts';
 import { describeJsonError, tryParseJson } from '../../core/json.ts';
 import { readTextFile } from '../../io/text-file.ts';
@@ -15,14 +22,7 @@ import {
   listMonitorAndValidatorNodes,
   USE_CURRENT_GENESIS,
 } from '../restore/chain-survey.ts';
-import {
-  type CheckContext,
-  type CheckFinding,
-  catchErrorAsFinding,
-  toFailFinding,
-  toOkFinding,
-  toWarnFinding,
-} from './check.ts';
+import type { CheckContext } from './check.ts';
 
 const KEEP_GENESIS_REMEDY =
   'Keep the genesis file that the nodes run with, with all transitions, outside the nodes, and name it as `restore.genesis`.';

@@ -4,25 +4,22 @@ import { promisify } from 'node:util';
 import { writesUnencrypted } from '../../config/from-aws.ts';
 import { isChainNode } from '../../config/order.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
-import { formatSetId } from '../../core/names.ts';
-import { findAgeIdentityFiles } from '../../local/identity-files.ts';
-import { openDecodedArtifactStream } from '../../vault/artifact.ts';
-import type { Copy } from '../../vault/catch-up/branches.ts';
-import { readReceipts, type StoredManifest } from '../../vault/manifests.ts';
-import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
-import { toFingerprint } from '../../vault/trust.ts';
-
-import { openEncryption, openSigner } from '../shared/config.ts';
-import { findSigningKeyMismatch } from '../shared/signing-keys.ts';
 import {
-  type Check,
-  type CheckContext,
   type CheckFinding,
   catchErrorAsFinding,
   toFailFinding,
   toOkFinding,
   toWarnFinding,
-} from './check.ts';
+} from '../../core/checks/results.ts';
+import { formatSetId } from '../../core/names.ts';
+import { findAgeIdentityFiles } from '../../local/identity-files.ts';
+import { openDecodedArtifactStream } from '../../vault/artifact.ts';
+import { readReceipts, type StoredManifest } from '../../vault/manifests.ts';
+import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
+import { toFingerprint } from '../../vault/trust.ts';
+import { openEncryption, openSigner } from '../shared/config.ts';
+import { findSigningKeyMismatch } from '../shared/signing-keys.ts';
+import type { Check, CheckContext } from './check.ts';
 
 /** Checks that the signing key exists, that only its owner can read it, and that it belongs to the vault. */
 export const signingCheck: Check = {

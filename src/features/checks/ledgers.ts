@@ -1,3 +1,4 @@
+import { toSkippedFinding } from '../../core/checks/results.ts';
 import type { NodeCheck } from '../../protocols/ledger.ts';
 import { ledgers } from '../../protocols/ledgers.ts';
 import { findErrorIfNodeHalted } from '../backup/halted-nodes.ts';
@@ -19,8 +20,10 @@ function createLedgerCheck(ledger: string, { id, title, isProbe, run }: NodeChec
     run: async (ctx) => {
       const { nodes, vault, clock, signal } = ctx;
       const node = nodes[0]?.node;
-      // `haltedCheck` reports nodes that a backup has stopped.
-      if (node === undefined || (await findErrorIfNodeHalted(ctx, node.name)) !== undefined) return [];
+      if (node === undefined) return [];
+      // In the words of `haltedCheck`, so that `doctor` shows it once.
+      const halt = await findErrorIfNodeHalted(ctx, node.name);
+      if (halt !== undefined) return [toSkippedFinding(halt.message, halt.remedy)];
       const ports = createNodePorts(ctx, () => clock.now(), signal);
       return run(node, { ...ports, newestSet: () => readNewestManifest(vault, node.name) });
     },

@@ -1,9 +1,9 @@
-import { toFailFinding } from '../../core/checks/results.ts';
+import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
 import type { SetNode } from '../../protocols/node-schema.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
 import { listNodeConfigRisks } from '../backup/warnings.ts';
 import { probeStateFolder } from '../shared/state.ts';
-import { type Check, type CheckContext, type CheckFinding, toOkFinding, toWarnFinding } from './check.ts';
+import type { Check, CheckContext } from './check.ts';
 
 /** Reports the risks of the config, and checks this machine's clock. */
 export const machineCheck: Check = {

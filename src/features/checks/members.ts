@@ -1,7 +1,12 @@
-import { Config } from '../../config/schema.ts';
+import type { Config } from '../../config/schema.ts';
 import type { AlarmName } from '../../core/alarms/alarms.ts';
-import type { CheckFinding, CheckInfo } from '../../core/checks/results.ts';
-import { toFailFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
+import {
+  type CheckFinding,
+  type CheckInfo,
+  toFailFinding,
+  toUnknownFinding,
+  toWarnFinding,
+} from '../../core/checks/results.ts';
 import { evaluateMemberAlarms } from '../../core/members/alarms.ts';
 import type { Vault } from '../../core/vault.ts';
 import { isMemberDisabled } from '../members/disabled.ts';

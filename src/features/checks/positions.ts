@@ -1,5 +1,4 @@
-import type { CheckFinding } from '../../core/checks/results.ts';
-import { toFailFinding, toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
+import { type CheckFinding, toFailFinding, toOkFinding, toSkippedFinding } from '../../core/checks/results.ts';
 import { buildReaderSourceLinks, type Part } from '../../core/restore/fit.ts';
 import type { ComponentReading } from '../../core/sets/positions.ts';
 import { describeReadersBehindPruning, evaluateInvariants } from '../../core/sets/positions.ts';
@@ -7,18 +6,8 @@ import type { SetNode } from '../../protocols/node-schema.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { describeConflictWithAllSources } from '../../vault/checks/fit.ts';
 import type { LivePosition } from '../../vault/checks/ports.ts';
-import { withTimeLimit } from '../../vault/checks/run.ts';
-import { mapConcurrent } from '../../vault/concurrency.ts';
-import type { ConfiguredPart } from '../restore/plan/parts.ts';
-import {
-  listConfiguredDatabasesWithInvariants,
-  listInvariants,
-  readCurrentPosition,
-  withDatabaseSnapshot,
-} from '../restore/plan/parts.ts';
-import type { Context } from '../shared/context.ts';
+import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from '../restore/plan/parts.ts';
 import { formatComparison } from '../shared/format.ts';
-import type { PreparedNode } from '../shared/nodes.ts';
 import type { Check } from './check.ts';
 
 /** Compares the positions of the running databases, within and across nodes. A forked node does not notice it itself. */
@@ -45,10 +34,8 @@ export const positionsCheck: Check = {
 };
 
 /** `doctor` has the cause from its check of the databases, so this adds no exit code. */
-const toUnreadFinding = (id: string): CheckFinding => ({
-  ...toWarnFinding(`${id} is not compared: its position could not be read`, 'Run `ledgerhold doctor`.'),
-  error: 'unread',
-});
+const toUnreadFinding = (id: string): CheckFinding =>
+  toSkippedFinding(`${id} is not compared: its position could not be read`, 'Run `ledgerhold doctor`.');
 
 const FORK_REMEDY =
   'Check that the config has the databases that the node opens. If so, the node has forked, as after a restore in the ' +
@@ -90,50 +77,3 @@ function checkAcrossNodes(
     return [{ ...toFailFinding(conflict, remedy), subject: name }];
   });
 }
-
-/**
- * Reads the positions of the databases that answer within the time limit. Readers are read before their sources, because
- * a running network advances between the reads.
- */
-export async function readLivePositions(
-  ctx: Context,
-  prepareNode: (node: SetNode) => Promise<PreparedNode>,
-  timeoutSeconds: number,
-): Promise<ReadonlyMap<string, LivePosition>> {
-  const parts = listConfiguredDatabasesWithInvariants(ctx);
-  const invariants = listInvariants(parts);
-  const positions = new Map<string, LivePosition>();
-  const readPart = async (part: ConfiguredPart) => {
-    const prepared = await prepareNode(part.config);
-    const source = prepared.databases.get(part.component);
-    if (source === undefined) return undefined;
-    const at = ctx.clock.now();
-    const reading = await withDatabaseSnapshot(source, ctx.childEnv, (query) =>
-      readCurrentPosition(part, prepared, query),
-    );
-    return { reading, at };
-  };
-  let remaining = parts;
-  while (remaining.length > 0) {
-    const unread = remaining;
-    const hasUnreadReader = ({ role }: ConfiguredPart) =>
-      invariants.some(({ lower, upper }) => upper.role === role && unread.some((each) => each.role === lower.role));
-    const next = unread.some((part) => !hasUnreadReader(part))
-      ? unread.filter((part) => !hasUnreadReader(part))
-      : unread;
-    await mapConcurrent(
-      next,
-      async (part) => {
-        const position = await withTimeLimit(timeoutSeconds, ctx.signal, () => readPart(part)).catch(() => undefined);
-        if (position !== undefined) positions.set(part.id, position);
-      },
-      READ_CONCURRENCY,
-    );
-    remaining = unread.filter((part) => !next.includes(part));
-  }
-  ctx.signal.throwIfAborted();
-  return positions;
-}
-
-/** Few, for servers with few connections. */
-const READ_CONCURRENCY = 4;

@@ -1,8 +1,12 @@
 import type { AnyNode } from '../../config/nodes.ts';
 import { isChainNode, isSetNode } from '../../config/order.ts';
-import { Config } from '../../config/schema.ts';
-import type { ComponentConfig } from '../../protocols/node-schema.ts';
+import type { Config } from '../../config/schema.ts';
+import { type CheckInfo, toOkFinding } from '../../core/checks/results.ts';
+import type { ComponentConfig, SetNode } from '../../protocols/node-schema.ts';
 import { getProtocol, getSetLedger } from '../../protocols/registry.ts';
+import { KEYS_CHECK } from '../../vault/checks/keys.ts';
+import { VAULT_CHECKS } from '../../vault/checks/node-checks.ts';
+import type { CheckJob } from '../../vault/checks/run.ts';
 import { findPgBackRestConfig } from '../restore/plan/wal/servers.ts';
 import { archivesCheck } from './archives.ts';
 import { awsConfigCheck } from './aws/aws-config.ts';
@@ -11,14 +15,16 @@ import { drillsCheck } from './aws/drills.ts';
 import { rdsCheck } from './aws/rds.ts';
 import { snapshotQuotaCheck } from './aws/snapshot-quota.ts';
 import { chainsCheck } from './chains.ts';
-import type { ListedCheck } from './check.ts';
+import type { Check, CheckContext, ListedCheck } from './check.ts';
 import { memberCopiesCheck, secondVaultCheck } from './copies.ts';
 import { databasesCheck } from './databases.ts';
 import { documentsCheck } from './documents.ts';
 import { haltedCheck } from './halted.ts';
 import { encryptionCheck, publicKeyCopyCheck, signingCheck } from './keys.ts';
 import { ledgerChecks } from './ledgers.ts';
+import type { LiveNodes } from './live-nodes.ts';
 import { machineCheck, stateFolderCheck } from './machine.ts';
+import { MEMBERS_CHECK } from './members.ts';
 import { notificationsCheck } from './notifications.ts';
 import { oldNodesCheck } from './old-nodes.ts';
 import { positionsCheck } from './positions.ts';
@@ -44,11 +50,19 @@ const hasNode =
   ({ nodes }: Config): boolean =>
     nodes.some(matches);
 
-/**
- * The checks that need the config, in the order in which a person should correct the findings. Together with
- * `VAULT_CHECKS`, `KEYS_CHECK` and `MEMBERS_CHECK` they are all checks: no command has others.
- */
+/** Resolves a node's addresses, and shows the order of its captures. */
+const configCheck: Check = {
+  id: 'config',
+  title: 'config',
+  run: async ({ nodes }) =>
+    nodes.map(({ node, plan }) =>
+      toOkFinding(`${node.name}: ${plan.waves.map((wave) => wave.join(' + ')).join(' → ')}`),
+    ),
+};
+
+/** The checks that need the config, in the order in which a person should correct the findings. */
 export const CHECKS: readonly ListedCheck[] = [
+  { ...configCheck, needs: 'node', forEach: isSetNode },
   { ...haltedCheck, needs: 'config', forEach: isSetNode },
   { ...networkCheck, needs: 'config' },
   { ...vaultCheck, needs: 'probe' },
@@ -63,13 +77,18 @@ export const CHECKS: readonly ListedCheck[] = [
     appliesTo: ({ secondVault }) => secondVault !== undefined,
   },
   { ...memberCopiesCheck, needs: 'config', alarm: 'VAULT_BEHIND', appliesTo: hasNode(isChainNode) },
-  { ...documentsCheck, needs: 'config', forEach: isSetNode },
+  { ...documentsCheck, needs: 'config', forEach: () => true },
   { ...signingCheck, needs: 'config' },
   { ...publicKeyCopyCheck, needs: 'probe' },
   { ...encryptionCheck, needs: 'probe' },
   { ...databasesCheck, needs: 'probe', forEach: hasPostgres },
   { ...positionsCheck, needs: 'node', appliesTo: hasNode((node) => hasPostgres(node) && comparesPositions(node)) },
-  { ...rdsCheck, needs: 'aws', forEach: hasRds },
+  {
+    ...rdsCheck,
+    needs: 'aws',
+    forEach: hasRds,
+    run: ({ config, setNodes }) => rdsCheck.run({ config, nodes: setNodes.map((node) => ({ node })) }),
+  },
   {
     ...replicationCheck,
     needs: 'node',
@@ -87,3 +106,36 @@ export const CHECKS: readonly ListedCheck[] = [
   { ...diskCheck, needs: 'probe', appliesTo: ({ vault }) => vault.folder !== undefined },
   { ...machineCheck, needs: 'probe' },
 ];
+
+/** No command has other checks. */
+export const ALL_CHECKS: readonly CheckInfo[] = [...CHECKS, ...VAULT_CHECKS, KEYS_CHECK, MEMBERS_CHECK];
+
+/** Creates the jobs of `CHECKS` for the given nodes. Without `live`, those that need a running node must not be run. */
+export function createConfigCheckJobs(
+  ctx: Omit<CheckContext, 'nodes' | 'setNodes' | 'chains' | 'readLivePositions'>,
+  checked: readonly AnyNode[],
+  live: LiveNodes | undefined,
+): CheckJob[] {
+  const readLivePositions = live?.readPositions ?? (async () => new Map());
+  const prepareNodes = async ({ needs, forEach }: ListedCheck, nodes: readonly SetNode[]) => {
+    if (live === undefined || (needs !== 'node' && needs !== 'probe')) return [];
+    // A check of one node cannot run without its addresses. Any other check goes on with the remaining nodes.
+    if (forEach !== undefined) return Promise.all(nodes.map(live.prepare));
+    const prepared = await Promise.allSettled(nodes.map(live.prepare));
+    return prepared.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
+  };
+  const createJob = (check: ListedCheck, subject: string, ofJob: readonly AnyNode[]): CheckJob => ({
+    check,
+    subject,
+    run: async (signal) => {
+      const setNodes = ofJob.filter(isSetNode);
+      const nodes = await prepareNodes(check, setNodes);
+      return check.run({ ...ctx, signal, readLivePositions, setNodes, nodes, chains: ofJob.filter(isChainNode) });
+    },
+  });
+  return CHECKS.filter((check) => check.appliesTo?.(ctx.config) ?? true).flatMap((check) =>
+    check.forEach === undefined
+      ? createJob(check, ctx.config.network, checked)
+      : checked.filter(check.forEach).map((node) => createJob(check, node.name, [node])),
+  );
+}

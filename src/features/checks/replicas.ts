@@ -1,6 +1,7 @@
+import { type CheckFinding, toFailFinding } from '../../core/checks/results.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
 import { findSpoolOrReplicaFault } from '../lightning/use-cases/faults.ts';
-import { type Check, type CheckFinding, toFailFinding } from './check.ts';
+import type { Check } from './check.ts';
 
 /** Checks that a Lightning node's replica is reachable and could replace the node. The plugin alone protects nothing. */
 export const replicasCheck: Check = {

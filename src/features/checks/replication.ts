@@ -1,4 +1,5 @@
 import type { ComponentConfig, SetNode } from '../../config/nodes.ts';
+import { type CheckFinding, toOkFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import {
   type DetectedReplication,
@@ -19,7 +20,7 @@ import { type Session } from '../../io/postgres/sessions/session-port.ts';
 import { listRdsSources, type SnapshotSource } from '../backup/snapshot-sources.ts';
 import type { Environment } from '../shared/context.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
-import { type Check, type CheckFinding, toOkFinding, toUnknownFinding, toWarnFinding } from './check.ts';
+import type { Check } from './check.ts';
 
 type RdsTopologyReader = (source: Omit<SnapshotSource, 'component'>) => Promise<RdsReplicationInfo>;
 

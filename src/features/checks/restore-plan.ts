@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { getErrorMessage } from '../../core/errors.ts';
 import { Assessment } from '../../core/findings.ts';
 import { RestorePlanJson } from '../restore/plan/json.ts';
 import type { RestorePlanRequest } from '../restore/plan/request.ts';
@@ -6,6 +7,7 @@ import type { RestorePlanResult } from '../restore/plan.ts';
 import { planRestore } from '../restore/plan.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { assessNetwork } from './assess.ts';
+import { ALL_CHECKS } from './registry.ts';
 
 export interface AssessedRestorePlan {
   readonly result: RestorePlanResult;
@@ -15,7 +17,18 @@ export interface AssessedRestorePlan {
 export const AssessedPlanJson = z.union(RestorePlanJson.options.map((plan) => plan.extend({ assessment: Assessment })));
 
 /** Their findings are what a plan is made for, or are in the plan itself. */
-const CHECKS_COVERED_BY_PLAN = ['restorable', 'last-run', 'schedule', 'backup-identities', 'old-nodes', 'members'];
+const CHECKS_COVERED_BY_PLAN = [
+  'restorable',
+  'last-run',
+  'schedule',
+  'backup-identities',
+  'old-nodes',
+  'members',
+  'rds',
+];
+
+/** On the day of a loss, the second vault or a whole Region may be silent. */
+const DEADLINE_SECONDS = 10;
 
 /**
  * Plans a restore, and warns of what the checks find, such as newer backups in the second vault. Running nodes are not
@@ -26,11 +39,33 @@ export async function planRestoreAndAssess(
   request: RestorePlanRequest,
 ): Promise<AssessedRestorePlan> {
   const named = request.lost ?? (request.node === undefined ? undefined : [request.node]);
-  const nodes = named?.map((name) => name.split('/')[0] ?? name);
-  const assessment = await assessNetwork(ctx, { reach: ['vault', 'config', 'aws'], nodes, timeoutSeconds: 5 });
-  for (const { id, alarm, severity, message, remedy = '' } of assessment.findings) {
-    if (alarm === undefined || severity === 'unknown' || CHECKS_COVERED_BY_PLAN.includes(id)) continue;
-    ctx.report({ type: 'warning', message: `${message}. ${remedy}` });
+  const assessment = await assessNetwork(ctx, {
+    reach: ['vault', 'config', 'aws'],
+    nodes: named?.map((name) => name.split('/')[0] ?? name),
+    // The schedule is often turned off before a restore.
+    includesDisabled: true,
+    deadlineSeconds: DEADLINE_SECONDS,
+  }).catch((error: unknown) => {
+    ctx.signal.throwIfAborted();
+    return toEmptyAssessment(ctx.clock.now(), getErrorMessage(error));
+  });
+  const isShown = ({ id }: { readonly id: string }) => !CHECKS_COVERED_BY_PLAN.includes(id);
+  for (const { alarm, severity, message, remedy = '' } of assessment.findings.filter(isShown)) {
+    if (alarm !== undefined && severity !== 'unknown')
+      ctx.report({ type: 'warning', message: `${message}. ${remedy}` });
   }
+  // Only checks that were tried have a subject.
+  const unanswered = assessment.notChecked.filter((check) => isShown(check) && check.subject !== undefined);
+  for (const message of new Set(unanswered.map(({ title, reason }) => `not checked: ${title} (${reason})`)))
+    ctx.report({ type: 'progress', message });
   return { result: await planRestore(ctx, request), assessment };
 }
+
+/** No check may stand in the way of a restore. */
+const toEmptyAssessment = (now: Date, reason: string): Assessment => ({
+  checkedAt: now.toISOString(),
+  needsAttention: true,
+  recovery: [],
+  findings: [],
+  notChecked: ALL_CHECKS.map(({ id, title }) => ({ id, title, reason })),
+});

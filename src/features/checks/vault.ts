@@ -1,17 +1,11 @@
+import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { readFreeBytes } from '../../local/disk.ts';
 import { ForeignVault, readVaultFormat } from '../../vault/format.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { readBytesAddedByNewestSet } from '../../vault/sets/newest.ts';
 import { checkVaultLocationSuitability } from '../shared/vaults.ts';
-import {
-  type Check,
-  type CheckContext,
-  type CheckFinding,
-  toFailFinding,
-  toOkFinding,
-  toWarnFinding,
-} from './check.ts';
+import type { Check, CheckContext } from './check.ts';
 
 export const networkCheck: Check = {
   id: 'vault-network',

@@ -1,6 +1,8 @@
 import { isSetNode } from '../../config/order.ts';
-import type { CheckFinding, CheckInfo, CheckResult } from '../../core/checks/results.ts';
 import {
+  type CheckFinding,
+  type CheckInfo,
+  type CheckResult,
   createFirstOccurrenceFilter,
   getProblemKind,
   NEEDS,
@@ -61,6 +63,7 @@ export async function runDoctor(ctx: Context, request: DoctorRequest = {}): Prom
   const run = await createCheckRunner(ctx, {
     reach: Object.keys(NEEDS) as Need[],
     nodes: named,
+    includesDisabled: named !== undefined,
     timeoutSeconds: CHECK_TIMEOUT_SECONDS,
     keys,
     onCheck: ({ title }) => {

@@ -1,7 +1,6 @@
 import type { CheckFinding } from '../../core/checks/results.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { formatSetId } from '../../core/names.ts';
-import type { Check } from '../../features/checks/check.ts';
 import type { NodeCheck } from '../ledger.ts';
 import { createIdentitiesComponent, getIdentitiesApiUnlessKeptElsewhere, listAllowedOrigins } from './captures.ts';
 import { fetchIdentities } from './identities.ts';

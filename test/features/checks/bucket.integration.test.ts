@@ -2,8 +2,9 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { fetchBucketProtectionSettings } from '../../../src/aws/bucket-state.ts';
 import { createS3Client } from '../../../src/aws/s3/client.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
+import { catchErrorAsFinding } from '../../../src/core/checks/results.ts';
 import { createBucketCheck } from '../../../src/features/checks/aws/bucket.ts';
-import { type CheckContext, catchErrorAsFinding } from '../../../src/features/checks/check.ts';
+import type { CheckContext } from '../../../src/features/checks/check.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 
 const OURS = '111111111111';

@@ -1,7 +1,6 @@
 import type { Config } from '../../../config/schema.ts';
-import type { Vault } from '../../../core/vault.ts';
-import type { Status } from '../../../vault/verify/verify.ts';
-import { type Check, type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../check.ts';
+import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import type { Check } from '../check.ts';
 
 /** Reads the settings of a bucket. Rejects with `VaultUnavailable` if this user may not read them. */
 export type BucketInspector = (

@@ -1,10 +1,10 @@
 import { getDrilledNodes } from '../../../config/drilled-nodes.ts';
 import { isSetNode } from '../../../config/order.ts';
-import type { DeployCheck } from '../../doctor/deploy/check.ts';
-import { toOkFinding, toWarnFinding } from '../check.ts';
+import { toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import type { AccountCheck } from '../check.ts';
 
 /** Checks that AWS drills every enabled node, if the config has `aws.drills`. */
-export const drillsCheck: DeployCheck = {
+export const drillsCheck: AccountCheck = {
   id: 'drills',
   title: 'drills on AWS',
   run: async ({ config }) => {

@@ -1,9 +1,9 @@
 import { isSecondVaultCopiedOnAws } from '../../../config/from-aws.ts';
+import { type CheckFinding, catchErrorAsFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import { explainWhyNotCopyable } from '../../../core/snapshots/copies.ts';
 import { SourceUnusable } from '../../../core/snapshots/rds.ts';
 import { listRdsSources, type SnapshotSource } from '../../backup/snapshot-sources.ts';
-import type { DeployCheck } from '../../doctor/deploy/check.ts';
-import { type CheckFinding, catchErrorAsFinding, toOkFinding, toWarnFinding } from '../check.ts';
+import type { AccountCheck } from '../check.ts';
 
 /** A database in RDS that is ready for a snapshot. */
 export interface RdsSourceInfo {
@@ -19,7 +19,7 @@ export type SourceInspector = (source: Omit<SnapshotSource, 'component'>, copied
 /** Checks that every RDS database exists, is of the configured kind, is no replica, is ready, and has a usable key. */
 export const createRdsSnapshotReadinessCheck = (
   loadSourceInspector: (region?: string) => Promise<SourceInspector>,
-): DeployCheck => ({
+): AccountCheck => ({
   id: 'rds',
   title: 'databases in RDS',
   run: async ({ config, nodes }) => {
@@ -39,7 +39,8 @@ export const createRdsSnapshotReadinessCheck = (
         })),
       );
     }
-    return findings;
+    // RDS has answered, so this is a result, and no failure to check.
+    return findings.map(({ error, ...finding }) => (error instanceof SourceUnusable ? finding : { ...finding, error }));
   },
 });
 

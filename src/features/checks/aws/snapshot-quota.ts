@@ -1,14 +1,12 @@
-import { createRdsClient } from '../../../aws/snapshots/client.ts';
-import { fetchSnapshotQuotas } from '../../../aws/snapshots/quotas.ts';
 import { ALARMS } from '../../../core/alarms/alarms.ts';
+import { toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import { describeSnapshotBudget } from '../../../core/snapshots/budget.ts';
 import type { SnapshotQuotas } from '../../../core/snapshots/quota.ts';
 import { computeRdsSnapshotBudgets } from '../../backup/snapshot-budget.ts';
-import type { DeployCheck } from '../../doctor/deploy/check.ts';
-import { toFailFinding, toOkFinding, toWarnFinding } from '../check.ts';
+import type { AccountCheck } from '../check.ts';
 
 /** Checks that the account's quota of manual snapshots has room for all sets that retention keeps. */
-export const createSnapshotQuotaCheck = (fetchQuotas: (region?: string) => Promise<SnapshotQuotas>): DeployCheck => ({
+export const createSnapshotQuotaCheck = (fetchQuotas: (region?: string) => Promise<SnapshotQuotas>): AccountCheck => ({
   id: 'snapshot-quota',
   title: 'quota of snapshots',
   run: async ({ config }) => {

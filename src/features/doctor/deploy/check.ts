@@ -1,5 +1,6 @@
 import type { SetNode } from '../../../config/nodes.ts';
-import { type Check, catchErrorAsFinding, type Finding, toWarnFinding } from '../../checks/check.ts';
+import { type CheckFinding, catchErrorAsFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import type { Check } from '../../checks/check.ts';
 import type { Context } from '../../shared/context.ts';
 
 /** The context of a check before the first deployment. The config need not name a vault yet. */
@@ -12,7 +13,7 @@ export interface DeployContext extends Pick<Context, 'config'> {
 
 /** A check before the first deployment. It changes nothing. */
 export type DeployCheck = Pick<Check, 'id' | 'title'> & {
-  run(ctx: DeployContext): Promise<readonly Finding[]>;
+  run(ctx: DeployContext): Promise<readonly CheckFinding[]>;
 };
 
 /** AWS's names for a missing permission. Our error messages include them. */
@@ -20,8 +21,8 @@ const ACCESS_DENIED_PATTERN = /AccessDenied|Forbidden|UnauthorizedOperation|HTTP
 
 /** Like `catchErrorAsFinding`, but a call that AWS denies becomes a "not checked" warning instead of a failure. */
 export async function catchAccessDeniedAsWarning(
-  runCheck: () => Promise<readonly Finding[]>,
-): Promise<readonly Finding[]> {
+  runCheck: () => Promise<readonly CheckFinding[]>,
+): Promise<readonly CheckFinding[]> {
   const findings = await catchErrorAsFinding(runCheck);
   return findings.map((finding) =>
     finding.level !== 'ok' && ACCESS_DENIED_PATTERN.test(finding.text)

@@ -1,5 +1,5 @@
+import { type CheckFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import type { LockPolicy } from '../../../core/object-lock.ts';
-import { type Finding, toOkFinding, toWarnFinding } from '../../checks/check.ts';
 import type { DeployCheck } from './check.ts';
 
 /** The S3 Object Lock modes of a vault bucket that was retained from an earlier deployment. */
@@ -27,7 +27,7 @@ export const createRetainedObjectLockCheck = (loadLockInspector: () => Promise<L
     const { region, account, objectLock } = aws;
     const { bucket } = aws.retained;
     const { byDefault, records } = await (await loadLockInspector())({ bucket, network, account, region });
-    const findings: Finding[] = [];
+    const findings: CheckFinding[] = [];
     if (byDefault !== undefined) {
       const remedy = `Remove the default: \`aws s3api put-object-lock-configuration --bucket ${bucket} --object-lock-configuration ObjectLockEnabled=Enabled\`.`;
       const text = `${bucket} locks every new file in ${byDefault.toLowerCase()} mode, also those that retention must remove`;

@@ -1,6 +1,7 @@
 import { getCaptureSources } from '../../../config/capture-sources.ts';
 import { getRegionIfUsedInNames } from '../../../config/named-region.ts';
 import type { Config } from '../../../config/schema.ts';
+import { type CheckFinding, toFailFinding, toOkFinding } from '../../../core/checks/results.ts';
 import {
   getDashboardName,
   getDeliveryRoleName,
@@ -10,7 +11,6 @@ import {
   getSnapshotSharingRoleName,
 } from '../../../core/deployed-names.ts';
 import { getComponentSecretName } from '../../../core/sets/identities-secret.ts';
-import { type Finding, toFailFinding, toOkFinding } from '../../checks/check.ts';
 import { catchAccessDeniedAsWarning, type DeployCheck } from './check.ts';
 
 /** Looks up names in an AWS account. Each function rejects with a `LedgerholdError` that names AWS's error. */
@@ -41,7 +41,7 @@ export const createNameAvailabilityCheck = (
     // The key alias and the state machine are deleted with the main stack, so either shows that it still exists.
     if ((await account.hasKey(getKeyAlias(network, 'Vault'))) || (await account.hasBackupMachine(network)))
       return [toOkFinding(`${network} is deployed already, with its names`)];
-    const findings: Finding[] = [];
+    const findings: CheckFinding[] = [];
     const addFindingIfNameTaken = async (
       exists: (name: string) => Promise<boolean>,
       resourceType: string,
@@ -90,13 +90,13 @@ export function listNewSecretNames(config: Config): string[] {
   return names.filter((name) => !retained.some((arn) => arn.includes(`:secret:${name}-`)));
 }
 
-const toNameTakenFinding = (resourceType: string, name: string): Finding =>
+const toNameTakenFinding = (resourceType: string, name: string): CheckFinding =>
   toFailFinding(
     `the ${resourceType} ${name} exists: the network is deployed in another Region, or an earlier deployment has left the ${resourceType}`,
     `If it is deployed in another Region, write \`regionInNames: true\` under \`aws\`. If not, delete the ${resourceType} if nothing uses it.`,
   );
 
-function checkSecretNameIsFree(name: string, state: Awaited<ReturnType<AccountNames['secret']>>): Finding[] {
+function checkSecretNameIsFree(name: string, state: Awaited<ReturnType<AccountNames['secret']>>): CheckFinding[] {
   if (state === 'none') return [];
   const adoptRemedy = 'Run `ledgerhold init --retained` to adopt what that deployment has left.';
   if (state === 'exists') {

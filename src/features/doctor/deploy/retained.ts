@@ -1,9 +1,15 @@
 import type { RetainedSecrets } from '../../../aws/retained.ts';
 import type { Config, Retained } from '../../../config/schema.ts';
+import {
+  type CheckFinding,
+  catchErrorAsFinding,
+  toFailFinding,
+  toOkFinding,
+  toWarnFinding,
+} from '../../../core/checks/results.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { findNewerFormatMarkers, readVaultFormat } from '../../../vault/format.ts';
 import { readMembers } from '../../../vault/members/members.ts';
-import { catchErrorAsFinding, type Finding, toFailFinding, toOkFinding, toWarnFinding } from '../../checks/check.ts';
 import { openVault } from '../../shared/vaults.ts';
 import type { DeployCheck } from './check.ts';
 
@@ -98,7 +104,7 @@ async function checkForUnadoptedEarlierVault(
   });
 }
 
-const toUnadoptedFinding = (bucket: string): Finding =>
+const toUnadoptedFinding = (bucket: string): CheckFinding =>
   toFailFinding(
     `the vault ${bucket} of an earlier deployment exists, and a new stack would create another one`,
     'Run `ledgerhold init --retained`, to keep its histories and members.',
@@ -106,7 +112,10 @@ const toUnadoptedFinding = (bucket: string): Finding =>
 
 const INIT_AGAIN_REMEDY = 'Run `ledgerhold init --retained` again.';
 
-function checkFoundSecretsAreListed(listedArns: readonly string[], found: Pick<RetainedSecrets, 'secrets'>): Finding[] {
+function checkFoundSecretsAreListed(
+  listedArns: readonly string[],
+  found: Pick<RetainedSecrets, 'secrets'>,
+): CheckFinding[] {
   const missed = found.secrets.filter((arn) => !listedArns.includes(arn));
   if (missed.length === 0) return [toOkFinding('the keys and secrets of the earlier deployment can be used')];
   return [
@@ -119,7 +128,7 @@ async function checkRetainedVault(
   location: NonNullable<Config['vault']['s3']>,
   config: Config,
   openBucket: RetainedPorts['open'],
-): Promise<readonly Finding[]> {
+): Promise<readonly CheckFinding[]> {
   const vault = await openBucket(location);
   const format = await readVaultFormat(vault);
   if (format === undefined)
@@ -132,7 +141,7 @@ async function checkRetainedVault(
 }
 
 /** Reports a bucket without this network's vault, and names the network whose folder it has instead. */
-async function inspectBucketWithoutVault(bucket: Vault, network: string): Promise<Finding> {
+async function inspectBucketWithoutVault(bucket: Vault, network: string): Promise<CheckFinding> {
   const remedy = 'Correct `aws.retained.bucket`, or remove `aws.retained` if there is nothing to adopt.';
   for await (const { key } of bucket.list('')) {
     return toFailFinding(`${bucket.url} has no vault of ${network}, but one of ${key.split('/')[0]}`, remedy);
@@ -141,7 +150,7 @@ async function inspectBucketWithoutVault(bucket: Vault, network: string): Promis
 }
 
 /** Reports registered members whose account differs from the config: deliveries only go to the config's accounts. */
-async function checkMemberAccountsMatchConfig(vault: Vault, { members = [] }: Config): Promise<Finding[]> {
+async function checkMemberAccountsMatchConfig(vault: Vault, { members = [] }: Config): Promise<CheckFinding[]> {
   const accounts = new Map(members.map((member) => [member.id as string, 'account' in member ? member.account : '']));
   const { members: registered } = await readMembers(vault);
   return registered.flatMap(({ value: { member, state, destination } }) => {

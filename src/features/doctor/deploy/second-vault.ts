@@ -1,7 +1,7 @@
 import type { BucketProtectionSettings } from '../../../aws/bucket-state.ts';
 import type { Config } from '../../../config/schema.ts';
+import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import { VaultUnavailable } from '../../../core/vault.ts';
-import { type Finding, toFailFinding, toOkFinding, toWarnFinding } from '../../checks/check.ts';
 import type { DeployCheck } from './check.ts';
 
 type BucketInspector = (address: NonNullable<Config['vault']['s3']>) => Promise<BucketProtectionSettings>;
@@ -30,17 +30,17 @@ export const secondBucketCheck = createSecondBucketNameCheck(
 
 const RENAME_REMEDY = 'Write another name into `secondVault.s3.bucket`: all AWS accounts share these names.';
 
-const toNameTakenFinding = (bucket: string): Finding =>
+const toNameTakenFinding = (bucket: string): CheckFinding =>
   toFailFinding(`${bucket} belongs to somebody else`, RENAME_REMEDY);
 
-const toBucketExistsFinding = (bucket: string, account: string): Finding =>
+const toBucketExistsFinding = (bucket: string, account: string): CheckFinding =>
   toWarnFinding(
     `${bucket} exists in account ${account}. If no stack has it, the second vault cannot be deployed`,
     'Then delete the bucket if it is empty, or write another name into `secondVault.s3.bucket`.',
   );
 
 /** S3's HeadBucket answers 403 or 404 without a body, so only the SDK's error name and the status give the cause. */
-function interpretHeadBucketError(bucket: string, error: unknown): Finding {
+function interpretHeadBucketError(bucket: string, error: unknown): CheckFinding {
   if (!(error instanceof VaultUnavailable)) throw error;
   const { name } = error.cause as Error;
   if (name === 'NoSuchBucket' || name === 'NotFound') return toOkFinding(`the name ${bucket} is free`);

@@ -1,6 +1,6 @@
 import type { Config } from '../../../config/schema.ts';
 import { findSecretReferences } from '../../../config/secrets.ts';
-import { type Finding, toFailFinding, toOkFinding } from '../../checks/check.ts';
+import { type CheckFinding, toFailFinding, toOkFinding } from '../../../core/checks/results.ts';
 import { catchAccessDeniedAsWarning, type DeployCheck } from './check.ts';
 import type { AccountNames } from './names.ts';
 
@@ -14,7 +14,7 @@ export const createReferencedSecretsExistCheck = (
     const named = mapSecretIdsToConfigPaths(config);
     if (named.size === 0) return [];
     const { secret } = await openSecretLookup(config.aws?.region);
-    const findings: Finding[] = [];
+    const findings: CheckFinding[] = [];
     for (const [id, path] of named) {
       const misplaced = checkSecretRegionAndAccount(config, id, path);
       findings.push(
@@ -39,7 +39,11 @@ function mapSecretIdsToConfigPaths({ nodes }: Config): ReadonlyMap<string, strin
  * Reports a secret in another Region or account: the steps call Secrets Manager in their own Region, and the AWS managed
  * key decrypts only for its own account.
  */
-function checkSecretRegionAndAccount({ aws }: Config, secretId: string, configPath: string): Finding[] | undefined {
+function checkSecretRegionAndAccount(
+  { aws }: Config,
+  secretId: string,
+  configPath: string,
+): CheckFinding[] | undefined {
   const [, , , region, account] = secretId.startsWith('arn:') ? secretId.split(':') : [];
   if (aws === undefined || region === undefined || account === undefined) return undefined;
   if (region === aws.region && account === aws.account) return undefined;
@@ -51,7 +55,7 @@ function checkSecretExists(
   secretId: string,
   configPath: string,
   state: Awaited<ReturnType<AccountNames['secret']>>,
-): Finding[] {
+): CheckFinding[] {
   if (state === 'exists') return [];
   if (state === 'none')
     return [toFailFinding(`${configPath}: there is no secret ${secretId}`, 'Create it, or correct its ARN.')];

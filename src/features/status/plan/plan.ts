@@ -1,14 +1,17 @@
 import { type AwsProblem, findAwsProblems } from '../../../config/aws/problems.ts';
 import { computeCopyBudgets } from '../../../config/aws/snapshots.ts';
-import { getIntervalSeconds } from '../../../config/every.ts';
+import { getInitialChainSettings } from '../../../config/every.ts';
 import { isVaultPendingDeployment } from '../../../config/for-deployment.ts';
 import { runsOnAws, writesUnencrypted } from '../../../config/from-aws.ts';
 import type { EthereumNode } from '../../../config/nodes.ts';
 import { isChainNode } from '../../../config/order.ts';
 import type { Config } from '../../../config/schema.ts';
+import { getIntervalSeconds } from '../../../core/chain/settings.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import type { SnapshotBudget } from '../../../core/snapshots/budget.ts';
 import type { Vault } from '../../../core/vault.ts';
+import { readStoredOrDefaultSettings } from '../../../vault/chain/settings.ts';
+import { mapConcurrent } from '../../../vault/concurrency.ts';
 import { type Dumper, PG_DUMP } from '../../backup/capture/database-capture.ts';
 import { readChainBackupStatus } from '../../backup/chain/status.ts';
 import { type CheckedBudget, computeRdsSnapshotBudgets } from '../../backup/snapshot-budget.ts';
@@ -62,7 +65,10 @@ export async function planBackups(ctx: Context, request: BackupPlanRequest = {})
   const { config } = ctx;
   const isVaultPending = isVaultPendingDeployment(ctx.configFile, ctx.configText);
   const vault = isVaultPending ? undeployedVault : await ctx.openVault();
-  const selected = selectNamedOrEnabledNodes(config, request.node);
+  const inForce = await mapConcurrent(config.nodes, async (node) =>
+    isChainNode(node) ? { ...node, enabled: (await readChainSettings(vault, node)).enabled } : node,
+  );
+  const selected = selectNamedOrEnabledNodes({ ...config, nodes: inForce }, request.node);
   const chains: ChainBackupPlan[] = [];
   for (const node of selected.filter(isChainNode)) chains.push(await planChainBackup(vault, node, ctx.clock.now()));
   const nodes: NodeBackupPlan[] = [];
@@ -90,9 +96,14 @@ export async function planBackups(ctx: Context, request: BackupPlanRequest = {})
 export const hasFailingNode = ({ problems }: BackupPlan): boolean =>
   problems.some(({ severity }) => severity === 'fail');
 
+/** `ledgerhold nodes set` overrides the config. */
+const readChainSettings = (vault: Vault, node: EthereumNode) =>
+  readStoredOrDefaultSettings(vault, node.name, getInitialChainSettings(node));
+
 async function planChainBackup(vault: Vault, node: EthereumNode, now: Date): Promise<ChainBackupPlan> {
   const { last } = await readChainBackupStatus(vault, node.name, now);
-  return { node, everySeconds: getIntervalSeconds(node), next: (last?.value.head?.number ?? -1) + 1 };
+  const everySeconds = getIntervalSeconds(await readChainSettings(vault, node));
+  return { node, everySeconds, next: (last?.value.head?.number ?? -1) + 1 };
 }
 
 function describeEncryption(config: Config): string {

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createResourceExistenceChecks } from '../../../../src/aws/account-before-deploy.ts';
 import { createDashboardExistsCheck } from '../../../../src/aws/dashboards.ts';
 import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
-import type { Finding } from '../../../../src/features/checks/check.ts';
+import type { CheckFinding } from '../../../../src/core/checks/results.ts';
 import { catchAccessDeniedAsWarning, type DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
 import { createNameAvailabilityCheck } from '../../../../src/features/doctor/deploy/names.ts';
 import { describeWithEmulator } from '../../../support/emulators/emulator.ts';
@@ -44,7 +44,7 @@ describeWithEmulator('ministack', 'the names of a network in an account', (pytho
     sfn: new SFNClient(ministack.connection),
   });
 
-  function found(credentials = ministack.connection.credentials): Promise<readonly Finding[]> {
+  function found(credentials = ministack.connection.credentials): Promise<readonly CheckFinding[]> {
     const connection = { ...ministack.connection, credentials };
     const check = createNameAvailabilityCheck(async (region) => ({
       ...createResourceExistenceChecks(region, connection),
