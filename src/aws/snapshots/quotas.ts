@@ -1,6 +1,6 @@
 import { type AccountQuota, DescribeAccountAttributesCommand, type RDSClient } from '@aws-sdk/client-rds';
 import { SnapshotsUnavailable } from '../../core/snapshots/janitor.ts';
-import type { SnapshotQuota, SnapshotQuotas } from '../../core/snapshots/quota.ts';
+import { getHighestQuotaPercent, type SnapshotQuota, type SnapshotQuotas } from '../../core/snapshots/quota.ts';
 
 /** Fetches the limit and usage of manual snapshots in this account and Region. Rejects with `SnapshotsUnavailable`. */
 export async function fetchSnapshotQuotas(client: RDSClient): Promise<SnapshotQuotas> {
@@ -8,11 +8,8 @@ export async function fetchSnapshotQuotas(client: RDSClient): Promise<SnapshotQu
   return { instance: requireQuota(quotas, 'ManualSnapshots'), cluster: requireQuota(quotas, 'ManualClusterSnapshots') };
 }
 
-/** The percentage used of the instance or cluster quota, whichever is higher. Rejects with `SnapshotsUnavailable`. */
-export async function fetchHighestSnapshotQuotaPercent(client: RDSClient): Promise<number> {
-  const quotas = Object.values(await fetchSnapshotQuotas(client));
-  return Math.max(...quotas.map(({ used, max }) => (max === 0 ? 100 : (100 * used) / max)));
-}
+export const fetchHighestSnapshotQuotaPercent = async (client: RDSClient): Promise<number> =>
+  getHighestQuotaPercent(await fetchSnapshotQuotas(client));
 
 async function fetchAccountQuotas(client: RDSClient): Promise<readonly AccountQuota[]> {
   try {

@@ -32,3 +32,7 @@ export function assertSnapshotQuotaAvailable(node: string, needs: SnapshotNeeds,
     'Keep fewer sets in the config and run retention, or ask Service Quotas for more manual snapshots of RDS.',
   );
 }
+
+/** The percentage used of the instance or the cluster quota, whichever is higher. */
+export const getHighestQuotaPercent = (quotas: SnapshotQuotas): number =>
+  Math.max(...Object.values(quotas).map(({ used, max }) => (max === 0 ? 100 : (100 * used) / max)));

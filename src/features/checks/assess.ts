@@ -10,20 +10,19 @@ import {
 } from '../../core/checks/results.ts';
 import { getErrorMessage, LedgerholdError } from '../../core/errors.ts';
 import type { Assessment, Recovery } from '../../core/findings.ts';
-import type { KmsKeyStatus } from '../../core/kms.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { createInspector, type Inspector, toRecovery } from '../../vault/checks/inspect.ts';
-import { checkKmsKeys, KEYS_CHECK, type KeyPorts } from '../../vault/checks/keys.ts';
+import { KEYS_CHECK } from '../../vault/checks/keys.ts';
 import { createVaultCheckJobs } from '../../vault/checks/node-checks.ts';
 import type { CheckedNode } from '../../vault/checks/ports.ts';
 import { type CheckJob, runCheckJob, withTimeLimit } from '../../vault/checks/run.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
 import { readVaultFormat } from '../../vault/format.ts';
-import { createCachedRetainedSetsReader } from '../../vault/rotation/retained-sets.ts';
 import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { createSnapshotExistenceVerifier } from '../verify/snapshots.ts';
+import { createKmsKeysCheck } from './aws/kms-keys.ts';
 import type { CheckContext } from './check.ts';
 import { listConfiguredCheckedNodes, listStoredCheckedNodes } from './checked-nodes.ts';
 import { createReuseCache, openLiveNodes } from './live-nodes.ts';
@@ -73,7 +72,7 @@ export function createCheckRunner(base: VaultContext, options: AssessOptions): (
   const reach = ctx === undefined ? ['vault'] : (options.reach ?? DEFAULT_REACH);
   const live = ctx && reach.includes('node') ? openLiveNodes(ctx, timeoutSeconds) : undefined;
   const runJobs = createJobRunner(base, { ...options, timeoutSeconds });
-  let keyPorts: KeyPorts | undefined;
+  const checkKeys = createKmsKeysCheck(base);
   // Every running check listens to it.
   setMaxListeners(0, signal);
 
@@ -98,8 +97,6 @@ export function createCheckRunner(base: VaultContext, options: AssessOptions): (
       inspectSecret: async (id) =>
         (await import('../../aws/secret-states.ts')).inspectSecret(id, ctx?.config.aws?.region),
     });
-    keyPorts ??= { inspectKey, listRetainedSets: createCachedRetainedSetsReader(vault, clock) };
-    const keys = keyPorts;
     const jobs: CheckJob[] = [
       ...(ctx
         ? createConfigCheckJobs(
@@ -109,7 +106,7 @@ export function createCheckRunner(base: VaultContext, options: AssessOptions): (
           )
         : []),
       ...selected.flatMap((node) => createVaultCheckJobs(node, inspector)),
-      { check: KEYS_CHECK, subject: network, run: () => checkKmsKeys(keys) },
+      { check: KEYS_CHECK, subject: network, run: () => checkKeys(selected, inspector) },
       { check: MEMBERS_CHECK, subject: network, run: () => checkMembers(vault, ctx?.config, now) },
     ];
     if (ctx === undefined && all.length === 0) jobs.push(createEmptyVaultJob(vault.url));
@@ -173,10 +170,6 @@ async function readKeysIfAny(base: VaultContext, ctx: Context | undefined, { key
     throw error;
   }
 }
-
-/** Loads the AWS SDK only if a backup needs a key. */
-const inspectKey = async (key: string): Promise<KmsKeyStatus> =>
-  (await import('../../aws/open.ts')).openKeyInspector()(key);
 
 /** With `schedules`, leaves out the nodes whose schedule in force is off. */
 async function selectConfiguredNodes(

@@ -1,7 +1,7 @@
 import type { AnyNode } from '../../config/nodes.ts';
 import { isChainNode, isSetNode } from '../../config/order.ts';
 import type { Config } from '../../config/schema.ts';
-import { type CheckInfo, toOkFinding } from '../../core/checks/results.ts';
+import { type CheckInfo, createFirstOccurrenceFilter, toOkFinding } from '../../core/checks/results.ts';
 import type { ComponentConfig, SetNode } from '../../protocols/node-schema.ts';
 import { getProtocol, getSetLedger } from '../../protocols/registry.ts';
 import { KEYS_CHECK } from '../../vault/checks/keys.ts';
@@ -107,8 +107,10 @@ export const CHECKS: readonly ListedCheck[] = [
   { ...machineCheck, needs: 'probe' },
 ];
 
-/** No command has other checks. */
-export const ALL_CHECKS: readonly CheckInfo[] = [...CHECKS, ...VAULT_CHECKS, KEYS_CHECK, MEMBERS_CHECK];
+/** No command has other checks. One that several ledgers share is listed once. */
+export const ALL_CHECKS: readonly CheckInfo[] = [...CHECKS, ...VAULT_CHECKS, KEYS_CHECK, MEMBERS_CHECK].filter(
+  createFirstOccurrenceFilter(({ id }) => id),
+);
 
 /** Creates the jobs of `CHECKS` for the given nodes. Without `live`, those that need a running node must not be run. */
 export function createConfigCheckJobs(

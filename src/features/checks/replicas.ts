@@ -1,5 +1,9 @@
-import { type CheckFinding, toFailFinding } from '../../core/checks/results.ts';
+import { access, constants } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type CheckFinding, toFailFinding, toSkippedFinding } from '../../core/checks/results.ts';
+import { getFileErrorCodeOrFallback } from '../../io/file-errors.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
+import { SETTINGS_FILE } from '../lightning/plugin/settings.ts';
 import { findSpoolOrReplicaFault } from '../lightning/use-cases/faults.ts';
 import type { Check } from './check.ts';
 
@@ -11,10 +15,22 @@ export const replicasCheck: Check = {
     const findings: CheckFinding[] = [];
     for (const { node } of nodes) {
       const folder = getSetLedger(node.protocol).getReplicationFolder?.(node);
-      const fault = folder === undefined ? undefined : await findSpoolOrReplicaFault(folder);
+      if (folder === undefined) continue;
+      if (await isClosedToUser(join(folder, SETTINGS_FILE))) {
+        findings.push(toSkippedFinding(`this user may not read the settings of ${node.name}`, 'Run this as its user.'));
+        continue;
+      }
+      const fault = await findSpoolOrReplicaFault(folder);
       if (fault !== undefined)
         findings.push({ ...toFailFinding(`${node.name}: ${fault.what}`, fault.remedy), code: fault.code });
     }
     return findings;
   },
 };
+
+/** The settings have a private key, so only the node's user can read them. That is no fault of the replica. */
+const isClosedToUser = (file: string): Promise<boolean> =>
+  access(file, constants.R_OK).then(
+    () => false,
+    (error: unknown) => getFileErrorCodeOrFallback(error) === 'EACCES',
+  );

@@ -30,14 +30,23 @@ const CHECKS_COVERED_BY_PLAN = [
 /** On the day of a loss, the second vault or a whole Region may be silent. */
 const DEADLINE_SECONDS = 10;
 
-/**
- * Plans a restore, and warns of what the checks find, such as newer backups in the second vault. Running nodes are not
- * checked: on the day of a loss they do not answer. The warnings come first, because the plan may be refused.
- */
+/** Plans a restore after the checks. Their warnings come first, because the plan may be refused. */
 export async function planRestoreAndAssess(
   ctx: VaultContext,
   request: RestorePlanRequest,
 ): Promise<AssessedRestorePlan> {
+  const assessment = await assessBeforeRestore(ctx, request);
+  return { result: await planRestore(ctx, request), assessment };
+}
+
+/**
+ * Warns of what the checks find, such as newer backups in the second vault. Running nodes are not checked: on the day of a
+ * loss they do not answer.
+ */
+export async function assessBeforeRestore(
+  ctx: VaultContext,
+  request: Pick<RestorePlanRequest, 'node' | 'lost'>,
+): Promise<Assessment> {
   const named = request.lost ?? (request.node === undefined ? undefined : [request.node]);
   const assessment = await assessNetwork(ctx, {
     reach: ['vault', 'config', 'aws'],
@@ -58,7 +67,7 @@ export async function planRestoreAndAssess(
   const unanswered = assessment.notChecked.filter((check) => isShown(check) && check.subject !== undefined);
   for (const message of new Set(unanswered.map(({ title, reason }) => `not checked: ${title} (${reason})`)))
     ctx.report({ type: 'progress', message });
-  return { result: await planRestore(ctx, request), assessment };
+  return assessment;
 }
 
 /** No check may stand in the way of a restore. */

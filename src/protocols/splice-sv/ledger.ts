@@ -15,6 +15,7 @@ import { spliceSv } from './splice-sv.ts';
 const identitiesCheck: NodeCheck<SvNode> = {
   id: 'sv-identities',
   title: 'identities',
+  isProbe: true,
   run: async (node, ports) => {
     const source = getIdentitiesApiUnlessKeptElsewhere(toValidatorNode(node), ports);
     if (source === undefined)

@@ -1,7 +1,7 @@
 import { ALARMS } from '../../../core/alarms/alarms.ts';
 import { toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import { describeSnapshotBudget } from '../../../core/snapshots/budget.ts';
-import type { SnapshotQuotas } from '../../../core/snapshots/quota.ts';
+import { getHighestQuotaPercent, type SnapshotQuotas } from '../../../core/snapshots/quota.ts';
 import { computeRdsSnapshotBudgets } from '../../backup/snapshot-budget.ts';
 import type { AccountCheck } from '../check.ts';
 
@@ -13,7 +13,7 @@ export const createSnapshotQuotaCheck = (fetchQuotas: (region?: string) => Promi
     if (computeRdsSnapshotBudgets(config).length === 0) return [];
     const { instance, cluster } = await fetchQuotas(config.aws?.region);
     const budgets = computeRdsSnapshotBudgets(config, { instance: instance.max, cluster: cluster.max });
-    const used = Math.max(...[instance, cluster].map((each) => (100 * each.used) / each.max));
+    const used = getHighestQuotaPercent({ instance, cluster });
     const text = `${Math.round(used)} % of the account’s quota of manual snapshots is used`;
     const crowded = {
       ...toWarnFinding(text, 'Keep fewer backups, or ask for a higher quota.'),

@@ -1,7 +1,5 @@
 import type { CheckFinding } from '../../../core/checks/results.ts';
 import { formatCount } from '../../../core/format-count.ts';
-import type { Write } from '../../../features/lightning/ports.ts';
-import type { Pause } from '../../../features/serve/turns.ts';
 import type { NodeCheck } from '../../ledger.ts';
 import { compareChainsWaitingForCatchUp, describeChainComparison } from '../chain.ts';
 import { isUnencryptedRemoteUrl } from '../endpoint.ts';

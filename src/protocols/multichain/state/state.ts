@@ -93,6 +93,7 @@ async function fetchTipIdentityAndKeyCount({ blockchain }: MultiChainNode, rpc: 
 const replicaCheck: NodeCheck<MultiChainNode> = {
   id: 'multichain-replica',
   title: 'MultiChain replica',
+  isProbe: true,
   run: async (node, ports) => {
     if (node.state === undefined) return [];
     await assertReplicaRunsLocally(node, node.state);

@@ -1,0 +1,32 @@
+import type { CheckFinding } from '../../../core/checks/results.ts';
+import { isSnapshotReferenceKey } from '../../../core/snapshots/janitor.ts';
+import type { Inspector } from '../../../vault/checks/inspect.ts';
+import { checkKmsKeys, type KeyPorts } from '../../../vault/checks/keys.ts';
+import type { CheckedNode } from '../../../vault/checks/ports.ts';
+import { mapConcurrent } from '../../../vault/concurrency.ts';
+import { createCachedRetainedSetsReader } from '../../../vault/rotation/retained-sets.ts';
+import { readSnapshotReference } from '../../../vault/sets/snapshot-reference.ts';
+import type { VaultContext } from '../../shared/context.ts';
+
+/** Creates the check of the KMS keys that kept backups need, and of those of the nodes' newest RDS snapshots. */
+export function createKmsKeysCheck({ clock }: VaultContext) {
+  let listRetainedSets: KeyPorts['listRetainedSets'] | undefined;
+  return async (nodes: readonly CheckedNode[], inspector: Inspector): Promise<CheckFinding[]> => {
+    listRetainedSets ??= createCachedRetainedSetsReader(inspector.vault, clock);
+    const onAws = nodes.filter(({ schedule }) => schedule?.isOnAws === true);
+    const ofSnapshots = await mapConcurrent(onAws, (node) => listSnapshotKeys(node, inspector));
+    return checkKmsKeys({ inspectKey, listRetainedSets }, { all: ofSnapshots.flat(), ofVault: [] });
+  };
+}
+
+/** Loads the AWS SDK only if a backup needs a key. */
+const inspectKey: KeyPorts['inspectKey'] = async (key) =>
+  (await import('../../../aws/open.ts')).openKeyInspector()(key);
+
+async function listSnapshotKeys(node: CheckedNode, inspector: Inspector): Promise<string[]> {
+  const { components = [] } = (await inspector.readBackups(node)).newest?.set?.manifest ?? {};
+  const artifacts = components.flatMap((component) => component.artifacts.filter(isSnapshotReferenceKey));
+  // The `newest-backup` check reports a damaged reference.
+  const references = await Promise.allSettled(artifacts.map((each) => readSnapshotReference(inspector.vault, each)));
+  return references.flatMap((each) => (each.status === 'fulfilled' ? (each.value.kmsKey ?? []) : []));
+}

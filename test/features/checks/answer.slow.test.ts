@@ -1,0 +1,172 @@
+import { cp, mkdir, rm } from 'node:fs/promises';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals';
+import { Assessment } from '../../../src/core/findings.ts';
+import { assessNetwork } from '../../../src/features/checks/assess.ts';
+import { assessBeforeRestore } from '../../../src/features/checks/restore-plan.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { createCantonDatabases } from '../../support/checks/canton.ts';
+import { backUpChain, findVaultFile } from '../../support/checks/faults.ts';
+import { AWS_ACCOUNT, HOUR_MS, MINUTE_MS, openSite, type Site } from '../../support/checks/site.ts';
+import { serve, serveTcp } from '../../support/loopback.ts';
+import '../../support/no-pauses.ts';
+import { describeWithPostgres } from '../../support/postgres.ts';
+
+let site: Site;
+beforeEach(async () => {
+  site = await openSite();
+});
+afterEach(() => site[Symbol.asyncDispose]());
+
+/** What `status --check` answers, with the first node's answer at the top. */
+async function ask(...options: string[]) {
+  const { exit, json } = await site.cli('status', '--check', '--json', ...options);
+  const assessment = Assessment.parse(json()['assessment']);
+  return { exit, ...assessment, ...assessment.recovery[0] };
+}
+
+const about = (seconds: number) => expect.closeTo(seconds, -3);
+const VAULT_ONLY = ['--vault', 'vault', '--public-key', 'public-key.pem'];
+
+test('a deleted RDS snapshot leaves the backup before it, and then none', async () => {
+  await site.backUpRds();
+  site.shiftClock(5 * MINUTE_MS);
+  await site.backUp('bank');
+  const { snapshots } = site.rds.world;
+  expect(await ask()).toMatchObject({ exit: 0, restorable: 'yes', backup: 'bank/2' });
+  snapshots.delete([...snapshots.keys()].at(-1) ?? '');
+  const reason = expect.stringMatching(/^bank\/2: the snapshot .* is missing/);
+  expect(await ask()).toMatchObject({ exit: 1, restorable: 'yes', backup: 'bank/1', reason });
+  expect((await site.cli('restore', 'plan', '--json')).stdout).toContain('"set":"bank/1"');
+  site.rds.onCall(() => ({ code: 'AccessDenied' }));
+  expect(await ask()).toMatchObject({ exit: 3, restorable: 'unknown' });
+});
+
+test('a backup of another source than the config’s is no answer', async () => {
+  await site.backUpRds();
+  site.rds.addInstance('restored');
+  await site.setNodes('{ name: bank, protocol: canton, components: { participant: { rds: restored } } }');
+  const reason = expect.stringContaining('but the config names rds:instance:restored');
+  expect(await ask()).toMatchObject({ exit: 1, restorable: 'no', reason });
+});
+
+test('a backup that is dated in the future is as old as the one before it', async () => {
+  const { node } = await site.backUpUsers();
+  site.shiftClock(100 * HOUR_MS);
+  await site.backUpNodes(node);
+  site.shiftClock(-90 * HOUR_MS);
+  const answer = await ask();
+  expect(answer).toMatchObject({ exit: 1, backup: 'users/2', lossSeconds: about(10 * 3600) });
+  expect(answer.findings.map(({ alarm }) => alarm)).toEqual(expect.arrayContaining(['CLOCK_WRONG', 'RPO_EXCEEDED']));
+});
+
+test('a chain cannot be restored without a file of an old run', async () => {
+  await (await backUpChain(site)).grow(12);
+  expect(await ask()).toMatchObject({ exit: 0, restorable: 'yes', backup: 'consortium/2' });
+  await rm(await findVaultFile(site, /-block-0*4-\d+.*\.rlp(\.gz|\.zst)?$/));
+  expect(await ask()).toMatchObject({ exit: 1, restorable: 'no', reason: expect.stringContaining('block 4') });
+});
+
+test('without the signing key the answer is unknown, until a public key is given', async () => {
+  await site.backUpUsers();
+  await rm(site.resolve('signing-key.pem'));
+  expect(await ask()).toMatchObject({ exit: 3, restorable: 'unknown', backup: 'users/1' });
+  expect(await ask('--public-key', 'public-key.pem')).toMatchObject({ exit: 0, restorable: 'yes' });
+});
+
+test('`status --vault` needs no config, and passes only a vault that it has verified', async () => {
+  await site.backUpUsers();
+  await rm(site.resolve('ledgerhold.yaml'));
+  const answer = await ask(...VAULT_ONLY);
+  expect(answer).toMatchObject({ exit: 0, restorable: 'yes', backup: 'users/1' });
+  const unchecked = answer.notChecked.map(({ id }) => id);
+  expect(unchecked).toEqual(expect.arrayContaining(['schedule', 'second-vault', 'positions', 'kms-keys']));
+  expect(unchecked).not.toContain('newest-backup');
+  expect(await ask('--vault', 'vault')).toMatchObject({ exit: 3, restorable: 'unknown' });
+  await mkdir(site.resolve('unmounted'));
+  expect((await site.cli('status', '--check', '--vault', 'unmounted')).exit).not.toBe(0);
+});
+
+test('a second vault in another account, which is closed to this one, is not checked and no alarm', async () => {
+  await site.backUpRds();
+  const s3 = site.keep(await serve((_, response) => response.writeHead(403).end()));
+  process.env['AWS_ENDPOINT_URL_S3'] = s3.origin;
+  const secondVault = "{ s3: { bucket: copies, account: '222222222222', region: eu-west-1 } }";
+  await site.configure({ aws: `{ ${AWS_ACCOUNT} }`, secondVault });
+  const { findings, notChecked } = await ask();
+  expect(findings.map(({ id }) => id)).not.toContain('second-vault');
+  expect(notChecked).toContainEqual(expect.objectContaining({ id: 'second-vault', subject: 'bank' }));
+});
+
+test('`restore plan` names newer backups in the second vault, also of a node whose schedule is off', async () => {
+  const { node } = await site.backUpUsers();
+  await site.forget(async () => {
+    await site.backUpNodes(node);
+    await cp(site.resolve('vault'), site.resolve('second'), { recursive: true });
+  });
+  await site.configure({ secondVault: '{ folder: ./second }', nodes: `[${node.replace('{', '{ enabled: false,')}]` });
+  expect((await site.cli('restore', 'plan', '--node', 'users')).stderr).toMatch(/warning.*second/i);
+});
+
+test('a check that hangs ends at the deadline', async () => {
+  await site.backUpUsers();
+  const { port } = site.keep(await serveTcp(() => {}));
+  const s3 = `{ bucket: copies, region: eu-central-1, endpoint: 'http://127.0.0.1:${port}' }`;
+  await site.configure({ secondVault: `{ s3: ${s3} }` });
+  const { notChecked } = await assessNetwork(await site.load(), { reach: ['config'], deadlineSeconds: 1 });
+  expect(notChecked).toContainEqual(
+    expect.objectContaining({ id: 'second-vault', reason: 'CheckTimedOut: no answer within 1 s' }),
+  );
+});
+
+test('checks that cannot start do not stop a restore', async () => {
+  await site.backUpUsers();
+  const ctx = await site.load();
+  await rm(site.resolve('ledgerhold.yaml'));
+  expect(await assessBeforeRestore(ctx, {})).toMatchObject({ needsAttention: true, findings: [] });
+});
+
+describeWithPostgres('a participant and its sequencer', () => {
+  let server: ThrowawayPostgres;
+  beforeAll(async () => {
+    server = await startThrowawayPostgres();
+  });
+  afterAll(() => server.stop());
+
+  const backUp = (node: string, slot: string) => site.run('backup', '--node', node, '--slot', slot);
+
+  async function backUpBoth() {
+    const { bank, sync } = await createCantonDatabases(site, server);
+    await site.setNodes(bank.toNode(), sync.toNode());
+    await backUp('bank', 'first');
+    await backUp('sync', 'first');
+    return { bank, sync };
+  }
+
+  test('a backup that is ahead of the sequencer’s counts only after the sequencer’s next one', async () => {
+    const { bank, sync } = await backUpBoth();
+    await sync.moveTo(40);
+    await bank.moveTo(30);
+    await backUp('bank', 'second');
+    expect(await ask()).toMatchObject({ exit: 0, restorable: 'yes', backup: 'bank/1' });
+    await backUp('sync', 'second');
+    expect(await ask()).toMatchObject({ exit: 0, restorable: 'yes', backup: 'bank/2' });
+  });
+
+  test('a backup that is ahead of the running sequencer, or that it has pruned, cannot be restored', async () => {
+    const { bank, sync } = await backUpBoth();
+    await sync.moveTo(5);
+    expect(await ask()).toMatchObject({ exit: 1, restorable: 'no', reason: expect.stringContaining('ahead') });
+    await Promise.all([bank.moveTo(30), sync.moveTo(40)]);
+    expect(await ask()).toMatchObject({ exit: 0, restorable: 'yes' });
+    await sync.query('CREATE TABLE sequencer_lower_bound AS SELECT 25000000::bigint AS ts');
+    expect(await ask()).toMatchObject({ exit: 1, restorable: 'no', reason: expect.stringContaining('pruned') });
+  });
+
+  test('from a machine without the logins, the vault’s answer stands, and the nodes are not checked', async () => {
+    await backUpBoth();
+    for (const name of ['PARTICIPANT_URL', 'SEQUENCER_URL']) delete site.env[name];
+    const { exit, findings, notChecked } = await ask();
+    expect({ exit, findings }).toEqual({ exit: 0, findings: [] });
+    expect(notChecked).toContainEqual(expect.objectContaining({ id: 'replication', subject: 'sync' }));
+  });
+});

@@ -1,0 +1,115 @@
+import { readFileSync } from 'node:fs';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import type { CheckInfo, Need } from '../../../src/core/checks/results.ts';
+import { Assessment } from '../../../src/core/findings.ts';
+import { ALL_CHECKS } from '../../../src/features/checks/registry.ts';
+import { assessBeforeRestore } from '../../../src/features/checks/restore-plan.ts';
+import type { ViewData } from '../../../src/features/console/contract.ts';
+import { openVaultConsole } from '../../../src/features/console/vault-console.ts';
+import { DoctorJson } from '../../../src/features/doctor/json.ts';
+import { assessAndUpdateAlarms, pingIfAllIsWell } from '../../../src/features/serve/monitor.ts';
+import { prepareServe } from '../../../src/features/serve/ports.ts';
+import { FAULTS, type Fault } from '../../support/checks/faults.ts';
+import { openSite, type Site } from '../../support/checks/site.ts';
+import { runWatchdog } from '../../support/checks/watchdog.ts';
+import '../../support/no-pauses.ts';
+import { describeWithPostgres } from '../../support/postgres.ts';
+import { type DemoNetwork, startPostgresDemoNetwork } from '../../support/sets/demo-network.ts';
+
+const IDS = ALL_CHECKS.map(({ id }) => id);
+
+test('every check has a fault here, and is in the manual', () => {
+  expect(Object.keys(FAULTS).sort()).toEqual(IDS.toSorted());
+  const manual = readFileSync(new URL('../../../docs/checks.md', import.meta.url), 'utf8');
+  expect(IDS.filter((id) => !manual.includes(`\`${id}\``))).toEqual([]);
+});
+
+type Row = Fault & CheckInfo;
+
+const needsPerson = ({ alarm, isFirstDay = false }: Row): boolean => alarm !== undefined || isFirstDay;
+
+const WITHOUT_PROBES: readonly Need[] = ['vault', 'config', 'node', 'aws'];
+
+/** A consumer that has what the check needs must have its finding. Any other must list it as not checked. */
+function expectReported({ findings, notChecked }: Assessment, row: Row, reach: readonly Need[]): void {
+  const { id, alarm, message, needs } = row;
+  // The fault of `config` is a missing secret, as on a laptop: nothing is known to be wrong with the node.
+  if (!reach.includes(needs) || id === 'config') expect(notChecked.map((each) => each.id)).toContain(id);
+  else {
+    const found = findings.map((each) => ({ id: each.id, alarm: each.alarm, message: each.message }));
+    expect(found).toContainEqual({ id, alarm, message: expect.stringMatching(message) });
+  }
+}
+
+async function expectInDoctor(site: Site, { id, message, doctorOptions = [] }: Row): Promise<string> {
+  const { exit, json, stdout, stderr } = await site.cli('doctor', '--json', ...doctorOptions);
+  const problems = DoctorJson.parse(json()).findings.filter(({ level }) => level !== 'ok');
+  expect(problems).toContainEqual(expect.objectContaining({ check: id, text: expect.stringMatching(message) }));
+  expect(exit === 0).toBe(problems.every(({ level }) => level === 'warn'));
+  return stdout + stderr;
+}
+
+async function expectInStatus(site: Site, row: Row): Promise<string> {
+  const { id, alarm, follows = [], needs, message } = row;
+  const checked = await site.cli('status', '--check', '--json');
+  expect(checked.json()).not.toHaveProperty('error');
+  const assessment = Assessment.parse(checked.json()['assessment']);
+  expectReported(assessment, row, WITHOUT_PROBES);
+  const alarming = assessment.findings.flatMap((each) => (each.alarm === undefined ? [] : [each.id]));
+  expect(new Set(alarming)).toEqual(new Set(alarm === undefined ? [] : [id, ...follows]));
+  expect(checked.exit).toBe(needsPerson(row) ? 1 : 0);
+  const { exit, stdout, stderr } = await site.cli('status');
+  expect(exit).toBe(0);
+  expect(`${stdout}${stderr}`.replace(/\s+/g, ' ')).toMatch(needs === 'probe' ? /not checked: this machine/ : message);
+  return checked.stdout + stdout + stderr;
+}
+
+/** Runs the pass of `serve` over the checks. `serve --once` would mend several of the faults by a new backup first. */
+async function expectInServe(site: Site, row: Row): Promise<void> {
+  const ctx = await site.load();
+  if (row.refusal !== undefined) return expect(prepareServe(ctx)).rejects.toThrow(row.refusal);
+  const ports = { ...(await prepareServe(ctx)).ports, pause: async () => {} };
+  const assessment = await assessAndUpdateAlarms(ports, ctx.signal);
+  await pingIfAllIsWell(assessment, ports, ctx.signal);
+  expectReported(assessment, row, WITHOUT_PROBES);
+  const { subject = '' } = assessment.findings.find(({ id }) => id === row.id) ?? {};
+  expect(row.alarm === undefined ? ports.alarms.isQuiet() : ports.alarms.isRaised(row.alarm, subject)).toBe(true);
+  if (ctx.config.notify?.deadMansSwitch !== undefined) expect(site.pings).toHaveLength(needsPerson(row) ? 0 : 1);
+}
+
+async function expectInWatchdog(site: Site, { id, gauge, alarm }: Row): Promise<void> {
+  const { gauges, log } = await runWatchdog(site);
+  if (gauge !== undefined) return expect(gauges.get(gauge[0])).toBeGreaterThan(gauge[1]);
+  // CloudWatch has failed runs from Step Functions.
+  if (alarm === 'RUN_FAILED') return expect(log).toContainEqual(expect.objectContaining({ check: id, alarm }));
+  const except = log.findLast(({ message }) => message === 'not checked')?.['except'];
+  expect(except).toEqual(expect.any(String));
+  expect(String(except).split(' ')).not.toContain(id);
+}
+
+async function expectInConsole(site: Site, row: Row): Promise<void> {
+  const service = await openVaultConsole(await site.load(), { allowActions: false });
+  const { data } = await service.readView('overview', {});
+  expectReported(Assessment.parse((data as ViewData<'overview'>).assessment), row, WITHOUT_PROBES);
+}
+
+describeWithPostgres('a fault reaches every consumer, or is listed there as not checked', () => {
+  let validator: DemoNetwork;
+  beforeAll(async () => {
+    validator = await startPostgresDemoNetwork({ megabytes: 0, updatesPerSecond: 2 });
+  });
+  afterAll(() => validator.stop());
+
+  test.each(ALL_CHECKS.map((check) => ({ ...check, ...FAULTS[check.id] }) as Row))('$id', async (row) => {
+    await using site = await openSite();
+    await row.cause(site, validator);
+    const printed = [await expectInStatus(site, row)];
+    expectReported(await assessBeforeRestore(await site.load(), {}), row, ['vault', 'config', 'aws']);
+    await expectInConsole(site, row);
+    await expectInWatchdog(site, row);
+    await expectInServe(site, row);
+    printed.push(await expectInDoctor(site, row));
+    for (const secret of [site.password, validator.server.password, validator.client.clientSecret])
+      expect(printed.join('')).not.toContain(secret);
+  });
+});

@@ -1,0 +1,563 @@
+import { randomBytes } from 'node:crypto';
+import { appendFile, cp, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { AlarmName } from '../../../src/core/alarms/alarms.ts';
+import type { GaugeName } from '../../../src/core/alarms/gauges.ts';
+import { NetworkName, NodeName, Seq, toInstant } from '../../../src/core/names.ts';
+import { Captured } from '../../../src/core/sets/receipts.ts';
+import { computePublicKeyPin, generatePrivateKey } from '../../../src/features/lightning/identity.ts';
+import { writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
+import { Spool } from '../../../src/features/lightning/plugin/spool.ts';
+import { readNewestManifest } from '../../../src/features/shared/newest-manifest.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { deriveNodeId } from '../../../src/protocols/lightning/secret.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
+import { appendRestoreEntry } from '../../../src/vault/restores.ts';
+import { recordDrill } from '../../../src/vault/sets/drills.ts';
+import { recordTakeover } from '../../../src/vault/takeovers.ts';
+import { storeSignerPublicKey } from '../../../src/vault/trust.ts';
+import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
+import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
+import { makeNetwork } from '../../fakes/multichain/network.ts';
+import type { NodeOptions } from '../../fakes/multichain/node.ts';
+import { buildBranch, extendChain } from '../chain/toy-network.ts';
+import { buildQbftSeal, buildToyChain, type ToyChain } from '../chain/writer.ts';
+import { startLightningRpc } from '../lightning-rpc.ts';
+import { serve, serveTcp } from '../loopback.ts';
+import { startOwner } from '../multichain.ts';
+import { writeFakeBackrest } from '../postgres/fake-backrest.ts';
+import type { DemoNetwork } from '../sets/demo-network.ts';
+import { buildToyRun, createToySteps, generateKeys } from '../sets/toy-sets.ts';
+import { createCantonDatabases } from './canton.ts';
+import { AWS_ACCOUNT, HOUR_MS, RDS_NODE, type Site } from './site.ts';
+
+/** One fault, and how its check reports it. */
+export interface Fault {
+  /** Builds a sound backup, and then breaks one thing. `validator` has a PostgreSQL server. */
+  readonly cause: (site: Site, validator: DemoNetwork) => Promise<unknown>;
+  readonly message: RegExp;
+  /** Absent for a warning, and for a probe. */
+  readonly alarm?: AlarmName;
+  /** The other checks that raise an alarm for the same fault. */
+  readonly follows?: readonly string[];
+  /** The watchdog's gauge, and the value that it exceeds. */
+  readonly gauge?: readonly [GaugeName, number];
+  /** Why `serve` does not start. */
+  readonly refusal?: RegExp;
+  /** The node has no backup yet, so a person is needed without an alarm. */
+  readonly isFirstDay?: boolean;
+  readonly doctorOptions?: readonly string[];
+}
+
+const ON_AWS = /all nodes of the config are backed up on AWS/;
+const AUTH = 'auth: { password: { env: RPC_PASSWORD } }';
+const SECRET = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:login-AbCdEf';
+const USERS = { network: NetworkName.parse('acme'), node: NodeName.parse('users') };
+const DIGEST = sha256(Buffer.alloc(0));
+
+const addKeys = (node: string, keys: string): string => node.replace(/ }$/, `, ${keys} }`);
+
+/** The path of the vault's last file that matches. */
+export async function findVaultFile(site: Site, pattern: RegExp, at = -1): Promise<string> {
+  const names = (await readdir(site.resolve('vault'), { recursive: true })).filter((name) => pattern.test(name));
+  return site.resolve('vault', names.sort().at(at) ?? `nothing matches ${pattern}`);
+}
+
+const afterUsers =
+  (cause: (site: Site, users: Awaited<ReturnType<Site['backUpUsers']>>) => unknown) => async (site: Site) =>
+    cause(site, await site.backUpUsers());
+
+const buildSealedBlocks = (count: number, branch: number) =>
+  buildBranch(count, branch).map((block) => ({ ...block, seal: buildQbftSeal() }));
+
+async function startChainNode(site: Site, monitor: ToyChain, validator = monitor): Promise<string> {
+  const start = async ({ blocks }: ToyChain) => site.keep(await startFakeEthereumNode({ blocks })).url;
+  const nodes = `monitor: { rpc: '${await start(monitor)}' }, validators: [{ name: bank-a, rpc: '${await start(validator)}' }]`;
+  return `{ name: consortium, protocol: ethereum, client: geth, enabled: true, blocksPerFile: 4, ${nodes} }`;
+}
+
+/** Backs up blocks 0 to 11. `grow` backs up a longer chain, whose new blocks follow the first `kept` ones. */
+export async function backUpChain(site: Site) {
+  const chain = await buildToyChain([{}, ...buildSealedBlocks(11, 1)]);
+  await site.backUpNodes(await startChainNode(site, chain));
+  const grow = async (kept: number) =>
+    site.backUpNodes(await startChainNode(site, await extendChain(chain, kept, buildSealedBlocks(13, 2))));
+  return { chain, grow };
+}
+
+async function backUpMultiChain(site: Site) {
+  const network = makeNetwork(2);
+  const start = async (options: Partial<NodeOptions> = {}) =>
+    site.keep(await startOwner(network, { password: site.password, ...options }));
+  const toNode = ({ origin }: { readonly origin: string }) =>
+    `{ name: master, protocol: multichain, blockchain: chain-1, rpc: '${origin}', ${AUTH} }`;
+  const master = await start();
+  await site.backUpNodes(toNode(master));
+  return { master, start, toNode, extend: (keys: string) => site.setNodes(addKeys(toNode(master), keys)) };
+}
+
+async function backUpLightning(site: Site) {
+  const secret = randomBytes(32);
+  const plugin = '/usr/bin/ledgerhold-lightning-plugin';
+  const node = site.keep(
+    await startLightningRpc({
+      getinfo: { result: { id: deriveNodeId(secret), version: 'v26.06.6' } },
+      getemergencyrecoverdata: { result: { filedata: randomBytes(70).toString('hex'), backed_up_channel_ids: ['a'] } },
+      staticbackup: { result: { scb: ['0a'] } },
+      plugin: { result: { plugins: [{ name: plugin }] } },
+      listconfigs: { result: { configs: { 'important-plugin': { values_str: [plugin] } } } },
+    }),
+  );
+  await writeFile(join(node.folder, 'hsm_secret'), secret);
+  await site.backUpNodes(`{ name: shop, protocol: lightning, folder: '${node.folder}' }`);
+  return node;
+}
+
+/** `url`: where its identities are asked for. */
+function toSpliceNode(
+  site: Site,
+  { oauth, client, endpoint, appUrl, participantUrl }: DemoNetwork,
+  url = endpoint.url,
+) {
+  Object.assign(site.env, { CLIENT_SECRET: client.clientSecret, APP_URL: appUrl, PARTICIPANT_URL: participantUrl });
+  const auth = `{ tokenUrl: '${oauth.tokenUrl}', clientId: ${client.clientId}, clientSecret: { env: CLIENT_SECRET }, audience: '${client.audience}' }`;
+  const components = `{ validator-app: { postgres: { url: { env: APP_URL } } }, participant: { postgres: { url: { env: PARTICIPANT_URL } } } }`;
+  return `{ name: validator, protocol: splice, identities: { url: '${url}', auth: ${auth} }, components: ${components} }`;
+}
+
+const startRefusingServer = async (site: Site): Promise<string> =>
+  site.keep(await serve((_, response) => response.writeHead(404).end())).origin;
+
+async function backUpParticipant(site: Site, { server }: DemoNetwork) {
+  const databases = await createCantonDatabases(site, server);
+  await site.backUpNodes(databases.bank.toNode());
+  return databases;
+}
+
+async function moveToBucket(site: Site) {
+  const s3 = await startFaultyS3();
+  site.keep({ [Symbol.asyncDispose]: () => s3.stop() });
+  await site.configure({ vault: `{ s3: { bucket: backups, region: eu-central-1, endpoint: '${s3.endpoint}' } }` });
+  await site.backUpUsers();
+  return s3;
+}
+
+/** By the id of the check. */
+export const FAULTS: Readonly<Record<string, Fault>> = {
+  config: {
+    cause: async (site, validator) => {
+      await backUpParticipant(site, validator);
+      delete site.env['PARTICIPANT_URL'];
+    },
+    message: /PARTICIPANT_URL/,
+    refusal: /PARTICIPANT_URL/,
+  },
+  halted: {
+    cause: async (site) => {
+      const { master, extend } = await backUpMultiChain(site);
+      await extend(`state: { folder: '${site.folder}', stop: 'false', start: 'false', startWithin: 1 second }`);
+      await master[Symbol.asyncDispose]();
+      const note = { format: 'ledgerhold/halt/1', node: 'master', component: 'state', at: site.now(), holder: null };
+      await mkdir(site.resolve('.ledgerhold/halted'), { recursive: true });
+      await writeFile(site.resolve('.ledgerhold/halted/master-state.json'), JSON.stringify(note));
+    },
+    message: /master DOES NOT RUN/,
+    alarm: 'CHECK_FAILED',
+  },
+  'vault-network': {
+    cause: afterUsers((site) => site.configure({ network: 'other' })),
+    message: /belongs to network acme/,
+    alarm: 'CHECK_FAILED',
+    follows: ['newest-backup', 'restorable'],
+  },
+  vault: {
+    cause: async (site) => {
+      (await moveToBucket(site)).memory.allows = ({ operation }) => operation !== 'PutObject';
+    },
+    message: /AccessDenied/,
+  },
+  bucket: {
+    cause: async (site) => {
+      (await moveToBucket(site)).memory.bucket.versions = 'Suspended';
+    },
+    message: /keeps no versions/,
+  },
+  'aws-config': {
+    cause: async (site, { participantUrl }) => {
+      await site.backUpRds();
+      site.env['DB_URL'] = participantUrl;
+      await site.setNodes(RDS_NODE.replace('ledger }', 'ledger }, app: { postgres: { url: { env: DB_URL } } }'));
+    },
+    message: /every run of that node fails on AWS/,
+    alarm: 'CHECK_FAILED',
+    refusal: /AWS|RDS/,
+  },
+  state: {
+    cause: afterUsers((site) => {
+      site.env['STATE_DIRECTORY'] = site.resolve('public-key.pem/state');
+    }),
+    message: /public-key.pem/,
+  },
+  'second-vault': {
+    cause: afterUsers(async (site, { node }) => {
+      await site.forget(async () => {
+        await site.backUpNodes(node);
+        await cp(site.resolve('vault'), site.resolve('second'), { recursive: true });
+      });
+      await site.configure({ secondVault: '{ folder: ./second }' });
+    }),
+    message: /second/,
+    alarm: 'VAULT_BEHIND',
+  },
+  'member-copies': {
+    cause: async (site) => {
+      const { grow } = await backUpChain(site);
+      await mkdir(site.resolve('bank-b'));
+      await site.run('members', 'add', 'bank-b', '--folder', 'bank-b', '--deliver');
+      await site.run('deliver');
+      await site.forget(async () => {
+        await grow(12);
+        await site.run('deliver');
+      });
+    },
+    message: /bank-b/,
+    alarm: 'VAULT_BEHIND',
+  },
+  documents: {
+    cause: async (site) => {
+      await backUpChain(site);
+      await mkdir(site.resolve('vault/drills/consortium'), { recursive: true });
+      await writeFile(site.resolve('vault/drills/consortium/00000001.json'), 'torn');
+    },
+    message: /drills\/consortium/,
+    alarm: 'SET_DAMAGED',
+  },
+  signing: {
+    cause: afterUsers((site) => storeSignerPublicKey(site.vault, generateKeys().signer)),
+    message: /was also signed by/,
+    alarm: 'CHECK_FAILED',
+  },
+  'public-key': {
+    cause: afterUsers((site) => writeFile(site.resolve('copy.pem'), generateKeys().publicKey)),
+    doctorOptions: ['--public-key', 'copy.pem'],
+    message: /is the wrong one/,
+  },
+  encryption: { cause: (site) => site.backUpUsers(), message: /private keys in plain text/ },
+  databases: {
+    cause: async (site, validator) => {
+      const { bank, query } = await backUpParticipant(site, validator);
+      await query('postgres', `DROP DATABASE ${bank.database}`);
+    },
+    message: /does not exist/,
+  },
+  positions: {
+    cause: async (site, { server }) => {
+      const { bank, sync } = await createCantonDatabases(site, server);
+      await site.setNodes(bank.toNode(), sync.toNode());
+      for (const node of ['bank', 'sync']) await site.run('backup', '--node', node);
+      await bank.moveTo(50);
+    },
+    message: /bank\/participant.*ahead/,
+    alarm: 'CHECK_FAILED',
+  },
+  rds: {
+    cause: async (site) => {
+      await site.backUpRds();
+      site.rds.world.instances.delete('ledger');
+    },
+    message: /RDS has no instance ledger/,
+    alarm: 'CHECK_FAILED',
+    refusal: ON_AWS,
+  },
+  replication: {
+    cause: async (site, validator) => {
+      const { bank } = await backUpParticipant(site, validator);
+      await site.setNodes(bank.toNode({ component: ', replication: { mode: synchronous }' }));
+    },
+    message: /the config says/,
+    alarm: 'REPLICATION_UNSAFE',
+  },
+  archives: {
+    cause: async (site, validator) => {
+      const { bank } = await backUpParticipant(site, validator);
+      await writeFakeBackrest(site.resolve('bin'), { backups: [{ segment: '1:1', stop: 0 }], segments: { '1:1': [] } });
+      await appendFile(site.resolve('bin/pgbackrest'), 'case "$*" in *version) echo pgBackRest 2.59 ;; esac\n');
+      site.env['PATH'] = `${site.resolve('bin')}:${site.env['PATH']}`;
+      await site.setNodes(bank.toNode({ postgres: ', pgbackrest: { stanza: main, data: /data }' }));
+    },
+    message: /archive_mode is off/,
+    alarm: 'CHECK_FAILED',
+  },
+  'snapshot-quota': {
+    cause: async (site) => {
+      await site.backUpRds();
+      site.rds.world.quota = 1;
+    },
+    message: /100 % of the account’s quota/,
+    alarm: 'SNAPSHOT_QUOTA',
+    gauge: ['SnapshotQuotaUsed', 99],
+    refusal: ON_AWS,
+  },
+  drills: {
+    cause: afterUsers((site) => site.configure({ aws: `{ ${AWS_ACCOUNT}, drills: { every: 30 days } }` })),
+    message: /AWS does not drill users/,
+  },
+  takeover: {
+    cause: async (site) => {
+      const { origin: to } = await (await backUpMultiChain(site)).start();
+      const restore = { node: NodeName.parse('master'), seq: Seq.parse(1), at: toInstant(site.now()) };
+      await recordTakeover(site.vault, { ...restore, to, seen: [] });
+    },
+    message: /may be the old node/,
+  },
+  'multichain-standby': {
+    cause: async (site) => {
+      const { start, extend } = await backUpMultiChain(site);
+      await extend(`standby: { rpc: '${(await start()).origin}', ${AUTH} }`);
+    },
+    message: /are both unpaused/,
+    alarm: 'CHECK_FAILED',
+  },
+  'multichain-twin': {
+    cause: async (site) => {
+      const { start, extend } = await backUpMultiChain(site);
+      await extend(`replaces: { rpc: '${(await start()).origin}', ${AUTH} }`);
+    },
+    message: /another node that has one of its keys/,
+    alarm: 'CHECK_FAILED',
+  },
+  'multichain-peers': { cause: backUpMultiChain, message: /no peer/ },
+  'multichain-mining': {
+    cause: async (site) => (await backUpMultiChain(site)).master.answer('pause', 'incoming'),
+    message: /takes no blocks/,
+  },
+  'multichain-wallet': {
+    cause: async (site) => {
+      const { master, start } = await backUpMultiChain(site);
+      await master[Symbol.asyncDispose]();
+      await start({ port: Number(new URL(master.origin).port), isDamaged: true });
+    },
+    message: /damaged/,
+  },
+  'multichain-wallet-folder': {
+    cause: async (site) => (await backUpMultiChain(site)).extend(`walletFolder: '${site.resolve('missing')}'`),
+    message: /missing/,
+  },
+  'multichain-replica': {
+    cause: async (site) =>
+      (await backUpMultiChain(site)).extend(`state: { folder: '${site.folder}', stop: 'false', start: 'false' }`),
+    message: /ReplicaNotHere/,
+  },
+  'sv-identities': {
+    cause: async (site, validator) => {
+      await createCantonDatabases(site, validator.server);
+      const others = ['mediator', 'sequencer'].map(
+        (role) => `${role}: { postgres: { url: { env: ${role.toUpperCase()}_URL } } }`,
+      );
+      site.env['MEDIATOR_URL'] = validator.server.url('postgres');
+      const node = toSpliceNode(site, validator, await startRefusingServer(site));
+      await site.setNodes(node.replace('splice', 'splice-sv').replace('validator-app', `${others.join(', ')}, app`));
+    },
+    message: /404/,
+    isFirstDay: true,
+  },
+  identities: {
+    cause: async (site, validator) => {
+      await site.backUpNodes(toSpliceNode(site, validator));
+      site.env['CLIENT_SECRET'] = site.password;
+    },
+    message: /401|invalid_client/,
+  },
+  scan: {
+    cause: async (site, validator) =>
+      site.backUpNodes(addKeys(toSpliceNode(site, validator), `scan: '${await startRefusingServer(site)}'`)),
+    message: /404/,
+  },
+  'lightning-secret': {
+    cause: async (site) => writeFile(join((await backUpLightning(site)).folder, 'hsm_secret'), randomBytes(32)),
+    message: /is not the secret of the running node/,
+    alarm: 'CHECK_FAILED',
+  },
+  'lightning-database': {
+    cause: async (site) => {
+      (await backUpLightning(site)).answers['plugin'] = { result: { plugins: [] } };
+    },
+    message: /lightningd runs without it/,
+    alarm: 'CHECK_FAILED',
+  },
+  'lightning-spool': {
+    cause: async (site) => {
+      const spool = join((await backUpLightning(site)).folder, 'ledgerhold-spool/shop');
+      Spool.open(spool).add({ version: 7, statements: ['any'] }, 1000);
+    },
+    message: /running without its replica/,
+    alarm: 'REPLICA_FAILING',
+  },
+  'lightning-replica': {
+    cause: async (site) => {
+      const { port } = site.keep(await serveTcp((socket) => socket.destroy()));
+      const replica = { host: '127.0.0.1', port, pin: computePublicKeyPin(generatePrivateKey()) };
+      const { folder } = await backUpLightning(site);
+      await writeSettings(folder, { node: 'shop', key: generatePrivateKey(), lease: 1, replica });
+    },
+    message: /shop waits for it/,
+    alarm: 'REPLICA_FAILING',
+  },
+  'canton-users': {
+    cause: afterUsers((_, { api }) => api.state.providers.set('partner', { identityProviderId: 'partner' })),
+    message: /partner are not captured/,
+  },
+  chains: {
+    cause: async (site) => {
+      const { chain } = await backUpChain(site);
+      await site.setNodes(await startChainNode(site, chain, await buildToyChain(buildBranch(12, 3))));
+    },
+    message: /is on another chain/,
+    alarm: 'CHECK_FAILED',
+  },
+  notify: {
+    cause: afterUsers((site) => site.configure({ notify: '{ command: [./no-such-program] }' })),
+    message: /there is no program/,
+  },
+  disk: {
+    cause: afterUsers(async (site) => {
+      // A newer backup whose receipt says that it took a petabyte.
+      const components = [{ component: 'users', role: 'users' }];
+      const run = buildToyRun('huge', { ...USERS, protocol: 'canton-users', components } as never);
+      const steps = createToySteps({ ...site, protocol: getProtocol('canton-users') }, run);
+      const { finish } = steps.ports.captures;
+      const notes = { bytesAdded: String(1e15) };
+      Object.assign(steps.ports.captures, {
+        finish: async (handle: string) => Captured.parse({ ...(await finish(handle)), notes }),
+      });
+      await steps.claim();
+      await steps.capture();
+      await steps.seal();
+    }),
+    message: /free for the vault; the newest sets need/,
+  },
+  machine: { cause: (site) => site.backUpUsers(), message: /is on the node’s own host/ },
+  restorable: {
+    cause: afterUsers((site) => site.shiftClock(7 * HOUR_MS)),
+    message: /would lose 7 h/,
+    alarm: 'RPO_EXCEEDED',
+    gauge: ['RpoAge', 6 * 3600],
+  },
+  'newest-backup': {
+    cause: afterUsers(async (site, { node }) => {
+      await site.backUpNodes(node);
+      const { key = '' } = (await readNewestManifest(site.vault, 'users'))?.components[0]?.artifacts[0] ?? {};
+      await rm(site.resolve('vault', key));
+    }),
+    message: /users\/2: .*missing/,
+    alarm: 'SET_DAMAGED',
+    gauge: ['Damages', 0],
+  },
+  clock: {
+    cause: afterUsers(async (site, { node }) => {
+      site.shiftClock(24 * HOUR_MS);
+      await site.backUpNodes(node);
+      site.shiftClock(-24 * HOUR_MS);
+    }),
+    message: /ahead of this clock/,
+    alarm: 'CLOCK_WRONG',
+    gauge: ['FailedChecks', 0],
+  },
+  rollback: {
+    cause: async (site, validator) => {
+      const { bank } = await backUpParticipant(site, validator);
+      await bank.moveTo(5);
+      await site.cli('backup', '--slot', 'later');
+    },
+    message: /bank\/1/,
+    alarm: 'NODE_WENT_BACK',
+    gauge: ['FailedChecks', 0],
+  },
+  'last-run': {
+    cause: afterUsers(async (site, { faults }) => {
+      site.shiftClock(4 * HOUR_MS);
+      faults.status = 403;
+      await site.cli('serve', '--once');
+    }),
+    message: /the run of .* failed/,
+    alarm: 'RUN_FAILED',
+  },
+  schedule: {
+    cause: async (site) => {
+      await site.backUpRds();
+      site.shiftClock(HOUR_MS);
+    },
+    message: /has not started/,
+    alarm: 'SCHEDULE_SILENT',
+    gauge: ['ScheduleSilence', 900],
+    refusal: ON_AWS,
+  },
+  'backup-identities': {
+    cause: async (site, validator) => {
+      await site.setNodes(toSpliceNode(site, validator, await startRefusingServer(site)));
+      await site.cli('backup');
+    },
+    message: /without the node’s identities/,
+    alarm: 'IDENTITIES_MISSING',
+    gauge: ['IdentitiesMissing', 0],
+  },
+  secrets: {
+    cause: async (site) => {
+      await site.backUpRds();
+      const { origin } = site.keep(await serveTcp((socket) => socket.destroy()));
+      const rpc = `rpc: '${origin.replace('tcp', 'https')}', auth: { password: { secretsManager: '${SECRET}' } }`;
+      await site.setNodes(RDS_NODE, `{ name: master, protocol: multichain, blockchain: chain-1, ${rpc} }`);
+    },
+    message: /the secret .*login-AbCdEf/,
+    alarm: 'IDENTITY_UNREADABLE',
+    // No Lambda reaches a node on loopback, so it has no backup.
+    follows: ['aws-config', 'restorable'],
+    gauge: ['IdentityFaults', 0],
+    refusal: ON_AWS,
+  },
+  'restore-test': {
+    cause: afterUsers((site) => {
+      const at = toInstant(site.now());
+      const steps = [{ name: 'open users', milliseconds: 1, outcome: 'failed' as const, text: 'not JSON' }];
+      const result = { startedAt: at, endedAt: at, outcome: 'failed' as const, steps, rtoMilliseconds: 0 };
+      const about = { format: 'ledgerhold/drill/1' as const, ...USERS, set: 'users/1', manifest: DIGEST };
+      return recordDrill(site.vault, site.keys.signer, { ...about, ...result });
+    }),
+    message: /did not pass: open users/,
+    alarm: 'DRILL_FAILED',
+    gauge: ['DrillFailed', 0],
+  },
+  'replaced-blocks': {
+    cause: async (site) => (await backUpChain(site)).grow(5),
+    message: /were replaced/,
+    alarm: 'BLOCKS_REPLACED',
+    gauge: ['Replacements', 0],
+  },
+  'old-nodes': {
+    cause: afterUsers((site) => {
+      const at = toInstant(site.now());
+      const entry = { act: 'begun' as const, plan: DIGEST, at, planned: at, user: 'ann', by: 'ann' };
+      return appendRestoreEntry(site.vault, site.keys.signer, { ...USERS, ...entry });
+    }),
+    message: /RestoreUnfinished/,
+    alarm: 'CHECK_FAILED',
+    gauge: ['FailedChecks', 0],
+  },
+  'kms-keys': {
+    cause: async (site) => site.account.keys.set(await site.backUpRds(), { state: 'Disabled' }),
+    message: /is in danger/,
+    alarm: 'KEY_ENDANGERED',
+    gauge: ['KeysEndangered', 0],
+    refusal: ON_AWS,
+  },
+  members: {
+    cause: async (site) => {
+      await backUpChain(site);
+      await mkdir(site.resolve('bank-b'));
+      await site.run('members', 'add', 'bank-b', '--folder', 'bank-b', '--deliver');
+      site.shiftClock(3 * HOUR_MS);
+    },
+    message: /bank-b: nothing was delivered/,
+    alarm: 'BACKFILL_STALLED',
+  },
+};

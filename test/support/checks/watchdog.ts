@@ -1,0 +1,61 @@
+import { KMSClient } from '@aws-sdk/client-kms';
+import { run } from '../../../lambdas/watchdog/run.ts';
+import { createKeyInspector, findKeyUnusableReason } from '../../../src/aws/key-states.ts';
+import { inspectSecret } from '../../../src/aws/secret-states.ts';
+import { readSnapshotInventory } from '../../../src/aws/snapshots/inventory.ts';
+import { fetchHighestSnapshotQuotaPercent } from '../../../src/aws/snapshots/quotas.ts';
+import { getBackupNodes } from '../../../src/config/backup-nodes.ts';
+import { getCaptureSources } from '../../../src/config/capture-sources.ts';
+import { getInitialChainSettings, getIntervalSeconds } from '../../../src/config/every.ts';
+import { isChainNode } from '../../../src/config/order.ts';
+import { toEnabledWatchedNodes } from '../../../src/config/watched-nodes.ts';
+import { WatchedNode } from '../../../src/core/alarms/watched-node.ts';
+import type { LogFields } from '../../../src/core/ports.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
+import { createCachedRetainedSetsReader } from '../../../src/vault/rotation/retained-sets.ts';
+import type { Site } from './site.ts';
+
+/** Runs the watchdog as if the site's config were deployed. Resolves to each gauge's highest value, and to its log. */
+export async function runWatchdog(site: Site) {
+  const { config, clock, openVault } = await site.load();
+  const { network, timeZone } = config;
+  const vault = await openVault();
+  const chains = config.nodes.filter(isChainNode).map((node) =>
+    WatchedNode.parse({
+      node: node.name,
+      everySeconds: getIntervalSeconds(node),
+      timeZone,
+      components: ['history'],
+      chain: getInitialChainSettings(node),
+      credentials: [],
+    }),
+  );
+  const others = toEnabledWatchedNodes(getBackupNodes(config), getCaptureSources(config), timeZone).map((node) =>
+    // A deployment keeps the identities in a secret.
+    node.components.some((name) => name === 'identities') ? { identities: 'identities', ...node } : node,
+  );
+  const gauges = new Map<string, number>();
+  const log: (LogFields & { readonly message: string })[] = [];
+  const note = (message: string, fields: LogFields = {}) => void log.push({ ...fields, message });
+  const rds = site.rds.client();
+  await run(
+    { network, snapshots: true, ofNetwork: true, keys: [], nodes: [...others, ...chains] },
+    {
+      vault,
+      clock,
+      lookupProtocol: getProtocol,
+      gauges: { set: (name, value) => void gauges.set(name, Math.max(value, gauges.get(name) ?? 0)) },
+      journal: { note, failure: note },
+      publicKeyPem: async () => site.keys.publicKey,
+      keys: [],
+      vaultKeys: [],
+      listRetainedSets: createCachedRetainedSetsReader(vault, clock),
+      findKeyProblem: (arn) => findKeyUnusableReason(new KMSClient({}), arn),
+      inspectKey: createKeyInspector({}),
+      secretState: (id) => inspectSecret(id, undefined),
+      fetchSnapshotInventory: (name) => readSnapshotInventory(rds, name),
+      snapshotQuotaUsed: () => fetchHighestSnapshotQuotaPercent(rds),
+    },
+  );
+  return { gauges, log };
+}
