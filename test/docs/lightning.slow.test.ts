@@ -147,7 +147,7 @@ test('a node goes on without its replica, is lost then, and is restored with its
   makeDatabase('first');
   await type('first', snapshot);
 
-  const [disk = '', goAlone = ''] = commandsOf('If the replica is away');
+  const [disk = '', goAlone = ''] = commandsOf('If the replica is unreachable');
   const usb = join(folder, 'usb');
   mkdirSync(usb);
   for (const line of disk.replaceAll('/mnt/usb', usb).replace('~', '$HOME').split('\n'))

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { buildMemberBucketPolicy, buildMemberKeyStatement } from '../../src/core/members/policy.ts';
 
-const page = readFileSync(join(import.meta.dirname, '../../docs/members.md'), 'utf8');
+const page = readFileSync(join(import.meta.dirname, '../../spec/consortium.md'), 'utf8');
 const access = { network: 'acme', member: 'bank-a', operatorAccount: '111111111111', bucket: 'b' };
 
-describe('docs/members.md', () => {
+describe('spec/consortium.md', () => {
   test('has every statement of the policy once, in its order, with the very actions', () => {
     const rows = [...page.matchAll(/^\| `(\w+)` \| ([^|]*) \| [^|]*\w[^|]* \|$/gm)];
     const told = rows.map(([, sid, actions = '']) => ({
