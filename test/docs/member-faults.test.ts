@@ -7,8 +7,20 @@ const ROOT = join(import.meta.dirname, '../..');
 /** Faults that the search below misses: an error's class name, and a constant in a file of its own. */
 const OTHER_FAULTS = ['MemberUnavailable', EMPTIED];
 
-/** Words of the same form in those files that are no faults: alarms, an HTTP method, an error code and a status. */
-const NO_FAULTS = ['BACKFILL_STALLED', 'DELETE', 'ENOTFOUND', 'MEMBER_LAGS', 'MEMBER_SUSPENDED', 'STARTED'];
+/** Words of the same form in those files that are no faults: alarms, an HTTP method, an error code and statuses. */
+const NO_FAULTS = [
+  'BACKFILL_STALLED',
+  'CHECKED',
+  'CHECK_ASKED',
+  'CHECK_FAILED',
+  'DELETE',
+  'DELIVERED',
+  'ENOTFOUND',
+  'MEMBER_LAGS',
+  'MEMBER_SUSPENDED',
+  'NOBODY_TO_DELIVER_TO',
+  'STARTED',
+];
 
 /** Names of faults, as the source writes them: in files that know what a fault is, in capital letters. */
 function names(): string[] {

@@ -45,7 +45,7 @@ describe('what the documents say to do by hand', () => {
     await using it = await delivered();
     const copy = await copyIn(join(it.cwd, 'bank-b'));
     const check = (key = join(it.cwd, 'public-key.pem')) =>
-      pasted('formats/chain-v1.md', 'openssl', copy, [['/path/to/operator.pem', key]]);
+      pasted('../spec/formats/chain-v1.md', 'openssl', copy, [['/path/to/operator.pem', key]]);
     expect((await check()).stdout).toMatch(/the history of consortium is whole up to manifest [0-9a-f]{64}\n$/);
     const chain = join(copy, 'chain/consortium');
     for (const folder of ['.', 'records', 'manifests']) {
