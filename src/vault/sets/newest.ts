@@ -53,21 +53,6 @@ export async function findNewestTrustedManifest<M extends SealedManifestFields>(
   return undefined;
 }
 
-/** The newest set, sealed no earlier than the cutoff, that a trusted key signed and whose capture order is verified. */
-export const findNewestTrustedSetWithProvenVerdict = (
-  vault: Vault,
-  node: string,
-  trust: Trust,
-  earliestSealedAt: Date,
-): Promise<StoredManifest | undefined> =>
-  findNewestTrustedManifest(
-    vault,
-    readManifestsNewestFirst(vault, node),
-    trust,
-    earliestSealedAt,
-    ({ verdict }) => verdict.status === 'proven',
-  );
-
 /** What the newest set has added to the vault, in bytes: about as much as the next set needs. Undefined if there is no set. */
 export async function readBytesAddedByNewestSet(vault: Vault, node: string): Promise<number | undefined> {
   for await (const { value } of readManifestsNewestFirst(vault, node)) return getSetBytes(value, 'bytesAdded');

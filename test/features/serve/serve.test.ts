@@ -7,8 +7,7 @@ import type { ServePorts } from '../../../src/features/serve/scheduler/ports.ts'
 import { runScheduler } from '../../../src/features/serve/scheduler/scheduler.ts';
 import type { RunResult, SlotSteps } from '../../../src/features/serve/slot-work.ts';
 import { readAllSetsOrThrow } from '../../../src/vault/manifests.ts';
-import { findNewestTrustedSetWithProvenVerdict, readManifestsNewestFirst } from '../../../src/vault/sets/newest.ts';
-import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
+import { readManifestsNewestFirst } from '../../../src/vault/sets/newest.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { toTestAssessment } from '../../support/alarms/assessment.ts';
@@ -191,11 +190,6 @@ describe('serving', () => {
     const slots = [];
     for await (const { manifest } of readAllSetsOrThrow(vault, 'toy-1')) slots.push(manifest.value.slot.slice(11));
     expect(slots).toEqual(['06:00:00Z', '07:00:00Z', '08:00:00Z', '09:00:00Z', '10:00:00Z']);
-    const trust = await loadPinnedAndEndorsedKeys(vault, [keys.publicKey]);
-    const since = (instant: string) => findNewestTrustedSetWithProvenVerdict(vault, 'toy-1', trust, new Date(instant));
-    expect((await since('2026-11-21T10:00Z'))?.value.slot).toBe('2026-11-21T10:00:00Z');
-    expect(await since('2026-11-21T10:05Z')).toBeUndefined();
-    expect(await findNewestTrustedSetWithProvenVerdict(vault, 'toy-1', new Map(), new Date(0))).toBeUndefined();
   });
 
   test('starts two nodes at a time, and the next when one ends or has had five minutes', async () => {
