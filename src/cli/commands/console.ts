@@ -45,6 +45,7 @@ async function runConsole(cli: CliContext, options: Options): Promise<CommandRes
         : [`The console is running, ${mode}. Ctrl-C stops it.`, 'This link signs you in once:', '', `  ${link}`, ''],
     );
   const server = await startConsoleServer(service, { port: options.port ?? 0, clock: cli.clock, onLink: printLink });
+  service.preload();
   if (!cli.signal.aborted) await once(cli.signal, 'abort');
   await server.close();
   await service.waitUntilIdle();

@@ -1,6 +1,5 @@
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
-import type { MemberFault } from '../../core/members/members.ts';
 import { formatSetId } from '../../core/names.ts';
 import { backUpNode, type NodeBackup } from '../backup/back-up-node.ts';
 import { setChainSchedule } from '../backup/chain/schedules.ts';
@@ -11,7 +10,7 @@ import { resumeMemberIfCheckPasses } from '../members/resume.ts';
 import { suspendMember } from '../members/update.ts';
 import type { Context, VaultContext } from '../shared/context.ts';
 import { type VerifyResult, verifyBackups } from '../verify/verify-backups.ts';
-import type { OutcomeJson } from './contract.ts';
+import type { OutcomeJson, ProblemJson } from './contract.ts';
 import type { Task } from './jobs.ts';
 import type { ConsoleSource } from './service.ts';
 import type { Verifications } from './vault-reader.ts';
@@ -66,16 +65,17 @@ export const createVerifyTask = (
     // Without the checkpoint, because the page says that the bytes were read at this time.
     const request = { sets: backup === undefined ? 'newest' : [backup], mode: 'bytes', checkpoint: false } as const;
     const result = await verifyBackups({ ...ctx, report }, request);
-    for (const { set, status } of result.report.sets) verifications.set(set, { at, status, lastBlock: null });
-    for (const { node, status, head } of result.report.chains)
-      verifications.set(node, { at, status, lastBlock: head?.number ?? null });
+    for (const { set, status, findings } of result.report.sets)
+      verifications.set(set, { at, status, findings, lastBlock: null });
+    for (const { node, status, findings, head } of result.report.chains)
+      verifications.set(node, { at, status, findings, lastBlock: head?.number ?? null });
     return describeVerification(result);
   },
 });
 
 export const succeed = (message: string): OutcomeJson => ({ severity: 'ok', message, details: [] });
 
-const formatFault = ({ message, remedy }: MemberFault): string => `${message}. ${remedy}`;
+const formatFault = ({ message, remedy }: ProblemJson): string => `${message}. ${remedy}`;
 
 export function describeVerification({ report }: VerifyResult): OutcomeJson {
   const { status, sets, chains, members, findings } = report;

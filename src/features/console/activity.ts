@@ -63,7 +63,9 @@ export async function readNodeActivity(
     isConfigured: config !== undefined,
     newest,
     run: isRunning ? await (isChain ? readChainRun(vault, held) : readRun(vault, held, config)) : null,
-    lastFailure: lastFailure ? { at: lastFailure.at, message: 'no reason was recorded', ...lastFailure.error } : null,
+    lastFailure: lastFailure
+      ? { at: lastFailure.at, message: lastFailure.error?.message ?? 'no reason was recorded' }
+      : null,
   };
 }
 
@@ -95,11 +97,12 @@ async function readChainRun(vault: Vault, lease: Lease): Promise<RunJson> {
   const agreement = (await readOrAddFinding([], slot, () => readAgreement(vault, lease)))?.value;
   if (agreement === undefined) return { slot, since: lease.at, captures: [], blocks: null };
   const first = (agreement.base?.number ?? -1) + 1;
-  let exported = 0;
+  const lastByFirst = new Map<number, number>();
   for await (const { key } of vault.list(getRecordsPrefix(node, `${slot}-block-`))) {
-    const [, last] = /-block-\d+-(\d+)[^/]*$/.exec(key) ?? [];
-    if (last !== undefined) exported = Math.max(exported, Number(last) - first + 1);
+    const [, from, to] = /-block-(\d+)-(\d+)[^/]*$/.exec(key) ?? [];
+    if (from !== undefined) lastByFirst.set(Number(from), Number(to));
   }
+  const exported = [...lastByFirst].reduce((sum, [from, to]) => sum + to - from + 1, 0);
   const { end, answers } = agreement.evidence;
   return { slot, since: answers[0]?.at ?? lease.at, captures: [], blocks: { first, last: end.number, exported } };
 }

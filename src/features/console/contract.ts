@@ -52,7 +52,7 @@ const NodeActivity = z.object({
   newest: z.int(),
   run: Run.nullable(),
   /** The last of the recent runs that failed, even if a later one has succeeded. */
-  lastFailure: z.object({ at: z.string(), message: z.string(), remedy: z.string().optional() }).nullable(),
+  lastFailure: z.object({ at: z.string(), message: z.string() }).nullable(),
 });
 
 const BackupId = z.string().regex(/^[a-z0-9-]{1,24}\/\d{1,8}$/);
@@ -117,12 +117,13 @@ const RestoreTest = z.object({
 
 const Overview = z.object({
   assessment: Assessment,
+  isPartial: z.boolean(),
   nodes: z.array(
     z.object({
       node: z.string(),
       /** The number of backups on each of the last 30 days in UTC, oldest first. */
       days: z.array(z.object({ day: z.string(), backups: z.int() })),
-      lastTest: RestoreTest.nullable(),
+      lastTest: z.union([RestoreTest, z.literal('unreadable')]).nullable(),
     }),
   ),
   command: z.string(),
@@ -251,14 +252,15 @@ const Download = z.object({ name: z.string(), text: z.string() });
 const None = z.object({});
 const OfNode = z.object({ node: NodeName });
 const Seq = z.coerce.number().int().min(1).max(MAX_SEQ);
-const Period = z.object({ from: z.iso.date(), to: z.iso.date() });
+const Period = z.object({ from: z.iso.date(), to: z.iso.date() }).partial();
 
 /** The most backups whose files the Chain view lists. The download has them all. */
 export const MAX_CHAIN_BACKUPS = 320;
 
 /** `GET /api/views/NAME` takes `query`, and returns a `Snapshot` of `data`. */
 export const VIEWS = {
-  overview: { query: None, data: Overview },
+  /** `partial` asks only the vault, so it does not wait for a node. */
+  overview: { query: z.object({ partial: z.stringbool().optional() }), data: Overview },
   backups: { query: OfNode.extend({ from: Seq.optional() }), data: Backups },
   backup: { query: OfNode.extend({ seq: Seq }), data: Backup },
   retention: {

@@ -65,6 +65,7 @@ export async function openMemberConsole(ctx: BaseContext, options: MemberConsole
       nodes: [],
     }),
     readVersion: async () => '',
+    firstView: 'copy',
     views: {
       async copy() {
         const { status, needsAttention, next } = await own.readOwnStatus(client);

@@ -25,6 +25,8 @@ export interface ConsoleService {
   readView(name: string, query: unknown): Promise<Snapshot<unknown>>;
   /** Throws `ActionNotAllowed` or `UsageError`. */
   startAction(request: unknown): JobJson;
+  /** Begins to read the first view, while the user is still opening the link. */
+  preload(): void;
   /** Makes the next requests read everything again. */
   refresh(): void;
   describeProblem(error: unknown): ProblemJson;
@@ -44,6 +46,7 @@ export interface ConsoleSource {
   readVersion(): Promise<string>;
   /** How long a view is reused while the version is the same. */
   readonly maxAgeMs: number;
+  readonly firstView: ViewName;
   readonly views: { readonly [Name in ViewName]?: (query: ViewQuery<Name>) => Promise<ViewData<Name>> };
   readonly actions: { readonly [Kind in Action['kind']]?: (action: Extract<Action, { kind: Kind }>) => Task };
 }
@@ -60,7 +63,7 @@ export function createConsoleService(
   const jobs = createJobRunner(cache.clear);
   const redact = <Value>(value: Value) => redactJson(value, source.secrets);
   const actions = allowActions ? Object.keys(source.actions) : [];
-  return {
+  const service: ConsoleService = {
     async readState() {
       // First the jobs: the state of a finished one must already show its effect.
       const listed = jobs.list();
@@ -89,10 +92,13 @@ export function createConsoleService(
       }
       return redact(jobs.start(action, createTask(action)));
     },
+    // The page meets a failure itself.
+    preload: () => void service.readView(source.firstView, {}).catch(() => {}),
     refresh: cache.clear,
     describeProblem: (error) => redact(toProblem(error)),
     waitUntilIdle: jobs.waitUntilIdle,
   };
+  return service;
 }
 
 export function toProblem(error: unknown): ProblemJson {

@@ -1,4 +1,5 @@
-import type { Vault } from '../../core/vault.ts';
+import { type Vault, VaultUnavailable } from '../../core/vault.ts';
+import { CheckTimedOut, withTimeLimit } from '../../vault/checks/run.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
 import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';
@@ -20,6 +21,8 @@ import { readRunbook } from './views/runbook.ts';
 const MAX_AGE_MS = { folder: 4000, bucket: 60_000 };
 /** The requests of one poll share one reading of the activity. */
 const ACTIVITY_INTERVAL_MS = 1000;
+/** The S3 client retries for minutes, but the page should say soon that the vault is unreachable. */
+const VAULT_TIMEOUT_SECONDS = 20;
 
 /** Opens the console of a vault. An unreachable vault is no error: the page shows it. */
 export async function openVaultConsole(ctx: VaultContext, options: ConsoleOptions): Promise<ConsoleService> {
@@ -54,8 +57,14 @@ function createVaultSource({ ctx, configured, vault, secrets }: VaultDeps, cache
     const nodes = await mapConcurrent(known, (node) => readNodeActivity(vault, configured, node, ctx.clock.now()));
     return { ...condition, nodes, trust };
   };
+  const readActivityInTime = () =>
+    withTimeLimit(VAULT_TIMEOUT_SECONDS, undefined, readActivity).catch((error: unknown) => {
+      if (!(error instanceof CheckTimedOut)) throw error;
+      const message = `${vault.url} has not answered within ${VAULT_TIMEOUT_SECONDS} s`;
+      throw new VaultUnavailable(message, 'Check the network, or the disk. The console keeps trying.');
+    });
   const readSharedActivity = async () =>
-    (await cache.read('activity', { maxAgeMs: ACTIVITY_INTERVAL_MS, graceMs: 0 }, readActivity)).data;
+    (await cache.read('activity', { maxAgeMs: ACTIVITY_INTERVAL_MS, graceMs: 0 }, readActivityInTime)).data;
   const withReader =
     <Query, Data>(read: (reader: VaultReader, query: Query) => Promise<Data>) =>
     async (query: Query) => {
@@ -80,6 +89,7 @@ function createVaultSource({ ctx, configured, vault, secrets }: VaultDeps, cache
       return JSON.stringify([fault, nodes.map(({ name, newest, lastFailure }) => [name, newest, lastFailure?.at])]);
     },
     maxAgeMs,
+    firstView: 'overview',
     views: {
       overview: withReader(createOverviewReader(ctx)),
       backups: withReader(readBackups),

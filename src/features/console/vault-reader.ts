@@ -1,5 +1,6 @@
 import type { AnyNode } from '../../config/nodes.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
+import type { Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Document } from '../../vault/documents.ts';
 import { getSignatureKey } from '../../vault/layout.ts';
@@ -19,7 +20,10 @@ export interface VaultReader {
   readonly verifications: Verifications;
 }
 
-export type Verifications = Map<string, VerificationJson & { readonly lastBlock: number | null }>;
+export type Verifications = Map<
+  string,
+  VerificationJson & { readonly lastBlock: number | null; readonly findings: readonly Finding[] }
+>;
 
 export const listConfiguredNodes = (configured: Context | undefined): AnyNode[] =>
   configured === undefined ? [] : [...configured.config.nodes, ...listChainCompanionNodes(configured.config)];

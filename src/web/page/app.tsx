@@ -94,7 +94,7 @@ function Shell({ current }: { current: ConsoleStateJson }) {
         <Brand />
         <div class="scope">
           <strong>{member ?? network ?? 'Unknown network'}</strong>
-          <span>{location}</span>
+          <span title={location}>{location}</span>
         </div>
         <nav aria-label="Views">
           {menu.map(([path, label]) => (
@@ -119,7 +119,7 @@ function Shell({ current }: { current: ConsoleStateJson }) {
             <Sentence text={fault.remedy} />
           </Notice>
         )}
-        <div class={isOutOfTouch.value ? 'stale' : undefined}>
+        <div class={isOutOfTouch.value ? 'stale' : fault === null ? undefined : 'doubtful'}>
           <CurrentView key={view} current={current} />
         </div>
         <Jobs />

@@ -10,3 +10,6 @@ export function updateRoute(): void {
 }
 
 export const linkTo = (...parts: readonly (string | number)[]): string => `#/${parts.join('/')}`;
+
+export const linkToNode = ({ name, isChain }: { readonly name: string; readonly isChain: boolean }): string =>
+  linkTo(isChain ? 'chain' : 'backups', name);

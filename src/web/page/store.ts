@@ -12,7 +12,8 @@ import type {
 import { callApi, formatViewPath, type Query, signedOut, toProblem } from './api.ts';
 
 const POLL_MS = 5000;
-const ACTIVE_POLL_MS = 1000;
+const RUN_POLL_MS = 2000;
+const ACTION_POLL_MS = 700;
 /** Without an answer for this long, what the page shows counts as stale. */
 const MAX_SILENCE_MS = 30_000;
 
@@ -109,8 +110,9 @@ export async function poll(): Promise<void> {
     ...jobs.filter((job) => job.outcome === null && !shown.some(({ id }) => id === job.id)),
   ];
   for (const { path } of polledPaths) void loadView(path);
-  const isActive = jobs.some(({ outcome }) => outcome === null) || nodes.some(({ run }) => run !== null);
-  if (!document.hidden) timer = setTimeout(() => void poll(), isActive ? ACTIVE_POLL_MS : POLL_MS);
+  const idleMs = jobs.some(({ outcome }) => outcome === null) ? ACTION_POLL_MS : POLL_MS;
+  if (!document.hidden)
+    timer = setTimeout(() => void poll(), nodes.some(({ run }) => run !== null) ? RUN_POLL_MS : idleMs);
 }
 
 export function startPolling(): void {

@@ -88,6 +88,24 @@ describe('a backup counts as verified', () => {
   });
 });
 
+test('a failed verification takes the Overview’s "yes" back, and gives a command for this vault', async () => {
+  const { service, read, vault } = await openCopy(true);
+  const artifact = [...vault.objects.keys()].findLast((key) => key.endsWith('participant.bin'))!;
+  vault.overwrite(artifact, vault.objects.get(artifact)!.toReversed());
+  const readRestorable = async () =>
+    Object.fromEntries((await read('overview')).assessment.recovery.map((each) => [each.node, each.restorable]));
+  expect(await readRestorable()).toEqual({ 'validator-1': 'yes', settlement: 'yes' });
+  service.startAction({ kind: 'verify', backup: 'validator-1/30' });
+  await service.waitUntilIdle();
+  expect(await readRestorable()).toEqual({ 'validator-1': 'unknown', settlement: 'yes' });
+  expect((await read('overview')).assessment.findings[0]).toMatchObject({
+    subject: 'validator-1',
+    severity: 'fail',
+    message: expect.stringContaining(artifact),
+    remedy: expect.stringContaining('`ledgerhold verify --all --vault vault`'),
+  });
+});
+
 describe('a vault that is not in order', () => {
   test('is empty', async () => {
     const { service } = await openToyConsole({ ...original, vault: new CountingVault() }, NOW);
@@ -123,6 +141,12 @@ describe('a vault that is not in order', () => {
       message: 'https://***@s3.internal does not answer',
     });
     await expect(read('overview')).rejects.toThrow(VaultUnavailable);
+  });
+
+  test('does not pass an unreadable restore test off as none', async () => {
+    const { read, vault } = await openCopy();
+    vault.overwrite('drills/validator-1/00000001.json', Buffer.from('{'));
+    expect((await read('overview')).nodes.map(({ lastTest }) => lastTest)).toEqual(['unreadable', null]);
   });
 
   test('has backups that are listed as what they are', async () => {

@@ -1,18 +1,19 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type EthereumNode, startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
+import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { buildBranch } from '../chain/toy-network.ts';
 import { buildToyChain } from '../chain/writer.ts';
 import { runCli } from '../cli/cli.ts';
 import { type CliFixture, startCliFixture } from '../cli/world.ts';
+import { readRequestBody, serve } from '../loopback.ts';
 
 /** A toy validator on PostgreSQL and a chain, with one config for both. Nothing is backed up yet. */
 export interface Consortium extends AsyncDisposable {
   readonly cwd: string;
   readonly env: Readonly<Record<string, string>>;
   readonly validator: CliFixture;
-  /** The chain's monitor, which is also its first validator. */
-  readonly monitor: EthereumNode;
+  /** The monitor keeps back this block until the returned function is called. */
+  holdBlock(block: number): () => void;
   /** Lets all validators have the blocks up to this one. At first they have block 0. */
   setHead(block: number): void;
   /** Runs a command as if it were `hoursAgo`. Rejects unless it succeeds. */
@@ -31,7 +32,13 @@ export async function startConsortium({
   const chain = await buildToyChain(buildBranch(blocks, 1));
   const startNode = () => startFakeEthereumNode({ blocks: chain.blocks, head: 0 });
   const nodes = await Promise.all([startNode(), startNode(), startNode()]);
-  const [monitor] = nodes;
+  let held: { readonly param: string; readonly released: Promise<void> } | undefined;
+  const monitor = await serve(async (request, response) => {
+    const body = await readRequestBody(request);
+    if (held !== undefined && body.includes(held.param)) await held.released;
+    const answer = await fetch(nodes[0].url, { method: 'POST', body, headers: { 'content-type': 'application/json' } });
+    response.writeHead(answer.status).end(await answer.text());
+  });
   const validator = await startCliFixture();
   const { folder: cwd, env } = validator;
   const validators = ['alpine-bank', 'harbour-trust', 'meridian'].map(
@@ -45,7 +52,7 @@ export async function startConsortium({
     client: geth
     enabled: false
     blocksPerFile: ${blocksPerFile}
-    monitor: { rpc: "${monitor.url}" }
+    monitor: { rpc: "${monitor.origin}" }
     validators: [${validators.join(', ')}]
 `,
   );
@@ -58,7 +65,11 @@ export async function startConsortium({
     cwd,
     env,
     validator,
-    monitor,
+    holdBlock(block) {
+      const { promise, resolve } = Promise.withResolvers<void>();
+      held = { param: `"0x${block.toString(16)}"`, released: promise };
+      return resolve;
+    },
     run,
     setHead(block) {
       for (const node of nodes) node.setHead(block);
@@ -70,7 +81,7 @@ export async function startConsortium({
       return folder;
     },
     async [Symbol.asyncDispose]() {
-      for (const node of nodes) await node[Symbol.asyncDispose]();
+      for (const node of [monitor, ...nodes]) await node[Symbol.asyncDispose]();
       await validator.stop();
     },
   };

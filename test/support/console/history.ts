@@ -8,17 +8,17 @@ export async function startConsortiumWithHistory(days: number): Promise<Consorti
   const consortium = await startConsortium({ blocks: (days + 2) * BLOCKS_PER_DAY, blocksPerFile: 1000 });
   const { run, setHead } = consortium;
   try {
-    await run(['nodes', 'set', 'settlement', '--enable', '--times-a-day', '2'], days * 24);
+    await run(['nodes', 'set', 'settlement', '--enable', '--times-a-day', '1'], days * 24);
     for (const member of MEMBERS) await consortium.addMember(member, days * 24);
     for (let day = 1; day <= days; day += 1) {
       const hoursAgo = (days - day) * 24;
       setHead(day * BLOCKS_PER_DAY);
       await run(['backup', '--node', 'validator-1'], hoursAgo + 3.2);
       await run(['backup', '--node', 'settlement'], hoursAgo + 1.6);
+      await run(['deliver'], hoursAgo + 1.5);
       if ((days - day) % 7 === 1)
         await run(['drill', '--node', 'validator-1', '--identity', 'identity.txt'], hoursAgo + 1);
     }
-    await run(['deliver'], 1.5);
     return consortium;
   } catch (error) {
     await consortium[Symbol.asyncDispose]();

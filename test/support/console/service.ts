@@ -9,7 +9,12 @@ export async function openToyConsole({ vault, keys }: ToyVault, start: Date, all
   let now = start.getTime();
   const clock = { now: () => new Date(now) };
   const ctx = createTestVaultContext({ cwd: '/', clock }, { vault: 'vault', publicKey: [keys.publicKey] });
-  const service: ConsoleService = await openVaultConsole({ ...ctx, openVault: async () => vault }, { allowActions });
+  const formatCommand: typeof ctx.formatCommand = (argv, options) =>
+    ['ledgerhold', ...argv, ...(options?.vault === undefined ? [] : ['--vault', options.vault])].join(' ');
+  const service: ConsoleService = await openVaultConsole(
+    { ...ctx, formatCommand, openVault: async () => vault },
+    { allowActions },
+  );
   return {
     service,
     clock,

@@ -1,6 +1,8 @@
+import { isChainNode } from '../../../config/order.ts';
 import type { Finding } from '../../../core/proof.ts';
 import { describeRestoreEntry } from '../../../core/restore/restore-log.ts';
 import { DrillRecord } from '../../../core/sets/drill.ts';
+import { getSetLedger } from '../../../protocols/registry.ts';
 import { mapConcurrent } from '../../../vault/concurrency.ts';
 import { readDocument } from '../../../vault/documents.ts';
 import { getDrillKey, getDrillsPrefix } from '../../../vault/layout.ts';
@@ -8,7 +10,13 @@ import { findNewestNumber } from '../../../vault/numbered.ts';
 import { readRestoresNewestFirst } from '../../../vault/restores.ts';
 import { readOrAddFinding } from '../../../vault/verify-log.ts';
 import type { ViewData, ViewQuery } from '../contract.ts';
-import { checkSignature, countDown, formatVaultCommand, type VaultReader } from '../vault-reader.ts';
+import {
+  checkSignature,
+  countDown,
+  formatVaultCommand,
+  listConfiguredNodes,
+  type VaultReader,
+} from '../vault-reader.ts';
 
 type Recovery = ViewData<'recovery'>;
 
@@ -23,7 +31,7 @@ export async function readRecovery(reader: VaultReader, { node }: ViewQuery<'rec
   return {
     ...tests,
     restores,
-    steps: listRestoreSteps(reader, node, isChain, identity),
+    steps: listRestoreSteps(reader, node, identity),
     testCommand: ctx.formatCommand(['drill', '--node', node], { ...ctx.access, ...identity }),
   };
 }
@@ -62,17 +70,20 @@ async function readRestores({ vault }: VaultReader, node: string): Promise<Recov
 function listRestoreSteps(
   reader: VaultReader,
   node: string,
-  isChain: boolean,
   identity: { readonly identity?: string },
 ): Recovery['steps'] {
   const { ctx, configured } = reader;
   const file = `restore-${node}.json`;
   const plan = formatVaultCommand(reader, 'restore', 'plan', '--node', node, '--out', file);
-  // A chain's next command depends on the client and its data directory, which only the plan knows.
-  if (isChain) return [{ text: 'Write the plan. It prints the commands for your client.', command: plan }];
+  const config = listConfiguredNodes(configured).find(({ name }) => name === node);
+  // What follows for a chain, or without a config, only the plan knows.
+  if (config === undefined || isChainNode(config))
+    return [{ text: 'Write the plan. It chooses the backup, and prints the next commands.', command: plan }];
+  // If the ledger itself checks that the old node is stopped, `--fenced` would overrule an inconclusive check.
+  const fenced = getSetLedger(config.protocol).fence === undefined ? ['--fenced'] : [];
   const { publicKey } = ctx.access;
-  const formatApply = (flag: string) =>
-    ctx.formatCommand(['restore', 'apply', file, flag], { ...(publicKey && { publicKey }), ...identity });
+  const formatApply = (...flags: string[]) =>
+    ctx.formatCommand(['restore', 'apply', file, ...flags], { ...(publicKey && { publicKey }), ...identity });
   const approval = {
     text: 'A second person approves the plan.',
     command: ctx.formatCommand(['restore', 'approve', file]),
@@ -81,6 +92,6 @@ function listRestoreSteps(
     { text: 'Write the plan. It chooses the backup, and says what would be lost.', command: plan },
     { text: 'Check everything without changing anything.', command: formatApply('--dry-run') },
     ...((configured?.config.restore?.people ?? 1) >= 2 ? [approval] : []),
-    { text: 'Stop the old node so that it cannot start again, then restore.', command: formatApply('--fenced') },
+    { text: 'Stop the old node so that it cannot start again, then restore.', command: formatApply(...fenced) },
   ];
 }

@@ -75,7 +75,7 @@ export function Command({ text }: { text: string }) {
         title="Copy the command"
         onClick={() => void copy()}
       >
-        <Icon name={isCopied ? 'check' : 'copy'} />
+        <Icon name={isCopied ? 'good' : 'copy'} />
       </button>
     </div>
   );
@@ -123,8 +123,12 @@ interface LoadedProps<Data> {
   children: (data: Data) => ComponentChildren;
 }
 
+/** A view that is opened again has this long to be renewed, so that it does not flicker. */
+const RELOAD_MS = 2000;
+
 /** Shows a view's data, or that it is loading or has failed. Data that could not be renewed stays, in grey. */
 export function Loaded<Data>({ view: { value, problem }, isStatic, loadingText, children }: LoadedProps<Data>) {
+  const [openedAt] = useState(now.peek());
   // The shell already says why nothing can be read.
   const isExplained = isOutOfTouch.value || problem?.message === state.value.value?.fault?.message;
   const notice = problem !== undefined && !isExplained && <ProblemNotice problem={problem} />;
@@ -132,13 +136,14 @@ export function Loaded<Data>({ view: { value, problem }, isStatic, loadingText, 
     if (problem === undefined) return <Loading {...(loadingText !== undefined && { text: loadingText })} />;
     return notice || <Unreadable />;
   }
-  const isOld = isStatic !== true && (isOutOfTouch.value || now.value > Date.parse(value.staleAt));
+  const isOld =
+    isStatic !== true && (isOutOfTouch.value || now.value > Math.max(Date.parse(value.staleAt), openedAt + RELOAD_MS));
   const isStale = problem !== undefined || isOld;
   return (
     <>
       {notice}
       {isStale && (
-        <p class="note" role="status">
+        <p class="note">
           Stale: this was read <Ago at={value.readAt} />, and may no longer be true.
         </p>
       )}

@@ -1,10 +1,10 @@
 import { formatBytes } from '../../../core/format-bytes.ts';
 import type { CaptureJson, NodeActivityJson, RunJson } from '../../../features/console/contract.ts';
-import { formatDuration, formatNumber, formatPercent, formatPosition, formatTime } from '../format.ts';
+import { formatDuration, formatNumber, formatPercent, formatPosition } from '../format.ts';
 import { now } from '../store.ts';
-import { Notice, Panel } from './layout.tsx';
+import { Panel } from './layout.tsx';
 import { Table } from './table.tsx';
-import { Ago, Basis, Note, Sentence, Status, Text } from './text.tsx';
+import { Ago, Basis, Note, Status, Text } from './text.tsx';
 
 export const Meter = ({ fraction, label, tone }: { fraction: number; label: string; tone?: string }) => (
   <div class={`meter ${tone ?? ''}`} role="img" aria-label={label}>
@@ -128,15 +128,5 @@ export function RunPanel({ node: { run, isChain } }: { node: NodeActivityJson })
         <Timeline captures={run.captures} isLive />
       )}
     </Panel>
-  );
-}
-
-export function LastFailure({ node: { lastFailure } }: { node: NodeActivityJson }) {
-  if (lastFailure === null) return null;
-  return (
-    <Notice tone="warn" title={`A run failed at ${formatTime(lastFailure.at)}`}>
-      <Sentence text={lastFailure.message} />
-      {lastFailure.remedy !== undefined && <Sentence text={lastFailure.remedy} />}
-    </Notice>
   );
 }

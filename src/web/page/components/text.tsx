@@ -5,16 +5,17 @@ import { formatRelativeTime, formatTime } from '../format.ts';
 import { now, state } from '../store.ts';
 import { Icon } from './icon.tsx';
 
-/** `ok` is green, and only for what a check has found good. */
-export type Tone = 'ok' | 'warn' | 'fail' | 'unknown' | 'neutral' | 'active';
+/** `ok` is green, and only for what was checked. What is merely recorded as in order is `good`. */
+export type Tone = 'ok' | 'good' | 'warn' | 'fail' | 'unknown' | 'neutral' | 'info' | 'active';
 
 const MAX_TEXT_LENGTH = 600;
+const FOLDED_LENGTH = 200;
 
 /** Text from the vault or a server. What is between backticks is a command; a very long text is folded. */
 export function Text({ text }: { text: string }) {
   const [isOpen, setOpen] = useState(false);
   const isLong = text.length > MAX_TEXT_LENGTH;
-  const shown = isLong && !isOpen ? `${text.slice(0, MAX_TEXT_LENGTH)}…` : text;
+  const shown = isLong && !isOpen ? `${text.slice(0, FOLDED_LENGTH)}…` : text;
   return (
     <>
       {shown.split(/`([^`]+)`/).map((part, n) => (n % 2 === 1 ? <code key={n}>{part}</code> : part))}

@@ -50,11 +50,8 @@ export function BackupView({ node, seq }: { node: string; seq: string }) {
             <Panel title="Positions" basis={<Evidence backup={backup} />} command={backup.commands.show}>
               <Positions backup={backup} />
             </Panel>
-            <Panel
-              title="Manifest"
-              basis={<Evidence backup={backup} />}
-              command={isKept ? backup.commands.restore : backup.commands.show}
-            >
+            <details class="panel">
+              <summary>Manifest</summary>
               <dl class="pairs">
                 {[
                   ['SHA-256', backup.manifest],
@@ -67,7 +64,12 @@ export function BackupView({ node, seq }: { node: string; seq: string }) {
                   </Fact>
                 ))}
               </dl>
-            </Panel>
+            </details>
+            {isKept && (
+              <Panel title="To restore this backup" command={backup.commands.restore}>
+                <p class="padded muted">This command writes the plan, and prints the next steps. It changes nothing.</p>
+              </Panel>
+            )}
           </>
         )}
       </Loaded>
@@ -89,9 +91,9 @@ function Positions({ backup: { positions, verification } }: { backup: Backup }) 
   const result = ({ difference, unit }: Comparison) => {
     const distance = difference.replace('-', '');
     const gap = unit === 'microseconds' ? formatDuration(Number(distance) / 1e6) : formatPosition(distance, unit);
-    if (Number(difference) > 0) return <Status tone="fail">Reader is {gap} ahead</Status>;
-    const tone = verification?.status === 'proven' ? 'ok' : 'neutral';
-    return <Status tone={tone}>{distance === '0' ? 'Equal' : `Reader is ${gap} behind`}</Status>;
+    if (Number(difference) > 0) return <Status tone="fail">The reader is {gap} ahead</Status>;
+    const tone = verification?.status === 'proven' ? 'ok' : 'good';
+    return <Status tone={tone}>Fits: {distance === '0' ? 'equal' : `the reader is ${gap} behind`}</Status>;
   };
   return (
     <>
@@ -109,9 +111,7 @@ function Positions({ backup: { positions, verification } }: { backup: Backup }) 
       )}
       {positions.comparisons.length > 0 && (
         <>
-          <p class="padded muted">
-            A database that reads from another must not be ahead of it, or the restored node forks.
-          </p>
+          <p class="lead">A database that reads from another must not be ahead of it, or the restored node forks.</p>
           <Table
             rows={positions.comparisons}
             getKey={(each) => JSON.stringify(each)}

@@ -5,7 +5,8 @@ import { fetchView, toProblem } from '../api.ts';
 import { ActionButton } from '../components/buttons.tsx';
 import { Icon } from '../components/icon.tsx';
 import { Empty, Loaded, NodePage, Panel, ProblemNotice } from '../components/layout.tsx';
-import { LastFailure, RunPanel } from '../components/run.tsx';
+import { NodeProblems } from '../components/problems.tsx';
+import { RunPanel } from '../components/run.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { capitalize, Note, SIGNATURE_FAULTS, Status, Text, VerificationBasis, When } from '../components/text.tsx';
 import { formatNumber } from '../format.ts';
@@ -25,8 +26,8 @@ export const BackupsView = ({ nodes }: { nodes: readonly NodeActivityJson[] }) =
   >
     {(node) => (
       <>
+        <NodeProblems node={node} />
         <RunPanel node={node} />
-        <LastFailure node={node} />
         <BackupList key={node.name} node={node} />
       </>
     )}
@@ -142,9 +143,7 @@ const listColumns = (node: string, decisions: Decisions | undefined): Column<Row
 export function Consistency({ backup: { verdict, verification, lacksIdentities } }: { backup: BackupSummary }) {
   return (
     <>
-      {verdict === 'proven' && (
-        <Status tone={verification?.status === 'proven' ? 'ok' : 'neutral'}>Fits together</Status>
-      )}
+      {verdict === 'proven' && <Status tone={verification?.status === 'proven' ? 'ok' : 'good'}>Fits together</Status>}
       {verdict === 'unknown' && <Status tone="warn">Not known to fit</Status>}
       {verdict === 'violated' && <Status tone="fail">Does not fit</Status>}
       {lacksIdentities && (

@@ -3,7 +3,8 @@ import { formatBytes } from '../../../core/format-bytes.ts';
 import type { NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
 import { ActionButton, DownloadButton } from '../components/buttons.tsx';
 import { Empty, Fact, Facts, Loaded, NodePage, Notice, Panel } from '../components/layout.tsx';
-import { LastFailure, RunPanel } from '../components/run.tsx';
+import { NodeProblems } from '../components/problems.tsx';
+import { RunPanel } from '../components/run.tsx';
 import { Table } from '../components/table.tsx';
 import { Ago, Basis, Digest, Note, Sentence, Status, Text, VerificationBasis, When } from '../components/text.tsx';
 import { formatFrequency, formatNumber, formatTime } from '../format.ts';
@@ -38,8 +39,8 @@ function ChainDetails({ node }: { node: NodeActivityJson }) {
   const view = useView('chain', { node: node.name, backups });
   return (
     <>
+      <NodeProblems node={node} />
       <RunPanel node={node} />
-      <LastFailure node={node} />
       <Loaded view={view}>
         {(chain) => (
           <>
@@ -187,7 +188,7 @@ function ScheduleForm({ node, schedule }: { node: string; schedule: Schedule }) 
 }
 
 const ANSWERS = {
-  agrees: ['neutral', 'Agreed'],
+  agrees: ['good', 'Agreed'],
   behind: ['warn', 'Behind'],
   silent: ['warn', 'Unreachable'],
   differs: ['fail', 'Has another block'],

@@ -24,7 +24,7 @@ export function CopyView() {
             <>
               {status !== null && <Faults member={status} />}
               {next !== null && (
-                <Notice tone={needsAttention ? 'warn' : 'neutral'} title={next.text}>
+                <Notice tone={needsAttention ? 'warn' : 'info'} title={next.text}>
                   {next.command !== null && <Command text={next.command} />}
                 </Notice>
               )}

@@ -3,6 +3,7 @@ import { formatCount } from '../../../core/format-count.ts';
 import type { ViewData } from '../../../features/console/contract.ts';
 import { ActionButton, ConfirmButton } from '../components/buttons.tsx';
 import { Command, Empty, Loaded, Notice, Page, Panel } from '../components/layout.tsx';
+import { SubjectProblems } from '../components/problems.tsx';
 import { Meter } from '../components/run.tsx';
 import { Table } from '../components/table.tsx';
 import { Ago, Basis, Note, Sentence, Status, Text } from '../components/text.tsx';
@@ -31,6 +32,9 @@ export function MembersView() {
             {warnings.map((warning) => (
               <Notice key={warning} tone="warn" title={warning} />
             ))}
+            <SubjectProblems
+              subjects={members.filter((each) => listFaults(each).length === 0).map(({ member }) => member)}
+            />
             {members.map((member) => (
               <Faults key={member.member} member={member} />
             ))}
@@ -118,7 +122,7 @@ export function formatDestination(destination: Member['destination']): string {
 const STATES = {
   invited: ['unknown', 'Not ready'],
   checked: ['neutral', 'Paused'],
-  active: ['neutral', 'Active'],
+  active: ['good', 'Active'],
   degraded: ['warn', 'Failing'],
   suspended: ['fail', 'Suspended'],
   left: ['neutral', 'Left'],
@@ -152,16 +156,16 @@ export function Backlog({
   );
 }
 
-export function Faults({ member }: { member: Pick<Member, 'member' | 'state' | 'fault' | 'check' | 'retry'> }) {
-  const { state, fault, check, retry } = member;
-  if (state === 'left') return null;
-  const faults = [
-    ...(fault === null ? [] : [fault]),
-    ...(check?.faults ?? []).filter(({ name }) => name !== fault?.name),
-  ];
+type MemberFaults = Pick<Member, 'member' | 'state' | 'fault' | 'check' | 'retry'>;
+
+const listFaults = ({ state, fault, check }: MemberFaults) =>
+  state === 'left' ? [] : [fault ?? [], check?.faults.filter(({ name }) => name !== fault?.name) ?? []].flat();
+
+export function Faults({ member }: { member: MemberFaults }) {
+  const { state, retry } = member;
   return (
     <>
-      {faults.map(({ name, message, remedy }) => (
+      {listFaults(member).map(({ name, message, remedy }) => (
         <Notice key={name} tone={state === 'degraded' ? 'warn' : 'fail'} title={`${member.member}: ${name}`}>
           <Sentence text={message} />
           <Sentence text={remedy} />

@@ -1,21 +1,38 @@
-import type { Finding, Recovery } from '../../../core/findings.ts';
+import { useEffect, useState } from 'preact/hooks';
+import type { Recovery } from '../../../core/findings.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import type { ConsoleStateJson, NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
 import { ActionButton } from '../components/buttons.tsx';
 import { Icon } from '../components/icon.tsx';
-import { Command, Empty, Loaded, Page, Panel } from '../components/layout.tsx';
+import { Empty, Loaded, Page, Panel } from '../components/layout.tsx';
+import { Problems } from '../components/problems.tsx';
 import { Meter } from '../components/run.tsx';
 import { Table } from '../components/table.tsx';
 import { Ago, Basis, capitalize, Note, Sentence, Status, Text, type Tone } from '../components/text.tsx';
-import { formatAge, formatTime } from '../format.ts';
-import { linkTo } from '../route.ts';
+import { formatAge, formatNumber, formatTime } from '../format.ts';
+import { linkTo, linkToNode } from '../route.ts';
 import { now, useView } from '../store.ts';
 import { TestBasis, TestOutcome } from './recovery.tsx';
 
 type Overview = ViewData<'overview'>;
 
+/** After this time without an answer, what the vault alone says is shown meanwhile. */
+const PARTIAL_AFTER_MS = 600;
+
+/** A node that does not answer delays the checks until their time limit, just when somebody needs this view. */
+function useOverview({ nodes }: ConsoleStateJson) {
+  const [isSlow, setSlow] = useState(false);
+  useEffect(() => {
+    const timer = setTimeout(() => setSlow(true), PARTIAL_AFTER_MS);
+    return () => clearTimeout(timer);
+  }, []);
+  const full = useView('overview');
+  const isWaiting = isSlow && (full.value ?? full.problem) === undefined && nodes.some((node) => node.isConfigured);
+  return useView('overview', isWaiting ? { partial: 'true' } : {}, { isPolled: false });
+}
+
 export function OverviewView({ current }: { current: ConsoleStateJson }) {
-  const view = useView('overview');
+  const view = useOverview(current);
   const hasBackups = current.nodes.some(({ newest }) => newest > 0);
   return (
     <Page
@@ -26,19 +43,11 @@ export function OverviewView({ current }: { current: ConsoleStateJson }) {
         {(overview) => (
           <>
             <Summary overview={overview} current={current} />
-            {overview.assessment.findings.length > 0 && (
-              <Panel title="Problems" command={overview.command}>
-                <ul class="problems">
-                  {overview.assessment.findings.map((finding, n) => (
-                    <Problem key={`${finding.id} ${finding.subject} ${n}`} finding={finding} current={current} />
-                  ))}
-                </ul>
-              </Panel>
-            )}
+            <Problems findings={overview.assessment.findings} command={overview.command} />
             <Panel title="Nodes" command={overview.command}>
               <Nodes overview={overview} nodes={current.nodes} />
             </Panel>
-            <SkippedChecks checks={overview.assessment.notChecked} />
+            {!overview.isPartial && <SkippedChecks checks={overview.assessment.notChecked} />}
           </>
         )}
       </Loaded>
@@ -47,11 +56,12 @@ export function OverviewView({ current }: { current: ConsoleStateJson }) {
 }
 
 /** Puts the checks' result into one line. Green needs their consent, and a vault that can be read. */
-function describeAssessment({ assessment }: Overview, { fault }: ConsoleStateJson): readonly [Tone, string] {
+function describeAssessment({ assessment, isPartial }: Overview, { fault }: ConsoleStateJson): readonly [Tone, string] {
   const { needsAttention, findings, recovery } = assessment;
-  const failures = findings.filter(({ severity }) => severity === 'fail').length;
+  const failures = findings.filter(({ severity, alarm }) => severity === 'fail' || alarm !== undefined).length;
   if (failures > 0) return ['fail', `${formatCount(failures, 'problem needs', 'problems need')} attention`];
   if (recovery.some(({ restorable }) => restorable === 'no')) return ['fail', 'Not every node can be restored'];
+  if (isPartial) return ['active', 'Waiting for the running nodes to answer'];
   if (fault !== null || recovery.length === 0 || recovery.some(({ restorable }) => restorable === 'unknown'))
     return ['unknown', 'It is not known whether every node can be restored'];
   if (needsAttention) return ['warn', 'Every node can be restored, but something needs attention'];
@@ -70,48 +80,13 @@ function Summary({ overview, current }: { overview: Overview; current: ConsoleSt
       <div>
         <strong>{text}</strong>
         <p aria-live="off">
+          {overview.isPartial && 'By the vault alone: '}
           {restorable} of {formatCount(recovery.length, 'node')} restorable · checked <Ago at={checkedAt} />
         </p>
       </div>
     </div>
   );
 }
-
-const SEVERITY_LABELS = { fail: 'Failure', warn: 'Warning', unknown: 'Unknown', ok: 'OK' };
-
-function Problem({ finding, current }: { finding: Finding; current: ConsoleStateJson }) {
-  const { severity, subject, message, remedy = '', alarm, runbook } = finding;
-  const node = current.nodes.find(({ name }) => name === subject);
-  const [, runbookName] = /([a-z-]+)\.md$/.exec(runbook ?? '') ?? [];
-  const commands = new Set(Array.from(remedy.matchAll(/`(ledgerhold [^`]+)`/g), ([, command = '']) => command));
-  return (
-    <li>
-      <Status tone={severity}>{SEVERITY_LABELS[severity]}</Status>
-      <div>
-        <div class="problem-head">
-          <strong>{node === undefined ? subject : <a href={linkToNode(node)}>{subject}</a>}</strong>
-          {alarm !== undefined && <code>{alarm}</code>}
-          {runbookName !== undefined && (
-            <a href={linkTo('runbook', runbookName)} aria-label={`Runbook for ${alarm ?? runbookName}`}>
-              Runbook
-            </a>
-          )}
-        </div>
-        <Sentence text={message} />
-        {remedy !== '' && (
-          <div class="muted">
-            <Sentence text={remedy} />
-          </div>
-        )}
-        {[...commands].map((command) => (
-          <Command key={command} text={command} />
-        ))}
-      </div>
-    </li>
-  );
-}
-
-const linkToNode = ({ name, isChain }: NodeActivityJson): string => linkTo(isChain ? 'chain' : 'backups', name);
 
 function Nodes({ overview, nodes }: { overview: Overview; nodes: readonly NodeActivityJson[] }) {
   const { recovery, checkedAt } = overview.assessment;
@@ -136,30 +111,22 @@ function Nodes({ overview, nodes }: { overview: Overview; nodes: readonly NodeAc
                 <strong>{activity.name}</strong>
               </a>
               <Note>
-                {activity.isChain ? 'Chain' : 'Node'}, {formatCount(activity.newest, 'backup')} taken
+                {activity.isChain && 'Chain, '}
+                {formatNumber(activity.newest)} {activity.newest === 1 ? 'backup' : 'backups'}
               </Note>
             </>
           ),
         },
-        { title: 'Restorable', cell: (row) => <Restorable recovery={row.recovery} checkedAt={checkedAt} /> },
+        {
+          title: 'Restorable',
+          kind: 'wide',
+          cell: (row) => <Restorable recovery={row.recovery} checkedAt={checkedAt} />,
+        },
         { title: 'Loss if it failed now', cell: (row) => <Loss recovery={row.recovery} checkedAt={checkedAt} /> },
         { title: 'Next run', cell: (row) => <NextRun node={row.activity} at={row.recovery?.nextRunAt} /> },
         {
           title: 'Last restore test',
-          cell: ({ lastTest, activity }) =>
-            lastTest === undefined || lastTest === null ? (
-              <span class="muted">None yet</span>
-            ) : (
-              <>
-                <TestOutcome test={lastTest} />{' '}
-                <a href={linkTo('recovery', activity.name)}>
-                  <Ago at={lastTest.endedAt} />
-                </a>
-                <Note>
-                  <TestBasis test={lastTest} />
-                </Note>
-              </>
-            ),
+          cell: ({ lastTest = 'unreadable', activity }) => <LastTest test={lastTest} node={activity.name} />,
         },
         { title: 'Last 30 days', kind: 'wide', cell: ({ days = [] }) => <Days days={days} /> },
       ]}
@@ -198,10 +165,10 @@ function Loss({ recovery, checkedAt }: RecoveryProps) {
     return recovery?.restorable === 'no' ? <strong>Everything</strong> : <Basis kind="unknown" />;
   const { maxLossSeconds } = recovery;
   const seconds = recovery.lossSeconds + Math.max(0, (now.value - Date.parse(checkedAt)) / 1000);
-  const target = maxLossSeconds === undefined ? 'no target' : `of at most ${formatAge(maxLossSeconds)}`;
   return (
     <>
-      <strong>{formatAge(seconds)}</strong> <span class="muted">{target}</span>
+      <strong>{formatAge(seconds)}</strong>
+      {maxLossSeconds !== undefined && <span class="muted"> of at most {formatAge(maxLossSeconds)}</span>}
       {maxLossSeconds !== undefined && (
         <Meter
           fraction={seconds / maxLossSeconds}
@@ -233,6 +200,22 @@ function NextRun({ node, at }: { node: NodeActivityJson; at: string | undefined 
   );
 }
 
+function LastTest({ test, node }: { test: Overview['nodes'][number]['lastTest']; node: string }) {
+  if (test === null) return <span class="muted">None yet</span>;
+  if (test === 'unreadable') return <Basis kind="unknown" />;
+  return (
+    <>
+      <TestOutcome test={test} />{' '}
+      <a href={linkTo('recovery', node)}>
+        <Ago at={test.endedAt} />
+      </a>
+      <Note>
+        <TestBasis test={test} />
+      </Note>
+    </>
+  );
+}
+
 function Days({ days }: { days: Overview['nodes'][number]['days'] }) {
   const summary = `Backups on ${formatCount(days.filter(({ backups }) => backups > 0).length, 'day')}`;
   return (
@@ -243,7 +226,7 @@ function Days({ days }: { days: Overview['nodes'][number]['days'] }) {
         ))}
       </div>
       <Note>
-        <Basis kind="recorded" /> · {summary.toLowerCase()}
+        <Basis kind="recorded" />
       </Note>
     </>
   );

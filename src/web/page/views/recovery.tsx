@@ -31,7 +31,7 @@ function NodeRecovery({ node }: { node: string }) {
           </Panel>
           <Panel title="Restore tests" command={testCommand}>
             {tests.length === 0 ? (
-              <Empty title="No restore test yet">
+              <Empty title={unreadable.length === 0 ? 'No restore test yet' : 'No readable restore test'}>
                 Only a test shows that the node comes back, and how long that takes.
               </Empty>
             ) : (
@@ -49,7 +49,7 @@ function NodeRecovery({ node }: { node: string }) {
 }
 
 export function TestOutcome({ test: { outcome, signature } }: { test: RestoreTestJson }) {
-  if (outcome === 'passed') return <Status tone={signature === 'good' ? 'ok' : 'neutral'}>Passed</Status>;
+  if (outcome === 'passed') return <Status tone={signature === 'good' ? 'ok' : 'good'}>Passed</Status>;
   return outcome === 'failed' ? <Status tone="fail">Failed</Status> : <Status tone="unknown">Inconclusive</Status>;
 }
 
@@ -65,24 +65,21 @@ const formatRecoveryTime = ({ rtoMilliseconds }: RestoreTestJson): string =>
 function TimeChart({ tests }: { tests: readonly RestoreTestJson[] }) {
   const longest = Math.max(...tests.map(({ rtoMilliseconds }) => rtoMilliseconds));
   if (tests.length < 2 || longest === 0) return null;
-  const oldestFirst = tests.toReversed();
-  const label = `Time to restore, at most ${formatDuration(longest / 1000)}`;
+  const label = `Time to restore; the longest was ${formatDuration(longest / 1000)}`;
   return (
     <div class="padded">
       <Note>{label}</Note>
-      <div class="chart" role="img" aria-label={`${label}. The table has each value.`}>
-        {oldestFirst.map((test) => (
-          <i
-            key={test.number}
-            class={test.outcome}
-            style={{ height: formatPercent(test.rtoMilliseconds / longest) }}
-            title={`${formatTime(test.endedAt)}: ${test.outcome}, ${formatRecoveryTime(test)}`}
-          />
+      <div
+        class={tests.length > 8 ? 'chart dense' : 'chart'}
+        role="img"
+        aria-label={`${label}. The table has each value.`}
+      >
+        {tests.toReversed().map((test) => (
+          <div key={test.number} title={`${formatTime(test.endedAt)}: ${test.outcome}, ${formatRecoveryTime(test)}`}>
+            <i class={test.outcome} style={{ height: formatPercent(test.rtoMilliseconds / longest) }} />
+            <span>{test.endedAt.slice(5, 10)}</span>
+          </div>
         ))}
-      </div>
-      <div class="axis">
-        <span>{oldestFirst[0]?.endedAt.slice(0, 10)}</span>
-        <span>{tests[0]?.endedAt.slice(0, 10)}</span>
       </div>
     </div>
   );

@@ -1,17 +1,14 @@
 import { useState } from 'preact/hooks';
 import type { ViewData } from '../../../features/console/contract.ts';
-import { saveFile } from '../api.ts';
+import { type Query, saveFile } from '../api.ts';
 import { Icon } from '../components/icon.tsx';
 import { Command, Empty, Loaded, Page, Panel } from '../components/layout.tsx';
 import { Table } from '../components/table.tsx';
 import { Ago, Basis, Digest, Note, Sentence, Status, Text } from '../components/text.tsx';
 import { formatTime } from '../format.ts';
-import { now, useView } from '../store.ts';
+import { useView } from '../store.ts';
 
 type Control = ViewData<'report'>['report']['controls'][number];
-
-const DAY_MS = 86_400_000;
-const DEFAULT_DAYS = 30;
 
 const RESULTS = {
   met: ['ok', 'Met', 'Every requirement was met'],
@@ -20,26 +17,21 @@ const RESULTS = {
   'not-applicable': ['neutral', 'Not applicable', ''],
 } as const;
 
-const formatDay = (time: number): string => new Date(time).toISOString().slice(0, 10);
-
 export function ReportView() {
-  const [period, setPeriod] = useState(() => ({
-    from: formatDay(now.peek() - (DEFAULT_DAYS - 1) * DAY_MS),
-    to: formatDay(now.peek()),
-  }));
+  const [period, setPeriod] = useState<Query>({});
   const view = useView('report', period, { isPolled: false });
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     const form = new FormData(event.target as HTMLFormElement);
-    setPeriod({ from: form.get('from') as string, to: form.get('to') as string });
+    setPeriod({ from: (form.get('from') as string) || undefined, to: (form.get('to') as string) || undefined });
   };
   const form = (
     <form class="fields" onSubmit={submit}>
       <label class="choice">
-        From <input type="date" name="from" defaultValue={period.from} required />
+        From <input type="date" name="from" />
       </label>
       <label class="choice">
-        To <input type="date" name="to" defaultValue={period.to} required />
+        To <input type="date" name="to" />
       </label>
       <button type="submit">Show</button>
     </form>
@@ -89,7 +81,8 @@ export function ReportView() {
 const Result = ({ result }: Pick<Control, 'result'>) => <Status tone={RESULTS[result][0]}>{RESULTS[result][1]}</Status>;
 
 const ControlPanel = ({ control: { title, criterion, result, rows } }: { control: Control }) => (
-  <Panel title={title} basis={<Result result={result} />} tools={<Note>{criterion}</Note>}>
+  <Panel title={title} basis={<Result result={result} />}>
+    <p class="lead">{criterion}</p>
     {rows.length === 0 ? (
       <Empty title="Nothing to assess" />
     ) : (

@@ -1,0 +1,84 @@
+import type { Finding } from '../../../core/findings.ts';
+import type { NodeActivityJson } from '../../../features/console/contract.ts';
+import { formatTime } from '../format.ts';
+import { linkTo, linkToNode } from '../route.ts';
+import { state, useView } from '../store.ts';
+import { Command, Notice, Panel } from './layout.tsx';
+import { Sentence, Status } from './text.tsx';
+
+const SEVERITY_LABELS = { fail: 'Failure', warn: 'Warning', unknown: 'Unknown', ok: 'OK' };
+
+export function Problems({ findings, command }: { findings: readonly Finding[]; command: string | undefined }) {
+  if (findings.length === 0) return null;
+  return (
+    <Panel title="Problems" command={command}>
+      <ul class="problems">
+        {findings.map((finding, n) => (
+          <Problem key={`${finding.id} ${finding.subject} ${n}`} finding={finding} />
+        ))}
+      </ul>
+    </Panel>
+  );
+}
+
+/** A remedy may quote unsigned text from the vault. What would run anything else is not offered for copying. */
+const isSingleCommand = (command: string): boolean => /^(?:[\w ./:=@,+~-]|'[ -&(-~]*')+$/.test(command);
+
+function Problem({ finding: { severity, subject, message, remedy = '', alarm, runbook } }: { finding: Finding }) {
+  const node = state.value.value?.nodes.find(({ name }) => name === subject);
+  const [, runbookName] = /([a-z-]+)\.md$/.exec(runbook ?? '') ?? [];
+  const commands = new Set(Array.from(remedy.matchAll(/`(ledgerhold [^`]+)`/g), ([, command = '']) => command));
+  return (
+    <li>
+      {alarm === undefined ? (
+        <Status tone={severity}>{SEVERITY_LABELS[severity]}</Status>
+      ) : (
+        <Status tone="fail">Alarm</Status>
+      )}
+      <div>
+        <div class="problem-head">
+          <strong>{node === undefined ? subject : <a href={linkToNode(node)}>{subject}</a>}</strong>
+          {alarm !== undefined && <code>{alarm}</code>}
+          {runbookName !== undefined && (
+            <a href={linkTo('runbook', runbookName)} aria-label={`Runbook for ${alarm ?? runbookName}`}>
+              Runbook
+            </a>
+          )}
+        </div>
+        <Sentence text={message.startsWith(`${subject}: `) ? message.slice(subject.length + 2) : message} />
+        {remedy !== '' && (
+          <div class="muted">
+            <Sentence text={remedy} />
+          </div>
+        )}
+        {[...commands].filter(isSingleCommand).map((command) => (
+          <Command key={command} text={command} />
+        ))}
+      </div>
+    </li>
+  );
+}
+
+function useFindings(subjects: readonly string[]) {
+  const { assessment, command } = useView('overview').value?.data ?? {};
+  return { findings: assessment?.findings.filter(({ subject }) => subjects.includes(subject)) ?? [], command };
+}
+
+/** The Overview's problems that concern these nodes or members. */
+export const SubjectProblems = ({ subjects }: { subjects: readonly string[] }) => (
+  <Problems {...useFindings(subjects)} />
+);
+
+export function NodeProblems({ node: { name, lastFailure } }: { node: NodeActivityJson }) {
+  const { findings, command } = useFindings([name]);
+  return (
+    <>
+      <Problems findings={findings} command={command} />
+      {lastFailure !== null && !findings.some(({ message }) => message.includes(lastFailure.message)) && (
+        <Notice tone="info" title={`A run failed at ${formatTime(lastFailure.at)}`}>
+          <Sentence text={lastFailure.message} />
+        </Notice>
+      )}
+    </>
+  );
+}

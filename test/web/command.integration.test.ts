@@ -1,0 +1,31 @@
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { openVaultConsole } from '../../src/features/console/vault-console.ts';
+import { type ChainCli, startChainCli } from '../support/chain/cli.ts';
+import { loadTestContext } from '../support/context.ts';
+
+let chain: ChainCli;
+beforeAll(async () => {
+  chain = await startChainCli(1);
+});
+afterAll(async () => chain[Symbol.asyncDispose]());
+
+test.each([
+  [['--port', '65536'], /--port/],
+  [['--port', 'http'], /--port/],
+  [['--api', 'https://api.invalid', '--vault', 'vault'], /cannot be used with/],
+  [['--member', 'bank-a'], /--api is missing/],
+  [['--vault', 's3:/bucket'], /not the address of a vault/],
+  [['--vault', 'vault', '--public-key', 'absent.pem'], /absent\.pem/],
+])('console %j does not start', async (args, message) => {
+  const { exit, json } = await chain.cli('console', ...args);
+  expect([exit, json()]).toMatchObject([2, { error: { message: expect.stringMatching(message) } }]);
+});
+
+test('with --vault, no action writes to the vault of a config that happens to be there', async () => {
+  const listActions = async (access: { vault?: string }) => {
+    const service = await openVaultConsole(await loadTestContext({ cwd: chain.cwd }, access), { allowActions: true });
+    return (await service.readState()).actions;
+  };
+  expect(await listActions({})).toEqual(['verify', 'backup', 'schedule', 'deliver', 'check', 'suspend', 'resume']);
+  expect(await listActions({ vault: 'another' })).toEqual(['verify']);
+});

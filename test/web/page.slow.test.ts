@@ -1,0 +1,150 @@
+import { mkdir, rename, rm, symlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { beforeAll, expect, test } from '@jest/globals';
+import type { Page } from 'playwright-core';
+import { MemberId } from '../../src/core/members/members.ts';
+import { NodeName, Sha256, toInstant } from '../../src/core/names.ts';
+import { updateMember } from '../../src/vault/members/members.ts';
+import { recordDrill } from '../../src/vault/sets/drills.ts';
+import { findAccessibilityViolations, openConsolePage, waitUntilLoaded } from '../support/console/browser.ts';
+import { describeWithChromium } from '../support/console/describe.ts';
+import { startConsoleProgram } from '../support/console/program.ts';
+import { buildToyVault, type ToyVault, writeToyFolder } from '../support/console/toy-vault.ts';
+import { NETWORK, sealBackups } from '../support/growth/long-lives.ts';
+import { buildToyRun, createToySteps } from '../support/sets/toy-sets.ts';
+
+const HTML = '<img src=x onerror=alert(1)><h1>"text"</h1>';
+const LONG_HTML = `${HTML}${'W'.repeat(5000)}`;
+
+/** Adds a backup, a failed restore test and a suspension with HTML in their texts, and a run that has not ended. */
+async function addAwkwardRecords({ vault, keys }: ToyVault, now: Date): Promise<void> {
+  await sealBackups({ vault, keys, node: 'validator-1' }, [now], { getSource: () => LONG_HTML });
+  for (const outcome of ['passed', 'failed'] as const) {
+    await recordDrill(vault, keys.signer, {
+      format: 'ledgerhold/drill/1',
+      network: NETWORK,
+      node: NodeName.parse('validator-1'),
+      set: 'validator-1/1',
+      manifest: Sha256.parse('0'.repeat(64)),
+      startedAt: toInstant(now),
+      endedAt: toInstant(now),
+      outcome,
+      steps: [{ name: HTML, milliseconds: 900, outcome, text: LONG_HTML }],
+      rtoMilliseconds: 900,
+    });
+  }
+  const fault = { name: HTML, message: LONG_HTML, remedy: `\`${HTML}\`` };
+  const registry = { vault, clock: { now: () => now }, network: NETWORK, by: HTML };
+  await updateMember(registry, MemberId.parse('bank-2'), { what: 'suspend', fault });
+  const run = buildToyRun('unfinished', { node: NodeName.parse('validator-1') });
+  const steps = createToySteps({ vault, keys, now: () => now }, run);
+  await steps.claim();
+  await steps.capture();
+}
+
+/** The colours in which the page shows that something is in order. */
+const countGreenMarks = (page: Page): Promise<number> =>
+  page.evaluate(`[...document.querySelectorAll('main .icon')].filter((icon) => {
+    const [red, green, blue] = getComputedStyle(icon).color.match(/\\d+/g).map(Number);
+    return green > red + 30 && green > blue + 30;
+  }).length`);
+
+describeWithChromium('the page', (getBrowser) => {
+  let toy: ToyVault;
+  beforeAll(async () => {
+    toy = await buildToyVault({ backups: 3, chainBackups: 3, members: 2, now: new Date(Date.now() - 60_000) });
+  });
+
+  test('keeps HTML and long texts as text; axe finds nothing in any view, light or dark, narrow or wide', async () => {
+    const awkward = { ...toy, vault: toy.vault.copy() };
+    await addAwkwardRecords(awkward, new Date());
+    await using folder = await writeToyFolder(awkward);
+    await using program = await startConsoleProgram([...folder.args, '--allow-actions'], folder);
+    await using view = await openConsolePage(getBrowser(), program);
+    const { page } = view;
+    const texts = {
+      overview: HTML,
+      backups: 'Backup in progress',
+      'backups/validator-1/4': HTML,
+      chain: 'Blocks 0 to 2',
+      members: HTML,
+      recovery: HTML,
+      report: 'For an auditor',
+      'runbook/rpo-exceeded': 'Do not',
+    };
+    for (const [path, text] of Object.entries(texts)) {
+      await page.goto(`${program.url}/#/${path}`);
+      await page.getByText(text).first().waitFor();
+      await waitUntilLoaded(page);
+      expect([path, await page.locator('main img').count(), await page.locator('h1').count()]).toEqual([path, 0, 1]);
+      for (const [width, colorScheme] of [
+        [360, 'dark'],
+        [1920, 'light'],
+      ] as const) {
+        await page.setViewportSize({ width, height: 800 });
+        await page.emulateMedia({ colorScheme });
+        expect([path, width, await findAccessibilityViolations(page)]).toEqual([path, width, []]);
+      }
+    }
+    await view.open('Report');
+    const { text } = await view.download('Download');
+    expect(text).toMatch(/^<!doctype html>/i);
+    expect(text).not.toContain('<img');
+    expect(view.faults).toEqual([]);
+  });
+
+  test('shows a vault that is damaged, newer, unreachable or empty as that, and never green', async () => {
+    await using folder = await writeToyFolder(toy);
+    await using program = await startConsoleProgram(folder.args, folder);
+    await using view = await openConsolePage(getBrowser(), program);
+    const { page } = view;
+    const vault = join(folder.cwd, 'vault');
+    const expectShown = async (title: string) => {
+      await page.getByRole('button', { name: 'Read again' }).click();
+      await page.getByText(title, { exact: true }).waitFor();
+      expect([title, await countGreenMarks(page)]).toEqual([title, 0]);
+    };
+    await page.getByText('2 of 2 nodes restorable').waitFor();
+    expect(await countGreenMarks(page)).toBeGreaterThan(0);
+
+    await writeFile(join(vault, 'format-2.json'), '{}');
+    await expectShown('The vault was written by a newer version');
+    await rm(join(vault, 'format-2.json'));
+    await writeFile(join(vault, 'format.json'), '{');
+    await expectShown('The vault is damaged');
+    await rename(vault, `${vault}-moved`);
+    await symlink(vault, vault);
+    await expectShown('The vault is unreachable');
+    expect(await findAccessibilityViolations(page)).toEqual([]);
+    await rm(vault);
+    await mkdir(vault);
+    await expectShown('The vault is empty');
+    await view.open('Backups');
+    await page.getByText('No backups of databases or keys').waitFor();
+    expect(view.faults).toEqual([]);
+  });
+
+  test('turns grey when the console stops, and lets nobody in with a used link', async () => {
+    await using folder = await writeToyFolder(toy);
+    await using program = await startConsoleProgram(folder.args, folder);
+    const link = await program.takeLink();
+    await using view = await openConsolePage(getBrowser(), { ...program, takeLink: async () => link });
+    const { page } = view;
+    await page.reload();
+    await page.getByText('2 of 2 nodes restorable').waitFor();
+    expect(page.url()).toBe(`${program.url}/`);
+
+    await using stranger = await getBrowser().newPage();
+    await stranger.goto(link);
+    await stranger.getByText('This link was used or has expired').waitFor();
+    expect(await findAccessibilityViolations(stranger)).toEqual([]);
+    await stranger.goto(await program.takeLink());
+    await stranger.getByText('2 of 2 nodes restorable').waitFor();
+
+    await program.stop();
+    await page.getByRole('button', { name: 'Read again' }).click();
+    await page.getByText('The console does not answer').waitFor();
+    await page.getByText(/^Stale: /).waitFor();
+    expect(await countGreenMarks(page)).toBe(0);
+  });
+});

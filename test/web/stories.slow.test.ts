@@ -1,0 +1,148 @@
+import { randomUUID } from 'node:crypto';
+import { readdir, rename } from 'node:fs/promises';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import type { Locator, Page } from 'playwright-core';
+import { findAccessibilityViolations, openConsolePage } from '../support/console/browser.ts';
+import { type Consortium, startConsortium } from '../support/console/consortium.ts';
+import { describeWithChromium } from '../support/console/describe.ts';
+import { startConsoleProgram } from '../support/console/program.ts';
+
+/** Presses Tab until the element has the focus, and then the key. */
+async function reachAndPress(page: Page, target: Locator, key: string): Promise<void> {
+  await target.waitFor();
+  for (let presses = 0; (await target.and(page.locator(':focus')).count()) === 0; presses += 1) {
+    if (presses > 80) throw new Error('the keyboard does not reach the element');
+    await page.keyboard.press('Tab');
+  }
+  await page.keyboard.press(key);
+}
+
+describeWithChromium('the console of a consortium', (getBrowser) => {
+  let consortium: Consortium;
+  beforeAll(async () => {
+    consortium = await startConsortium({ blocks: 30, blocksPerFile: 10 });
+    await consortium.run(['backup', '--node', 'validator-1'], 72);
+  });
+  afterAll(async () => consortium[Symbol.asyncDispose]());
+
+  test('an administrator enables a chain, sets it to twice a day, watches a run and downloads the history', async () => {
+    consortium.setHead(29);
+    await using program = await startConsoleProgram(['--allow-actions'], consortium);
+    await using view = await openConsolePage(getBrowser(), program);
+    const { page, panel } = view;
+
+    // By keyboard alone.
+    await reachAndPress(page, page.getByRole('link', { name: 'Chain', exact: true }), 'Enter');
+    await panel('Schedule').getByText('Off', { exact: true }).waitFor();
+    await reachAndPress(page, page.getByLabel('Enabled'), 'Space');
+    await reachAndPress(page, page.getByLabel('Frequency'), 'T');
+    await reachAndPress(page, page.getByRole('button', { name: 'Save' }), 'Enter');
+    await panel('Schedule').getByRole('definition').getByText('Twice a day').waitFor();
+    const { json } = await consortium.validator.run(['nodes', 'list']);
+    expect(json['nodes']).toMatchObject([{ node: 'settlement', enabled: true, timesADay: 2 }]);
+
+    const release = consortium.holdBlock(25);
+    await reachAndPress(page, page.getByRole('button', { name: 'Back up now' }), 'Enter');
+    await panel('Backup in progress').getByText('20 of 30 blocks exported').waitFor();
+    expect(await findAccessibilityViolations(page)).toEqual([]);
+    release();
+    await view.waitForResult('Backup settlement/1 is sealed');
+    await panel('Coverage').getByText('Blocks 0 to 29').waitFor();
+    expect(await panel('Validators on block 29').getByText('Agreed').count()).toBe(3);
+
+    const { name, text } = await view.download('Download history');
+    const { ok: _ok, code: _code, ...history } = (await consortium.validator.run(['history'])).json;
+    expect([name, JSON.parse(text)]).toEqual(['settlement-history.json', history]);
+
+    await panel('Coverage').getByText('Recorded').waitFor();
+    await page.getByRole('button', { name: 'Verify' }).click();
+    await panel('Coverage')
+      .getByText(/Verified .*, key [0-9a-f]{8}/)
+      .waitFor();
+    expect(view.faults).toEqual([]);
+    expect(await program.stop()).toBe(0);
+  });
+
+  test('an administrator delivers to a member, suspends it, and resumes it once its folder passes the check', async () => {
+    const folder = await consortium.addMember('alpine-bank');
+    await using program = await startConsoleProgram(['--allow-actions'], consortium);
+    await using view = await openConsolePage(getBrowser(), program);
+    const { page, panel } = view;
+    const press = (name: string) => page.getByRole('button', { name, exact: true }).click();
+
+    await view.open('Members');
+    await press('Deliver now');
+    await panel('1 member').getByText('Has everything').waitFor();
+    expect((await readdir(folder, { recursive: true })).filter((file) => file.endsWith('.rlp.zst'))).toHaveLength(3);
+
+    await press('Suspend alpine-bank');
+    await page.getByLabel('Reason').fill('<b>unpaid</b> dues');
+    expect(await findAccessibilityViolations(page)).toEqual([]);
+    await page.keyboard.press('Enter');
+    await page.getByRole('alert').getByText('<b>unpaid</b> dues').waitFor();
+
+    await rename(folder, `${folder}-moved`);
+    await press('Resume alpine-bank');
+    await page.locator('.job.fail').waitFor();
+    await rename(`${folder}-moved`, folder);
+    await press('Check alpine-bank');
+    await view.waitForResult('The destination passed the check');
+    await press('Resume alpine-bank');
+    await panel('1 member').getByText('Active', { exact: true }).waitFor();
+    expect(view.faults).toEqual([]);
+  });
+
+  test('a node that hangs does not keep the Overview empty, nor make it green', async () => {
+    const release = consortium.holdBlock(0);
+    await using program = await startConsoleProgram([], consortium);
+    await using view = await openConsolePage(getBrowser(), program);
+    await view.panel('Nodes').getByText('from settlement/1').waitFor();
+    release();
+    await view.page.getByText('By the vault alone').waitFor({ state: 'detached' });
+    expect(view.answers.join()).toContain('"isPartial":true');
+  });
+
+  test('someone on call finds why a node is red, and the command to type', async () => {
+    const password = randomUUID();
+    const wrong = Object.assign(new URL(consortium.env['PARTICIPANT_DB_URL']!), { password });
+    const env = { ...consortium.env, PARTICIPANT_DB_URL: wrong.href };
+    expect((await consortium.validator.run(['backup', '--node', 'validator-1'], env)).status).not.toBe(0);
+    await using program = await startConsoleProgram([], { cwd: consortium.cwd, env });
+    await using view = await openConsolePage(getBrowser(), program, { viewport: { width: 360, height: 740 } });
+    const { page, panel } = view;
+
+    await page.getByText(/problems? needs? attention/).waitFor();
+    await panel('Nodes').getByText(/^3 d/).waitFor();
+    const problems = panel('Problems').getByRole('listitem');
+    await problems.getByText(/the run of .* failed.*password authentication failed/i).waitFor();
+    const overdue = problems.filter({ hasText: 'RPO_EXCEEDED' });
+    const command = await overdue.locator('.command code').first().innerText();
+    expect(await findAccessibilityViolations(page)).toEqual([]);
+    expect(await page.getByRole('button', { name: /Back up|Verify/ }).count()).toBe(0);
+
+    await overdue.getByRole('link', { name: 'Runbook' }).click();
+    await page.getByRole('heading', { name: 'Runbook: RPO_EXCEEDED' }).waitFor();
+    await page.getByRole('heading', { name: 'Do', exact: true }).waitFor();
+
+    await view.open('Recovery');
+    const [plan = '', preview = ''] = await panel('To restore').locator('.command code').allInnerTexts();
+    const type = (line: string) =>
+      consortium.validator.run(line.replace('IDENTITY_FILE', 'identity.txt').split(' ').slice(1));
+    expect((await type(plan)).json.code).toBe('PLANNED');
+    expect(await readdir(consortium.cwd)).toContain(preview.split(' ')[3]);
+    expect((await type(preview)).json.error?.name).not.toBe('UsageError');
+
+    await view.open('Overview');
+    expect((await type(command)).status).toBe(0);
+    await overdue.waitFor({ state: 'detached' });
+    await panel('Nodes').getByText('from validator-1/2').waitFor();
+
+    await view.open('Backups');
+    await page.getByRole('button', { name: 'Why is each kept?' }).click();
+    await page.getByText(/the newest (proven|verified)/).waitFor();
+    await page.getByRole('link', { name: 'validator-1/2' }).click();
+    await panel('Positions').getByText('participant, ledger-end').waitFor();
+    for (const secret of [password, consortium.validator.secret]) expect(view.answers.join()).not.toContain(secret);
+    expect(view.faults).toEqual([]);
+  });
+});
