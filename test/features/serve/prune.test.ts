@@ -42,6 +42,16 @@ test('a damaged backup is an error of prune and of serve --once, and an intact o
   });
 });
 
+test('a damaged backup expires only on request, and only if a newer one is whole', async () => {
+  const ctx = await loadWithThreeBackups();
+  for (const key of await listKeys('sets/toy-1/runs/'))
+    if (/(first|2026.*)\/1\/app\.bin$/.test(key)) await rm(folder.resolve(`vault/${key}`));
+  expect((await pruneBackups(ctx, {})).nodes).toMatchObject([{ expired: [] }]);
+  const [pruned] = (await pruneBackups(ctx, { damaged: true })).nodes;
+  expect(pruned?.expired).toEqual(['toy-1/1']);
+  expect(pruned?.error?.message).toMatch(/^toy-1\/3: [^;]*$/);
+});
+
 test('a vault that is not there is refused', async () => {
   await expect(pruneBackups(await folder.load([SET_NODE]), {})).rejects.toThrow('has no backups');
 });

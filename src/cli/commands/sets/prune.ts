@@ -10,6 +10,7 @@ export function define(command: Command, act: HandlerFactory): void {
   command
     .option('--node <name>', 'only this node')
     .option('--dry-run', 'show what would expire and why the rest is kept; remove nothing')
+    .option('--damaged', 'also expire damaged backups that are older than a whole one')
     .action(act<PruneRequest>(runPrune));
 }
 
