@@ -1,17 +1,27 @@
-import { ChainManifest, ChainRecord, hasReachedFilesPerRunLimit } from '../../core/chain/chain.ts';
+import { type ChainManifest, ChainRecord, HistoryDamaged, hasReachedFilesPerRunLimit } from '../../core/chain/chain.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import { createViolation } from '../../core/proof.ts';
+import { ChainDamaged } from '../../core/sets/manifest.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
 import { findNewestTrustedChainManifest, readChainManifestsNewestFirst } from '../chain/newest-history.ts';
 import { readRecoveryPoint } from '../chain/observations.ts';
+import { readChainState } from '../chain/state.ts';
+import { verifyAgreement } from '../chain/verify-evidence.ts';
 import { readDocument } from '../documents.ts';
-import { getChainFileKey, getChainManifestKey, getChainManifestsPrefix, getChainPrefix } from '../layout.ts';
+import {
+  getChainFileKey,
+  getChainManifestKey,
+  getChainManifestsPrefix,
+  getChainPrefix,
+  getRecordsPrefix,
+} from '../layout.ts';
 import { findNewestNumber } from '../numbered.ts';
 import { findNewestTrustedManifest } from '../sets/newest.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import { verifySize } from '../verify-size.ts';
+import { withChainListingCache } from './chain-listings.ts';
 import type { NodeBackups, VaultCheckPorts } from './ports.ts';
 
 /** The name of a chain's only component in metrics. */
@@ -35,7 +45,7 @@ export async function readChainBackups(node: string, ports: VaultCheckPorts): Pr
     const key = getChainManifestKey(node, newestSeq);
     findings.push(createViolation('SIGNATURE_WRONG', key, `${key} is damaged, or not signed by a trusted key`));
   }
-  const damage = signed === undefined ? findings : await findChainDamage(vault, signed.value);
+  const damage = signed === undefined ? findings : await findChainDamage(withChainListingCache(vault), signed.value);
   const id = formatSetId(node, signed?.value.seq ?? newestSeq);
   const newest = {
     id: formatSetId(node, newestSeq),
@@ -57,9 +67,12 @@ export async function readChainBackups(node: string, ports: VaultCheckPorts): Pr
   };
 }
 
-/** Reads the records of the newest run. Of older runs it only lists the files: `verify` reads them. */
-async function findChainDamage(vault: Vault, { node, records, head }: ChainManifest): Promise<Finding[]> {
-  const findings: Finding[] = [];
+/** Reads the documents of the newest run, and a summary of the older ones. Files are only listed: `verify` reads them. */
+async function findChainDamage(vault: Vault, manifest: ChainManifest): Promise<Finding[]> {
+  const { node, records } = manifest;
+  const findings = [...(await verifyAgreement(vault, manifest)).findings];
+  // Before the files, because a run stores a file before its record.
+  const recordKeys = await Array.fromAsync(vault.list(getRecordsPrefix(node)), ({ key }) => key);
   const sizes = await listChainFileSizes(vault, node);
   for (const { key, sha256 } of records) {
     const record = await readOrAddFinding(findings, key, () => readDocument(vault, key, ChainRecord));
@@ -69,10 +82,35 @@ async function findChainDamage(vault: Vault, { node, records, head }: ChainManif
     } else
       findings.push(createViolation('RECORD_CHANGED', key, `${key} is missing or has changed since it was sealed`));
   }
-  if (findings.length > 0 || head === null) return findings;
-  const missing = findFirstMissingBlock(sizes.keys());
-  if (missing > head.number) return [];
-  return [createViolation('ARTIFACT_MISSING', getChainPrefix(node), `no file of ${node} has block ${missing}`)];
+  if (findings.length > 0) return findings;
+  const files = recordKeys
+    .map((key) => getChainFileKey(node, key.slice(getRecordsPrefix(node).length, -'.json'.length)))
+    .filter((key) => CHAIN_FILE.test(key));
+  const lost = files.find((key) => !sizes.has(key));
+  if (lost !== undefined) return [createViolation('ARTIFACT_MISSING', lost, `${lost} is missing`)];
+  const damage = await describeEarlierRunDamage(
+    vault,
+    manifest,
+    files.map((key) => sizes.get(key) ?? 0),
+  );
+  return damage === undefined ? [] : [createViolation('DOCUMENT_DAMAGED', getChainPrefix(node), damage)];
+}
+
+const CHAIN_FILE = /-block-\d+-\d+(?:-\d+)?\.rlp(?:\.gz|\.zst)?$/;
+
+async function describeEarlierRunDamage(vault: Vault, { node, seq }: ChainManifest, fileSizes: readonly number[]) {
+  try {
+    const { head, files, bytes } = await readChainState(vault, node);
+    const lastSeq = head?.value.seq ?? 0;
+    if (lastSeq < seq) return `${getChainManifestKey(node, lastSeq + 1)} is missing`;
+    const stored = fileSizes.reduce((sum, size) => sum + size, 0);
+    // Files that the chain has left, or that no run has sealed yet, only add to the sum.
+    const isWrong = fileSizes.length === files ? stored !== bytes : fileSizes.length > files && stored < bytes;
+    return isWrong ? `the files of ${node} have ${stored} bytes, but ${bytes} were sealed` : undefined;
+  } catch (error) {
+    if (error instanceof HistoryDamaged || error instanceof ChainDamaged) return error.message;
+    throw error;
+  }
 }
 
 /** Lists the files directly in the chain's folder, and jumps over its subfolders, which have several objects a run. */
@@ -93,17 +131,4 @@ async function listChainFileSizes(vault: Vault, node: string): Promise<Map<strin
     }
   } while (startAfter !== undefined);
   return sizes;
-}
-
-/** The first block that no file's name covers. */
-function findFirstMissingBlock(fileKeys: Iterable<string>): number {
-  const ranges = [...fileKeys].flatMap((key) => {
-    const [, start, end] = /-block-(\d+)-(\d+)(?:-\d+)?\.rlp(?:\.gz|\.zst)?$/.exec(key) ?? [];
-    return start === undefined ? [] : [{ start: Number(start), end: Number(end) }];
-  });
-  let next = 0;
-  for (const { start, end } of ranges.sort((a, b) => a.start - b.start)) {
-    if (start <= next) next = Math.max(next, end + 1);
-  }
-  return next;
 }

@@ -4,7 +4,9 @@ import type { Finding } from '../../../../core/proof.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { toTesseraNodeName } from '../../../../protocols/ethereum/payloads.ts';
 import { getCanonicalRecords, readHistory } from '../../../../vault/chain/history.ts';
+import { readChainManifestsNewestFirst } from '../../../../vault/chain/newest-history.ts';
 import { verifyHistory } from '../../../../vault/chain/verify-history.ts';
+import { mapConcurrent } from '../../../../vault/concurrency.ts';
 import type { Document } from '../../../../vault/documents.ts';
 import { readVaultFormat } from '../../../../vault/format.ts';
 import { listVaultSubfolderNames, NoSuchSet } from '../../../../vault/manifests.ts';
@@ -43,8 +45,9 @@ export async function readValidHistory(
     ...(signal && { signal }),
   });
   assertKnownSigner(`the history of ${node}`, report.findings);
+  const findings = await omitLostEarlierAgreements(vault, node, report.findings);
   const listFindingTextsOfLevel = (level: Finding['level']) =>
-    report.findings.filter((finding) => finding.level === level).map(({ text }) => text);
+    findings.filter((finding) => finding.level === level).map(({ text }) => text);
   const violations = listFindingTextsOfLevel('violation');
   const doubts = listFindingTextsOfLevel('unknown');
   if (violations.length > 0) {
@@ -55,6 +58,17 @@ export async function readValidHistory(
   const records = getCanonicalRecords(history);
   if (history.head === undefined || records.length === 0) throw new NoSuchSet(`of the chain ${node}`, []);
   return { head: history.head, records, doubts };
+}
+
+/** The newest agreement covers all blocks before its own, so a lost earlier one is no reason to refuse a restore. */
+async function omitLostEarlierAgreements(vault: Vault, node: string, findings: readonly Finding[]): Promise<Finding[]> {
+  const isLost = async ({ code, about }: Finding) => {
+    if (code !== 'EVIDENCE_CHANGED' || (await vault.stat(about)) !== undefined) return false;
+    for await (const { value } of readChainManifestsNewestFirst(vault, node)) return value.agreement.key !== about;
+    return false;
+  };
+  const lost = await mapConcurrent(findings, isLost);
+  return findings.filter((_, index) => !lost[index]);
 }
 
 /** Whether the vault has sets with the private payloads of a chain. */

@@ -1,0 +1,44 @@
+import { expect, test } from '@jest/globals';
+import { readValidHistory } from '../../../src/features/restore/apply/chain/valid-history.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
+import { readChainBackups } from '../../../src/vault/checks/chain.ts';
+import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
+import { MemoryVault } from '../../fakes/memory-vault.ts';
+import { buildBranch } from '../../support/chain/toy-network.ts';
+import { buildToyChain } from '../../support/chain/writer.ts';
+import { listTimesUpTo, NETWORK, writeChainRuns } from '../../support/growth/long-lives.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
+
+test('whichever object of a chain is lost or cut, it is called restorable only if a restore accepts it', async () => {
+  const vault = new MemoryVault();
+  const keys = generateKeys();
+  const now = new Date('2026-11-01T00:00:00Z');
+  await writeChainRuns({ vault, keys, node: 'one' }, await buildToyChain(buildBranch(3, 1)), listTimesUpTo(now, 3, 6));
+  const publicKeys = [keys.publicKey];
+  const ports = {
+    vault,
+    now,
+    network: NETWORK,
+    lookupProtocol: getProtocol,
+    readTrust: () => loadPinnedAndEndorsedKeys(vault, publicKeys),
+    verifySnapshots: async () => [],
+    inspectSecret: async () => ({}),
+  };
+  const harmless: string[] = [];
+  for (const [key, bytes] of [...vault.objects].filter(([each]) => each.startsWith('chain/'))) {
+    vault.objects.delete(key);
+    const { usable } = await readChainBackups('one', ports);
+    if (usable?.id === 'one/3') {
+      await readValidHistory('one', { vault, publicKeys });
+      harmless.push(key);
+    }
+    vault.objects.set(key, bytes);
+  }
+  const [oldest = ''] = [...vault.objects.keys()].filter((key) => key.endsWith('.rlp'));
+  vault.objects.set(oldest, Uint8Array.of(1));
+  expect(await readChainBackups('one', ports)).toMatchObject({ rejections: [{ cause: 'damaged' }] });
+  expect(harmless).toEqual([
+    'chain/one/runs/2026-10-31T12:00:00Z/1/agreement.json',
+    'chain/one/runs/2026-10-31T18:00:00Z/1/agreement.json',
+  ]);
+});
