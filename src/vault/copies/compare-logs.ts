@@ -1,4 +1,7 @@
+import { ChainManifest } from '../../core/chain/chain.ts';
 import { defineError } from '../../core/errors.ts';
+import { tryParseJson } from '../../core/json.ts';
+import { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import {
@@ -66,13 +69,24 @@ export async function compareLog(vault: Vault, copy: Vault, log: Log): Promise<L
     const key = log.keyOf(common);
     const [own, other] = await Promise.all([vault.get(key), copy.get(key)]);
     if (own === undefined || other === undefined || Buffer.compare(own, other) !== 0) {
-      if (!(await isAsSigned(copy, key, other))) return result('copy-damaged', common);
+      // A copy of our entry has our signature beside it, even if its bytes have changed.
+      const isOtherBranch =
+        (await isAsSigned(copy, key, other)) ||
+        (own !== undefined && isManifest(other) && !(await isAsSigned(copy, key, own)));
+      if (!isOtherBranch) return result('copy-damaged', common);
       return result((await isAsSigned(vault, key, own)) ? 'forked' : 'vault-damaged', common);
     }
   }
   if (theirs <= ours) return result('contained', common);
   const newest = log.keyOf(theirs);
-  return result((await isAsSigned(copy, newest, await copy.get(newest))) ? 'behind' : 'copy-damaged', theirs);
+  const bytes = await copy.get(newest);
+  return result(isManifest(bytes) || (await isAsSigned(copy, newest, bytes)) ? 'behind' : 'copy-damaged', theirs);
+}
+
+/** A manifest whose signature is lost still shows that the copy has a backup that the vault lacks. */
+function isManifest(bytes: Uint8Array | undefined): boolean {
+  const json = bytes && tryParseJson(bytes);
+  return Manifest.safeParse(json).success || ChainManifest.safeParse(json).success;
 }
 
 /** Tells damage from another branch without a public key: a signature's name has the digest of its document. */

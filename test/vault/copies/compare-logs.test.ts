@@ -1,0 +1,18 @@
+import { expect, test } from '@jest/globals';
+import { compareLog, getNodeLogs } from '../../../src/vault/copies/compare-logs.ts';
+import { MemoryVault } from '../../fakes/memory-vault.ts';
+import { generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
+
+test('a copy that is ahead stays so when it loses the signature of its newest manifest', async () => {
+  const keys = generateKeys();
+  const vault = new MemoryVault();
+  const copy = new MemoryVault();
+  const compare = async () => (await compareLog(vault, copy, getNodeLogs('toy-1').sets)).state;
+  await runToyBackup({ vault, keys }, 'common');
+  for (const [key, bytes] of vault.objects) copy.objects.set(key, bytes);
+  await runToyBackup({ vault: copy, keys }, 'only-in-the-copy');
+  for (const key of copy.objects.keys()) if (key.includes('/manifests/00000002-')) copy.objects.delete(key);
+  expect(await compare()).toBe('behind');
+  await runToyBackup({ vault, keys }, 'only-in-the-vault');
+  expect(await compare()).toBe('forked');
+});
