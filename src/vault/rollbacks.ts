@@ -1,8 +1,10 @@
 import { toInstant } from '../core/names.ts';
 import type { Clock } from '../core/ports.ts';
+import type { RestoreEntry } from '../core/restore/restore-log.ts';
 import type { Manifest } from '../core/sets/manifest.ts';
-import { getReadingIfKnown } from '../core/sets/positions.ts';
+import { getReadingIfKnown, type Reading } from '../core/sets/positions.ts';
 import { listPositionDrops, Rollback } from '../core/sets/rollback.ts';
+import { isInFuture } from '../core/time/future.ts';
 import type { Vault } from '../core/vault.ts';
 import { putDocumentIfAbsent, readDocument } from './documents.ts';
 import { getManifestKey, getRollbackKey, getRollbacksPrefix } from './layout.ts';
@@ -73,7 +75,7 @@ export async function recordRollbackIfPositionFell(
     );
     if (drops.length > 0) {
       const capturedAt = Math.min(...positions.map(({ startedAt }) => Date.parse(startedAt)));
-      if (await wasRestoredSince(vault, node, capturedAt)) return;
+      if (await isExplainedByRestore(ports, node, capturedAt, unchecked)) return;
       await appendRollback(ports, { node, seq: earlier.value.seq, manifest: earlier.sha256, drops });
     }
     for (const { component, isImported } of positions) if (!isImported) unchecked.delete(component);
@@ -96,10 +98,42 @@ async function readPositions(vault: Vault, components: Manifest['components']) {
   return positions.flat();
 }
 
-async function wasRestoredSince(vault: Vault, node: string, time: number): Promise<boolean> {
+/**
+ * Whether a restore since `time` explains the present positions. It does not if they are below those of the backup that
+ * was restored: then the node has gone back afterwards.
+ */
+async function isExplainedByRestore(
+  { vault, clock }: RollbackPorts,
+  node: string,
+  time: number,
+  present: ReadonlyMap<string, Reading>,
+): Promise<boolean> {
+  const now = clock.now();
+  // An entry from a clock that was ahead would explain every fall until its date.
+  const isSince = (at: string) =>
+    Date.parse(at) >= time && (!isInFuture(new Date(at), now) || isInFuture(new Date(time), now));
   for await (const { value } of readRestoresNewestFirst(vault, node)) {
-    if (['restored', 'undone', 'moved'].includes(value.act) && Date.parse(value.at) >= time) return true;
+    if (['restored', 'undone', 'moved'].includes(value.act) && isSince(value.at))
+      return !(await isBelowRestoredBackup(vault, value, present));
   }
   const takeover = await readOrAddFinding([], node, () => readNewestTakeover(vault, node));
-  return takeover !== undefined && Date.parse(takeover.at) >= time;
+  return takeover !== undefined && isSince(takeover.at);
+}
+
+async function isBelowRestoredBackup(
+  vault: Vault,
+  { act, node, set = '', manifest, databases = [] }: RestoreEntry,
+  present: ReadonlyMap<string, Reading>,
+): Promise<boolean> {
+  const seq = Number(set.split('/')[1]);
+  if (act !== 'restored' || !(seq > 0)) return false;
+  const restored = await readOrAddFinding([], set, () => readManifest(vault, node, seq));
+  if (restored === undefined || restored.sha256 !== manifest) return false;
+  // A restore to a point in time takes only its settings from the backup.
+  const fromBackup = restored.value.components.filter(({ component }) =>
+    databases.some((each) => each.component === component && each.to === undefined),
+  );
+  return (await readPositions(vault, fromBackup)).some(
+    ({ component, reading }) => listPositionDrops(component, reading, present.get(component)).length > 0,
+  );
 }

@@ -1,7 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import { NetworkName, NodeName, Sha256, toInstant } from '../../src/core/names.ts';
+import type { RestoreEntry } from '../../src/core/restore/restore-log.ts';
 import type { Run } from '../../src/core/sets/run.ts';
 import { toSlot } from '../../src/core/time/schedule.ts';
+import { readManifest } from '../../src/vault/manifests.ts';
 import { appendRestoreEntry } from '../../src/vault/restores.ts';
 import { acceptOpenRollbacks, readOpenRollbacks } from '../../src/vault/rollbacks.ts';
 import { applyRetention, planRetention } from '../../src/vault/sets/retain.ts';
@@ -28,7 +30,7 @@ function createNode() {
     backUp: (n: number, readings: Parameters<typeof runToyBackup>[3], changes: Partial<Run> = {}) =>
       runToyBackup({ vault, keys, now: () => day(n) }, toSlot(day(n)), changes, readings),
     listKept: async () => (await readOpenRollbacks(vault, 'toy-1')).map(({ seq }) => seq),
-    recordRestore: (n: number) =>
+    recordRestore: (n: number, fields: Partial<RestoreEntry> = {}) =>
       appendRestoreEntry(vault, keys.signer, {
         network: NetworkName.parse('toy-net'),
         node: NodeName.parse('toy-1'),
@@ -37,6 +39,7 @@ function createNode() {
         at: toInstant(day(n)),
         user: 'ann',
         by: 'ann',
+        ...fields,
       }),
     expire: async () => {
       const request = { vault, node: 'toy-1', keep: { keepLast: 1 }, timeZone: 'UTC', now: day(20) };
@@ -77,6 +80,28 @@ describe('a position that falls', () => {
     expect(await listKept()).toEqual([]);
     await backUp(4, at(6));
     expect(await listKept()).toEqual([2]);
+  });
+
+  test.each([
+    [100, []],
+    [99, [2]],
+  ])('to %i is explained by a restore only down to the restored backup', async (end, kept) => {
+    const { vault, backUp, listKept, recordRestore } = createNode();
+    await backUp(1, at(100));
+    await backUp(2, at(207));
+    const manifest = Sha256.parse((await readManifest(vault, 'toy-1', 1))?.sha256);
+    const databases = [{ component: 'ledger', database: 'ledger', keptAs: null }];
+    await recordRestore(3, { set: 'toy-1/1', manifest, databases });
+    await backUp(4, at(end));
+    expect(await listKept()).toEqual(kept);
+  });
+
+  test('is not explained by a restore that is dated in the future', async () => {
+    const { backUp, listKept, recordRestore } = createNode();
+    await recordRestore(19);
+    await backUp(1, at(207));
+    await backUp(2, at(6));
+    expect(await listKept()).toEqual([1]);
   });
 
   test('is no rollback if the backup only overlapped with a later one', async () => {
