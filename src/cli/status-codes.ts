@@ -1,4 +1,4 @@
-import { type Assessment } from '../core/findings.ts';
+import type { Assessment, Severity } from '../core/findings.ts';
 import type { Status } from '../vault/verify/verify.ts';
 import type { CommandResult } from './command.ts';
 import type { ExitCode } from './exit-codes.ts';
@@ -10,10 +10,13 @@ export const STATUS_CODES: Readonly<Record<Status, Pick<CommandResult, 'exit' | 
   unknown: { exit: 3, code: 'UNKNOWN' },
 };
 
+const isUndecided = (alarm: string, severity: Severity): boolean =>
+  severity === 'unknown' || (severity === 'warn' && alarm === 'CHECK_FAILED');
+
 /** The exit code for an assessment that needs attention. */
 export function getCheckExitCode({ findings, recovery }: Assessment): ExitCode {
   const isCertain =
-    findings.some(({ alarm, severity }) => alarm !== undefined && severity !== 'unknown') ||
+    findings.some(({ alarm, severity }) => alarm !== undefined && !isUndecided(alarm, severity)) ||
     recovery.some(({ restorable }) => restorable === 'no');
   return isCertain ? 1 : 3;
 }

@@ -17,7 +17,7 @@ import { readOpenRollbacks } from '../rollbacks.ts';
 import { buildBackupGuardFromRestoreLog } from '../sets/backup-guard.ts';
 import type { Inspector } from './inspect.ts';
 import { getLossSeconds } from './inspect.ts';
-import type { CheckedNode } from './ports.ts';
+import type { CheckedNode, Rejection } from './ports.ts';
 import type { CheckJob } from './run.ts';
 
 /** A check of one node that needs no config, so that the watchdog on AWS runs it too. */
@@ -29,9 +29,16 @@ export interface VaultCheck extends CheckInfo {
 const formatBackupRemedy = (node: string): string =>
   `Run \`ledgerhold backup --node ${node}\`, and check that its schedule runs.`;
 
+/** A new run mends neither a chain's history nor a fork. */
+function formatRejectionRemedy({ name, kind }: CheckedNode, rejection: Rejection | undefined): string {
+  if (kind === 'chain' && rejection?.cause === 'damaged') return VERIFY_REMEDY;
+  if (rejection?.cause !== 'conflict') return formatBackupRemedy(name);
+  return `Check that this machine’s clock is right. If ${name} has forked, run \`ledgerhold restore plan --lost ${name}\`. Then run \`ledgerhold backup --node ${name}\`.`;
+}
+
 const getAgeSeconds = (instant: Date, now: Date): number => (now.getTime() - instant.getTime()) / 1000;
 
-const restorableCheck: VaultCheck = {
+export const restorableCheck: VaultCheck = {
   id: 'restorable',
   title: 'restore point',
   needs: 'vault',
@@ -41,7 +48,8 @@ const restorableCheck: VaultCheck = {
     const { name } = node;
     const schedule = await inspector.readSchedule(node);
     const { newest, usable, fitting, rejections, doubt, isCatchingUp } = await inspector.readBackups(node);
-    const remedy = formatBackupRemedy(name);
+    const [rejection] = rejections;
+    const remedy = formatRejectionRemedy(node, rejection);
     const limit = schedule?.enabled === true ? schedule.everySeconds * RPO_FACTOR : Number.POSITIVE_INFINITY;
     const isRecent = (at: Date | undefined) =>
       at !== undefined && !isInFuture(at, now) && getAgeSeconds(at, now) <= limit;
@@ -54,7 +62,6 @@ const restorableCheck: VaultCheck = {
       const isLate = schedule?.enabled === true && !isExpected && !isRecent(schedule.since);
       return [{ ...toWarnFinding(`${name} has no backup yet`, remedy), ...(isLate && { alarm: 'RPO_EXCEEDED' }) }];
     }
-    const [rejection] = rejections;
     if (usable === undefined) {
       const text = `${name} cannot be restored: ${rejection?.text}`;
       // The next run ends these two by itself, and `doctor` is run before it.
@@ -72,13 +79,30 @@ const restorableCheck: VaultCheck = {
         ? toProblem(Number.isFinite(limit) ? `${text}; the limit is ${formatSeconds(limit)}` : text)
         : toOkFinding(text),
       ...(rejection?.cause === 'other-source' ? [toOtherSourceFinding(name, rejection.text)] : []),
-      ...(doubt === undefined ? [] : [toWarnFinding(`${usable.id}: ${doubt}`, 'Check it where that is possible.')]),
+      ...(doubt === undefined ? [] : [toDoubtFinding(`${usable.id}: ${doubt}`, schedule?.enabled === true)]),
+      ...(isOverdue ? [] : await checkLossWithSources(node, inspector)),
       ...(unfit === undefined
         ? []
         : [toWarnFinding(`no recent backup of ${name} fits if its source is lost too: ${unfit.text}`, FIT_REMEDY)]),
     ];
   },
 };
+
+/** A scheduled node that may not be restorable needs a person, so somebody must be notified. */
+const toDoubtFinding = (text: string, isScheduled: boolean): CheckFinding => ({
+  ...toWarnFinding(text, 'Give this machine the access, or check it where that is possible.'),
+  ...(isScheduled && { alarm: 'CHECK_FAILED' }),
+});
+
+/** The answer names an older backup if the newest does not fit its sources' backups. That one must be recent too. */
+async function checkLossWithSources(node: CheckedNode, inspector: Inspector): Promise<CheckFinding[]> {
+  const { fitting } = await inspector.readBackups(node);
+  const { lossSeconds = Number.POSITIVE_INFINITY, maxLossSeconds } = await inspector.readRecovery(node);
+  if (fitting === undefined || maxLossSeconds === undefined || lossSeconds <= maxLossSeconds) return [];
+  const text = `${node.name}: ${fitting.id} is its newest backup that fits those of ${fitting.sourceNodes.join(', ')}, and would lose more than ${formatSeconds(maxLossSeconds)}`;
+  const commands = fitting.sourceNodes.map((source) => `\`ledgerhold backup --node ${source}\``);
+  return [toFailFinding(text, `Run ${commands.join(' and ')}: a source’s backup must be newer than its readers’.`)];
+}
 
 const toOtherSourceFinding = (node: string, text: string): CheckFinding => ({
   ...toWarnFinding(

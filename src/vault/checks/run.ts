@@ -2,7 +2,6 @@ import type { CheckFinding, CheckInfo, CheckResult } from '../../core/checks/res
 import { toErrorFinding } from '../../core/checks/results.ts';
 import { defineError } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
-import type { Check } from '../../features/checks/check.ts';
 
 /** One check of one subject. */
 export interface CheckJob {
