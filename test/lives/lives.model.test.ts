@@ -1,0 +1,47 @@
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import type { BugName } from '../support/lives/bugs.ts';
+import { formatFailure, type Simulator, startSimulator } from '../support/lives/run.ts';
+import { listSeeds } from '../support/seeds.ts';
+
+/** The gate runs a fifth of the other models' seeds, but all of these. */
+const MIN_LIVES = 2000;
+
+const isOneLife = process.env['SEED'] !== undefined;
+const listFirstSeeds = (count: number) => Array.from({ length: count }, (_, n) => n + 1);
+const seeds = isOneLife ? listSeeds(1) : listFirstSeeds(Math.max(MIN_LIVES, listSeeds(MIN_LIVES).length));
+
+let simulator: Simulator;
+beforeAll(async () => {
+  simulator = await startSimulator(isOneLife ? 1 : 2);
+});
+afterAll(() => simulator.close());
+
+test('no life breaks an oracle', async () => {
+  const { lives, failures, counts } = await simulator.run(seeds, { isVerbose: isOneLife });
+  expect(failures.slice(0, 3).map(formatFailure).join('\n\n')).toBe('');
+  expect(lives).toBe(seeds.length);
+  // Lives in which something never happens say nothing about it.
+  const rare = Object.entries(counts).filter(([, count]) => count < 10);
+  expect(isOneLife ? [] : rare).toEqual([]);
+});
+
+/** The oracles that may be the first to catch each bug. */
+const CAUGHT_BY: Record<BugName, RegExp> = {
+  'a date in the future counts as fresh': /loses at most|is not green/,
+  'the loss is stated too low': /loses at most/,
+  'a deleted snapshot is ignored': /restore succeeds/,
+  'a deleted file is ignored': /restore succeeds/,
+  'retention ignores the hold of a rollback': /good copy/,
+  'a node that went back is not noticed': /good copy|is not green/,
+  'accept-rollback does not end the alarm': /becomes green/,
+  'a copy writes into a second vault that is ahead': /good copy|is not green/,
+  'a member that is ahead is not noticed': /good copy|is not green/,
+  'backups stop after the clock steps back': /go on by themselves/,
+  'a check waits for a frozen node for ever': /no wait without a limit/,
+  'the dead man’s switch is pinged after every run': /restore succeeds/,
+};
+
+test.each(Object.entries(CAUGHT_BY))('the lives catch this bug: %s', async (bug, oracle) => {
+  const { failures } = await simulator.run(listFirstSeeds(MIN_LIVES), { bug: bug as BugName });
+  expect(failures[0]?.oracle).toMatch(oracle);
+});

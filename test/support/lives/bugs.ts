@@ -1,0 +1,44 @@
+import { isInFuture } from '../../../src/core/time/future.ts';
+import { hasBackupForDueSlot } from '../../../src/features/serve/due-slot.ts';
+import { pingIfAllIsWell } from '../../../src/features/serve/monitor.ts';
+import { createSnapshotExistenceVerifier } from '../../../src/features/verify/snapshots.ts';
+import { getLossSeconds } from '../../../src/vault/checks/inspect.ts';
+import { withTimeLimit } from '../../../src/vault/checks/run.ts';
+import { compareLog } from '../../../src/vault/copies/compare-logs.ts';
+import { detectSignedManifestOnlyAtMember } from '../../../src/vault/members/newer-copy.ts';
+import { acceptOpenRollbacks, recordRollbackIfPositionFell } from '../../../src/vault/rollbacks.ts';
+import { readActiveHolds } from '../../../src/vault/sets/holds.ts';
+import { verifySize } from '../../../src/vault/verify-size.ts';
+import { replaceFunction } from './seams.ts';
+
+/** Bugs that the lives must find. Each function puts one into the product, and returns what takes it out again. */
+export const BUGS = {
+  'a date in the future counts as fresh': () => replaceFunction(isInFuture, () => () => false),
+  'the loss is stated too low': () =>
+    replaceFunction(getLossSeconds, (real) => (backup, now) => real(backup, new Date(now.getTime() - 3_600_000))),
+  'a deleted snapshot is ignored': () => replaceFunction(createSnapshotExistenceVerifier, () => () => async () => []),
+  'a deleted file is ignored': () => replaceFunction(verifySize, () => () => []),
+  'retention ignores the hold of a rollback': () => replaceFunction(readActiveHolds, () => async () => new Map()),
+  'a node that went back is not noticed': () => replaceFunction(recordRollbackIfPositionFell, () => async () => {}),
+  'accept-rollback does not end the alarm': () => replaceFunction(acceptOpenRollbacks, () => async () => []),
+  'a copy writes into a second vault that is ahead': () =>
+    replaceFunction(compareLog, (real) => async (...args) => ({ ...(await real(...args)), state: 'contained' })),
+  'a member that is ahead is not noticed': () =>
+    replaceFunction(detectSignedManifestOnlyAtMember, () => async () => undefined),
+  'backups stop after the clock steps back': () =>
+    replaceFunction(hasBackupForDueSlot, () => async (manifests, slot) => {
+      for await (const { value } of manifests) return value.sealedAt >= slot;
+      return false;
+    }),
+  'a check waits for a frozen node for ever': () =>
+    replaceFunction(withTimeLimit, () => (_seconds, _signal, work) => work(new AbortController().signal)),
+  'the dead man’s switch is pinged after every run': () =>
+    replaceFunction(
+      pingIfAllIsWell,
+      () =>
+        (_, { ping }, signal) =>
+          ping(signal),
+    ),
+};
+
+export type BugName = keyof typeof BUGS;

@@ -1,0 +1,49 @@
+import { LedgerholdError } from '../../../src/core/errors.ts';
+import type { Assessment } from '../../../src/core/findings.ts';
+import { assessNetwork } from '../../../src/features/checks/assess.ts';
+import { type Context, createContext } from '../../../src/features/shared/context.ts';
+import { loadConfig } from './config.ts';
+import { switchToProcess } from './ports.ts';
+import { KILLED, Process } from './process.ts';
+import type { World } from './world.ts';
+
+/** Runs a use case as a new process. An error that it reports is a result; any other one is a bug, and rejects. */
+export async function runCommand<T>(
+  world: World,
+  useCase: (ctx: Context) => Promise<T>,
+  killAfterChanges?: number,
+): Promise<T | LedgerholdError | typeof KILLED> {
+  const process = new Process(world, killAfterChanges);
+  switchToProcess(process);
+  const loaded = loadConfig(world.setup);
+  const ctx = createContext(
+    {
+      actor: 'operator',
+      clock: process,
+      signal: new AbortController().signal,
+      childEnv: {},
+      report: ({ message }) => void (world.isVerbose && world.story.push(`    ${message}`)),
+      resolvePath: loaded.path,
+      formatCommand: (argv) => ['ledgerhold', ...argv].join(' '),
+    },
+    loaded,
+  );
+  return process.drive(
+    useCase(ctx).catch((error: unknown) => {
+      if (error instanceof LedgerholdError) return error;
+      throw error;
+    }),
+  );
+}
+
+export const hasSucceeded = <T>(result: T | LedgerholdError | typeof KILLED): result is T =>
+  result !== KILLED && !(result instanceof LedgerholdError);
+
+export const describeFailure = (result: LedgerholdError | typeof KILLED): string =>
+  result === KILLED ? 'killed' : `${result.name}: ${result.message}`;
+
+/** What `status --check` says. */
+export async function readStatus(world: World): Promise<Assessment> {
+  const assessment = await runCommand(world, assessNetwork);
+  return hasSucceeded(assessment) ? assessment : world.fail('status answers', describeFailure(assessment));
+}

@@ -1,0 +1,54 @@
+import { parseConfig } from '../../../src/config/parse.ts';
+import type { LoadedConfig } from '../../../src/features/shared/config.ts';
+import { memoize } from '../../../src/vault/checks/run.ts';
+import { CHAIN, HOUR, SEQUENCER, type Setup, VALIDATOR } from './world.ts';
+
+export const NETWORK = 'acme';
+export const INTERVAL = 6 * HOUR;
+export const getComponent = (node: string): string => (node === VALIDATOR ? 'participant' : 'sequencer');
+
+/** No life contacts these addresses: `ports.ts` stands in for them. */
+function buildNode(name: string, { hasSnapshots }: Setup): object {
+  if (name === CHAIN) {
+    const rpc = 'http://chain.invalid';
+    const nodes = { monitor: { rpc }, validators: [{ name: 'one', rpc }] };
+    return { name, protocol: 'ethereum', client: 'geth', enabled: true, timesADay: 4, compression: 'none', ...nodes };
+  }
+  const isOnVolume = hasSnapshots && name !== SEQUENCER;
+  const postgres = {
+    url: `postgres://backup@${name}.invalid/ledger`,
+    ...(isOnVolume && { volume: { namespace: 'ledger', claim: 'data' } }),
+  };
+  return {
+    name,
+    protocol: 'canton',
+    every: '6h',
+    components: { [getComponent(name)]: { postgres } },
+    ...(isOnVolume && { quiesce: { stop: 'true', start: 'true' } }),
+  };
+}
+
+export const loadConfig = (setup: Setup): LoadedConfig =>
+  parseOnce(
+    JSON.stringify({
+      network: NETWORK,
+      vault: { folder: 'vault' },
+      ...(setup.hasSecondVault && { secondVault: { folder: 'second' } }),
+      signing: { keyFile: 'signing.pem' },
+      encryption: 'none',
+      retention: { keepLast: setup.keepLast },
+      nodes: setup.nodes.map((name) => buildNode(name, setup)),
+    }),
+  );
+
+const refuseSecret = () => Promise.reject(new Error('a life has no secrets'));
+
+const parseOnce = memoize(
+  (configText: string): LoadedConfig => ({
+    configFile: 'ledgerhold.yaml',
+    configText,
+    config: parseConfig('ledgerhold.yaml', configText),
+    path: (path) => (path.startsWith('/') ? path : `/life/${path}`),
+    secrets: { env: {}, readFile: refuseSecret, secretsManager: refuseSecret },
+  }),
+);

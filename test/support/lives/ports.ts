@@ -1,0 +1,225 @@
+import { Socket } from 'node:net';
+import { NodeBehind } from '../../../src/core/chain/chain.ts';
+import type { Destination } from '../../../src/core/members/delivery.ts';
+import { createTamperedFault, MemberRefused, MemberUnavailable } from '../../../src/core/members/delivery.ts';
+import type { Reading } from '../../../src/core/sets/positions.ts';
+import { Captured, CaptureFailed } from '../../../src/core/sets/receipts.ts';
+import { VOLUME_FACT } from '../../../src/core/sets/volumes.ts';
+import type { LocalCapture } from '../../../src/features/backup/capture/captures.ts';
+import { openConfiguredChain } from '../../../src/features/backup/chain/source.ts';
+import {
+  describeUnreadableServiceState,
+  findErrorIfNodeHalted,
+  restartStoppedNodesOrWarn,
+} from '../../../src/features/backup/halted-nodes.ts';
+import { createComponentCaptureFactory } from '../../../src/features/backup/node-captures.ts';
+import { listBackupWarnings } from '../../../src/features/backup/warnings.ts';
+import { listConfiguredCheckedNodes } from '../../../src/features/checks/checked-nodes.ts';
+import { positionsCheck } from '../../../src/features/checks/positions.ts';
+import { CHECKS } from '../../../src/features/checks/registry.ts';
+import { assertNoVaultOrMemberFolderOverlap } from '../../../src/features/members/folders.ts';
+import { createDestinationOpener } from '../../../src/features/members/open-destination.ts';
+import { readCurrentPosition, withDatabaseSnapshot } from '../../../src/features/restore/plan/parts.ts';
+import { createDeadMansSwitchPorts } from '../../../src/features/serve/alarm-setup.ts';
+import { openVolumeJanitor } from '../../../src/features/shared/node-snapshots.ts';
+import { createStateStore, probeStateFolder } from '../../../src/features/shared/state.ts';
+import { assertDiskStillMounted, openWritableVault } from '../../../src/features/shared/vaults.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { createFolderJanitor, createFolderVault } from '../../../src/local/folder-vault.ts';
+import { assertSpaceForNextSet } from '../../../src/local/free-space.ts';
+import { withHangingDiskGuard } from '../../../src/local/hanging-disk.ts';
+import { createLeaseHolderId, isHolderProcessCertainlyDead } from '../../../src/local/holder.ts';
+import { refillReserveFile } from '../../../src/local/reserve.ts';
+import { pause } from '../../../src/local/timers.ts';
+import { buildBranch, createToySource, ToyNode } from '../chain/toy-network.ts';
+import { buildToyChain, type ToyChain } from '../chain/writer.ts';
+import { getComponent } from './config.ts';
+import type { Process } from './process.ts';
+import { replaceFunction } from './seams.ts';
+import { installShortcuts } from './shortcuts.ts';
+import { collectBytes, openStoreAsVault } from './store.ts';
+import { CHAIN, type Member, SEQUENCER, VALIDATOR } from './world.ts';
+
+/** The command that runs now. Commands of a life never overlap. */
+let running: Process;
+export function switchToProcess(process: Process): void {
+  running = process;
+}
+
+/** The blocks of every life's chain. No life gets to the last one. */
+export const TOY_CHAIN: ToyChain = await buildToyChain(buildBranch(100, 1));
+
+/** Puts the running life's world in the place of the disk, the nodes, the members and the timers. */
+export async function installPorts(): Promise<void> {
+  Socket.prototype.connect = () => {
+    throw new Error('a life has no network');
+  };
+  installTimers();
+  installMachine();
+  installNodes();
+  replaceFunction(createDestinationOpener, () => async () => ({ member }) => {
+    const found = running.world.members.get(member);
+    if (found === undefined) throw new Error(`the life has no member ${member}`);
+    return openDestination(found, running);
+  });
+  await installShortcuts();
+}
+
+function installTimers(): void {
+  Object.assign(globalThis, {
+    setTimeout: (wake: () => void, ms?: number) => running.startTimer(wake, ms),
+    clearTimeout: (timer: unknown) => running.stopTimer(timer),
+  });
+  AbortSignal.timeout = (ms) => {
+    const controller = new AbortController();
+    running.startTimer(() => controller.abort(new DOMException('timed out', 'TimeoutError')), ms);
+    return controller.signal;
+  };
+}
+
+const doNothing = async () => undefined;
+
+function installMachine(): void {
+  const open = (path: string) =>
+    openStoreAsVault(path.endsWith('second') ? running.world.second : running.world.vault, running);
+  replaceFunction(createFolderVault, () => open);
+  replaceFunction(createFolderJanitor, () => open);
+  replaceFunction(openWritableVault, () => async (location) => open(location.folder ?? ''));
+  replaceFunction(withHangingDiskGuard, () => (_, signal, work) => work(signal));
+  replaceFunction(assertDiskStillMounted, () => doNothing);
+  replaceFunction(assertSpaceForNextSet, () => doNothing);
+  replaceFunction(refillReserveFile, () => doNothing);
+  replaceFunction(probeStateFolder, () => doNothing);
+  replaceFunction(assertNoVaultOrMemberFolderOverlap, () => doNothing);
+  replaceFunction(restartStoppedNodesOrWarn, () => doNothing);
+  replaceFunction(findErrorIfNodeHalted, () => doNothing);
+  replaceFunction(describeUnreadableServiceState, () => () => undefined);
+  replaceFunction(listBackupWarnings, () => async () => []);
+  replaceFunction(createStateStore, () => (_, name) => {
+    const process = running;
+    const { stateFiles } = process.world;
+    return {
+      read: async () => stateFiles.get(name),
+      write: (value) => process.change(() => void stateFiles.set(name, value)),
+    };
+  });
+  // The config is as old as the life.
+  replaceFunction(
+    listConfiguredCheckedNodes,
+    (real) => (ctx, prepare) => real(ctx, prepare, new Date(running.world.bornAt)),
+  );
+  replaceFunction(createLeaseHolderId, () => () => `process-${running.world.story.length}`);
+  replaceFunction(isHolderProcessCertainlyDead, () => (holder) => holder !== createLeaseHolderId());
+  replaceFunction(createDeadMansSwitchPorts, () => () => ({
+    ping: async () => void Object.assign(running.world, { hasPinged: true }),
+  }));
+}
+
+/** How long the clients of databases and chains wait for a frozen node. It is longer than a turn of the scheduler. */
+const FROZEN_TIMEOUT_SECONDS = 330;
+
+function installNodes(): void {
+  // The other checks of running nodes speak their protocols, and have tests with real servers.
+  for (const check of CHECKS)
+    if (check.needs === 'node' && check.id !== positionsCheck.id) Object.assign(check, { appliesTo: () => false });
+  replaceFunction(withDatabaseSnapshot, () => (_source, _environment, work) => work(async () => ({}) as never));
+  replaceFunction(readCurrentPosition, () => async (_, { node }) => {
+    if (running.world.frozen.has(node.name)) await new Promise(() => {});
+    return readPosition(node.name);
+  });
+  replaceFunction(
+    createComponentCaptureFactory,
+    () =>
+      (_, { node }) =>
+      () =>
+        createCapture(node.name, running),
+  );
+  replaceFunction(openVolumeJanitor, () => async (_ctx, _config, node) => {
+    const process = running;
+    const { snapshots, setup } = process.world;
+    if (!setup.hasSnapshots || node !== VALIDATOR) return undefined;
+    return {
+      list: async () => ({ snapshots: [...snapshots.values()], places: new Set(['ledger']) }),
+      remove: ({ id }) => process.change(() => void snapshots.delete(id)),
+    };
+  });
+  replaceFunction(openConfiguredChain, () => async () => {
+    const { blockCount, frozen } = running.world;
+    const chain = { blocks: TOY_CHAIN.blocks.slice(0, blockCount), hashes: TOY_CHAIN.hashes.slice(0, blockCount) };
+    const source = createToySource(new ToyNode('monitor', chain));
+    if (!frozen.has(CHAIN)) return source;
+    const hang = async () => {
+      await pause(30, new AbortController().signal);
+      throw new NodeBehind('the monitor does not answer', 'Restart the node.');
+    };
+    return { ...source, agree: hang, fetchHeight: hang, queryValidators: hang };
+  });
+}
+
+function readPosition(node: string): Reading {
+  const value = String((running.world.getEvents(node).at(-1) ?? 0) * 1000);
+  const name = node === SEQUENCER ? 'position' : 'sequenced-ts';
+  const counter = { name, scope: 'global', value, unit: 'microseconds', source: 'life' } as const;
+  return { status: 'known', role: getComponent(node), identity: node, counters: [counter] };
+}
+
+function createCapture(node: string, process: Process): LocalCapture {
+  const { world } = process;
+  return {
+    source: { kind: 'postgres', at: `postgres://${node}.invalid:5432/ledger` },
+    take: async ({ prefix, component, slot, fence }, { signal }) => {
+      if (world.frozen.has(node)) {
+        await pause(FROZEN_TIMEOUT_SECONDS, signal);
+        throw new CaptureFailed(`${node} does not answer`, 'Restart the node.');
+      }
+      const { trueTime, clockTime } = world;
+      const key = `${prefix}${component}.dump`;
+      const events = world.getEvents(node);
+      const reading = readPosition(node);
+      const snapshot = world.setup.hasSnapshots && node === VALIDATOR ? `ledger/data-${trueTime}` : undefined;
+      if (snapshot !== undefined) {
+        const made = { kind: 'volume', id: snapshot, isReady: true, node, slot, fence } as const;
+        await process.change(() => world.snapshots.set(snapshot, made));
+      }
+      const body = Buffer.from(`${node} at ${trueTime}`);
+      await openStoreAsVault(world.vault, process).putOnce(key, body);
+      world.captures.set(key, { trueTime, clockTime, events, ...(snapshot && { snapshot }) });
+      const at = process.now().toISOString();
+      const stored = { size: body.length, sha256: sha256(body) };
+      return Captured.parse({
+        startedAt: at,
+        endedAt: at,
+        artifacts: [{ key, ...stored, content: 'pg_dump-custom', encodings: [], plain: stored }],
+        reading,
+        versions: {},
+        notes: snapshot === undefined ? {} : { [VOLUME_FACT]: snapshot },
+      });
+    },
+  };
+}
+
+function openDestination(member: Member, process: Process): Destination {
+  const { store } = member;
+  const vault = openStoreAsVault(store, process);
+  const assertPresent = () => {
+    if (member.isAway) throw new MemberUnavailable(`${store.url} does not answer`, 'Ask the member to bring it back.');
+  };
+  return {
+    url: store.url,
+    put: async ({ key, sha256: digest }, body) => {
+      assertPresent();
+      if (!store.has(key) && (await vault.putOnce(key, await collectBytes(body())))) return { outcome: 'written' };
+      if (sha256(store.get(key)?.bytes ?? new Uint8Array()) === digest) return { outcome: 'same' };
+      throw new MemberRefused(createTamperedFault(store.url, key));
+    },
+    read: async (key) => {
+      assertPresent();
+      return store.has(key) ? vault.read(key) : undefined;
+    },
+    mayRead: async () => true,
+    check: async () => {
+      assertPresent();
+      return [];
+    },
+  };
+}

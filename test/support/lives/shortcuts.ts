@@ -1,0 +1,49 @@
+import { hash } from 'node:crypto';
+import { parseAllowedMachine } from '../../../src/core/allowed-asl.ts';
+import type { Sha256 } from '../../../src/core/names.ts';
+import { createCalendar } from '../../../src/core/time/calendar.ts';
+import { readWorkflowDefinition } from '../../../src/features/backup/run-backup.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { computeKeyFingerprint, toCanonicalPem, verifySignature } from '../../../src/io/signatures.ts';
+import { createKeyFileSigner } from '../../../src/local/key-file-signer.ts';
+import { createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { memoize } from '../../../src/vault/checks/run.ts';
+import { parseCanonicalDocument } from '../../../src/vault/documents.ts';
+import { generateKeys } from '../sets/toy-sets.ts';
+import { replaceFunction } from './seams.ts';
+import { storedBytes } from './store.ts';
+
+/** Makes a life cheap without changing a result: caches pure functions, and signs with a keyed hash instead of ECDSA. */
+export async function installShortcuts(): Promise<void> {
+  const [backup, chain] = await Promise.all([readWorkflowDefinition('backup'), readWorkflowDefinition('chain')]);
+  replaceFunction(readWorkflowDefinition, () => async (name) => ({ backup, chain })[name]);
+  replaceFunction(parseAllowedMachine, (real) => memoize(real));
+  const keccak = await createKeccak256();
+  replaceFunction(createKeccak256, () => async () => keccak);
+  replaceFunction(computeKeyFingerprint, (real) => memoize(real));
+  replaceFunction(toCanonicalPem, (real) => memoize(real));
+
+  replaceFunction(createCalendar, (real) => memoize(real));
+
+  const digests = new WeakMap<Uint8Array, Sha256>();
+  replaceFunction(sha256, () => (bytes) => {
+    const digest = digests.get(bytes) ?? (hash('sha256', bytes) as Sha256);
+    if (storedBytes.has(bytes)) digests.set(bytes, digest);
+    return digest;
+  });
+  const documents = new WeakMap<Uint8Array, { readonly schema: unknown; readonly value: unknown }>();
+  replaceFunction(parseCanonicalDocument, (real) => (key, bytes, schema) => {
+    const known = documents.get(bytes);
+    const value = known?.schema === schema ? known.value : real(key, bytes, schema);
+    if (storedBytes.has(bytes)) documents.set(bytes, { schema, value });
+    return value;
+  });
+
+  const { signer, publicKey } = generateKeys();
+  const sign = (pem: string, bytes: Uint8Array) => Buffer.from(`${computeKeyFingerprint(pem)}${sha256(bytes)}`);
+  replaceFunction(createKeyFileSigner, () => async () => ({
+    ...signer,
+    sign: async (bytes) => sign(publicKey, bytes),
+  }));
+  replaceFunction(verifySignature, () => (pem, bytes, signature) => sign(pem, bytes).equals(signature));
+}

@@ -1,0 +1,40 @@
+import { parentPort } from 'node:worker_threads';
+import { BUGS, type BugName } from './bugs.ts';
+import { EVENTS } from './events.ts';
+import { type Failure, live } from './life.ts';
+import { installPorts } from './ports.ts';
+
+export interface Job {
+  readonly seeds: readonly number[];
+  readonly bug?: BugName;
+  /** Adds the product's log to the stories. */
+  readonly isVerbose?: boolean;
+}
+
+export interface Outcome {
+  lives: number;
+  readonly failures: Failure[];
+  /** How often each event happened and each oracle judged. */
+  readonly counts: Record<string, number>;
+}
+
+async function runJob({ seeds, bug, isVerbose = false }: Job): Promise<Outcome> {
+  const outcome: Outcome = { lives: 0, failures: [], counts: {} };
+  // So that an event that never happens is seen.
+  for (const name of Object.keys(EVENTS)) outcome.counts[`event: ${name}`] = 0;
+  // Stack traces cost a twentieth of the time.
+  Error.stackTraceLimit = isVerbose ? 20 : 0;
+  const removeBug = bug && BUGS[bug]();
+  for (const seed of seeds) {
+    const failure = await live(seed, outcome.counts, isVerbose);
+    outcome.lives += 1;
+    if (failure !== undefined) outcome.failures.push(failure);
+    if (failure !== undefined && bug !== undefined) break;
+  }
+  removeBug?.();
+  return outcome;
+}
+
+await installPorts();
+parentPort?.on('message', (job: Job) => void runJob(job).then((outcome) => parentPort?.postMessage(outcome)));
+parentPort?.postMessage('ready');

@@ -1,0 +1,219 @@
+import type { ManagedVolumeSnapshot } from '../../../src/core/sets/volumes.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { createSeededRandom, type SeededRandom } from '../numbers.ts';
+import { type Entry, Store } from './store.ts';
+
+export const MINUTE = 60_000;
+export const HOUR = 60 * MINUTE;
+export const DAY = 24 * HOUR;
+
+export const VALIDATOR = 'validator';
+export const SEQUENCER = 'sequencer';
+export const CHAIN = 'chain';
+
+/** What a life's config has. */
+export interface Setup {
+  readonly nodes: readonly string[];
+  readonly hasSecondVault: boolean;
+  /** Whether the validator is backed up by snapshots of a volume instead of dumps. */
+  readonly hasSnapshots: boolean;
+  readonly keepLast: number;
+}
+
+/** A database's content: the true times of its events. The validator reads the sequencer's. */
+export type Events = readonly number[];
+
+/** A time, and what the backup machine's clock showed at that time. */
+export interface Moment {
+  readonly trueTime: number;
+  readonly clockTime: number;
+}
+
+/** What a capture has really taken. */
+export interface Capture extends Moment {
+  readonly events: Events;
+  readonly snapshot?: string;
+}
+
+/** What is true of a backup, whatever its documents say. */
+export interface Backup extends Moment {
+  readonly id: string;
+  readonly node: string;
+  readonly seq: number;
+  readonly key: string;
+  readonly digest: string;
+  readonly previous: string | null;
+  /** The files with the data, for a chain from genesis on. */
+  readonly files: readonly string[];
+  /** Absent for a chain. */
+  readonly capture?: Capture;
+}
+
+export interface Member {
+  readonly store: Store;
+  isAway: boolean;
+  hasLeft: boolean;
+}
+
+export class OracleBroken extends Error {
+  readonly oracle: string;
+
+  constructor(oracle: string, message: string) {
+    super(message);
+    this.oracle = oracle;
+  }
+}
+
+/** The fields of manifests and records that say which files belong to a backup. */
+interface Cited {
+  readonly node: string;
+  readonly seq: number;
+  readonly previous: string | null;
+  readonly components?: readonly { readonly artifacts: readonly { readonly key: string }[] }[];
+  readonly records?: readonly { readonly key: string }[];
+}
+
+/** The ground truth of one life. */
+export class World {
+  readonly random: SeededRandom;
+  readonly setup: Setup;
+  readonly story: string[] = [];
+  readonly #counts: Record<string, number>;
+  readonly isVerbose: boolean;
+
+  trueTime: number;
+  /** How far the backup machine's clock is ahead. The nodes' clocks are right. */
+  clockOffset = 0;
+  readonly bornAt: number;
+
+  readonly vault = new Store('file:///life/vault');
+  readonly second = new Store('file:///life/second');
+  readonly members = new Map<string, Member>();
+  readonly snapshots = new Map<string, ManagedVolumeSnapshot & { readonly node: string }>();
+  readonly stateFiles = new Map<string, unknown>();
+  /** Earlier contents of the vault, which it can come back from. */
+  readonly images: { readonly entries: ReadonlyMap<string, Entry>; readonly deleted: World['deleted'] }[] = [];
+  /** Deleted files, of which a person can get the bytes back. */
+  deleted: { readonly store: Store; readonly key: string; readonly entry: Entry }[] = [];
+
+  readonly databases = new Map<string, Events>();
+  blockCount = 2;
+  readonly frozen = new Set<string>();
+  /** Nodes that have gone back and make no progress, with what they had before. */
+  readonly goneBack = new Map<string, Events>();
+  /** The last backups from before a node went back, from when a backup has seen the fall until a person accepts it. */
+  readonly held = new Set<Backup>();
+  readonly restores: { readonly from: Backup; readonly clockTime: number; readonly record: Entry | undefined }[] = [];
+
+  /** By the key of the file. */
+  readonly captures = new Map<string, Capture>();
+  /** By the manifest's digest. */
+  readonly backups = new Map<string, Backup>();
+  /** What the running command has written. */
+  written: { readonly store: Store; readonly key: string }[] = [];
+  hasPinged = false;
+
+  constructor(seed: number, counts: Record<string, number>, isVerbose: boolean) {
+    const random = createSeededRandom(seed);
+    this.random = random;
+    this.#counts = counts;
+    this.isVerbose = isVerbose;
+    const nodes = random.one([[VALIDATOR], [VALIDATOR], [VALIDATOR, SEQUENCER], [CHAIN], [CHAIN]]);
+    this.setup = {
+      nodes,
+      hasSecondVault: random.chance(0.5),
+      hasSnapshots: nodes.includes(VALIDATOR) && random.chance(0.35),
+      keepLast: 1 + random.below(2),
+    };
+    this.trueTime = this.bornAt = Date.parse('2027-01-01T00:00:00Z') + random.below(365 * 24 * 60) * MINUTE;
+    for (const node of [VALIDATOR, SEQUENCER]) this.databases.set(node, [this.trueTime - MINUTE]);
+  }
+
+  get clockTime(): number {
+    return this.trueTime + this.clockOffset;
+  }
+
+  get setNodes(): string[] {
+    return this.setup.nodes.filter((node) => node !== CHAIN);
+  }
+
+  getEvents = (node: string): Events => this.databases.get(node) ?? [];
+
+  count(name: string, by = 1): void {
+    this.#counts[name] = (this.#counts[name] ?? 0) + by;
+  }
+
+  tell(line: string): void {
+    this.story.push(`${new Date(this.trueTime).toISOString().slice(0, 16)} ${line}`);
+  }
+
+  fail(oracle: string, message: string): never {
+    throw new OracleBroken(oracle, message);
+  }
+
+  /** Lets time pass, in which the ledgers that run make progress. A validator that has forked stops. */
+  pass(ms: number): void {
+    this.trueTime += ms;
+    const runs = (node: string) => !this.frozen.has(node) && !this.goneBack.has(node);
+    if (runs(CHAIN)) this.blockCount += this.random.below(3);
+    if (runs(SEQUENCER)) this.databases.set(SEQUENCER, [...this.getEvents(SEQUENCER), this.trueTime - 1000]);
+    if (runs(VALIDATOR) && isPrefix(this.getEvents(VALIDATOR), this.getEvents(SEQUENCER)))
+      this.databases.set(VALIDATOR, this.getEvents(SEQUENCER));
+  }
+
+  /** Learns of a backup when its manifest is first written. */
+  notePut(store: Store, key: string): void {
+    this.written.push({ store, key });
+    const { bytes } = store.get(key) ?? {};
+    if (bytes === undefined || !MANIFEST_KEY.test(key) || this.backups.has(sha256(bytes))) return;
+    const { node, seq, previous, components, records = [] } = JSON.parse(Buffer.from(bytes).toString()) as Cited;
+    const files = components?.flatMap(({ artifacts }) => artifacts.map((each) => each.key)) ?? [
+      ...(this.backups.get(previous ?? '')?.files ?? []),
+      ...records.map((each) => each.key.replace('/records/', '/').replace(/\.json$/, '')),
+    ];
+    const capture = this.captures.get(files[0] ?? '');
+    const { trueTime, clockTime } = capture ?? this;
+    const digest = sha256(bytes);
+    const backup = { id: `${node}/${seq}`, node, seq, key, digest, previous, files, trueTime, clockTime };
+    this.backups.set(digest, { ...backup, ...(capture && { capture }) });
+  }
+
+  /** The backups whose manifests a store has, oldest first. */
+  listBackups(store: Store, node: string): Backup[] {
+    return store.listKeys(`${node === CHAIN ? 'chain' : 'sets'}/${node}/manifests/`).flatMap((key) => {
+      const { bytes } = store.get(key) ?? {};
+      return (bytes && this.backups.get(sha256(bytes))) ?? [];
+    });
+  }
+
+  hasManifest(store: Store, { key, digest }: Backup): boolean {
+    const { bytes } = store.get(key) ?? {};
+    return bytes !== undefined && sha256(bytes) === digest;
+  }
+
+  /** Whether a store has a backup's manifest and files. */
+  hasFiles = (store: Store, backup: Backup): boolean =>
+    this.hasManifest(store, backup) && backup.files.every(store.has);
+
+  /** Whether the data can be had: also the snapshot exists. */
+  hasData(store: Store, backup: Backup): boolean {
+    const snapshot = backup.capture?.snapshot;
+    return this.hasFiles(store, backup) && (snapshot === undefined || this.snapshots.has(snapshot));
+  }
+
+  /** Whether a copy has a backup of the node that the vault has never heard of. */
+  isAhead(copy: Store, node: string): boolean {
+    const newest = this.listBackups(copy, node).at(-1);
+    const own = this.listBackups(this.vault, node).at(-1);
+    return newest !== undefined && !this.listAncestors(own).includes(newest);
+  }
+
+  /** A backup and those before it in its log. */
+  listAncestors(backup: Backup | undefined): Backup[] {
+    return backup === undefined ? [] : [backup, ...this.listAncestors(this.backups.get(backup.previous ?? ''))];
+  }
+}
+
+const MANIFEST_KEY = /^(?:sets|chain)\/[^/]+\/manifests\/\d+\.json$/;
+
+export const isPrefix = (start: Events, whole: Events): boolean => start.every((event, at) => whole[at] === event);
