@@ -6,19 +6,20 @@ import { ClientMissing } from '../../features/restore/apply/chain/errors.ts';
 import { startProgram } from '../../io/process/program.ts';
 import { findHomeFolder } from '../../io/system/user.ts';
 import type { CliContext, CommandResult } from '../command.ts';
+import { runDeliver } from '../commands/members/deliver.ts';
 import { runDrillCommand } from '../commands/restore/drill.ts';
 import { runBackupCommand } from '../commands/sets/backup.ts';
 import { runVerify } from '../commands/verify-vault.ts';
 import { getExitCode } from '../exit-codes.ts';
 import { formatFailure, toFailureJson } from '../render/failure.ts';
 import { FailureJson } from './json.ts';
-import { registerFirstMembersAndDeliver, runMemberOutageAndLateJoinDemo } from './members.ts';
+import { runMemberOutageAndLateJoinDemo } from './members.ts';
 import { CHAIN_NODE } from './network/config.ts';
 import { formatChainDrillSkipped, formatChainSkipped } from './render.ts';
 import type { ChainResults, RunStep } from './results.ts';
 import { DEMO_FILES, type DemoSetup } from './setup.ts';
 
-/** The chain's height at the first and second backup: low, so that the demo is quick but still writes several files. */
+/** The chain's height at today's first and second backup: low, so that the demo is quick. */
 const HEIGHTS = { first: 100, second: 150 };
 
 /** Runs the chain part of the demo. Prints a note and returns undefined if anvil is not installed. */
@@ -33,7 +34,7 @@ export async function runChainBackupDemo(
   const runChainBackupForSlot = (slot: string) => runBackupCommand(cli, { node: CHAIN_NODE, slot, reason: 'manual' });
   await chain.grow(HEIGHTS.first);
   const first = await runStep('chain: agree on a block, export, seal', 0, () => runChainBackupForSlot('demo-1'));
-  await registerFirstMembersAndDeliver(cli, runStep);
+  await runStep('deliver: the new file, to both members', 0, () => runDeliver(cli, {}));
   const [, last] = chain.validators;
   if (last === undefined) throw new TypeError('the demo’s chain has two validators');
   await chain.stopNode(last.name);

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { defineError } from '../../core/errors.ts';
+import { PACKAGE_ROOT } from '../../features/shared/package-root.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { runDrillCommand } from '../commands/restore/drill.ts';
 import { runBackupCommand } from '../commands/sets/backup.ts';
@@ -7,84 +7,88 @@ import { runBackupPlanCommand } from '../commands/sets/plan.ts';
 import { runVerify } from '../commands/verify-vault.ts';
 import { runChainBackupDemo } from './chain.ts';
 import { backUpInWrongOrderAndVerify, flipBitInVaultCopyAndVerify } from './damage.ts';
+import { runPastDays } from './history.ts';
 import { DemoJson, toDemoJson } from './json.ts';
 import { VALIDATOR_NODE } from './network/config.ts';
-import { formatDamageAndViolations, formatDemoSetup, formatDemoSummary } from './render.ts';
+import { createPasteFormat } from './pasted-command.ts';
+import { formatDamageAndViolations, formatDemoSetup } from './render.ts';
 import { runDamageAndRestoreDemo } from './restore.ts';
-import type { Damage, DemoResults, RunStep } from './results.ts';
-import { DEMO_FILES, type DemoSetup, startDemo } from './setup.ts';
-
-/** A part of the demo did not end as expected. */
-export const DemoFailed = defineError('DemoFailed', 'violation');
+import type { Damage, DemoResults } from './results.ts';
+import { DEMO_FILES, type DemoSetup, HISTORY_DAYS, startDemo } from './setup.ts';
+import { assertExitCode, createPrintingStepRunner, silenceProgress } from './steps.ts';
+import * as summary from './summary.ts';
 
 export function define(command: Command, act: HandlerFactory): void {
-  command.option('--pglite', 'do not use the installed PostgreSQL').action(act<DemoFlags>(runDemo));
+  command
+    .option('--pglite', 'do not use the installed PostgreSQL')
+    .option('--verbose', 'show the output of every step')
+    .action(act<DemoFlags>(runDemo));
 }
 
 export interface DemoFlags {
   readonly pglite?: boolean;
+  readonly verbose?: boolean;
 }
 
 /** Runs the demo and stops its servers. The vault and the keys remain in `.ledgerhold/demo`. */
-export async function runDemo(cli: CliContext, flags: DemoFlags): Promise<CommandResult> {
+export async function runDemo(cli: CliContext, { pglite = false, verbose = false }: DemoFlags): Promise<CommandResult> {
   const startedAt = performance.now();
-  cli.note('Starting a toy Splice validator and the nodes of a chain …');
-  const setup = await startDemo(cli, flags.pglite === true);
+  cli.note('The nodes are toys; backup, verify and restore are real. --verbose shows more.');
+  const setup = await startDemo(verbose ? cli : silenceProgress(cli), pglite);
+  // The rows are the progress, unless the steps print their own.
+  const heldRows: string[] = [];
+  const addRow = verbose ? (row: string) => void heldRows.push(row) : cli.note;
   try {
-    for (const line of formatDemoSetup(setup)) cli.note(line);
-    const parts = await runDemoParts(setup);
-    const results = { ...parts, milliseconds: performance.now() - startedAt };
+    for (const line of formatDemoSetup(setup)) setup.cli.note(line);
+    const parts = await runDemoParts(setup, addRow);
+    const milliseconds = performance.now() - startedAt;
+    const end = summary.formatDemoEnd(milliseconds, createPasteFormat(cli, PACKAGE_ROOT, 'start'));
     return {
       exit: 0,
       code: 'DEMO_DONE',
-      data: toDemoJson(results),
+      data: toDemoJson({ ...parts, milliseconds }),
       schema: DemoJson,
-      text: formatDemoSummary(results),
+      text: verbose ? ['', ...heldRows, ...end] : end,
     };
   } finally {
     await setup.stop();
   }
 }
 
-async function runDemoParts(setup: DemoSetup): Promise<Omit<DemoResults, 'milliseconds'>> {
+async function runDemoParts(
+  setup: DemoSetup,
+  addRow: (row: string) => void,
+): Promise<Omit<DemoResults, 'milliseconds'>> {
   const { cli, dumper } = setup;
   const show = createPrintingStepRunner(cli);
   const parts = dumper === undefined ? {} : { dumper };
+  cli.note('');
+  cli.note(`— history: the backups of the last ${HISTORY_DAYS} days`);
+  const history = await runPastDays(setup);
+  addRow(summary.formatHistoryRow(history));
   await show('plan: the order, and the reason', 0, () => runBackupPlanCommand(cli, { node: VALIDATOR_NODE }, parts));
   const request = { node: VALIDATOR_NODE, reason: 'manual' } as const;
-  const sealed = await show('backup: capture in that order, seal', 0, () => runBackupCommand(cli, request, parts));
+  const backup = await show('backup: capture in that order, seal', 0, () => runBackupCommand(cli, request, parts));
+  addRow(summary.formatBackupRow(backup));
   const verifyFlags = { vault: DEMO_FILES.vault, publicKey: [DEMO_FILES.publicKey], all: true };
-  const verified = await show('verify: every byte, only with the public key', 0, () => runVerify(cli, verifyFlags, []));
+  const verify = await show('verify: every byte, only with the public key', 0, () => runVerify(cli, verifyFlags, []));
+  addRow(summary.formatVerifyRow());
   const flipped = await runDamageStepExpectingFailure('a copy of the vault with one wrong bit', cli, () =>
     flipBitInVaultCopyAndVerify(setup),
   );
+  addRow(summary.formatDamageRow('one wrong bit', flipped));
   const reversed = await runDamageStepExpectingFailure('a set captured in the wrong order', cli, () =>
     backUpInWrongOrderAndVerify(setup),
   );
-  const drillFlags = { identity: DEMO_FILES.identity };
-  const drilled = await show('drill: restore it in isolation', 0, () => runDrillCommand(cli, drillFlags));
+  addRow(summary.formatDamageRow('wrong order', reversed));
+  const drillFlags = { node: VALIDATOR_NODE, identity: DEMO_FILES.identity };
+  const drill = await show('drill: restore it in isolation', 0, () => runDrillCommand(cli, drillFlags));
+  addRow(summary.formatDrillRow(drill));
   const chain = await runChainBackupDemo(setup, show);
-  const restored = await runDamageAndRestoreDemo(setup, show);
-  return { backup: sealed, verify: verified, flipped, reversed, drill: drilled, chain, restore: restored };
-}
-
-function createPrintingStepRunner(cli: CliContext): RunStep {
-  let hasShownVerify = false;
-  /** Later verifications would repeat the first, and `restore apply` repeats the steps of its plan. */
-  const shorten = (title: string, text: readonly string[]) => {
-    if (title.startsWith('restore plan')) return text.slice(0, text.indexOf(''));
-    if (!title.startsWith('verify')) return text;
-    const shown = hasShownVerify ? text.slice(-1) : text;
-    hasShownVerify = true;
-    return shown;
-  };
-  return async (title, exit, command) => {
-    cli.note('');
-    cli.note(`— ${title}`);
-    const result = await command();
-    for (const line of shorten(title, result.text)) cli.note(`  ${line}`);
-    return assertExitCode(title, exit, result);
-  };
+  for (const row of summary.formatChainRows(chain)) addRow(row);
+  const restore = await runDamageAndRestoreDemo(setup, show);
+  addRow(summary.formatRestoreRow(restore));
+  return { history, backup, verify, flipped, reversed, drill, chain, restore };
 }
 
 async function runDamageStepExpectingFailure(
@@ -98,12 +102,4 @@ async function runDamageStepExpectingFailure(
   for (const line of formatDamageAndViolations(damage)) cli.note(`  ${line}`);
   assertExitCode(title, 1, damage.found);
   return damage;
-}
-
-function assertExitCode(title: string, expectedExitCode: number, result: CommandResult): CommandResult {
-  if (result.exit === expectedExitCode) return result;
-  throw new DemoFailed(
-    `"${title}" exited with ${result.exit} (${result.code}), not with ${expectedExitCode}: ${result.text.join(' ')}`,
-    'Run it again. If it fails again, please report it with its output.',
-  );
 }

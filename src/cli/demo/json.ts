@@ -21,6 +21,7 @@ const DamageJson = z.object({ what: z.string(), violations: z.array(z.string()) 
 const Strings = z.record(z.string(), z.string());
 
 export const DemoJson = z.object({
+  history: z.object({ days: z.int(), backups: z.int() }),
   backup: NodeBackupJson,
   verify: VerifyJson,
   drill: DrillJson,
@@ -42,6 +43,7 @@ export const DemoJson = z.object({
 });
 
 export function toDemoJson({
+  history,
   backup,
   verify,
   flipped,
@@ -52,6 +54,7 @@ export function toDemoJson({
   milliseconds,
 }: DemoResults): Record<string, unknown> {
   return {
+    history,
     backup: backup.data,
     verify: verify.data,
     drill: drill.data,

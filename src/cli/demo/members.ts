@@ -18,10 +18,8 @@ async function registerMember(cli: CliContext, runStep: RunStep, member: string)
   );
 }
 
-/** Registers the first two members, and delivers all files to them. */
-export async function registerFirstMembersAndDeliver(cli: CliContext, runStep: RunStep): Promise<void> {
+export async function registerFirstMembers(cli: CliContext, runStep: RunStep): Promise<void> {
   for (const member of FIRST) await registerMember(cli, runStep, member);
-  await runStep('deliver: every file of the chain, to both', 0, () => runDeliver(cli, {}));
 }
 
 /** One member fails and later catches up. Another one joins late. Each member verifies its files. */

@@ -1,11 +1,9 @@
-import { formatBytes } from '../../core/format-bytes.ts';
-import { formatCount } from '../../core/format-count.ts';
-import { formatMilliseconds, formatTable } from '../../features/shared/format.ts';
+import { formatTable } from '../../features/shared/format.ts';
 import { ANVIL_PACKAGE } from './network/anvil.ts';
 import { CHAIN_NODE } from './network/config.ts';
-import type { ChainResults, Damage, DemoResults, RestoreResults } from './results.ts';
+import type { Damage, RestoreResults } from './results.ts';
 import { listViolations } from './results.ts';
-import { DEMO_FILES, DEMO_FOLDER, type DemoSetup, getMemberVaultFolder } from './setup.ts';
+import { DEMO_FILES, type DemoSetup } from './setup.ts';
 
 export function formatDemoSetup({ network: { engine, who, oauth, endpoint }, chain }: DemoSetup): string[] {
   const databases =
@@ -70,63 +68,3 @@ export const formatDamageAndViolations = ({ what, found }: Damage): string[] => 
   `${what}:`,
   ...listViolations(found).map((text) => `  found: ${text}`),
 ];
-
-export function formatDemoSummary({
-  backup,
-  verify,
-  flipped,
-  reversed,
-  drill,
-  chain,
-  restore,
-  milliseconds,
-}: DemoResults): string[] {
-  const { set, bytes, verdict } = backup.data as { set: string; bytes: number; verdict: string };
-  const { rtoMilliseconds } = drill.data as { rtoMilliseconds: number };
-  return [
-    '',
-    `Done in ${formatMilliseconds(milliseconds)}. Nothing is left running.`,
-    ...formatTable([
-      ['  backup', `${set}, ${formatBytes(bytes)}, order ${verdict}`],
-      ['  verify', verify.code],
-      ['  one wrong bit', `found: ${formatViolationCount(listViolations(flipped.found))}`],
-      ['  wrong order', `found: ${formatViolationCount(listViolations(reversed.found))}`],
-      ['  drill', `restored and checked; recovery took ${formatMilliseconds(rtoMilliseconds)}`],
-      ['  chain', chain === undefined ? NO_CHAIN : formatChainSummary(chain)],
-      ...(chain === undefined ? [] : [['  members', formatMembersSummary(chain)]]),
-      ...(restore === undefined ? [] : [['  restore', formatRestoreSummary(restore)]]),
-    ]),
-    '',
-    `${DEMO_FOLDER} keeps the vault, the public key and the identity until the next demo. Look at them:`,
-    `  npx ledgerhold sets --vault ${DEMO_FILES.vault}`,
-    `  npx ledgerhold show latest --vault ${DEMO_FILES.vault}`,
-    `  npx ledgerhold verify --all --vault ${DEMO_FILES.vault} --public-key ${DEMO_FILES.publicKey}`,
-    ...(chain === undefined
-      ? []
-      : [
-          `  npx ledgerhold verify --vault ${getMemberVaultFolder('bank-c')} --public-key ${DEMO_FILES.publicKey} --remember seen.json`,
-        ]),
-    'Then try it with your own node:',
-    '  npx ledgerhold init      writes keys, and a ledgerhold.yaml to fill in',
-    '  npx ledgerhold doctor    checks it without changing anything',
-    '  npx ledgerhold backup    takes the first set',
-  ];
-}
-
-function formatChainSummary({ second, stalled, verify, drill }: ChainResults): string {
-  const { head, historyFiles } = second.data as { head: { number: number }; historyFiles: number };
-  const restored =
-    drill === undefined ? 'not restored, because there is no geth' : 'restored into geth: the same state';
-  return `blocks 0 to ${head.number} in ${historyFiles} files, a stopped validator found (exit ${stalled.exit}), ${verify.code}, ${restored}`;
-}
-
-function formatMembersSummary({ members: { verified, away } }: ChainResults): string {
-  const proven = Object.entries(verified).map(([member, { code }]) => `${member} ${code}`);
-  return `one was unavailable (exit ${away.exit}) and caught up, one joined late; verified by each: ${proven.join(', ')}`;
-}
-
-const formatRestoreSummary = ({ offsets: { lost, restored, reached } }: RestoreResults): string =>
-  `tables dropped at offset ${lost}; the node was restored to ${restored}, as in the set, and has reached ${reached}`;
-
-const formatViolationCount = (violations: readonly string[]): string =>
-  `${formatCount(violations.length, 'violation')}, exit 1`;

@@ -5,6 +5,12 @@ import type { CommandResult } from '../command.ts';
 /** Shows the output of a command. Throws if its exit code is not the expected one. */
 export type RunStep = (title: string, exit: number, command: () => Promise<CommandResult>) => Promise<CommandResult>;
 
+/** What was done on the days before the demo's own. */
+export interface HistoryResults {
+  readonly days: number;
+  readonly backups: number;
+}
+
 /** The damage to a vault, and the findings of `verify`. */
 export interface Damage {
   readonly what: string;
@@ -41,6 +47,7 @@ export interface RestoreResults {
 
 /** The results of all parts of the demo, and its total duration. */
 export interface DemoResults {
+  readonly history: HistoryResults;
   readonly backup: CommandResult;
   readonly verify: CommandResult;
   readonly flipped: Damage;

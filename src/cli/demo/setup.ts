@@ -52,18 +52,25 @@ export interface DemoSetup {
   readonly cli: CliContext;
   /** Used if there is no `pg_dump`. */
   readonly dumper?: Dumper;
+  /** Sets back the clock of the nodes and of `cli`. It starts `HISTORY_DAYS` ago. */
+  setDaysAgo(days: number): void;
   stop(): Promise<void>;
 }
 
-/** The toy validator's size and write rate: enough to show progress, while the demo takes about a minute. */
-const LOAD = { postgres: { megabytes: 32, updatesPerSecond: 100 }, pglite: { megabytes: 1, updatesPerSecond: 50 } };
+export const HISTORY_DAYS = 14;
+const DAY_MS = 86_400_000;
+
+/** The toy validator's size and write rate: small, because it is backed up for every day of the history. */
+const LOAD = { megabytes: 1, updatesPerSecond: 25 };
 
 /** Starts the toy validator and the chain, on PGlite if PostgreSQL is missing. Deletes an earlier demo's files. */
 export async function startDemo(cli: CliContext, withoutPostgres: boolean): Promise<DemoSetup> {
   const folder = join(cli.cwd, DEMO_FOLDER);
   const recipient = await resetDemoFolderWithNewKeys(cli, folder);
   const engine = withoutPostgres ? await startPgliteEngine() : await startPostgresOrFallBackToPglite(cli);
-  const network = await startDemoNetwork({ engine, ...LOAD[engine.kind], now: () => cli.clock.now() });
+  let daysAgo = HISTORY_DAYS;
+  const clock = { now: () => new Date(cli.clock.now().getTime() - daysAgo * DAY_MS) };
+  const network = await startDemoNetwork({ engine, ...LOAD, now: clock.now });
   let chain: DemoChain | undefined;
   const stop = async () => {
     try {
@@ -82,7 +89,10 @@ export async function startDemo(cli: CliContext, withoutPostgres: boolean): Prom
   return {
     network,
     stop,
-    cli: withDemoConfig(cli, network),
+    setDaysAgo: (days) => {
+      daysAgo = days;
+    },
+    cli: withDemoConfig({ ...cli, clock }, network),
     ...(chain && { chain }),
     ...(engine.kind === 'pglite' ? { dumper: createPgliteDumper(engine, network) } : {}),
   };

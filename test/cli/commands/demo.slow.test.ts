@@ -1,4 +1,5 @@
 import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { chmod, cp, mkdir, mkdtemp, readdir, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -6,6 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { findAnvilBinary } from '../../../src/cli/demo/network/anvil.ts';
+import type { Assessment } from '../../../src/core/findings.ts';
 import { requireToolFolder } from '../../../src/io/postgres/tool-folder.ts';
 import { findGeth } from '../../support/chain/geth.ts';
 import { type ProgramResult, waitForResult } from '../../support/cli/world.ts';
@@ -37,6 +39,7 @@ const hasPostgres = () =>
 
   const SHOWN = {
     code: 'DEMO_DONE',
+    history: { days: 14 },
     backup: { verdict: 'proven' },
     verify: { status: 'proven' },
     flipped: { violations: [expect.stringContaining('participant.dump')] },
@@ -46,26 +49,26 @@ const hasPostgres = () =>
   // The same blocks on every machine: nothing in them is of chance or of the time.
   const HEAD = { number: 148, hash: '0x597fc665ef9484ff12c1567fe74838075932bfc70ddf4a7cd47b7ef9bab8419b' };
   const CHAIN = {
-    first: { outcome: 'sealed', seq: 1, files: [{ start: { number: 0 }, end: { number: 98 }, transactions: 195 }] },
+    first: { outcome: 'sealed', seq: 15, files: [{ start: { number: 83 }, end: { number: 98 }, transactions: 32 }] },
     stalled: { error: { name: 'ConsensusStalled', message: expect.stringContaining('bank-b NodeUnavailable') } },
-    second: { outcome: 'sealed', seq: 2, fence: 2, head: HEAD, files: [{ start: { number: 99 }, end: HEAD }] },
+    second: { outcome: 'sealed', seq: 16, fence: 2, head: HEAD, files: [{ start: { number: 99 }, end: HEAD }] },
     verify: { status: 'proven', chains: [{ node: 'consortium', head: HEAD }] },
     members: {
       away: { members: [{ outcome: 'whole' }, { outcome: 'suspended', fault: { name: 'ANOTHER_FOLDER' } }] },
       whole: {
-        members: ['bank-a', 'bank-b', 'bank-c'].map((member) => ({ member, outcome: 'whole', totals: { files: 2 } })),
+        members: ['bank-a', 'bank-b', 'bank-c'].map((member) => ({ member, outcome: 'whole', totals: { files: 16 } })),
       },
       verified: { 'bank-a': 'PROVEN', 'bank-b': 'PROVEN', 'bank-c': 'PROVEN' },
     },
   };
   const RESTORE = {
     damage: 'relation "lapi_parameters" does not exist',
-    plan: { set: 'validator-1/1' },
+    plan: { set: 'validator-1/15' },
     apply: {
-      set: 'validator-1/1',
+      set: 'validator-1/15',
       databases: [
-        { component: 'validator-app', database: 'validator', keptAs: 'validator_before_validator-1-1', leftOut: [] },
-        { component: 'participant', database: 'participant', keptAs: 'participant_before_validator-1-1', leftOut: [] },
+        { component: 'validator-app', database: 'validator', keptAs: 'validator_before_validator-1-15', leftOut: [] },
+        { component: 'participant', database: 'participant', keptAs: 'participant_before_validator-1-15', leftOut: [] },
       ],
     },
   };
@@ -88,18 +91,28 @@ const hasPostgres = () =>
   const prove = () => {
     const at = '.ledgerhold/demo';
     const trust = ['--vault', `${at}/vault`, '--public-key', `${at}/public-key.pem`];
-    return waitForResult(start(['verify', '--all', '--deep', '--identity', `${at}/identity.txt`, '--json', ...trust]));
+    return waitForResult(start(['verify', '--deep', '--identity', `${at}/identity.txt`, '--json', ...trust]));
   };
+
+  /** As the console sees it: no finding, and backups of several days. */
+  async function expectGreenVault(days: number): Promise<void> {
+    const vault = ['--json', '--vault', '.ledgerhold/demo/vault'];
+    const key = ['--public-key', '.ledgerhold/demo/public-key.pem'];
+    const { status, json } = await waitForResult(start(['status', '--check', ...vault, ...key]));
+    const { findings } = json['assessment'] as Assessment;
+    expect([status, findings.filter(({ severity }) => severity !== 'ok')]).toEqual([0, []]);
+    const { sets } = (await waitForResult(start(['sets', ...vault]))).json as { sets: { slot: string }[] };
+    expect(new Set(sets.map(({ slot }) => slot.slice(0, 10))).size).toBe(days);
+  }
 
   async function showsTheValidator(said: ProgramResult): Promise<void> {
     expect(said).toMatchObject({ status: 0, json: SHOWN });
-    expect(said.stderr).toContain('a mock of');
     // Nothing is left running, and nothing but what one can look at: a vault of this run and what opens it.
     expect(await running()).toEqual([]);
     expect(await leftovers()).toEqual([]);
     expect(await prove()).toMatchObject({
       status: 0,
-      json: { code: 'PROVEN_DEEP', sets: [{ set: 'validator-1/1' }] },
+      json: { code: 'PROVEN_DEEP', sets: [{ set: (said.json['backup'] as { set: string }).set }] },
     });
   }
 
@@ -108,38 +121,55 @@ const hasPostgres = () =>
   withNodes(
     'shows a backup, its proof, two kinds of damage found, a drill, a chain of real nodes, and a restore',
     async () => {
-      const said = await waitForResult(start(['demo', '--json']));
+      const said = await waitForResult(start(['demo', '--json', '--verbose']));
       await showsTheValidator(said);
+      expect(said.stderr).toContain('a mock of');
       expect(said.json['chain']).toMatchObject(CHAIN);
       expect(said.stderr).toMatch(/ConsensusStalled: .*bank-b NodeUnavailable/);
-      const restored = { outcome: 'passed', set: 'consortium/2' };
+      const restored = { outcome: 'passed', set: 'consortium/16' };
       if (findGeth('1.17.8') !== undefined) expect(said.json['chain']).toMatchObject({ drill: restored });
       if (await hasPostgres()) showsARestore(said.json);
       expect((await prove()).json).toMatchObject({ chains: [{ node: 'consortium', head: HEAD }] });
+      await expectGreenVault((await hasPostgres()) ? 15 : 4);
     },
   );
 
   test('shows all but the chain with what npm installs for a user and without PostgreSQL, and names what is missing', async () => {
-    const said = await waitForResult(start(['demo', '--json', '--pglite'], join(installed, 'dist/ledgerhold.js')));
-    await showsTheValidator(said);
-    expect(said.json).toMatchObject({ chain: null, restore: null });
-    expect(said.stderr).toContain('left out: npm has not installed @foundry-rs/anvil');
-    expect((await prove()).json).toMatchObject({ chains: [] });
+    const args = [join(installed, 'dist/ledgerhold.js'), 'demo', '--pglite'];
+    const { stdout, stderr } = await run(process.execPath, args, {
+      cwd: folder,
+      env: { ...process.env, TMPDIR: folder },
+    });
+    expect(stderr).toMatch(/chain +left out: it needs anvil[^]*restore +left out: it needs PostgreSQL/);
+    expectOneScreen(stderr);
+    expect(await leftovers()).toEqual([]);
+    expect((await prove()).json).toMatchObject({ code: 'PROVEN_DEEP', sets: [{ set: 'validator-1/4' }], chains: [] });
+    await expectGreenVault(4);
+
+    const pasted = spawn('sh', ['-c', `exec ${stdout.split('\n\n').at(-1)}`], { cwd: folder });
+    const [firstOutput] = await Promise.race([once(pasted.stdout, 'data'), once(pasted.stderr, 'data')]);
+    pasted.kill('SIGINT');
+    await once(pasted, 'close');
+    expect(String(firstOutput)).toContain('The console is running');
   });
 
-  test.each([['backup: capture'], ['bank-b stopped']])(
-    'ends cleanly when it is interrupted at "%s"',
-    async (moment) => {
-      const child = start(['demo', '--json', '--pglite']);
-      child.stderr.on('data', (text: Buffer) => {
-        if (text.includes(moment)) child.kill('SIGINT');
-      });
-      expect(await waitForResult(child)).toMatchObject({ status: 130, json: { ok: false, code: 'INTERRUPTED' } });
-      expect(await running()).toEqual([]);
-      expect(await leftovers()).toEqual([]);
-    },
-  );
+  test.each([['— history'], ['bank-b stopped']])('ends cleanly when it is interrupted at "%s"', async (moment) => {
+    const child = start(['demo', '--json', '--pglite', '--verbose']);
+    child.stderr.on('data', (text: Buffer) => {
+      if (text.includes(moment)) child.kill('SIGINT');
+    });
+    expect(await waitForResult(child)).toMatchObject({ status: 130, json: { ok: false, code: 'INTERRUPTED' } });
+    expect(await running()).toEqual([]);
+    expect(await leftovers()).toEqual([]);
+  });
 });
+
+/** Leaves room for npm's 4 lines, the chain's 2 further rows, and the 5 lines of the result. */
+function expectOneScreen(progress: string): void {
+  const lines = progress.trimEnd().split('\n');
+  expect(lines.length).toBeLessThanOrEqual(24 - 4 - 2 - 5);
+  expect(lines.filter((line) => line.length > 80)).toEqual([]);
+}
 
 async function install(to: string): Promise<void> {
   const root = join(import.meta.dirname, '../../..');

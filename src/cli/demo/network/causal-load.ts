@@ -68,11 +68,12 @@ export async function startSimulatedLedgerTraffic(options: LoadOptions): Promise
   };
 }
 
-async function repeatAtRate({ updatesPerSecond, now }: LoadOptions, signal: AbortSignal, work: () => Promise<void>) {
-  const started = now().getTime();
+/** Does not use the clock of the options, which may jump by days. */
+async function repeatAtRate({ updatesPerSecond }: LoadOptions, signal: AbortSignal, work: () => Promise<void>) {
+  const started = performance.now();
   for (let updates = 1; !signal.aborted; updates += 1) {
     await work();
-    const early = started + (updates * 1000) / updatesPerSecond - now().getTime();
+    const early = started + (updates * 1000) / updatesPerSecond - performance.now();
     await sleep(Math.max(0, early), undefined, { signal }).catch(() => {});
   }
 }

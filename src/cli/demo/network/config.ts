@@ -29,7 +29,7 @@ nodes:
   # A toy Splice validator.
   - name: ${VALIDATOR_NODE}
     protocol: splice
-    every: 4 hours
+    every: 1 day
     identities:
       url: ${endpoint.url}
       auth:

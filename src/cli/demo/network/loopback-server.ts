@@ -1,20 +1,27 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
+
+/** A server's private key and certificate, as PEM. */
+export interface TlsFiles {
+  readonly key: Buffer;
+  readonly cert: Buffer;
+}
 
 interface LoopbackServer {
-  /** `http://127.0.0.1:<port>`. */
+  /** `http://127.0.0.1:<port>`, or `https:` with TLS. */
   readonly origin: string;
   stop(): Promise<void>;
 }
 
-/** Starts a plain HTTP server on a free port of loopback. */
-export async function listenOnLoopback(listener: RequestListener): Promise<LoopbackServer> {
-  const server = createServer(listener).listen(0, '127.0.0.1');
+/** Starts a server on a free port of loopback. */
+export async function listenOnLoopback(listener: RequestListener, tls?: TlsFiles): Promise<LoopbackServer> {
+  const server = (tls ? createTlsServer(tls, listener) : createServer(listener)).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const address = server.address();
   if (address === null || typeof address === 'string') throw new TypeError('a TCP server without a port');
   return {
-    origin: `http://127.0.0.1:${address.port}`,
+    origin: `${tls ? 'https' : 'http'}://127.0.0.1:${address.port}`,
     async stop() {
       if (!server.listening) return;
       server.close();

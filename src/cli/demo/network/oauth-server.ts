@@ -1,6 +1,6 @@
 import { generateKeyPairSync, type KeyObject, randomUUID, sign, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { listenOnLoopback, readRequestBody, sendJson } from './loopback-server.ts';
+import { listenOnLoopback, readRequestBody, sendJson, type TlsFiles } from './loopback-server.ts';
 
 interface OAuthOptions {
   readonly clientId: string;
@@ -12,6 +12,7 @@ interface OAuthOptions {
   readonly tokens?: 'jwt' | 'opaque';
   readonly expiresInSeconds?: number;
   readonly now: () => Date;
+  readonly tls?: TlsFiles;
 }
 
 /** A mock identity provider. Supports only the client credentials grant. */
@@ -49,7 +50,7 @@ export async function startOAuthServer(options: OAuthOptions): Promise<OAuthServ
     handleOAuthRequest(request, response, { issuer: server.origin, jwks, options, issue: issueToken }).catch(() =>
       response.destroy(),
     );
-  });
+  }, options.tls);
   return {
     issuer: server.origin,
     tokenUrl: `${server.origin}/oauth/token`,

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
-import { listenOnLoopback, sendJson } from './loopback-server.ts';
+import { listenOnLoopback, sendJson, type TlsFiles } from './loopback-server.ts';
 import type { DemoKey, DemoParticipant } from './participant.ts';
 
 /** Observed or likely failure modes of a validator's endpoint. */
@@ -23,6 +23,7 @@ interface EndpointOptions {
   readonly keys?: 'plaintext' | 'kms';
   /** Whether a bearer token belongs to an administrator. */
   readonly accepts: (token: string) => boolean;
+  readonly tls?: TlsFiles;
 }
 
 /** A mock of a Splice validator's admin API, which serves the participant's identities. */
@@ -53,7 +54,7 @@ export async function startValidatorEndpoint(options: EndpointOptions): Promise<
       return sendJson(response, 401, { error: 'Authorization failed' });
     if (fault !== undefined) return FAULTS[fault](response, options);
     sendJson(response, 200, buildIdentitiesDump(options.participant, options.keys ?? 'plaintext'));
-  });
+  }, options.tls);
   return {
     url: `${server.origin}/api/validator`,
     fail(next) {

@@ -1,0 +1,44 @@
+import { defineError } from '../../core/errors.ts';
+import type { CliContext, CommandResult } from '../command.ts';
+import { createLineBasedProgressView } from '../render/progress.ts';
+import type { RunStep } from './results.ts';
+
+/** A part of the demo did not end as expected. */
+export const DemoFailed = defineError('DemoFailed', 'violation');
+
+const ignoreLine = (): void => {};
+
+/** A context whose commands print nothing while they run, not even the warnings that the demo provokes. */
+export const silenceProgress = (cli: CliContext): CliContext => ({
+  ...cli,
+  note: ignoreLine,
+  warn: ignoreLine,
+  progress: async (names) => createLineBasedProgressView(ignoreLine, names),
+});
+
+export function createPrintingStepRunner(cli: CliContext): RunStep {
+  let hasShownVerify = false;
+  /** Later verifications would repeat the first, and `restore apply` repeats the steps of its plan. */
+  const shorten = (title: string, text: readonly string[]) => {
+    if (title.startsWith('restore plan')) return text.slice(0, text.indexOf(''));
+    if (!title.startsWith('verify')) return text;
+    const shown = hasShownVerify ? text.slice(-1) : text;
+    hasShownVerify = true;
+    return shown;
+  };
+  return async (title, exit, command) => {
+    cli.note('');
+    cli.note(`— ${title}`);
+    const result = await command();
+    for (const line of shorten(title, result.text)) cli.note(`  ${line}`);
+    return assertExitCode(title, exit, result);
+  };
+}
+
+export function assertExitCode(title: string, expectedExitCode: number, result: CommandResult): CommandResult {
+  if (result.exit === expectedExitCode) return result;
+  throw new DemoFailed(
+    `"${title}" exited with ${result.exit} (${result.code}), not with ${expectedExitCode}: ${result.text.join(' ')}`,
+    'Run it again with --verbose. If it fails again, please report it with its output.',
+  );
+}

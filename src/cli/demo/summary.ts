@@ -1,0 +1,56 @@
+import { formatBytes } from '../../core/format-bytes.ts';
+import { formatCount } from '../../core/format-count.ts';
+import { formatMilliseconds } from '../../features/shared/format.ts';
+import type { CommandResult } from '../command.ts';
+import type { PasteFormat } from './pasted-command.ts';
+import { type ChainResults, type Damage, type HistoryResults, listViolations, type RestoreResults } from './results.ts';
+import { DEMO_FILES } from './setup.ts';
+
+/** One row of the summary. It must fit into 80 columns. */
+export const formatRow = (label: string, text: string): string => `  ${label.padEnd(15)}${text}`;
+
+export const formatHistoryRow = ({ days, backups }: HistoryResults): string =>
+  formatRow('history', `${backups} backups of the last ${days} days, made with the clock set back`);
+
+export function formatBackupRow({ data }: CommandResult): string {
+  const { set, bytes } = data as { set: string; bytes: number };
+  return formatRow('backup', `${set}, ${formatBytes(bytes)}: in order, encrypted, signed`);
+}
+
+export const formatVerifyRow = (): string => formatRow('verify', 'every byte verified, with only the public key');
+
+export const formatDamageRow = (label: string, { found }: Damage): string =>
+  formatRow(label, `found by verify: ${formatCount(listViolations(found).length, 'violation')}`);
+
+export function formatDrillRow({ data }: CommandResult): string {
+  const { rtoMilliseconds } = data as { rtoMilliseconds: number };
+  return formatRow('restore test', `passed in ${formatMilliseconds(rtoMilliseconds)}`);
+}
+
+export function formatChainRows(chain: ChainResults | undefined): string[] {
+  if (chain === undefined) return [formatRow('chain', 'left out: it needs anvil, which only a checkout installs')];
+  const { head, historyFiles } = chain.second.data as { head: { number: number }; historyFiles: number };
+  const members = Object.keys(chain.members.verified).length;
+  return [
+    formatRow('chain', `blocks 0 to ${head.number} in ${historyFiles} files; a stopped validator was found`),
+    formatRow('', chain.drill === undefined ? 'no restore test: it needs geth' : 'geth executed them: the same state'),
+    formatRow('members', `${members} verified their own copies; one was away, one joined late`),
+  ];
+}
+
+export const formatRestoreRow = (restore: RestoreResults | undefined): string =>
+  formatRow(
+    'restore',
+    restore === undefined
+      ? 'left out: it needs PostgreSQL'
+      : `tables dropped; restored to offset ${restore.offsets.restored}, and running again`,
+  );
+
+/** The nodes have stopped, so the console gets the vault and not the config, by which it would find them unreachable. */
+export const formatDemoEnd = (milliseconds: number, { program, formatPath }: PasteFormat): string[] => [
+  '',
+  `Done in ${formatMilliseconds(milliseconds)}. Nothing is left running. The vault is kept; open it with:`,
+  '',
+  `  ${program} console \\`,
+  `    --vault ${formatPath(DEMO_FILES.vault)} --public-key ${formatPath(DEMO_FILES.publicKey)}`,
+];

@@ -1,0 +1,40 @@
+import { mkdir, mkdtemp, realpath, rm, symlink, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { createPasteFormat } from '../../../src/cli/demo/pasted-command.ts';
+
+let top: string;
+const at = (path: string) => join(top, path);
+const INSTALLED = 'project/node_modules/ledgerhold';
+
+beforeAll(async () => {
+  top = await realpath(await mkdtemp(join(tmpdir(), 'ledgerhold-paste-')));
+  const program = `${INSTALLED}/dist/ledgerhold.js`;
+  const files = ['clone/dist/ledgerhold.js', 'clone/node_modules/.bin/node', program, 'other/ledgerhold'];
+  const links = ['project/node_modules/.bin/ledgerhold', 'bin/ledgerhold'];
+  for (const path of [...files, ...links]) await mkdir(dirname(at(path)), { recursive: true });
+  for (const path of files) await writeFile(at(path), '');
+  for (const path of links) await symlink(at(program), at(path));
+});
+afterAll(() => rm(top, { recursive: true }));
+
+function format(root: string, cwd: string, env: Record<string, string>): string {
+  const { program, formatPath } = createPasteFormat({ cwd: at(cwd), env }, at(root), 'start');
+  return `${program} ${formatPath('vault')}`;
+}
+
+test('in a clone, the command uses the clone’s Node, from the folder in which npm start was typed', () => {
+  const start = (from: string) => format('clone', 'clone', { npm_lifecycle_event: 'start', INIT_CWD: at(from) });
+  expect(start('clone')).toBe('npx node dist/ledgerhold.js vault');
+  expect(start('clone/docs')).toBe('npx node ../dist/ledgerhold.js ../vault');
+  expect(start('.')).toBe(`${process.execPath} ${at('clone/dist/ledgerhold.js')} clone/vault`);
+});
+
+test('an installed program is called by its name only if the shell finds this one', () => {
+  expect(format(INSTALLED, '.', { PATH: at('bin') })).toBe('ledgerhold vault');
+  expect(format(INSTALLED, 'project', { PATH: at('project/node_modules/.bin') })).toBe('npx ledgerhold vault');
+  expect(format(INSTALLED, '.', { PATH: `${at('other')}:${at('bin')}` })).toBe(
+    `${process.execPath} ${at(INSTALLED)}/dist/ledgerhold.js vault`,
+  );
+});
