@@ -26,10 +26,7 @@ import { withholdGrant } from './withhold-grant.ts';
 const NETWORK = NetworkName.parse('acme');
 const NODE = 'consortium';
 
-const renderConfig = (
-  rpc: string,
-  reports: boolean,
-) => `${reports ? COMMON_CONFIG.replace('aws: {', 'aws: { reports: { every: day },') : COMMON_CONFIG}
+const renderConfig = (rpc: string) => `${COMMON_CONFIG}
 nodes:
   - name: ${NODE}
     protocol: ethereum
@@ -46,11 +43,11 @@ ${[...'abcdefghijk'].map((letter) => `  - { id: bank-${letter}, account: '${ACCO
  * A network with one chain and its deliveries, deployed to an emulator where IAM decides about every call. Members are in
  * the operator's own account: no call of the emulator copies from one account to another.
  */
-export async function deployMembers(python: string, { reports = false } = {}) {
+export async function deployMembers(python: string) {
   const { blocks } = await buildToyChain(buildBranch(60, 1));
   const node = await startFakeEthereumNode({ blocks, head: 9 });
   const ministack = await startMinistack(python, { enforced: true });
-  const app = await createCdkApp(ministack, renderConfig(node.url, reports), { 'ledgerhold:no-composite': 'true' });
+  const app = await createCdkApp(ministack, renderConfig(node.url), { 'ledgerhold:no-composite': 'true' });
   await app.cdk('bootstrap', `aws://${ACCOUNT}/${REGION}`);
   await app.cdk('deploy', '--all', '--require-approval', 'never');
   const s3 = new S3Client({ ...ministack.connection, forcePathStyle: true });

@@ -1,12 +1,15 @@
 import { KMSClient } from '@aws-sdk/client-kms';
-import { CreateDBInstanceCommand, RDSClient } from '@aws-sdk/client-rds';
+import { RDSClient } from '@aws-sdk/client-rds';
 import { S3Client } from '@aws-sdk/client-s3';
 import { SFNClient } from '@aws-sdk/client-sfn';
+import { createDatabase } from '../../../scripts/emulator/rds.ts';
 import { createS3Vault } from '../../../src/aws/s3/vault.ts';
 import { RunRequest } from '../../../src/core/sets/run.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { createCdkApp, type DeployedApp, type ExecutionResult, runStateMachine } from './deployed-app.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from './ministack.ts';
+
+export { createDatabase };
 
 /** The stack of every config here. */
 export const STACK = 'Ledgerhold-acme';
@@ -96,16 +99,3 @@ export async function deployNetwork(python: string, options: NetworkOptions = {}
     },
   };
 }
-
-export const createDatabase = (rds: RDSClient, DBInstanceIdentifier: string) =>
-  rds.send(
-    new CreateDBInstanceCommand({
-      DBInstanceIdentifier,
-      DBInstanceClass: 'db.t4g.micro',
-      AllocatedStorage: 20,
-      StorageEncrypted: true,
-      Engine: 'postgres',
-      MasterUsername: 'canton',
-      MasterUserPassword: 'a-password-of-this-test',
-    }),
-  );

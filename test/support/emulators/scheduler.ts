@@ -13,7 +13,7 @@ export interface Scheduled {
   readonly Target: { readonly Arn: string; readonly Input: string };
 }
 
-export async function listSchedules(ministack: Ministack): Promise<Scheduled[]> {
+export async function listSchedules(ministack: Pick<Ministack, 'connection'>): Promise<Scheduled[]> {
   const { Schedules } = await callScheduler<{ Schedules: Scheduled[] }>(ministack, 'GET', '/schedules');
   return Promise.all(
     Schedules.map(({ Name, GroupName }) =>
@@ -36,7 +36,7 @@ export async function changeSchedule(
 
 /** Calls the REST API directly: the project has no SDK client for it, and the AWS CLI takes a second for each call. */
 async function callScheduler<T>(
-  { connection }: Ministack,
+  { connection }: Pick<Ministack, 'connection'>,
   method: string,
   path: string,
   content: { readonly query?: Record<string, string>; readonly body?: string } = {},

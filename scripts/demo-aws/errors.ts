@@ -1,0 +1,10 @@
+import { defineError } from '../../src/core/errors.ts';
+
+/** This machine lacks something that the demo needs. */
+export const DemoUnavailable = defineError('DemoUnavailable', 'usage');
+
+/** A step did not end as expected. */
+export const DemoStepFailed = defineError('DemoStepFailed', 'external', (what: string) => [
+  what,
+  'Run it again. If it fails again, please report it with its output.',
+]);

@@ -1,0 +1,49 @@
+import { once } from 'node:events';
+import { formatRow } from '../../src/cli/demo/summary.ts';
+import { getExitCode } from '../../src/cli/exit-codes.ts';
+import { formatFailure } from '../../src/cli/render/failure.ts';
+import { startMinistack } from '../emulator/ministack.ts';
+import { serveKeptDemo } from './kept.ts';
+import { runPipeline } from './pipeline.ts';
+import { startWorld } from './world.ts';
+
+// The process that owns the emulator and the toy nodes. `main.ts` starts it without the user's environment, so that no
+// library can find a credential, a profile or a proxy. With `keep`, it outlives `main.ts`.
+
+export interface WorkerOptions {
+  readonly python: string;
+  readonly port: number | undefined;
+  readonly keep: boolean;
+}
+
+export type WorkerMessage = { readonly row: string } | { readonly failure: string[] } | { readonly isKept: true };
+
+const { python, port, keep }: WorkerOptions = JSON.parse(process.argv[2] ?? '');
+const abort = new AbortController();
+const { signal } = abort;
+const stop = () => abort.abort();
+process.on('SIGINT', stop).on('SIGTERM', stop).on('disconnect', stop);
+
+/** Resolves also if `main.ts` is gone. */
+const send = (message: WorkerMessage) => new Promise((resolve) => process.send?.(message, resolve));
+const report = (label: string, text: string) => void send({ row: formatRow(label, text) });
+
+try {
+  await using cleanup = new AsyncDisposableStack();
+  const ministack = await startMinistack(python, { enforced: true, port, signal });
+  cleanup.defer(ministack.stop);
+  const world = await startWorld(ministack, cleanup, signal);
+  report('emulator', `MiniStack on ${ministack.endpoint}, enforcing IAM`);
+  const deployment = await runPipeline({ ministack, world, signal, report });
+  if (keep) {
+    cleanup.use(await serveKeptDemo(deployment, stop));
+    process.off('disconnect', stop);
+    await send({ isKept: true });
+    if (!signal.aborted) await once(signal, 'abort');
+  }
+} catch (error) {
+  process.exitCode = getExitCode(error);
+  if (!signal.aborted) await send({ failure: formatFailure(error, getExitCode(error)) });
+}
+// The SDK's clients and the callers of a kept demo still hold connections.
+process.exit();

@@ -1,0 +1,67 @@
+import { readFile, writeFile } from 'node:fs/promises';
+import { delimiter, join } from 'node:path';
+import { runProgram } from '../../src/io/process/program.ts';
+import { BIN, ROOT } from './emulator.ts';
+import type { Ministack } from './ministack.ts';
+
+const PRELOAD = new URL('./cdk-preload.mjs', import.meta.url).href;
+const TIMEOUT_SECONDS = 1800;
+
+/** The published CDK CLI, on this project's unchanged app. */
+export interface DeployedApp {
+  /** Resolves to its output, and rejects with it if it fails. `deploy` writes `outputs.json` in the emulator's folder. */
+  cdk(...args: readonly string[]): Promise<string>;
+  /** A stack's output, by the end of its name, such as `Vault`. */
+  output(name: string): Promise<string>;
+}
+
+interface AppOptions {
+  readonly context?: Readonly<Record<string, string>>;
+  /** Added to the CLI's environment, which inherits only PATH. */
+  readonly env?: NodeJS.ProcessEnv;
+  readonly signal?: AbortSignal;
+}
+
+/** Writes a config into the emulator's folder, and returns the app for it. */
+export async function prepareCdkApp(
+  { home, env: emulatorEnv }: Ministack,
+  yaml: string,
+  { context, env = {}, signal }: AppOptions = {},
+): Promise<DeployedApp> {
+  const config = join(home, 'ledgerhold.yaml');
+  const outputs = join(home, 'outputs.json');
+  await writeFile(config, yaml);
+  const given = Object.entries({ config, ...context }).flatMap(([key, value]) => ['--context', `${key}=${value}`]);
+  const always = ['--no-notices', '--no-color', '--output', join(home, 'cdk.out'), ...given];
+  const environment = {
+    ...emulatorEnv,
+    ...env,
+    PATH: [BIN, process.env['PATH']].join(delimiter),
+    // The CLI remembers accounts by access key there.
+    HOME: home,
+    TMPDIR: home,
+    NODE_OPTIONS: `--import=${PRELOAD} ${env['NODE_OPTIONS'] ?? ''}`,
+    CDK_DISABLE_CLI_TELEMETRY: '1',
+    // Validating the templates takes most of a synthesis. The gate's `cdk synth` does it.
+    CDK_VALIDATION: 'false',
+  };
+  return {
+    async cdk(...args) {
+      const all = [...args, ...always, ...(args[0] === 'deploy' ? ['--outputs-file', outputs] : [])];
+      // In the app's folder, the CLI would synthesize the app before it prepares an account.
+      const cwd = args[0] === 'bootstrap' ? home : ROOT;
+      const argv = ['/bin/sh', '-c', 'exec "$@" 2>&1', 'sh', join(BIN, 'cdk'), ...all];
+      const ended = await runProgram({ argv, cwd, environment }, { signal, timeoutSeconds: TIMEOUT_SECONDS });
+      const text = ended.stdout.toString();
+      if (ended.status !== 0) throw new Error(`cdk ${args.join(' ')} ended with ${ended.status}: ${text}`);
+      return text;
+    },
+    async output(name) {
+      const stacks: Record<string, Record<string, string>> = JSON.parse(await readFile(outputs, 'utf8'));
+      const all = Object.values(stacks).flatMap((each) => Object.entries(each));
+      const found = all.find(([key]) => key.replace(/[0-9A-F]{8}$/, '').endsWith(name));
+      if (found === undefined) throw new Error(`no output ends in ${name}: ${all.map(([key]) => key).join(', ')}`);
+      return found[1];
+    },
+  };
+}
