@@ -6,7 +6,14 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda';
-import { CreateBucketCommand, DeleteObjectCommand, GetObjectCommand, ListObjectsV2Command, PutBucketPolicyCommand, S3Client } from '@aws-sdk/client-s3';
+import {
+  CreateBucketCommand,
+  DeleteObjectCommand,
+  GetObjectCommand,
+  ListObjectsV2Command,
+  PutBucketPolicyCommand,
+  S3Client,
+} from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { findKeptDemo } from '../../scripts/demo-aws/kept.ts';
 import type { Deployment } from '../../scripts/demo-aws/pipeline.ts';
@@ -162,52 +169,52 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
       expect(verified).toMatchObject({ status: 1, stdout: expect.stringMatching(/DELIVERY_MISSING/) });
     });
 
-  describeWithChromium('in a member’s console', (getBrowser) => {
-    const readStatus = async () => (await run('member', 'status', '--member', 'bank-b')).json['status'];
-    async function countManifests(): Promise<number> {
-      const { Contents = [] } = await s3.send(new ListObjectsV2Command({ Bucket: 'bank-b-chain' }));
-      return Contents.filter(({ Key = '' }) => /chain\/consortium\/manifests\/\d+\.json$/.test(Key)).length;
-    }
+    describeWithChromium('in a member’s console', (getBrowser) => {
+      const readStatus = async () => (await run('member', 'status', '--member', 'bank-b')).json['status'];
+      async function countManifests(): Promise<number> {
+        const { Contents = [] } = await s3.send(new ListObjectsV2Command({ Bucket: 'bank-b-chain' }));
+        return Contents.filter(({ Key = '' }) => /chain\/consortium\/manifests\/\d+\.json$/.test(Key)).length;
+      }
 
-    test('the second member registers, gets the earlier files, verifies them and stops', async () => {
-      const args = ['--member', 'bank-b', '--public-key', deployment.publicKey, '--allow-actions'];
-      await using program = await startConsoleProgram(args, deployment);
-      await using view = await openConsolePage(getBrowser(), program);
-      const { page, panel } = view;
-      const press = async (name: string, result: string) => {
-        await page.getByRole('button', { name, exact: true }).last().click();
-        await view.waitForResult(result);
-      };
-      await page.getByLabel('Bucket name').fill('bank-b-chain');
-      await page.getByLabel('Template for').selectOption('json');
-      const Policy = (await view.download('Download template')).text;
- await s3.send(new CreateBucketCommand({ Bucket: 'bank-b-chain' }));
- await s3.send(new PutBucketPolicyCommand({ Bucket: 'bank-b-chain', Policy }));
-      expect(await findAccessibilityViolations(page)).toEqual([]);
-      await page.getByRole('textbox', { name: 'Region' }).fill(REGION);
-      await press('Register', 'The bucket passed the check');
-      expect(await countManifests()).toBe(0);
+      test('the second member registers, gets the earlier files, verifies them and stops', async () => {
+        const args = ['--member', 'bank-b', '--public-key', deployment.publicKey, '--allow-actions'];
+        await using program = await startConsoleProgram(args, deployment);
+        await using view = await openConsolePage(getBrowser(), program);
+        const { page, panel } = view;
+        const press = async (name: string, result: string) => {
+          await page.getByRole('button', { name, exact: true }).last().click();
+          await view.waitForResult(result);
+        };
+        await page.getByLabel('Bucket name').fill('bank-b-chain');
+        await page.getByLabel('Template for').selectOption('json');
+        const Policy = (await view.download('Download template')).text;
+        await s3.send(new CreateBucketCommand({ Bucket: 'bank-b-chain' }));
+        await s3.send(new PutBucketPolicyCommand({ Bucket: 'bank-b-chain', Policy }));
+        expect(await findAccessibilityViolations(page)).toEqual([]);
+        await page.getByRole('textbox', { name: 'Region' }).fill(REGION);
+        await press('Register', 'The bucket passed the check');
+        expect(await countManifests()).toBe(0);
 
-      await press('Start deliveries', 'You receive all missing files');
-      await panel('Deliveries').getByText('Has everything').waitFor();
-      await panel('Files').getByText('Delivered', { exact: true }).waitFor();
-      expect(await countManifests()).toBe(1);
-      await press('Verify my copy', 'Verified 1 chain');
-      await panel('Verification').getByText('Verified 1 chain').waitFor();
-      expect(await findAccessibilityViolations(page)).toEqual([]);
+        await press('Start deliveries', 'You receive all missing files');
+        await panel('Deliveries').getByText('Has everything').waitFor();
+        await panel('Files').getByText('Delivered', { exact: true }).waitFor();
+        expect(await countManifests()).toBe(1);
+        await press('Verify my copy', 'Verified 1 chain');
+        await panel('Verification').getByText('Verified 1 chain').waitFor();
+        expect(await findAccessibilityViolations(page)).toEqual([]);
 
-      await press('Pause deliveries', 'Deliveries are paused');
-      expect(await readStatus()).toMatchObject({ environmentBackupTarget: false });
-      await panel('Deliveries').getByRole('button', { name: 'Leave' }).click();
-      await page.getByRole('dialog').getByRole('button', { name: 'Leave' }).click();
-      await view.waitForResult('You keep your files');
-      expect([await readStatus(), await countManifests()]).toMatchObject([{ state: 'left' }, 1]);
-      await page.setViewportSize({ width: 360, height: 800 });
-      expect([await findAccessibilityViolations(page), view.faults]).toEqual([[], []]);
-      const { secretAccessKey } = connection.credentials;
-      expect(view.answers.filter((answer) => answer.includes(secretAccessKey))).toEqual([]);
+        await press('Pause deliveries', 'Deliveries are paused');
+        expect(await readStatus()).toMatchObject({ environmentBackupTarget: false });
+        await panel('Deliveries').getByRole('button', { name: 'Leave' }).click();
+        await page.getByRole('dialog').getByRole('button', { name: 'Leave' }).click();
+        await view.waitForResult('You keep your files');
+        expect([await readStatus(), await countManifests()]).toMatchObject([{ state: 'left' }, 1]);
+        await page.setViewportSize({ width: 360, height: 800 });
+        expect([await findAccessibilityViolations(page), view.faults]).toEqual([[], []]);
+        const { secretAccessKey } = connection.credentials;
+        expect(view.answers.filter((answer) => answer.includes(secretAccessKey))).toEqual([]);
+      });
     });
-  });
 
     test('is removed by --stop', async () => {
       expect(await waitForResult(start(['--stop']))).toMatchObject({ status: 0, stdout: 'Everything is removed.\n' });
