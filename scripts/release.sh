@@ -23,6 +23,10 @@ name="ledgerhold-$version"
 # This runs the build. An old dist/ could have files that it no longer makes.
 rm -rf dist
 npm pack --ignore-scripts=false --loglevel warn --pack-destination "$work/files" > /dev/null
+# npm also packs files that git ignores, such as a key or a vault beside an example.
+git -c core.quotePath=false ls-files > "$work/tracked"
+stray=$(tar -tzf "$work/files/$name.tgz" | sed 's|^package/||' | grep -v '^dist/' | grep -vxFf "$work/tracked" || true)
+[ -z "$stray" ] || fail "The tarball would have files that are in no commit: $stray" 'Move them out of the checkout.'
 
 # `npm sbom --omit dev` also omits what both we and a development tool depend on, so it gets a copy without those tools.
 mkdir "$work/ledgerhold"

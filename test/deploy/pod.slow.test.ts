@@ -86,6 +86,11 @@ function defineTests() {
     expect((await stat(join(cluster.folder, 'backup-ledgerhold/vault'))).uid).toBe(1000);
   });
 
+  test('doctor is content with the pod', async () => {
+    const doctor = startPod(cluster, renderChart(values), 'Deployment', ['doctor', '--json']);
+    expect(await waitForResult(doctor)).toMatchObject({ status: 0, json: { ok: true } });
+  });
+
   test('one Job plans a restore, and the next applies it', async () => {
     expect(await restore('plan', '--out', 'plan.json')).toMatchObject({ status: 0 });
     await world.network.halt();

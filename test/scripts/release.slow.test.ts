@@ -49,10 +49,13 @@ test('a release has the tarball, an SBOM of exactly the run-time packages, and t
   expect(new Set(sbom.components.map((each: Record<string, string>) => each['bom-ref']))).toEqual(new Set(locked));
 });
 
-test('it refuses an existing folder, uncommitted changes, and a chart of another version', () => {
+test('it refuses an existing folder, uncommitted changes, an ignored key, and a chart of another version', () => {
   expect(() => run('sh', 'scripts/release.sh', 'deploy')).toThrow('exists already');
   writeFileSync(join(checkout, 'notes.txt'), '');
   expect(() => run('sh', 'scripts/release.sh', 'other')).toThrow('has changes');
+  writeFileSync(join(checkout, 'deploy/compose/identity.txt'), '');
+  commit({});
+  expect(() => run('sh', 'scripts/release.sh', 'other')).toThrow('in no commit: deploy/compose/identity.txt');
   commit({ version: '99.0.0' });
   expect(() => run('sh', 'scripts/release.sh', 'other')).toThrow('version is not 99.0.0');
   expect(existsSync(join(checkout, 'other'))).toBe(false);

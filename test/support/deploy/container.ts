@@ -69,7 +69,12 @@ function createVolume(cluster: Cluster, resources: readonly Resource[], pod: Pod
  * programs and what the Dockerfile copies. It shares this machine's network. Needs root. The returned process is the
  * parent of process 1, and takes it along when it is killed.
  */
-export function startPod(cluster: Cluster, resources: readonly Resource[], kind: 'Deployment' | 'Job'): ChildProcess {
+export function startPod(
+  cluster: Cluster,
+  resources: readonly Resource[],
+  kind: 'Deployment' | 'Job',
+  otherArgs?: readonly string[],
+): ChildProcess {
   const pod = findResource(resources, kind).spec?.template?.spec;
   if (pod === undefined) throw new Error(`the ${kind} has no pod`);
   const [{ args, volumeMounts, securityContext }] = pod.containers;
@@ -100,7 +105,7 @@ export function startPod(cluster: Cluster, resources: readonly Resource[], kind:
       bind(createVolume(cluster, resources, pod, name), mountPath, readOnly),
     ),
     ...(securityContext.readOnlyRootFilesystem ? [['mount', '-o', 'remount,bind,ro', root]] : []),
-    ['exec', 'chroot', root, ...asUser, ...withEnvironment, ...image.entrypoint, ...args],
+    ['exec', 'chroot', root, ...asUser, ...withEnvironment, ...image.entrypoint, ...(otherArgs ?? args)],
   ];
   const script = `bind() {
       [ -e "$1" ] || return 0
