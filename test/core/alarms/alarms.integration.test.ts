@@ -42,7 +42,7 @@ describe('the commands in runbooks', () => {
   };
 
   test('of ledgerhold are verbs', async () => {
-    const verbs = new Set((await commands(/(?:`|sh )ledgerhold ([a-z]+)/g)).flat());
+    const verbs = new Set((await commands(/(?:`|sh )ledgerhold ([a-z-]+)/g)).flat());
     expect(verbs.size).toBeGreaterThan(4);
     expect([...verbs].filter((verb) => !COMMANDS.some(({ name }) => name === verb))).toEqual([]);
   });
