@@ -3,9 +3,11 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from '@jest/
 import { Assessment } from '../../../src/core/findings.ts';
 import { assessNetwork } from '../../../src/features/checks/assess.ts';
 import { assessBeforeRestore } from '../../../src/features/checks/restore-plan.ts';
+import { planBackups } from '../../../src/features/status/plan/plan.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { createLeaseHolderId } from '../../../src/local/holder.ts';
 import { createCantonDatabases } from '../../support/checks/canton.ts';
-import { backUpChain, findVaultFile } from '../../support/checks/faults.ts';
+import { backUpChain, findVaultFile, haltMultiChain } from '../../support/checks/faults.ts';
 import { AWS_ACCOUNT, HOUR_MS, MINUTE_MS, openSite, type Site } from '../../support/checks/site.ts';
 import { serve, serveTcp } from '../../support/loopback.ts';
 import '../../support/no-pauses.ts';
@@ -64,6 +66,22 @@ test('a chain cannot be restored without a file of an old run', async () => {
   expect(await ask()).toMatchObject({ exit: 0, restorable: 'yes', backup: 'consortium/2' });
   await rm(await findVaultFile(site, /-block-0*4-\d+.*\.rlp(\.gz|\.zst)?$/));
   expect(await ask()).toMatchObject({ exit: 1, restorable: 'no', reason: expect.stringContaining('block 4') });
+});
+
+test('`plan`, `doctor` and `status` go by a chain’s schedule in the vault', async () => {
+  const { node } = await backUpChain(site);
+  await site.setNodes(node.replace('enabled: true', 'enabled: false'));
+  await site.run('nodes', 'set', 'consortium', '--enable', '--times-a-day', '1');
+  expect((await planBackups(await site.load())).chains).toMatchObject([{ everySeconds: 86_400 }]);
+  expect((await site.cli('doctor')).stdout).toContain('the validators agree');
+  expect(await ask()).toMatchObject({ exit: 0, maxLossSeconds: 1.5 * 86_400 });
+});
+
+test('a node that a running backup has stopped is not checked, and no alarm', async () => {
+  await haltMultiChain(site, createLeaseHolderId());
+  const { exit, notChecked } = await ask();
+  expect(exit).toBe(0);
+  expect(notChecked).toContainEqual(expect.objectContaining({ id: 'multichain-twin', subject: 'master' }));
 });
 
 test('without the signing key the answer is unknown, until a public key is given', async () => {

@@ -7,6 +7,7 @@ import { assessBeforeRestore } from '../../../src/features/checks/restore-plan.t
 import type { ViewData } from '../../../src/features/console/contract.ts';
 import { openVaultConsole } from '../../../src/features/console/vault-console.ts';
 import { DoctorJson } from '../../../src/features/doctor/json.ts';
+import { createServeMetrics } from '../../../src/features/serve/metrics/metrics.ts';
 import { assessAndUpdateAlarms, pingIfAllIsWell } from '../../../src/features/serve/monitor.ts';
 import { prepareServe } from '../../../src/features/serve/ports.ts';
 import { FAULTS, type Fault } from '../../support/checks/faults.ts';
@@ -68,12 +69,17 @@ async function expectInStatus(site: Site, row: Row): Promise<string> {
 async function expectInServe(site: Site, row: Row): Promise<void> {
   const ctx = await site.load();
   if (row.refusal !== undefined) return expect(prepareServe(ctx)).rejects.toThrow(row.refusal);
-  const ports = { ...(await prepareServe(ctx)).ports, pause: async () => {} };
+  const metrics = createServeMetrics(ctx.config.network, ctx.clock);
+  const ports = metrics.observe([], { ...(await prepareServe(ctx)).ports, pause: async () => {} });
   const assessment = await assessAndUpdateAlarms(ports, ctx.signal);
   await pingIfAllIsWell(assessment, ports, ctx.signal);
   expectReported(assessment, row, WITHOUT_PROBES);
   const { subject = '' } = assessment.findings.find(({ id }) => id === row.id) ?? {};
   expect(row.alarm === undefined ? ports.alarms.isQuiet() : ports.alarms.isRaised(row.alarm, subject)).toBe(true);
+  const rendered = await metrics.render();
+  const series = row.needs === 'probe' ? 'checks_skipped' : 'findings';
+  expect(rendered).toMatch(new RegExp(`^ledgerhold_${series}\\{.*check="${row.id}"`, 'm'));
+  expect(rendered).toMatch(new RegExp(`^ledgerhold_needs_attention\\{.*\\} ${Number(needsPerson(row))}$`, 'm'));
   if (ctx.config.notify?.deadMansSwitch !== undefined) expect(site.pings).toHaveLength(needsPerson(row) ? 0 : 1);
 }
 

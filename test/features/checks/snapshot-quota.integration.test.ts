@@ -48,5 +48,6 @@ test('a quota of zero fails the first run', async () => {
   const check = createSnapshotQuotaCheck(() => fetchSnapshotQuotas(rds.client({ maxAttempts: 1 })));
   expect(await check.run(context)).toMatchObject([
     { level: 'fail', text: expect.stringMatching(/^from day 1 on every run fails: .* the quota is 0$/) },
+    { alarm: 'SNAPSHOT_QUOTA' },
   ]);
 });

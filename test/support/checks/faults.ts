@@ -58,9 +58,9 @@ const DIGEST = sha256(Buffer.alloc(0));
 const addKeys = (node: string, keys: string): string => node.replace(/ }$/, `, ${keys} }`);
 
 /** The path of the vault's last file that matches. */
-export async function findVaultFile(site: Site, pattern: RegExp, at = -1): Promise<string> {
+export async function findVaultFile(site: Site, pattern: RegExp): Promise<string> {
   const names = (await readdir(site.resolve('vault'), { recursive: true })).filter((name) => pattern.test(name));
-  return site.resolve('vault', names.sort().at(at) ?? `nothing matches ${pattern}`);
+  return site.resolve('vault', names.sort().at(-1) ?? `nothing matches ${pattern}`);
 }
 
 const afterUsers =
@@ -79,10 +79,11 @@ async function startChainNode(site: Site, monitor: ToyChain, validator = monitor
 /** Backs up blocks 0 to 11. `grow` backs up a longer chain, whose new blocks follow the first `kept` ones. */
 export async function backUpChain(site: Site) {
   const chain = await buildToyChain([{}, ...buildSealedBlocks(11, 1)]);
-  await site.backUpNodes(await startChainNode(site, chain));
+  const node = await startChainNode(site, chain);
+  await site.backUpNodes(node);
   const grow = async (kept: number) =>
     site.backUpNodes(await startChainNode(site, await extendChain(chain, kept, buildSealedBlocks(13, 2))));
-  return { chain, grow };
+  return { chain, node, grow };
 }
 
 async function backUpMultiChain(site: Site) {
@@ -94,6 +95,16 @@ async function backUpMultiChain(site: Site) {
   const master = await start();
   await site.backUpNodes(toNode(master));
   return { master, start, toNode, extend: (keys: string) => site.setNodes(addKeys(toNode(master), keys)) };
+}
+
+/** Stops a node as a backup does. `holder`: its run; null if that has failed to start the node again. */
+export async function haltMultiChain(site: Site, holder: string | null): Promise<void> {
+  const { master, extend } = await backUpMultiChain(site);
+  await extend(`state: { folder: '${site.folder}', stop: 'false', start: 'false', startWithin: 1 second }`);
+  await master[Symbol.asyncDispose]();
+  const note = { format: 'ledgerhold/halt/1', node: 'master', component: 'state', at: site.now(), holder };
+  await mkdir(site.resolve('.ledgerhold/halted'), { recursive: true });
+  await writeFile(site.resolve('.ledgerhold/halted/master-state.json'), JSON.stringify(note));
 }
 
 async function backUpLightning(site: Site) {
@@ -153,14 +164,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     refusal: /PARTICIPANT_URL/,
   },
   halted: {
-    cause: async (site) => {
-      const { master, extend } = await backUpMultiChain(site);
-      await extend(`state: { folder: '${site.folder}', stop: 'false', start: 'false', startWithin: 1 second }`);
-      await master[Symbol.asyncDispose]();
-      const note = { format: 'ledgerhold/halt/1', node: 'master', component: 'state', at: site.now(), holder: null };
-      await mkdir(site.resolve('.ledgerhold/halted'), { recursive: true });
-      await writeFile(site.resolve('.ledgerhold/halted/master-state.json'), JSON.stringify(note));
-    },
+    cause: (site) => haltMultiChain(site, null),
     message: /master DOES NOT RUN/,
     alarm: 'CHECK_FAILED',
   },
@@ -299,8 +303,11 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     refusal: ON_AWS,
   },
   drills: {
-    cause: afterUsers((site) => site.configure({ aws: `{ ${AWS_ACCOUNT}, drills: { every: 30 days } }` })),
-    message: /AWS does not drill users/,
+    cause: async (site, validator) => {
+      await backUpParticipant(site, validator);
+      await site.configure({ aws: `{ ${AWS_ACCOUNT}, drills: { every: 30 days } }` });
+    },
+    message: /AWS does not drill bank/,
   },
   takeover: {
     cause: async (site) => {

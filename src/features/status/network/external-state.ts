@@ -1,6 +1,7 @@
 import type { SetNode } from '../../../config/nodes.ts';
 import type { Holder } from '../../../protocols/fence.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
+import { CheckTimedOut, withTimeLimit } from '../../../vault/checks/run.ts';
 import type { StoredManifest } from '../../../vault/manifests.ts';
 import { queryLeftoverDatabases } from '../../restore/plan/leftover-databases.ts';
 import { measureLogLagSeconds } from '../../restore/plan/points.ts';
@@ -32,18 +33,37 @@ export function createCachedExternalStateReader(ctx: Context): ExternalStateRead
   return (node, last) => readCached(`${node.name}/${last?.value.seq}`, node, last);
 }
 
+/** A server that hangs must not hold up the answer, which is complete without it. */
+const TIMEOUT_SECONDS = 20;
+
 async function readExternalState(
   ctx: Context,
   node: SetNode,
-  newestManifest: StoredManifest | undefined,
+  last: StoredManifest | undefined,
 ): Promise<ExternalState> {
-  const leftDatabases = await queryLeftoverDatabases(ctx, await ctx.openVault(), newestManifest);
-  const ports = createNodePorts(ctx, () => ctx.clock.now(), ctx.signal);
-  const holders = (await getSetLedger(node.protocol).fence?.listKeyHolders?.(node, ports)) ?? [];
-  return {
-    leftDatabases,
-    ...(holders.length > 0 && { holders }),
-    ...(newestManifest && { logLag: await measureLogLagSeconds(ctx, node) }),
-    ...(newestManifest && { upgraded: await describeUpgradeSinceSet(node, newestManifest.value, ctx.signal) }),
-  };
+  const vault = await ctx.openVault();
+  const ask = <T>(query: (limited: Context) => Promise<T>, onTimeout: (reason: string) => T): Promise<T> =>
+    withTimeLimit(TIMEOUT_SECONDS, ctx.signal, (signal) => query({ ...ctx, signal })).catch((error: unknown) => {
+      if (error instanceof CheckTimedOut) return onTimeout(error.message);
+      throw error;
+    });
+  const listHolders = async ({ signal }: Context) =>
+    getSetLedger(node.protocol).fence?.listKeyHolders?.(
+      node,
+      createNodePorts(ctx, () => ctx.clock.now(), signal),
+    );
+  const [leftDatabases, holders = [], logLag, upgraded] = await Promise.all([
+    ask(
+      (limited) => queryLeftoverDatabases(limited, vault, last),
+      (unasked) => ({ answer: [], unasked }),
+    ),
+    ask(listHolders, () => []),
+    last &&
+      ask(
+        (limited) => measureLogLagSeconds(limited, node),
+        (unasked) => ({ answer: {}, unasked }),
+      ),
+    last && describeUpgradeSinceSet(node, last.value, ctx.signal),
+  ]);
+  return { leftDatabases, ...(holders.length > 0 && { holders }), ...(logLag && { logLag, upgraded }) };
 }

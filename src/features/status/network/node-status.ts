@@ -1,14 +1,17 @@
-import { getIntervalSeconds } from '../../../config/every.ts';
+import { getInitialChainSettings, getIntervalSeconds } from '../../../config/every.ts';
 import { runsOnAws } from '../../../config/from-aws.ts';
 import type { SetNode } from '../../../config/nodes.ts';
 import { isSetNode } from '../../../config/order.ts';
 import { listChainCompanionNodes } from '../../../config/payloads.ts';
 import { getRestoreAgeLimit } from '../../../config/restore-policy.ts';
 import type { Config } from '../../../config/schema.ts';
+import { getIntervalSeconds as getChainIntervalSeconds } from '../../../core/chain/settings.ts';
 import type { Executions } from '../../../core/executions.ts';
 import type { Assessment } from '../../../core/findings.ts';
 import { classifySetAge, type SetAge } from '../../../core/restore/set-age.ts';
 import type { Vault } from '../../../core/vault.ts';
+import { readStoredOrDefaultSettings } from '../../../vault/chain/settings.ts';
+import { mapConcurrent } from '../../../vault/concurrency.ts';
 import {
   listRunningExecutions,
   markAbortedExecutionsFailed,
@@ -46,22 +49,32 @@ export async function readNodeStatuses(
   const now = new Date(assessment.checkedAt);
   const vault = await ctx.openVault();
   const executions = await queryRunningAwsExecutions(config);
-  const statuses: NodeStatus[] = [];
-  for (const node of [...config.nodes.filter(isSetNode), ...listChainCompanionNodes(config)]) {
+  const readStatus = async (node: SetNode): Promise<NodeStatus> => {
     const runs = await readBackupStatusWithAwsProgress(vault, node, executions, now);
     const { last, capturedAt } = runs;
-    const schedule = { everySeconds: getIntervalSeconds(node), enabled: node.enabled };
+    const schedule = await readScheduleInForce(vault, node);
     const ages = Object.entries(capturedAt).map(([component, at]) => [component, getAgeSeconds(at, now)] as const);
-    statuses.push({
+    return {
       ...runs,
       ...schedule,
       ...getNodeAnswer(assessment, runs),
       rpoSeconds: Object.fromEntries(ages),
       ...(last && { age: classifySetAge(getOldestCaptureTime(runs), now, getRestoreAgeLimit(node)) }),
       ...(await readExternalState(node, last)),
-    });
-  }
-  return statuses;
+    };
+  };
+  const nodes = [...config.nodes.filter(isSetNode), ...listChainCompanionNodes(config)];
+  return mapConcurrent(nodes, readStatus, NODE_CONCURRENCY);
+}
+
+const NODE_CONCURRENCY = 8;
+
+/** A chain's private payloads follow its settings in the vault. */
+async function readScheduleInForce(vault: Vault, node: SetNode): Promise<Pick<NodeStatus, 'everySeconds' | 'enabled'>> {
+  const { chain, enabled } = node;
+  if (chain === undefined) return { everySeconds: getIntervalSeconds(node), enabled };
+  const settings = await readStoredOrDefaultSettings(vault, chain.name, getInitialChainSettings(chain));
+  return { everySeconds: getChainIntervalSeconds(settings), enabled: settings.enabled };
 }
 
 /** What Step Functions reports. Empty if no node is backed up on AWS. */
