@@ -36,7 +36,7 @@ export async function run({ asked, holder }: InputOf<typeof drillBegin>, ports: 
   if (set !== undefined) {
     // Protect the set from retention for the maximum duration of a drill.
     const until = new Date(now.getTime() + MAX_DRILL_HOURS * 3_600_000);
-    await placeRetentionHold({ node: asked.node, seq: set.seq, by: `the drill ${holder}`, until }, ports);
+    await placeRetentionHold({ node: asked.node, seq: set.seq, by: `the restore test ${holder}`, until }, ports);
   }
   return {
     wanted: set !== undefined,
@@ -77,9 +77,9 @@ async function findNewestSetIfDrillWanted(
   ports: DrillBeginPorts,
 ): Promise<Manifest | undefined> {
   const { vault, clock, everyDays, publicKeyPem, decrypts } = ports;
-  let reason = 'it has no set yet';
+  let reason = 'it has no backup yet';
   for await (const { value } of readManifestsNewestFirst(vault, node)) {
-    reason = `its newest set, ${node}/${value.seq}, has no RDS snapshot`;
+    reason = `its newest backup, ${node}/${value.seq}, has no RDS snapshot`;
     if (!decrypts && !value.components.some(({ artifacts }) => artifacts.some(isSnapshotReferenceKey))) break;
     if (by === 'person') return value;
     const last = await readNewestDrillIfTrusted(

@@ -98,5 +98,8 @@ export function checkRestoredReadingsAndInvariants(
   const verdict = evaluateInvariants({ laws, sameIdentity, readings });
   if (verdict.status === 'violated') return { outcome: 'failed', text: verdict.violations.join('; ') };
   if (verdict.status === 'unknown') return { outcome: 'unknown', text: verdict.reasons.join('; ') };
-  return { outcome: 'passed', text: `within the ledger’s laws: ${verdict.comparisons.length} comparisons` };
+  return {
+    outcome: 'passed',
+    text: `within the ledger’s consistency rules: ${verdict.comparisons.length} comparisons`,
+  };
 }

@@ -26,6 +26,6 @@ export function createStepRecorder(clock: Clock): StepRecorder {
 /** Returns the step that determines the drill's outcome. Throws if there are no steps. */
 export function requireDecidingStep(steps: readonly Step[]): Step {
   const step = findFirstWorstOrLastStep(steps);
-  if (step === undefined) throw new TypeError('a drill has at least one step');
+  if (step === undefined) throw new TypeError('a restore test has at least one step');
   return step;
 }

@@ -69,7 +69,7 @@ async function verifyArtifactWithinTimeLimit(
     return await verifyArtifactDecryptingIfAllowed(componentArtifact, verification, { ...ports, onBytes });
   } catch (error) {
     if (!(error instanceof OutOfTime)) return toStepResultOrRethrow(error);
-    const text = `only ${formatBytes(read)} could be read in ${MAX_MINUTES} minutes, the longest that a drill on AWS reads a file`;
+    const text = `only ${formatBytes(read)} could be read in ${MAX_MINUTES} minutes, the longest that a restore test on AWS reads a file`;
     return { outcome: 'unopened', text };
   }
 }

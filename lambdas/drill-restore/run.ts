@@ -50,7 +50,7 @@ async function runNextSnapshotRestoreStep(
     case 'done':
       return true;
     case 'taken':
-      throw new DrillCopyFailed(target.beside, 'another drill has left something with this name');
+      throw new DrillCopyFailed(target.beside, 'another restore test has left something with this name');
     case 'failed':
       throw new DrillCopyFailed(target.beside, `its status is ${step.status}`);
     case 'restore':

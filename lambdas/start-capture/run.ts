@@ -85,7 +85,7 @@ function validateRolesAndGetPredecessors(
     if (!required || components.some((each) => each.role === role)) continue;
     throw new PredecessorNotEnded(
       `${component} cannot start: the run has no ${role}, which ${protocol.title} needs`,
-      'Run the whole backup: a part of it cannot become a set.',
+      'Run the whole backup: a part of it cannot become a backup.',
     );
   }
   return sortIntoWaves(components, protocol).predecessors[component] ?? [];

@@ -152,6 +152,6 @@ function parseHeader(headerBytes: Uint8Array): Header {
 
 export const EnvelopeDamaged = defineError('EnvelopeDamaged', 'violation', (why: string, options?: ErrorOptions) => [
   `the KMS envelope is damaged: ${why}`,
-  'Verify the set, and take the file from a second vault.',
+  'Verify the backup, and take the file from a second vault.',
   options,
 ]);

@@ -28,13 +28,13 @@ export const COMMANDS: readonly CommandEntry[] = [
   { name: 'backup', summary: 'take a backup now', load: () => import('./commands/sets/backup.ts') },
   {
     name: 'import',
-    summary: 'import existing `pg_dump` files as a backup set',
+    summary: 'import existing `pg_dump` files as a backup',
     load: () => import('./commands/sets/import.ts'),
   },
-  { name: 'sets', summary: 'list the backup sets in the vault', load: () => import('./commands/sets/sets.ts') },
+  { name: 'sets', summary: 'list the backups in the vault', load: () => import('./commands/sets/sets.ts') },
   {
     name: 'show',
-    summary: 'show one set: its receipts, capture order, positions and artifacts',
+    summary: 'show one backup: its receipts, capture order, positions and artifacts',
     load: () => import('./commands/sets/show.ts'),
   },
   {

@@ -70,7 +70,13 @@ export function findNodeNameAndTopologyProblems(
     return [
       ...(isDuplicate ? [createProblem([...path, 'name'], 'another node has this name', sourceMap)] : []),
       ...(reservedNames.includes(node.name)
-        ? [createProblem([...path, 'name'], 'this name is used for the sets of a chain’s private payloads', sourceMap)]
+        ? [
+            createProblem(
+              [...path, 'name'],
+              'this name is used for the backups of a chain’s private payloads',
+              sourceMap,
+            ),
+          ]
         : []),
       ...(isSetNode(node)
         ? [...findComponentProblems(node, path, sourceMap), ...findVolumesWithoutQuiesce(node, path, sourceMap)]

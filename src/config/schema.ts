@@ -172,7 +172,7 @@ const Aws = z.strictObject({
   objectLock: z
     .strictObject({
       mode: z.enum(['governance', 'compliance']).default('governance'),
-      records: Days.default(365).describe('Manifests, receipts, keys, tombstones, drills, such as 365 days'),
+      records: Days.default(365).describe('Manifests, receipts, keys, tombstones, restore tests, such as 365 days'),
       artifacts: Days.default(14).describe('Dumps, identities and references, such as 14 days'),
     })
     .optional()
@@ -184,12 +184,12 @@ const Aws = z.strictObject({
         .boolean()
         .optional()
         .describe(
-          'Lets drills decrypt dumps and identities. They then open those of nodes without databases in RDS too',
+          'Lets restore tests decrypt dumps and identities. They then open those of nodes without databases in RDS too',
         ),
     })
     .optional()
     .describe(
-      'Restores the newest set of each node with databases in RDS, in a network without a way out, such as every 30 days',
+      'Restores the newest backup of each node with databases in RDS, in a network without a way out, such as every 30 days',
     ),
   reports: z
     .strictObject({ every: z.enum(['day', 'week', 'month', 'quarter']) })

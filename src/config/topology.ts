@@ -95,8 +95,8 @@ export function getTopologyWarnings(
     const sources = filterByRole(upper.role);
     if (withinNode !== true || readers.length === 0 || sources.length === 1) return [];
     return sources.length === 0
-      ? `${joinComponentNames(readers)}: no ${upper.role} is in this node, so no set can verify that they are consistent.`
-      : `${joinComponentNames(readers)}: compared with every ${upper.role} (${joinComponentNames(sources)}), which can refuse good sets. Write \`reads: NAME\`.`;
+      ? `${joinComponentNames(readers)}: no ${upper.role} is in this node, so no backup can verify that they are consistent.`
+      : `${joinComponentNames(readers)}: compared with every ${upper.role} (${joinComponentNames(sources)}), which can refuse good backups. Write \`reads: NAME\`.`;
   });
 }
 

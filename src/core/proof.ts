@@ -100,7 +100,7 @@ function verifyPredecessorReference(
     return [createViolation('ORDER_VIOLATED', component, text)];
   }
   if (predecessorReceipts?.end === undefined || cited.end === predecessorReceipts.end.sha256) return [];
-  const text = `${component} cites another receipt of ${predecessor} than the one in this set`;
+  const text = `${component} cites another receipt of ${predecessor} than the one in this backup`;
   return [createViolation('ORDER_VIOLATED', component, text)];
 }
 

@@ -177,11 +177,11 @@ export const InvalidIdentity = defineError('InvalidIdentity', 'usage', (why: str
 /** A damaged header can cause this error too. The file's digest tells the two cases apart. */
 export const WrongIdentity = defineError('WrongIdentity', 'usage', (count: number) => [
   count === 1 ? 'the identity given does not open this file' : `none of the ${count} identities given opens this file`,
-  'Give an identity whose recipient was in the config when the backup was made. If you have done so, verify the set.',
+  'Give an identity whose recipient was in the config when the backup was made. If you have done so, verify the backup.',
 ]);
 
 export const AgeDamaged = defineError('AgeDamaged', 'violation', (why: string, options?: ErrorOptions) => [
   `the age file is damaged: ${why}`,
-  'Verify the set, and use the copy in the second vault.',
+  'Verify the backup, and use the copy in the second vault.',
   options,
 ]);

@@ -20,7 +20,7 @@ export async function assertSpaceForNextSet(
   const available = await readFree(folder);
   if (available >= needed) return;
   throw new DiskTooFull(
-    `the disk of ${folder} has ${formatBytes(available)} free; the next set will need about ${formatBytes(needed)}`,
+    `the disk of ${folder} has ${formatBytes(available)} free; the next backup will need about ${formatBytes(needed)}`,
     'Free space there, shorten `retention`, or move the vault to a larger disk.',
   );
 }

@@ -73,7 +73,7 @@ export const common = {
     .default(6 * 3600)
     .describe('Longest time between the starts of the first and the last capture of a run'),
   maxSetAge: Seconds.optional().describe(
-    'How old a set may be when it is restored, such as 30 days. Default: from the ledger’s documentation',
+    'How old a backup may be when it is restored, such as 30 days. Default: from the ledger’s documentation',
   ),
   vpc: VpcPlacement.optional().describe('On AWS: the private network from which this node is captured'),
   rateLimit: BytesPerSecond.optional().describe('Highest speed for reading a dump, such as 50 MB/s'),

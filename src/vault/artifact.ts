@@ -10,7 +10,7 @@ import { createCompressor, createDecompressor } from './compression.ts';
 import { parseCanonicalDocument } from './documents.ts';
 import { throttleStream } from './throttle.ts';
 
-const USE_ANOTHER_SET_REMEDY = 'Use another set; `ledgerhold verify --all` says which are good.';
+const USE_ANOTHER_SET_REMEDY = 'Use another backup; `ledgerhold verify --all` says which are good.';
 
 /** The stored object differs from its receipt. */
 export const ArtifactDamaged = defineError(

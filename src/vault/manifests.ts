@@ -23,13 +23,13 @@ export const NoSuchSet = defineError(
   (selector: string, known: readonly string[] = [], candidates: readonly string[] = []) => {
     if (candidates.length > 0) {
       return [
-        `${selector} may mean any of these sets: ${candidates.join(', ')}`,
+        `${selector} may mean any of these backups: ${candidates.join(', ')}`,
         'Name one of them; `drill` and `restore` take it with --set.',
       ];
     }
     const some =
       known.length === 0 ? '' : `It has ${known.slice(-5).join(', ')}${known.length > 5 ? ' and older ones' : ''}. `;
-    return [`this vault has no set ${selector}`, `${some}\`ledgerhold sets\` lists what it has.`];
+    return [`this vault has no backup ${selector}`, `${some}\`ledgerhold sets\` lists what it has.`];
   },
 );
 

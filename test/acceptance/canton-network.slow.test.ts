@@ -125,7 +125,7 @@ ${COMPONENTS.map((each) => `      ${each}: { postgres: { url: { env: ${each.toUp
     expect(refused).toMatchObject({ name: 'OrderViolated', kind: 'violation' });
     expect(refused.message).toContain('2026-11-21T07:26:05.459317Z');
     expect(refused.message).toContain('2026-11-21T07:25:59.889441Z');
-    for await (const _ of readAllSetsOrThrow(vault, 'network-b')) throw new Error('a set appeared');
+    for await (const _ of readAllSetsOrThrow(vault, 'network-b')) throw new Error('a backup appeared');
   });
 
   test('under a schema that is not known are sealed as unproven, and verify answers unknown', async () => {

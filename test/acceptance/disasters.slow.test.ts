@@ -147,7 +147,7 @@ nodes:
       goesBack: allOfIt,
     },
     {
-      name: 'the loss of a participant whose newest set lacks a file',
+      name: 'the loss of a participant whose newest backup lacks a file',
       lost: ['bank/participant'],
       happens: async () => void (await Promise.all([lose('participant'), removeNewestDump()])),
       goesBack: { participant: 'older', app: 'older' },

@@ -20,7 +20,7 @@ const KINDS: readonly (readonly [kind: string, file: string])[] = [
   ['a manifest’s signature', '/manifests/00000002-[0-9a-f]+\\.sig$'],
   ['a tombstone', '/tombstones/00000001\\.json$'],
   ['a tombstone’s signature', '/tombstones/00000001-[0-9a-f]+\\.sig$'],
-  ['a receipt of an expired set', '/first/1/receipts/identities\\.end\\.json$'],
+  ['a receipt of an expired backup', '/first/1/receipts/identities\\.end\\.json$'],
 ];
 
 describeWithPostgres('a stranger with a vault and a public key', () => {

@@ -36,7 +36,7 @@ describeWithTools('a stranger with standard tools and the format’s document', 
 
   // A server of 17 or newer takes what newer tools send.
   const describeIfOlder = usualMajor !== undefined && usualMajor < 17 ? describeWithEveryPostgres : describe.skip;
-  describeIfOlder('from a set that newer tools have taken', () => {
+  describeIfOlder('from a backup that newer tools have taken', () => {
     test('restores it into the older server', async () => {
       const tools = getPostgresBin(17);
       const yaml = world.yaml

@@ -142,7 +142,7 @@ describe('damage in a vault is a violation', () => {
     rmSync(at(`${DRILLS}/00000001.json`));
     const { exit, stdout } = await verify();
     expect(exit).toBe(1);
-    expect(stdout).toContain('the drill record before');
+    expect(stdout).toContain('the restore test record before');
     // Its signature alone, as after a lost race for the number, makes no copy.
     expect(stdout).not.toContain('is a copy of');
   });

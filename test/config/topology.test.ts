@@ -75,12 +75,12 @@ test.each([
   ['app: { reads: p-1, rds: a }, p-1: { role: participant, rds: b }, p-2: { role: participant, rds: c }', []],
   [
     'app: { rds: a }, p-1: { role: participant, rds: b }, p-2: { role: participant, rds: c }',
-    ['app: compared with every participant (p-1, p-2), which can refuse good sets. Write `reads: NAME`.'],
+    ['app: compared with every participant (p-1, p-2), which can refuse good backups. Write `reads: NAME`.'],
   ],
-  ['app: { rds: a }', ['app: no participant is in this node, so no set can verify that they are consistent.']],
+  ['app: { rds: a }', ['app: no participant is in this node, so no backup can verify that they are consistent.']],
   [
     'cantonbft: { rds: a }',
-    ['cantonbft: no sequencer is in this node, so no set can verify that they are consistent.'],
+    ['cantonbft: no sequencer is in this node, so no backup can verify that they are consistent.'],
   ],
 ])('%s: the warnings say what no set can prove', (components, warnings) => {
   const node = parsed(components);

@@ -103,7 +103,7 @@ describeWithEmulator('ministack', 'an alarm, followed through its runbook in a d
   };
 
   test('its schedule starts the deployed state machine, which seals a set of that slot', async () => {
-    await pollUntilDefined(async () => (await head()) || undefined, 'a set by schedule', 1000);
+    await pollUntilDefined(async () => (await head()) || undefined, 'a backup by schedule', 1000);
     const set = await readManifest(network.vault, 'synchronizer-1', 1);
     expect(set?.value).toMatchObject({ reason: 'schedule', slot: expect.stringMatching(/^2\d{3}-.*:00Z$/) });
     await watched.setSchedule(await backupSchedule(), 'DISABLED');
@@ -137,7 +137,7 @@ describeWithEmulator('ministack', 'an alarm, followed through its runbook in a d
     await network.kms.send(new ScheduleKeyDeletionCommand({ KeyId, PendingWindowInDays: 7 }));
     expect(await raisedNow()).toEqual(['KEY_ENDANGERED']);
     const seen = await follow('KEY_ENDANGERED', { KEY_ARN: /"key":"(arn:[^"]+)"/ });
-    expect(seen).toMatch(new RegExp(`"key":"${KeyId}","sets":"[^"]+","why":"PendingDeletion, due \\d{4}-`));
+    expect(seen).toMatch(new RegExp(`"key":"${KeyId}","backups":"[^"]+","why":"PendingDeletion, due \\d{4}-`));
     expect(seen).toMatch(new RegExp(`^${KeyId}\\s+PendingDeletion\\s+\\d+`, 'm'));
     expect(seen).toMatch(/"eventName": ?"ScheduleKeyDeletion"/);
     await network.kms.send(new CancelKeyDeletionCommand({ KeyId }));

@@ -11,7 +11,7 @@ test('a word that fits sets of two nodes names them, and does not deny that ther
   for (const word of ['latest', '1', '2026-11-01T00:00:00Z']) {
     await expect(requireSetBySelector(world.vault, word)).rejects.toMatchObject({
       name: 'NoSuchSet',
-      message: `${word} may mean any of these sets: toy-1/1, toy-2/1`,
+      message: `${word} may mean any of these backups: toy-1/1, toy-2/1`,
     });
   }
   expect(await requireSetBySelector(world.vault, 'latest', 'toy-2')).toMatchObject({ id: 'toy-2/1' });
@@ -21,7 +21,7 @@ test('a wrong name does not make the vault look empty', async () => {
   const world = { vault: new MemoryVault(), keys: generateKeys() };
   await runToyBackup(world, '2026-11-01T00:00:00Z');
   await expect(requireSetBySelector(world.vault, 'latest', 'toy-9')).rejects.toMatchObject({
-    message: 'this vault has no set latest of toy-9',
+    message: 'this vault has no backup latest of toy-9',
     remedy: '`ledgerhold sets` lists what it has.',
   });
 });

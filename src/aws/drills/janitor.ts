@@ -32,7 +32,7 @@ export function createDrillJanitor(rds: RDSClient, network: string, clock: Clock
     sweep: async (node) => {
       const shouldDelete = (tags: readonly Tag[]) =>
         isOwnOrExpiredDrillCopy(toTagRecord(tags), { network, node }, clock.now());
-      const copies = await callRds('the copies of drills', () => listDeletableDrillCopies(rds, shouldDelete));
+      const copies = await callRds('the copies of restore tests', () => listDeletableDrillCopies(rds, shouldDelete));
       for (const each of copies) if (each.status !== 'deleting') await deleteDrillCopyUnlessBusy(each);
       return copies.map(({ id }) => id);
     },

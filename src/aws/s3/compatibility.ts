@@ -131,7 +131,7 @@ const OVERWRITES = 'overwrites objects although it is asked not to (If-None-Matc
 
 const createVaultUnfitError = (bucket: S3Bucket, serverDefect: string, cause?: unknown) =>
   new VaultUnfit(
-    `the server of ${bucket.url} ${serverDefect}: sets could be lost there`,
+    `the server of ${bucket.url} ${serverDefect}: backups could be lost there`,
     "Use a server, or a version of it, that has S3's conditional writes and consistent listings, or a vault in a folder.",
     cause === undefined ? {} : { cause },
   );

@@ -84,7 +84,7 @@ function requireNewestRestoreWindow(kind: string, id: string, retained: readonly
   if (newest !== undefined) return newest;
   throw new SourceUnusable(
     `RDS has no ${kind} ${id} in this account and Region, and no retained log of it`,
-    'Correct its name in the config. If it was deleted, restore the newest set, without --at.',
+    'Correct its name in the config. If it was deleted, restore the newest backup, without --at.',
   );
 }
 

@@ -67,7 +67,7 @@ export function translateSnapshotRefusal(sourceId: string, error: RdsRefused): E
   if (code === 'SnapshotQuotaExceeded') {
     return new SourceUnusable(
       `the account may hold no more snapshots, so none of ${sourceId} can be taken`,
-      'Have the quota raised, keep fewer sets, or delete manual snapshots that nobody needs.',
+      'Have the quota raised, keep fewer backups, or delete manual snapshots that nobody needs.',
     );
   }
   if (code === 'KMSKeyNotAccessible') {

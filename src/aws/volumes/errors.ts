@@ -34,7 +34,7 @@ export const EbsSnapshotsFull = defineCaptureFailure(
   'external',
   (volume: string, region: string) => [
     `no snapshot of ${volume}: ${region} has as many snapshots as AWS allows this account`,
-    'Delete old ones, keep fewer sets, or ask AWS for a higher quota.',
+    'Delete old ones, keep fewer backups, or ask AWS for a higher quota.',
   ],
 );
 

@@ -46,7 +46,10 @@ export async function runVerifyReport(
   const isGiven = ([name, value]: [string, unknown]) =>
     !(['chainFiles', 'checkpoint'].includes(name) && value === true);
   if (sets.length > 0 || Object.entries(others).some(isGiven))
-    throw new UsageError('--report cannot be used with sets or these options', 'Give only --public-key and --vault.');
+    throw new UsageError(
+      '--report cannot be used with backups or these options',
+      'Give only --public-key and --vault.',
+    );
   const data =
     vault === undefined && publicKey !== undefined
       ? await verifyReportOffline(createBaseContext(cli), { file, publicKey })

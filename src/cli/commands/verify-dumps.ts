@@ -16,7 +16,7 @@ export async function runVerifyDumps(
   // Commander sets `chainFiles` if `--no-chain-files` is absent.
   const isFlagSetByUser = ([name, value]: [string, unknown]) => !(name === 'chainFiles' && value === true);
   if (sets.length > 0 || Object.entries(otherFlags).some(isFlagSetByUser)) {
-    throw new UsageError('--dumps cannot be used with sets or other options of verify', 'Give only the files.');
+    throw new UsageError('--dumps cannot be used with backups or other options of verify', 'Give only the files.');
   }
   const result = await verifyDumpFilesRestorableTogether(createBaseContext(cli), { files });
   return {

@@ -53,7 +53,7 @@ function assertValidFlags(flags: VerifyFlags, sets: readonly string[]): void {
   const { all, quick, deep, chainFiles, genesis, expectHead } = flags;
   if (genesis !== undefined && (quick === true || chainFiles === false || sets.length > 0)) {
     const remedy = 'Leave these out: seals are verified from the first block on.';
-    throw new UsageError('--genesis cannot be used with --quick, --no-chain-files or named sets', remedy);
+    throw new UsageError('--genesis cannot be used with --quick, --no-chain-files or named backups', remedy);
   }
   if (quick === true && deep === true) {
     throw new UsageError('--quick and --deep cannot be used together', 'Choose one.');
@@ -62,7 +62,7 @@ function assertValidFlags(flags: VerifyFlags, sets: readonly string[]): void {
     throw new UsageError('--no-chain-files cannot be used with --quick or --deep', 'Choose one.');
   }
   if (all === true && sets.length > 0) {
-    throw new UsageError('--all cannot be used with named sets', 'Name sets, or give --all.');
+    throw new UsageError('--all cannot be used with named backups', 'Name backups, or give --all.');
   }
   if (expectHead !== undefined && !/^[0-9a-f]{64}$/.test(expectHead)) {
     const remedy = 'Give the 64 hexadecimal digits that an earlier `ledgerhold verify` printed as head.';

@@ -13,14 +13,14 @@ interface FileFlags {
 export function define(command: Command, act: HandlerFactory): void {
   command
     .argument('[set...]', 'node/number, a number, a slot, or latest; default: the newest of each node')
-    .option('--all', 'every set; a vault without sets, as at a member, is always read completely')
+    .option('--all', 'every backup; a vault without backups, as at a member, is always read completely')
     .option('--quick', 'only the structure, without reading the artifacts')
     .option('--no-chain-files', 'everything but chain files, for a member that receives none')
     .option('--no-checkpoint', 'read everything again, also what this config’s key has verified in the last 7 days')
     .option('--deep', 'also open every artifact and read its positions again')
     .option('--genesis <file...>', 'as --all, and verify who committed the blocks; with several chains: CHAIN=FILE')
     .option(...IDENTITY_OPTION)
-    .option('--expect-head <sha256>', 'a manifest that must exist; finds removed newest sets', (hash) =>
+    .option('--expect-head <sha256>', 'a manifest that must exist; finds removed newest backups', (hash) =>
       hash.toLowerCase(),
     )
     .option(

@@ -77,7 +77,7 @@ async function runDemoParts(
     flipBitInVaultCopyAndVerify(setup),
   );
   addRow(summary.formatDamageRow('one wrong bit', flipped));
-  const reversed = await runDamageStepExpectingFailure('a set captured in the wrong order', cli, () =>
+  const reversed = await runDamageStepExpectingFailure('a backup captured in the wrong order', cli, () =>
     backUpInWrongOrderAndVerify(setup),
   );
   addRow(summary.formatDamageRow('wrong order', reversed));

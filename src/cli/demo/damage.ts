@@ -23,7 +23,7 @@ export async function flipBitInVaultCopyAndVerify({ cli }: DemoSetup): Promise<D
     await cp(join(cli.cwd, DEMO_FILES.vault), vault, { recursive: true });
     const { manifest } = await requireSetBySelector(createFolderVault(vault), 'latest');
     const [artifact] = manifest.value.components.find(({ role }) => role === 'participant')?.artifacts ?? [];
-    if (artifact === undefined) throw new TypeError('the set has no participant');
+    if (artifact === undefined) throw new TypeError('the backup has no participant');
     const byteOffset = Math.floor(artifact.size / 2);
     await flipBit(join(vault, artifact.key), byteOffset);
     return { what: `one bit of byte ${byteOffset} of ${artifact.key}`, found: await verifyScratchVault(cli, vault) };

@@ -45,7 +45,7 @@ export const formatChainDrillSkipped = (): string[] => [
 export const formatRestoreSkipped = (): string[] => [
   '',
   '— restore over the damaged node',
-  '  not shown: a restore needs PostgreSQL, and this demo uses PGlite. The drill above has restored the set. If you install',
+  '  not shown: a restore needs PostgreSQL, and this demo uses PGlite. The restore test above has restored the backup. If you install',
   '  PostgreSQL, `npx ledgerhold demo` shows the restore too.',
 ];
 
@@ -59,8 +59,8 @@ export const formatDroppedTablesNotice = (queryErrorMessage: string): string[] =
 export const formatOffsetsAfterRestart = ({ lost, restored, reached }: RestoreResults['offsets']): string[] => [
   '',
   '— the node is started again',
-  `  it is at offset ${restored}, as in the set, and works again: it has reached ${reached}`,
-  `  Updates after the set, up to offset ${lost}, are lost with the tables. A real node gets them from its synchronizer,`,
+  `  it is at offset ${restored}, as in the backup, and works again: it has reached ${reached}`,
+  `  Updates after the backup, up to offset ${lost}, are lost with the tables. A real node gets them from its synchronizer,`,
   '  if it still has them. This toy makes new updates.',
 ];
 

@@ -5,7 +5,7 @@ export const formatKeyRotationNextSteps = (result: SigningKeyResult, configFile:
   'What to do now:',
   `  1. Write in ${configFile}, under signing: ${result.signing}`,
   '  2. If `ledgerhold serve` runs here, start it again.',
-  `  3. Copy ${result.publicKey} to another place: it verifies all sets, also earlier ones.`,
+  `  3. Copy ${result.publicKey} to another place: it verifies all backups, also earlier ones.`,
   '  4. After the next backup, delete the earlier private key.',
   'Members can continue to use the earlier public key after the next delivery.',
 ];

@@ -3,7 +3,7 @@ import type { RotationCheck } from '../../features/keys/check-rotation.ts';
 import { formatTable } from '../../features/shared/format.ts';
 
 export const formatNoRotationBackupWarning = (node: string): string[] => [
-  `No set of ${node} was made for a rotation. DO NOT REVOKE a key.`,
+  `No backup of ${node} was made for a rotation. DO NOT REVOKE a key.`,
   'Generate the new key, then run `ledgerhold rotation begin --key NEW_KEY`.',
 ];
 
@@ -21,13 +21,13 @@ function formatSafeToRevokeSteps(
     ...formatTable([
       ['  sealed', value.sealedAt],
       ['  manifest', sha256],
-      ...verifiedIn.map((url) => ['  proven in', url]),
+      ...verifiedIn.map((url) => ['  verified in', url]),
     ]),
     'What to do now:',
     '  1. In Canton’s console, deactivate the old key on the synchronizers:',
     '     NODE.topology.owner_to_key_mappings.remove_key(OLD_FINGERPRINT, KeyPurpose.Signing)  // or .Encryption',
-    '  2. Keep the old private key, and its key in KMS: old messages and older sets still need it.',
-    `  3. From then on, do not restore a set without the new key: the network would not trust the node.`,
+    '  2. Keep the old private key, and its key in KMS: old messages and older backups still need it.',
+    `  3. From then on, do not restore a backup without the new key: the network would not trust the node.`,
     'If the node gets another key before you do this, the answer expires: `ledgerhold rotation status` tells you.',
   ];
 }

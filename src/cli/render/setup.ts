@@ -34,7 +34,7 @@ export const formatImportedOutputs = ({ isChanged }: ImportedOutputs, configFile
 
 const NEW_KEYS = [
   'The keys for signing and encryption were in another Region: the deployment creates new ones.',
-  'Name the public key of the old one in `signing.earlier`, so that older sets can still be verified.',
+  'Name the public key of the old one in `signing.earlier`, so that older backups can still be verified.',
 ];
 
 export function formatAdoptedResources(result: AdoptedResources, configFile: string): string[] {

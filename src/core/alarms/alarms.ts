@@ -117,7 +117,7 @@ const failedExecutions = {
 /** All alarms, self-hosted and on AWS. Each has a runbook. */
 export const ALARMS = {
   RUN_FAILED: {
-    means: 'a run failed; the older the newest set, the more urgent this is',
+    means: 'a run failed; the older the newest backup, the more urgent this is',
     serve: true,
     aws: {
       metric: failedExecutions,
@@ -127,30 +127,30 @@ export const ALARMS = {
     },
   },
   ORDER_VIOLATED: {
-    means: 'the captures of a run violate the order that the ledger needs; such a set must not be restored',
+    means: 'the captures of a run violate the order that the ledger needs; such a backup must not be restored',
     serve: true,
     aws: { ...newestSetRule, metric: createGaugeMetric('OrderViolations'), pages: true },
   },
   SET_UNPROVEN: {
-    means: 'a set was sealed, but its positions could not be read, so only receipts prove its order',
+    means: 'a backup was sealed, but its positions could not be read, so only receipts prove its order',
     serve: true,
     aws: { ...newestSetRule, metric: createGaugeMetric('Unproven'), pages: false },
   },
   IDENTITIES_MISSING: {
     means:
-      'the newest set has the databases but not the node’s identities, because the validator does not give them out. This ' +
+      'the newest backup has the databases but not the node’s identities, because the validator does not give them out. This ' +
       'is the default of Splice from 0.10 on: set enableKeyDownload: true (Helm, splice-participant), or start with ' +
       'compose-enable-key-download.yaml (compose). If the keys are in KMS, write identities: { keptElsewhere: … }',
     serve: true,
     aws: { ...newestSetRule, metric: createGaugeMetric('IdentitiesMissing'), pages: false },
   },
   SET_DAMAGED: {
-    means: 'a part of a set is missing, incomplete or changed',
+    means: 'a part of a backup is missing, incomplete or changed',
     serve: true,
     aws: { ...newestSetRule, metric: createGaugeMetric('Damages'), pages: true },
   },
   RPO_EXCEEDED: {
-    means: 'the newest proven set is older than one and a half times `every`, or its age is unknown',
+    means: 'the newest verified backup is older than one and a half times `every`, or its age is unknown',
     serve: true,
     aws: {
       ...absenceBreaches,
@@ -179,9 +179,9 @@ export const ALARMS = {
       'node’s machine could close its channels',
     serve: true,
   },
-  DISK_TOO_FULL: { means: 'a run did not start, because the vault’s disk has no room for its set', serve: true },
+  DISK_TOO_FULL: { means: 'a run did not start, because the vault’s disk has no room for its backup', serve: true },
   RETENTION_FAILED: {
-    means: 'old sets could not be removed; the vault grows until they are',
+    means: 'old backups could not be removed; the vault grows until they are',
     serve: true,
     aws: {
       metric: { namespace: 'AWS/Lambda', names: ['Errors'], of: 'FunctionName' },
@@ -288,7 +288,7 @@ export const ALARMS = {
     aws: { ...memberRule, metric: createGaugeMetric('BackfillsStalled') },
   },
   IDENTITY_UNREADABLE: {
-    means: 'a secret with the node’s identities cannot be used, or does not match the newest set',
+    means: 'a secret with the node’s identities cannot be used, or does not match the newest backup',
     serve: false,
     aws: {
       ...absenceBreaches,
@@ -312,7 +312,7 @@ export const ALARMS = {
     },
   },
   DRILL_FAILED: {
-    means: 'the last drill of a node did not pass: its newest set could perhaps not be restored',
+    means: 'the last restore test of a node did not pass: its newest backup could perhaps not be restored',
     serve: true,
     aws: {
       metric: createGaugeMetric('DrillFailed'),
@@ -327,7 +327,7 @@ export const ALARMS = {
     },
   },
   DRILL_OVERDUE: {
-    means: 'the last drill of a node is more than a day older than `aws.drills.every`, or there is none',
+    means: 'the last restore test of a node is more than a day older than `aws.drills.every`, or there is none',
     serve: false,
     aws: {
       metric: createGaugeMetric('DrillAge'),
@@ -342,7 +342,7 @@ export const ALARMS = {
   },
   DRILL_UNFINISHED: {
     means:
-      'a drill on AWS was stopped or could not be recorded; the databases that it restored cost money until the next day',
+      'a restore test on AWS was stopped or could not be recorded; the databases that it restored cost money until the next day',
     serve: false,
     aws: {
       metric: failedExecutions,

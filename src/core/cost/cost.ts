@@ -181,7 +181,7 @@ function estimateSnapshotCosts(nodes: readonly NodeLoad[], prices: Prices, label
     ...(other === 0
       ? []
       : [
-          `${formatCount(other)} GiB: each database once, plus ${changedShare * 100} % of it for each further set kept`,
+          `${formatCount(other)} GiB: each database once, plus ${changedShare * 100} % of it for each further backup kept`,
         ]),
     ...(aurora === 0 ? [] : [`${formatCount(aurora)} GiB of Aurora: each snapshot in full`]),
   ];
@@ -219,7 +219,7 @@ function estimateStorageCosts({ nodes, secondRegion }: Load, prices: Prices): Co
   const written = (writes / 1000) * prices.s3Per1000Writes;
   const copied = secondRegion ? added * prices.transferPerGigabyteToAnotherRegion : 0;
   return [
-    createCostLine('S3 storage', `${kept.toFixed(1)} GB in the sets that are kept`, stored),
+    createCostLine('S3 storage', `${kept.toFixed(1)} GB in the backups that are kept`, stored),
     createCostLine(
       'S3 requests',
       `${formatCount(writes)} writes and lists, ${formatCount(reads)} reads`,

@@ -22,26 +22,26 @@ export interface CopyReader {
 
 /** Another drill of the node is running. */
 export const DrillRunning = defineError('DrillRunning', 'refused', (node: string, execution: string) => [
-  `a drill of ${node} is running already: ${execution}`,
-  'Wait until it ends, or stop it. The next drill removes what a stopped one has left.',
+  `a restore test of ${node} is running already: ${execution}`,
+  'Wait until it ends, or stop it. The next restore test removes what a stopped one has left.',
 ]);
 
 /** The node has no set that a drill on AWS could restore. */
 export const NothingToDrill = defineError('NothingToDrill', 'usage', (node: string, why: string) => [
   `there is nothing to restore on AWS for ${node}: ${why}`,
-  'For sets of dumps run `ledgerhold drill` on a machine with PostgreSQL.',
+  'For backups of dumps run `ledgerhold drill` on a machine with PostgreSQL.',
 ]);
 
 /** A snapshot of the set is missing, or is not the sealed one. */
 export const DrillSnapshotGone = defineError('DrillSnapshotGone', 'violation', (id: string, why: string) => [
   `snapshot ${id} cannot be restored: ${why}`,
-  'Find out in CloudTrail who changes our snapshots. Run a backup, then the drill again.',
+  'Find out in CloudTrail who changes our snapshots. Run a backup, then the restore test again.',
 ]);
 
 /** RDS did not restore a snapshot. */
 export const DrillCopyFailed = defineError('DrillCopyFailed', 'external', (copy: string, why: string) => [
   `${copy} was not restored: ${why}`,
-  'Check its events in RDS, then run the drill again.',
+  'Check its events in RDS, then run the restore test again.',
 ]);
 
 /** The restored database could not be queried. */
@@ -50,7 +50,7 @@ export const CopyUnreadable = defineError(
   'external',
   (copy: string, why: string, options?: ErrorOptions) => [
     `the restored ${copy} could not be read: ${why}`,
-    'Check the log of the drill-read step, then run the drill again.',
+    'Check the log of the drill-read step, then run the restore test again.',
     options,
   ],
 );
@@ -61,7 +61,7 @@ export const BackupKeyGone = defineError(
   'violation',
   (key: string, why: string, options?: ErrorOptions) => [
     `nobody can decrypt it, because its KMS key ${key} cannot be used: ${why}`,
-    'Enable the key, or cancel its deletion. Until then no set with dumps or identities can be restored.',
+    'Enable the key, or cancel its deletion. Until then no backup with dumps or identities can be restored.',
     options,
   ],
 );

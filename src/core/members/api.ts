@@ -284,7 +284,7 @@ export const ROUTES = {
     status: 200,
     answer: BackupView,
     body: ChainSettings,
-    summary: 'Sets both values. They apply from the next slot on',
+    summary: 'Sets both values. They apply from the next scheduled time on',
   },
   patchBackup: {
     method: 'PATCH',
@@ -292,7 +292,7 @@ export const ROUTES = {
     who: 'operator',
     status: 200,
     answer: BackupView,
-    summary: 'Sets the given values. They apply from the next slot on',
+    summary: 'Sets the given values. They apply from the next scheduled time on',
     body: ChainSettings.partial().refine((change) => Object.keys(change).length > 0, 'name at least one field'),
   },
   getNodeHistory: {

@@ -111,7 +111,7 @@ function chooseNewestSetWithoutObjections<C extends Candidate>(
     nearest ??= findHazardsUserMustAccept(candidate.id, against);
     passedOver.push({ id: candidate.id, why: [...against.map(({ why }) => why), ...conflicts] });
   }
-  const why = passedOver.length === 0 ? 'there is no set' : 'every set has a problem';
+  const why = passedOver.length === 0 ? 'there is no backup' : 'every backup has a problem';
   return { ok: false, hazards: [{ hazard: 'absent', why }], passedOver, ...(nearest && { nearest }) };
 }
 
@@ -128,7 +128,7 @@ function chooseNamedSet<C extends Candidate>(
 ): Choice<C> {
   const chosen = newestFirst.find(({ id }) => id === requestedSetId);
   if (chosen === undefined) {
-    return { ok: false, hazards: [{ hazard: 'absent', why: `there is no set ${requestedSetId}` }], passedOver: [] };
+    return { ok: false, hazards: [{ hazard: 'absent', why: `there is no backup ${requestedSetId}` }], passedOver: [] };
   }
   const passedOver = newestFirst
     .filter(({ seq }) => seq > chosen.seq)
@@ -162,7 +162,7 @@ export function listObjections(set: Candidate, { now, to, policy }: ChooseSetOpt
     addObjection('incomplete', `its snapshots of ${uncopied.join(', ')} were not copied to this account and Region`);
   }
   if (set.verdict === 'violated') addObjection('violated', 'its order is violated: a node restored from it forks');
-  if (set.verdict === 'unknown') addObjection('unproven', 'its order is not proven');
+  if (set.verdict === 'unknown') addObjection('unproven', 'its order is not verified');
   if (to !== undefined && !(Date.parse(set.sealedAt) <= to.getTime())) {
     addObjection('too-new', `it was sealed at ${set.sealedAt}, after ${to.toISOString()}`);
   }
@@ -210,8 +210,8 @@ export class NoSafeSet extends LedgerholdError {
     super(
       [hazards.map(({ why }) => why).join('; '), ...details].join('\n  '),
       nearest === undefined
-        ? 'Name another set; `ledgerhold sets` lists them.'
-        : `Name another set, or accept the problems of this one: \`ledgerhold restore plan --set ${nearest.id} --accept ${nearest.accept.join(' ')}\`.`,
+        ? 'Name another backup; `ledgerhold sets` lists them.'
+        : `Name another backup, or accept the problems of this one: \`ledgerhold restore plan --set ${nearest.id} --accept ${nearest.accept.join(' ')}\`.`,
     );
   }
 }

@@ -53,7 +53,7 @@ function buildNodeStopAndStartSteps(
     : buildKubernetesStopAndStartSteps(deployment.kubernetes);
 }
 
-const STOP_WHY = 'a newer set would make this plan outdated';
+const STOP_WHY = 'a newer backup would make this plan outdated';
 
 function buildPauseAndResumeBackupSteps(backups: DeploymentContext['backups']): {
   readonly stop: Command;

@@ -2,7 +2,7 @@ import { defineError } from '../errors.ts';
 
 export const ServersCrossed = defineError('ServersCrossed', 'usage', (server: string) => [
   `no order of points in time fits: the server of ${server} has a reader and a source of another server’s databases`,
-  'Restore sets, without --at.',
+  'Restore backups, without --at.',
 ]);
 
 /**

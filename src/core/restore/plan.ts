@@ -285,7 +285,7 @@ export const VolumeShared = defineError('VolumeShared', 'refused', (restored: st
 ]);
 
 const NotInSet = defineError('NotInSet', 'usage', (component: string, set: string) => [
-  `the set has no ${component}`,
+  `the backup has no ${component}`,
   `Run \`ledgerhold show ${set}\` to see what it has.`,
 ]);
 
@@ -296,7 +296,7 @@ export const NoTarget = defineError('NoTarget', 'usage', (component: string) => 
 
 export const PartialRestore = defineError('PartialRestore', 'refused', (restored: string, staying: string) => [
   `${restored} alone would be older than ${staying}, which stays as it is: the node would fork`,
-  `Restore the whole set, or ${staying} alone.`,
+  `Restore the whole backup, or ${staying} alone.`,
 ]);
 
 /**

@@ -48,7 +48,7 @@ export const SOURCE_MARGIN_SECONDS = 60;
 
 export const LogMissing = defineError('LogMissing', 'usage', (component: string, why: string) => [
   `${component} cannot be restored to a point in time: ${why}`,
-  'Restore the newest set, without --at. With --lost, only this component comes from a set.',
+  'Restore the newest backup, without --at. With --lost, only this component comes from a backup.',
 ]);
 
 export const OutsideLog = defineError('OutsideLog', 'usage');
@@ -144,7 +144,7 @@ export function chooseRestorePoints<L extends Omit<ComponentLogWindow, 'role'>>(
     const allowed = common.map(({ from, to }) => formatRange({ from: Math.ceil(from / 1000) * 1000, to }));
     throw new OutsideLog(
       `${at === 'latest' ? 'the logs have no time in common' : `${formatIsoSeconds(time)} is outside the logs`}: ${windows.join(', ')}`,
-      common.length === 0 ? 'Restore sets, without --at.' : `Give a time ${allowed.join(' or ')}, or --at latest.`,
+      common.length === 0 ? 'Restore backups, without --at.' : `Give a time ${allowed.join(' or ')}, or --at latest.`,
     );
   }
   return new Map(
@@ -191,7 +191,7 @@ function toPointInTimeStates(point: Point | undefined, setStates: readonly State
   if (server !== undefined) return [{ choice: { kind: 'time', at: formatIsoSeconds(at) }, at }];
   const base = setStates.find((state) => state.against === undefined && (state.until ?? state.at) <= earliestPointMs);
   const set = base?.choice.kind === 'set' ? base.choice.set : '';
-  const against = set === '' ? 'no good set is older, and the restore needs its settings' : undefined;
+  const against = set === '' ? 'no good backup is older, and the restore needs its settings' : undefined;
   return [{ choice: { kind: 'time', at: formatIsoSeconds(at), set }, at, ...(against !== undefined && { against }) }];
 }
 

@@ -42,7 +42,7 @@ export function describeSettingsNotRestored(snapshot: SnapshotReference): string
   const { kind, source, settings } = snapshot;
   if (settings.tags === undefined) {
     return [
-      `the set does not record storage type, IOPS, throughput, autoscaling, tags and log exports of ${source}: the restored ${kind} gets the defaults of RDS, so set them by hand`,
+      `the backup does not record storage type, IOPS, throughput, autoscaling, tags and log exports of ${source}: the restored ${kind} gets the defaults of RDS, so set them by hand`,
     ];
   }
   const throughput = selectRequestableStorageSettings(snapshot).storageThroughput;

@@ -32,7 +32,7 @@ export function describeAgeAndLimit(days: number, limitDays: number): string {
 export function getAgeWarning({ state, days, limitDays }: SetAge): string | undefined {
   if (state === 'young') return undefined;
   const age = `${describeAgeAndLimit(days, limitDays)} for a restore`;
-  return state === 'old' ? `${age}: take a new set` : `${age}: take a new set before it is too old`;
+  return state === 'old' ? `${age}: take a new backup` : `${age}: take a new backup before it is too old`;
 }
 
 /** The reason that a plan records for accepting an old set that is exempt from the age limit. */

@@ -33,7 +33,7 @@ export function buildKubernetesVolumeRestoreCommands(volume: LostVolume): Comman
     { run: fetch, why: 'get the new claim from the vault' },
     {
       run: `${kubectl} get volumesnapshot ${quoteShellArg(snapshot)}`,
-      why: 'see that the snapshot is there. If it is not, go no further: choose another set',
+      why: 'see that the snapshot is there. If it is not, go no further: choose another backup',
     },
     {
       run: `${kubectl} patch pv "$(${kubectl} get ${pvc} -o jsonpath='{.spec.volumeName}')" -p ${keep}`,

@@ -95,9 +95,9 @@ export const describeAbsentIdentities = ({ absent, why }: Absence): string =>
 
 /** Describes what is lost by restoring a set without identities. */
 export function describeRestoreLossWithoutIdentities({ absent, why, lastIn }: Absence): string {
-  const cannot = 'onboarding the participant again from its identities, which are not in this set';
+  const cannot = 'onboarding the participant again from its identities, which are not in this backup';
   if (absent === 'kept-elsewhere') return `${cannot}, but kept elsewhere: ${why}`;
-  return `${cannot}; ${lastIn === undefined ? 'no earlier set has them' : `${lastIn} has them`}`;
+  return `${cannot}; ${lastIn === undefined ? 'no earlier backup has them' : `${lastIn} has them`}`;
 }
 
 /** Whether a fact or note belongs to the reason for absent identities. */

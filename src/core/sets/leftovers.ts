@@ -23,7 +23,7 @@ export const SWEEP_GRACE_HOURS = 24;
 export const classifyLeftoverRuns = <F extends RunFolder>(runs: readonly F[], now: Date): Leftover<F>[] =>
   runs.map((run) => {
     const keepReason = findKeepReason(run, now);
-    const reason = keepReason ?? `no set cites it, and nothing has happened in its slot for ${SWEEP_GRACE_HOURS} h`;
+    const reason = keepReason ?? `no backup cites it, and nothing has happened in its slot for ${SWEEP_GRACE_HOURS} h`;
     return { run, sweep: keepReason === undefined, reason };
   });
 

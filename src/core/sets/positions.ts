@@ -391,7 +391,7 @@ function describeUncomparedComponents(
       !isPairedWithSnapshot(each, invariants),
   );
   if (comparisons.length > 0 || bound.length < 2 || warnings.length > 0) return warnings;
-  return [`no law compares ${bound.map(({ component }) => component).join(' with ')}`];
+  return [`no consistency rule compares ${bound.map(({ component }) => component).join(' with ')}`];
 }
 
 function explainNoComparison(

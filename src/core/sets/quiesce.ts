@@ -4,7 +4,7 @@ import { defineCaptureFailure } from './receipts.ts';
 
 /** Somebody writes to a database, or may do so, although its writers were stopped. */
 export const NotQuiet = defineCaptureFailure('NotQuiet', 'external', (component: string, why: string) => [
-  `${component} was not quiet while the writers were stopped: ${why}; no set was made`,
+  `${component} was not quiet while the writers were stopped: ${why}; no backup was made`,
   'Make sure that `quiesce.stop` stops every program that writes to this database, and that nothing starts them again.',
 ]);
 
@@ -35,7 +35,7 @@ export function assertNoWrites(component: string, before: WriteActivity, after: 
 
 /** An RDS snapshot took too long while the writers were stopped, so they are started again. */
 export const StoppedTooLong = defineCaptureFailure('StoppedTooLong', 'external', (what: string, minutes: number) => [
-  `the snapshot of ${what} was not available after ${formatCount(minutes, 'minute')}, and the writers cannot stay stopped any longer; no set was made`,
+  `the snapshot of ${what} was not available after ${formatCount(minutes, 'minute')}, and the writers cannot stay stopped any longer; no backup was made`,
   'Run the backup again when RDS has finished it: the next snapshot has only what has changed since, and takes less time.',
 ]);
 

@@ -109,10 +109,10 @@ function markProtectedSets<S extends RetainableSet>(
   const withIdentities = newestFirst[0]?.identities === 'missing' ? newestFirst.find(hasIdentities) : undefined;
   for (const set of newestFirst) {
     const user = inUse.get(set.seq);
-    if (set === withIdentities) addKeepReason(set, 'the newest set with the node’s identities');
-    if (set === newestGood) addKeepReason(set, 'the newest proven set');
+    if (set === withIdentities) addKeepReason(set, 'the newest backup with the node’s identities');
+    if (set === newestGood) addKeepReason(set, 'the newest verified backup');
     if (set.verdict !== 'proven' && set.seq > (newestGood?.seq ?? 0))
-      addKeepReason(set, 'not proven, but no newer set is');
+      addKeepReason(set, 'not verified, but no newer backup is');
     if (set.reason !== 'schedule' && set.reason !== 'manual') addKeepReason(set, `pinned: taken for ${set.reason}`);
     if (set.pinned === true) addKeepReason(set, 'pinned');
     if (user !== undefined) addKeepReason(set, `in use: ${user}`);
@@ -133,7 +133,7 @@ function markSetsThatCloseGaps<S extends RetainableSet>(
   addKeepReason: Keep<S>,
 ): void {
   if (maxGapHours === undefined) return;
-  const reason = `without it, more than ${maxGapHours} h would be between two kept sets`;
+  const reason = `without it, more than ${maxGapHours} h would be between two kept backups`;
   const isWithinGap = (newer: S, older: S) =>
     Date.parse(newer.sealedAt) - Date.parse(older.sealedAt) <= maxGapHours * HOUR_MS;
   const kept = [...newestFirst.entries()].filter(([, set]) => isKept(set));

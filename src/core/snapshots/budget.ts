@@ -163,9 +163,9 @@ export function describeBudgetOverrun(
   const staysBelowQuotaAlarm = fitting !== undefined && countMaxSnapshots(nodes, fitting, kind) <= limit;
   const higher = peak === null ? 'a higher quota' : `a quota of ${peak}`;
   return {
-    text: `from day ${failsOnDay} on every run fails: the sets need ${peak ?? 'an unlimited number of'} manual RDS snapshots of ${kind}s, and the quota is ${limit}`,
+    text: `from day ${failsOnDay} on every run fails: the backups need ${peak ?? 'an unlimited number of'} manual RDS snapshots of ${kind}s, and the quota is ${limit}`,
     remedy: staysBelowQuotaAlarm
       ? `Write \`retention: { ${formatRetention(fitting)} }\`, or ask Service Quotas for ${higher}.`
-      : `Ask Service Quotas for ${higher}, or run the nodes less often and keep fewer sets.`,
+      : `Ask Service Quotas for ${higher}, or run the nodes less often and keep fewer backups.`,
   };
 }

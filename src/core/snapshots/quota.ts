@@ -29,7 +29,7 @@ export function assertSnapshotQuotaAvailable(node: string, needs: SnapshotNeeds,
   if (short.length === 0) return;
   throw new QuotaReached(
     `the snapshots of ${node} do not fit into this account and Region: ${short.join('; ')}`,
-    'Keep fewer sets in the config and run retention, or ask Service Quotas for more manual snapshots of RDS.',
+    'Keep fewer backups in the config and run retention, or ask Service Quotas for more manual snapshots of RDS.',
   );
 }
 

@@ -118,7 +118,7 @@ export async function readSealedSetResult(
   if (claimSlot.outcome === 'running') throw createSlotRunningError(slot, claimSlot.fence);
   const set = sealManifest?.set ?? claimSlot.set;
   const manifest = await readManifest(vault, node, Number(set.split('/')[1]));
-  if (manifest === undefined) throw new Error(`the set ${set} was sealed, but its manifest is missing`);
+  if (manifest === undefined) throw new Error(`the backup ${set} was sealed, but its manifest is missing`);
   return { outcome: sealManifest === undefined ? 'already-sealed' : 'sealed', set, manifest, vault };
 }
 

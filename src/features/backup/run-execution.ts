@@ -27,7 +27,7 @@ export interface ExecutionMessages {
 }
 
 const BACKUP_MESSAGES: ExecutionMessages = {
-  unfinished: 'the set was sealed',
+  unfinished: 'the backup was sealed',
   afterStop: 'Run the backup again. After at most 15 minutes, when the lease has expired, it takes the slot over.',
   afterInterrupt: (id) =>
     `The run continues on AWS: \`ledgerhold status\` shows it. To stop it: aws stepfunctions stop-execution --execution-arn ${id}`,

@@ -50,7 +50,7 @@ export async function listNodeConfigRisks(
 }
 
 const describeSnapshotOnlyRisk = (components: readonly string[]): string =>
-  `the vault has no data of ${components.join(', ')}, only the names of volume snapshots: a loss of their storage loses every set.`;
+  `the vault has no data of ${components.join(', ')}, only the names of volume snapshots: a loss of their storage loses every backup.`;
 
 /** Warns about volumes that the node shares, because restoring a volume also rolls back the other nodes on it. */
 function listSharedVolumeWarnings({ nodes }: Config, node: SetNode): string[] {

@@ -85,7 +85,7 @@ function toPositionFinding(component: string, reading: Reading): CheckFinding {
     const text = `${component}: its position cannot be read: ${reading.reason}`;
     return toUnknownFinding(
       text,
-      'Use a version of ledgerhold that knows this schema. Until then new sets are not verified.',
+      'Use a version of ledgerhold that knows this schema. Until then new backups are not verified.',
     );
   }
   const counters = reading.counters.map(({ name, value }) => `${name} ${value}`).join(', ');

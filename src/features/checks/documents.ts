@@ -23,7 +23,7 @@ import type { Check, CheckContext } from './check.ts';
 /** Checks that the newest documents of a node can be read, and that the next set can follow them. */
 export const documentsCheck: Check = {
   id: 'documents',
-  title: 'sets and leases',
+  title: 'backups and leases',
   run: async (ctx) => {
     const findings: CheckFinding[] = [];
     for (const node of ctx.setNodes) {
@@ -41,7 +41,7 @@ export const documentsCheck: Check = {
 async function checkNewestSetManifestAndAge({ vault, clock }: CheckContext, node: SetNode): Promise<CheckFinding[]> {
   const { name } = node;
   const head = await readHeadManifest(vault, SETS, name);
-  if (head === undefined) return [toOkFinding(`${name}: no set yet`)];
+  if (head === undefined) return [toOkFinding(`${name}: no backup yet`)];
   const set = formatSetId(name, head.value.seq);
   const ageWarning = getAgeWarning(classifySetAge(head.value.sealedAt, clock.now(), getRestoreAgeLimit(node)));
   return [

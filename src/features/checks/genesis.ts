@@ -74,8 +74,9 @@ export async function checkGenesis(
 }
 
 function describeRuleComparisonSuffix(client: EthereumNode['client'], comparedNodeCount: number): string {
-  if (comparedNodeCount === 0) return '; no node shows its rules (admin_nodeInfo), so only a drill verifies them';
-  const unseen = client === 'besu' ? '; Besu does not show its transitions, so only a drill verifies them' : '';
+  if (comparedNodeCount === 0)
+    return '; no node shows its rules (admin_nodeInfo), so only a restore test verifies them';
+  const unseen = client === 'besu' ? '; Besu does not show its transitions, so only a restore test verifies them' : '';
   return `, and has the rules of the nodes${unseen}`;
 }
 

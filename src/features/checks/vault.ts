@@ -54,12 +54,12 @@ export const diskCheck: Check = {
     const free = await readFreeBytes(ctx.path(folder));
     const last = await sumNewestSetSizes(ctx);
     const room = `${formatBytes(free)} free for the vault`;
-    if (last === undefined) return [toOkFinding(`${room}; the size of a set is known after the first one`)];
-    const text = `${room}; the newest sets need ${formatBytes(last)}`;
-    if (free < last) return [toFailFinding(text, 'Free space, move the vault, or keep fewer sets (`retention`).')];
+    if (last === undefined) return [toOkFinding(`${room}; the size of a backup is known after the first one`)];
+    const text = `${room}; the newest backups need ${formatBytes(last)}`;
+    if (free < last) return [toFailFinding(text, 'Free space, move the vault, or keep fewer backups (`retention`).')];
     return [
       free < last * 3
-        ? toWarnFinding(text, 'Three more sets do not fit: free space, or keep fewer sets.')
+        ? toWarnFinding(text, 'Three more backups do not fit: free space, or keep fewer backups.')
         : toOkFinding(text),
     ];
   },

@@ -28,7 +28,9 @@ export function createOperatorActions(base: Context): ConsoleSource['actions'] {
       createTask(`Schedule ${request.node}`, async (ctx) => {
         const { enabled, timesADay } = await setChainSchedule(ctx, request);
         const frequency = ['once', 'twice'][timesADay - 1] ?? `${timesADay} times`;
-        return succeed(enabled ? `Backed up ${frequency} a day, from the next slot on` : 'Scheduled backups are off');
+        return succeed(
+          enabled ? `Backed up ${frequency} a day, from the next scheduled time on` : 'Scheduled backups are off',
+        );
       }),
     deliver: ({ member }) =>
       createTask(`Deliver to ${member ?? 'all members'}`, async (ctx) =>

@@ -46,7 +46,7 @@ export async function backUpAndCheckNewKey(ctx: Context, request: BeginRotationR
     if (!(error instanceof DeploymentOutdated)) {
       ctx.report({
         type: 'warning',
-        message: `DO NOT REVOKE the old key of ${node.name}: no set has the new one yet.`,
+        message: `DO NOT REVOKE the old key of ${node.name}: no backup has the new one yet.`,
       });
       throw error;
     }
@@ -113,7 +113,7 @@ async function findReasonKeyMayNotBeNew(ctx: Context, vault: Vault, { value }: S
   );
   if (seen !== undefined && Object.values(seen.keys).flat().includes(fingerprint))
     return `${fingerprint} is not new: ${node} had it at ${seen.at}, when an earlier rotation began`;
-  return `it is not known whether ${fingerprint} is new: no set ${seen === undefined ? 'before this one' : `since ${seen.at}`} says which keys ${node} had`;
+  return `it is not known whether ${fingerprint} is new: no backup ${seen === undefined ? 'before this one' : `since ${seen.at}`} says which keys ${node} had`;
 }
 
 /** Also accepts a fingerprint as Canton’s console shortens it: `1220bd75452d...`. Throws `UsageError`. */

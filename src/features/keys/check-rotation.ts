@@ -139,7 +139,7 @@ async function openAndSyncSecondVault(ctx: Context, node: SetNode, vault: Vault)
   const { secondVault: location } = ctx.config;
   if (location === undefined) return undefined;
   if (runsOnAws(ctx.config, node) && isSecondVaultCopiedOnAws(ctx.config)) {
-    const remedy = 'It gets the set within an hour. Then run `ledgerhold rotation status`.';
+    const remedy = 'It gets the backup within an hour. Then run `ledgerhold rotation status`.';
     return { vault: await openVault(location, ctx.path), failure: { remedy } };
   }
   const second = await openVault(location, ctx.path);
@@ -183,7 +183,7 @@ async function verifySetBytes(
     const why = worst === undefined ? '' : `: ${worst.text}`;
     return {
       kind: report.status === 'violated' ? 'violation' : 'unknown',
-      what: `${set} is not proven in ${vault.url}${why}`,
+      what: `${set} is not verified in ${vault.url}${why}`,
       remedy,
     };
   } catch (error) {

@@ -217,7 +217,7 @@ const EARLIER_BRANCH =
   'The chain has left this branch. Keep the restored node without peers, unless the members have agreed to go back to it: docs/runbooks/blocks-replaced.md.';
 
 const describeRestorePayloadsFirstHazard = (payloadNodeName: string): string =>
-  `The private payloads are in the sets of ${payloadNodeName}: restore them first (\`ledgerhold restore plan --node ${payloadNodeName}\`). Then put Tessera’s keys in place, start it, and set PRIVATE_CONFIG to its socket before the import.`;
+  `The private payloads are in the backups of ${payloadNodeName}: restore them first (\`ledgerhold restore plan --node ${payloadNodeName}\`). Then put Tessera’s keys in place, start it, and set PRIVATE_CONFIG to its socket before the import.`;
 
 const toPlannedFile = ({ node, file, start, end }: ChainRecord): PlannedChainFile => ({
   key: getChainFileKey(node, file.name),

@@ -77,7 +77,7 @@ async function fallBackToSetWithComponent(
   const { lastIn } = absence ?? {};
   const why = `${set.report.set} has no ${component}: ${absence === undefined ? 'none' : describeAbsentIdentities(absence)}`;
   if (isNamed || lastIn === undefined) {
-    throw new UsageError(why, lastIn === undefined ? 'No earlier set has them.' : `Take them from --set ${lastIn}.`);
+    throw new UsageError(why, lastIn === undefined ? 'No earlier backup has them.' : `Take them from --set ${lastIn}.`);
   }
   ctx.report({ type: 'warning', message: `${why}; ${lastIn} has them` });
   const { value } = (await requireSetBySelector(options.vault, lastIn)).manifest;
@@ -90,5 +90,5 @@ function requireValidArtifact(set: VerifiedSet, component: string) {
   const artifact = proof.artifacts.find((each) => each.component === component)?.artifact;
   if (artifact !== undefined) return artifact;
   const names = proof.artifacts.map((each) => each.component);
-  throw new UsageError(`set ${report.set} has no ${component}`, formatSuggestion(component, names));
+  throw new UsageError(`backup ${report.set} has no ${component}`, formatSuggestion(component, names));
 }

@@ -143,7 +143,7 @@ async function prepareRetention(
 
 const describeRetention = ({ expired, bytes, swept, snapshots, busy }: RetentionResult): string[] => [
   ...(expired.length === 0 ? [] : [`${expired.join(', ')} expired`]),
-  ...(bytes === 0 ? [] : [`${formatBytes(bytes)} of expired sets freed`]),
+  ...(bytes === 0 ? [] : [`${formatBytes(bytes)} of expired backups freed`]),
   ...(snapshots.length === 0 ? [] : [`snapshots deleted: ${snapshots.join(', ')}`]),
   ...(busy.length === 0 ? [] : [`snapshots that are still in use, and kept for now: ${busy.join(', ')}`]),
   ...(swept === 0 ? [] : [`${formatCount(swept, 'object')} of failed runs removed`]),

@@ -104,7 +104,7 @@ export async function findSigningKeyMismatch(ctx: LoadedConfig, vault: Vault): P
 const ROTATE_REMEDY = 'If you still have the earlier key, put it back and run `ledgerhold keys rotate`.';
 const NEW_KEY_REMEDY =
   'Give the new public key to everybody who verifies, such as members: with only the earlier one their `verify` fails.';
-const LOST_KEY_REMEDY = `If the earlier key is lost, name its public key (file or fingerprint) under \`signing.earlier\`: until then its sets are not proven and never expire. ${NEW_KEY_REMEDY}`;
+const LOST_KEY_REMEDY = `If the earlier key is lost, name its public key (file or fingerprint) under \`signing.earlier\`: until then its backups are not verified and never expire. ${NEW_KEY_REMEDY}`;
 
 /** The problem with the signing key as a warning, if there is one. `vault`: default: the config's. */
 export async function listSigningKeyWarnings(ctx: LoadedConfig, vault?: Vault): Promise<string[]> {

@@ -66,7 +66,7 @@ export async function readSavedStateAndOtherCopies(
   target: VaultToCompare,
 ): Promise<Baselines> {
   if (target.hasNamedSets && (remember !== undefined || compare.length > 0)) {
-    throw new UsageError('--remember and --compare do not work with named sets', 'Leave out the sets.');
+    throw new UsageError('--remember and --compare do not work with named backups', 'Leave out the backups.');
   }
   const file = remember === undefined ? undefined : ctx.resolvePath(remember);
   const seen = file === undefined ? undefined : await readPreviouslySeenManifests(file);

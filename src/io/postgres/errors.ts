@@ -37,7 +37,7 @@ export const DumpCutShort = defineCaptureFailure('DumpCutShort', 'external');
 
 export const DumpDamaged = defineError('DumpDamaged', 'violation', (what: string, options?: ErrorOptions) => [
   `the dump is damaged: ${what}`,
-  'Use another set, and find out what damaged this one.',
+  'Use another backup, and find out what damaged this one.',
   options,
 ]);
 

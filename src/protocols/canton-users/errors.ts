@@ -17,7 +17,7 @@ export const LedgerApiFailed = defineError('LedgerApiFailed', 'external', (where
 
 export const UsersDamaged = defineError('UsersDamaged', 'violation', (what: string) => [
   `the captured users cannot be read: ${what}`,
-  'Take them from another set: --set.',
+  'Take them from another backup: --set.',
 ]);
 
 export const OtherParticipant = defineError('OtherParticipant', 'refused', (running: string, captured: string) => [

@@ -56,15 +56,15 @@ export const EthereumNode = z
     compression: FileCompression.default('zstd').describe(
       'geth can import files with none and gzip directly, Besu only with none',
     ),
-    components: ChainComponents.optional().describe('Captured after each run of the chain, in separate sets'),
-    restore: ChainRestoreConfig.optional().describe('How restores and drills import the chain'),
+    components: ChainComponents.optional().describe('Captured after each run of the chain, in separate backups'),
+    restore: ChainRestoreConfig.optional().describe('How restores and restore tests import the chain'),
   })
   .refine(({ client, components }) => components === undefined || client === 'quorum', {
     error: 'only a node with client quorum can have a Tessera',
     path: ['components'],
   })
   .refine(({ name, components }) => components === undefined || name.length <= MAX_CHAIN_NAME_LENGTH, {
-    error: `with components the name can have at most ${MAX_CHAIN_NAME_LENGTH} characters, because their sets are called NAME-tessera`,
+    error: `with components the name can have at most ${MAX_CHAIN_NAME_LENGTH} characters, because their backups are called NAME-tessera`,
     path: ['name'],
   })
   .refine(({ agreement, validators }) => agreement === 'all' || agreement <= validators.length, {

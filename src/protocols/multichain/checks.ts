@@ -95,7 +95,7 @@ function compareWalletCountsWithNewestSet(
   const had = all - unlisted;
   const buildWalletShrunkFinding = (currentCountText: string, countInSet: number): CheckFinding => ({
     level: 'fail',
-    text: `${node}: the wallet has ${currentCountText}, and the newest set, ${set}, has ${countInSet}`,
+    text: `${node}: the wallet has ${currentCountText}, and the newest backup, ${set}, has ${countInSet}`,
     remedy: 'Find out what happened to its wallet.dat; then restore the keys.',
   });
   if (keyCount < had) return [buildWalletShrunkFinding(`${formatCount(keyCount, 'private key')}`, had)];
@@ -104,5 +104,7 @@ function compareWalletCountsWithNewestSet(
     return [buildWalletShrunkFinding(`${formatCount(addressCount, 'address', 'addresses')}`, addressCount - fresh)];
   if (fresh === 0) return [];
   const remedy = `Run \`ledgerhold backup --node ${node}\`, and lower \`every\`.`;
-  return [{ level: 'warn', text: `${node}: addresses that the newest set, ${set}, does not have: ${fresh}`, remedy }];
+  return [
+    { level: 'warn', text: `${node}: addresses that the newest backup, ${set}, does not have: ${fresh}`, remedy },
+  ];
 }

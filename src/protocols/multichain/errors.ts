@@ -50,7 +50,7 @@ export const CopiedKeyMissing = defineError(
   'CopiedKeyMissing',
   'violation',
   (node: string, addresses: readonly string[]) => [
-    `the copied wallet.dat of ${node} has keys that the node does not give: those of ${addresses.join(', ')}; no set was made`,
+    `the copied wallet.dat of ${node} has keys that the node does not give: those of ${addresses.join(', ')}; no backup was made`,
     'Restart the node with -rescan=1 and run this again. Keep the wallet.dat: it may have the only copy of these keys.',
   ],
 );
@@ -71,12 +71,12 @@ export const WalletNotWritten = defineError(
 
 export const KeysDamaged = defineError('KeysDamaged', 'violation', (why: string) => [
   `the captured keys cannot be used: ${why}`,
-  'Use another set; `ledgerhold verify --all --deep` says which are good.',
+  'Use another backup; `ledgerhold verify --all --deep` says which are good.',
 ]);
 
 export const KeysOfOtherNode = defineError('KeysOfOtherNode', 'refused', (node: string, missing: readonly string[]) => [
-  `the set lacks private keys that ${node} must have, those of ${missing.join(', ')}; nothing was imported`,
-  'Restore a set that was captured from the node that owns them. If they are no longer needed, correct `addresses` in the config.',
+  `the backup lacks private keys that ${node} must have, those of ${missing.join(', ')}; nothing was imported`,
+  'Restore a backup that was captured from the node that owns them. If they are no longer needed, correct `addresses` in the config.',
 ]);
 
 export const OtherChain = defineError('OtherChain', 'refused', (node: string, chain: string) => [

@@ -13,7 +13,7 @@ export const multichain: Protocol = {
       id: 'state-before-keys',
       lower: { role: 'state', counter: KEY_COUNT },
       upper: { role: 'keys', counter: KEY_COUNT },
-      broken: 'addresses of the copied wallet have no private key in the set',
+      broken: 'addresses of the copied wallet have no private key in the backup',
     },
   ],
   positions: {

@@ -89,7 +89,7 @@ export function describeSynchronizerChange(
     return undefined;
   return (
     `it is from before a logical synchronizer upgrade (serial ${serial}, now ${currentFacts.serial}). It can be restored only ` +
-    'while the nodes of the old synchronizer are running: make a new set'
+    'while the nodes of the old synchronizer are running: make a new backup'
   );
 }
 

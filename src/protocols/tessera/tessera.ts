@@ -44,7 +44,7 @@ export const tessera: Protocol = {
       'Put Tessera’s keys and configuration into place, and start it before the node, which needs it during the import.',
       'Set PRIVATE_CONFIG to its socket for the import of the chain. With PRIVATE_CONFIG=ignore there is no private state.',
       'Delete again what was deleted on purpose since the capture.',
-      'For blocks after those that the set covers, let Tessera get its payloads from the other parties (its recovery mode).',
+      'For blocks after those that the backup covers, let Tessera get its payloads from the other parties (its recovery mode).',
     ],
   },
   everyHours: 6,

@@ -248,7 +248,7 @@ const secretsCheck: VaultCheck = {
       const { fault, current } = await inspector.inspectSecret(secret);
       const isOutdated =
         fault === undefined && secret === identities && (await isSecretOutdated(node, current, inspector));
-      const why = isOutdated ? 'its current version is not the one that the newest set stored' : fault;
+      const why = isOutdated ? 'its current version is not the one that the newest backup stored' : fault;
       if (why === undefined) continue;
       const finding = toWarnFinding(
         `${node.name}: the secret ${secret}: ${why}`,

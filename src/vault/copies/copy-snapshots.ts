@@ -214,14 +214,14 @@ async function requireCopyableSourceSnapshot(
   if (reference.kmsKey === null) {
     throw new SnapshotNotCopied(
       `snapshot ${id} is not encrypted, and the second vault accepts only encrypted ones`,
-      'Encrypt its database with your own KMS key. Sets captured after that are copied.',
+      'Encrypt its database with your own KMS key. Backups captured after that are copied.',
     );
   }
   const found = await copier.source(order);
   if (found === undefined) {
     throw new SnapshotNotCopied(
       `snapshot ${id} was deleted before it was copied to the second vault`,
-      'Find out who deleted it (CloudTrail: DeleteDBSnapshot). The set has no other copy of it.',
+      'Find out who deleted it (CloudTrail: DeleteDBSnapshot). The backup has no other copy of it.',
     );
   }
   assertSourceMatchesReference(order, reference, found);
@@ -230,7 +230,7 @@ async function requireCopyableSourceSnapshot(
 
 async function assertCopyNotOverdue({ missing, sealedAt }: PendingCopy, { clock }: CopySnapshotsPorts): Promise<void> {
   assertCopyLagWithinLimit(
-    `${missing.component} of set ${formatSetId(missing.node, missing.seq)}`,
+    `${missing.component} of backup ${formatSetId(missing.node, missing.seq)}`,
     sealedAt,
     clock.now(),
   );

@@ -39,7 +39,7 @@ export async function readCopyOrderIfStillNeeded(
   const artifact = cited?.artifacts.find(isSnapshotReferenceKey);
   if (manifest === undefined || cited === undefined || artifact === undefined) {
     throw new SnapshotNotCopied(
-      `set ${formatSetId(node, seq)} has no snapshot of ${component}`,
+      `backup ${formatSetId(node, seq)} has no snapshot of ${component}`,
       'Start the workflow of the second vault again: it finds missing copies by itself.',
     );
   }

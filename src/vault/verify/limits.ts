@@ -62,7 +62,7 @@ export function listUnverifiableClaims(
       'NOTES',
       'what receipts, manifests and tombstones say for people: sources, versions, notes, facts, what was removed',
     ],
-    [sets.length > 0, 'ACTS', 'how drills went, who restored, and holds and takeovers, if there are any'],
+    [sets.length > 0, 'ACTS', 'how restore tests went, who restored, and holds and takeovers, if there are any'],
     [isInSnapshot, 'SNAPSHOTS', 'that the snapshots exist, and their positions: only RDS has them'],
     [isInVolume, 'VOLUMES', 'what snapshots of volumes hold: the vault has only their names. `--deep` looks for them'],
     [chains.length > 0, 'VALIDATORS', 'who the validators are, and what they answered: they have not signed it'],
@@ -83,15 +83,15 @@ export function listSkippedChecks({ trails, sets, chains }: VerifyResults, scope
     .filter(({ status, findings }) => status === 'proven' && !findings.some(({ code }) => code === 'BLOCKS_COMMITTED'))
     .map(({ node }) => node);
   return selectApplicableLimits(
-    [older > 0, 'SETS', `${formatCount(older, 'other set')}, except the manifests: \`--all\` verifies them`],
-    [!isWhole, 'HISTORIES', 'histories of chains, and members: `verify` without the name of a set verifies them'],
+    [older > 0, 'SETS', `${formatCount(older, 'other backup')}, except the manifests: \`--all\` verifies them`],
+    [!isWhole, 'HISTORIES', 'histories of chains, and members: `verify` without the name of a backup verifies them'],
     [!isRead, 'BYTES', 'the bytes of artifacts and chain files: `verify` without `--quick` reads them'],
     [files > 0, 'CHAIN_FILES', `${formatCount(files, 'chain file')}: \`--all\` reads them`],
     [!chainFiles, 'CHAIN_FILES', 'chain files, and with them the blocks'],
     [
       isRead && chainFiles && unsealed.length > 0,
       'SEALS',
-      `who committed the blocks of ${unsealed.join(', ')}: for QBFT, IBFT and Clique \`--genesis FILE\` proves it`,
+      `who committed the blocks of ${unsealed.join(', ')}: for QBFT, IBFT and Clique \`--genesis FILE\` verifies it`,
     ],
     [isRead && records > 0, 'RECORDS', `${formatCount(records, 'file')} under ledgers/: \`--all\` reads them`],
     [hasLightning, 'LIGHTNING', 'the entries under lightning/: `lightning ship` checks them'],

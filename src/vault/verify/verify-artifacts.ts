@@ -14,7 +14,7 @@ export function verifyReceiptRolesOwnersAndSizes({ artifacts, receipts }: SetVer
   for (const [component, role] of new Map(artifacts.map((each) => [each.component, each.role]))) {
     const reading = receipts.get(component)?.end?.value.reading;
     if (reading?.status !== 'known' || reading.role === role) continue;
-    const text = `${component} is the ${role} of this set, but its receipt has the positions of a ${reading.role}`;
+    const text = `${component} is the ${role} of this backup, but its receipt has the positions of a ${reading.role}`;
     findings.push(createViolation('READING_FOREIGN', component, text));
   }
   for (const { component, artifact } of artifacts) {

@@ -218,7 +218,7 @@ async function verifySetNamedByDrillRecord(
 async function verifySetNamedByRestoreEntry(vault: Vault, { key, value }: Document<RestoreEntry>): Promise<Finding[]> {
   const { node, set, manifest } = value;
   if (set === undefined && manifest === undefined) return [];
-  return verifyNamedManifestExistsAndMatches(vault, key, { node, set: set ?? 'no set', manifest }, 'RESTORE_WRONG');
+  return verifyNamedManifestExistsAndMatches(vault, key, { node, set: set ?? 'no backup', manifest }, 'RESTORE_WRONG');
 }
 
 interface NamedSet {

@@ -13,7 +13,7 @@ export function findDrillGaps(keys: readonly string[]): Finding[] {
     const before = records[at - 1] ?? '';
     const previous = getFolder(before) === getFolder(key) ? (parseKeyNumber(before) ?? 0) : 0;
     if (parseKeyNumber(key) === previous + 1) return [];
-    return [createViolation('LINK_MISSING', key, `the drill record before ${key} is missing`)];
+    return [createViolation('LINK_MISSING', key, `the restore test record before ${key} is missing`)];
   });
 }
 

@@ -355,7 +355,7 @@ async function hasObjects(vault: Vault, prefix: string): Promise<boolean> {
 async function buildNothingToVerifyFinding(vault: Vault): Promise<Finding> {
   const below = await findNestedVaultPrefix(vault);
   const elsewhere = below === undefined ? '' : `; there is a vault in a folder below: add ${below} to the address`;
-  const text = `there is no set here to verify${elsewhere}`;
+  const text = `there is no backup here to verify${elsewhere}`;
   return { level: 'unknown', code: 'NOTHING_TO_PROVE', about: vault.url, text };
 }
 

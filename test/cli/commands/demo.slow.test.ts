@@ -119,7 +119,7 @@ const hasPostgres = () =>
   const withNodes = findAnvilBinary(import.meta.url) === undefined ? test.skip : test;
 
   withNodes(
-    'shows a backup, its proof, two kinds of damage found, a drill, a chain of real nodes, and a restore',
+    'shows a backup, its proof, two kinds of damage found, a restore test, a chain of real nodes, and a restore',
     async () => {
       const said = await waitForResult(start(['demo', '--json', '--verbose']));
       await showsTheValidator(said);

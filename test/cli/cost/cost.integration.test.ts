@@ -108,7 +108,7 @@ describe('the cost that plan prints', () => {
     await editConfig((text) => `${text}retention: { keepLast: 1 }\n`);
     const cost = await planned();
     expect(lineOf(cost, 'RDS snapshots')).toMatchObject({ how: expect.stringMatching(/^400 GiB/) });
-    expect(cost.assumptions.join()).not.toContain('which has no set');
+    expect(cost.assumptions.join()).not.toContain('which has no backup');
     await editConfig((text) => text.replace('keepLast: 1', 'keepLast: 11'));
     expect(lineOf(await planned(), 'RDS snapshots')).toMatchObject({ how: expect.stringMatching(/^600 GiB/) });
     await editConfig((text) => text.replace('protocol: canton', 'protocol: canton\n    every: 1 hour'));

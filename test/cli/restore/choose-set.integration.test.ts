@@ -183,7 +183,7 @@ nodes:
       ['show'],
     ]) {
       const mixed = await setOf(...words, 'toy-1/1', '--node', 'toy-2');
-      const message = 'toy-1/1 is a set of toy-1, not of toy-2';
+      const message = 'toy-1/1 is a backup of toy-1, not of toy-2';
       expect({ words, mixed }).toMatchObject({ words, mixed: { code: 'USAGE_ERROR', error: { message } } });
     }
     await rm(cwd, { recursive: true });

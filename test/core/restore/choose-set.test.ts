@@ -36,7 +36,7 @@ describe('without a name', () => {
       { id: 'validator-1/5', why: ['its order is violated: a node restored from it forks'] },
       { id: 'validator-1/4', why: ['retention has removed its files'] },
       { id: 'validator-1/3', why: ['the vault does not have participant.dump.zst.age'] },
-      { id: 'validator-1/2', why: ['its order is not proven'] },
+      { id: 'validator-1/2', why: ['its order is not verified'] },
     ]);
   });
 
@@ -67,7 +67,7 @@ describe('without a name', () => {
   test('an empty vault has nothing to choose', () => {
     expect(choose([])).toEqual({
       ok: false,
-      hazards: [{ hazard: 'absent', why: 'there is no set' }],
+      hazards: [{ hazard: 'absent', why: 'there is no backup' }],
       passedOver: [],
     });
   });

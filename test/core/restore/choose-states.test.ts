@@ -150,11 +150,11 @@ describe('a set is captured after a restore of the sequencer, and before that of
   const byStandby = { ...byLog, position: [counter('position', HOUR - 2)] };
 
   test.each([
-    ['from a set', {}, 1.5 * HOUR],
-    ['from a set, which lacks an event from just before it', {}, HOUR - 1],
+    ['from a backup', {}, 1.5 * HOUR],
+    ['from a backup, which lacks an event from just before it', {}, HOUR - 1],
     ['by its log', byLog, 1.5 * HOUR],
     ['to a standby, which lacks an event from just before its last commit', byStandby, HOUR - 1],
-    ['from a set, and the participant has read an event before that was undone', { undone: 9_000_000 }, 8000],
+    ['from a backup, and the participant has read an event before that was undone', { undone: 9_000_000 }, 8000],
   ])('it has undone events: %s', (_, restore, newest) => {
     expect(chosenWith(restore, newest)).toBe('bank/1');
   });

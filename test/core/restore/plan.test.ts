@@ -103,7 +103,7 @@ describe('a restore plan', () => {
 
   test('is refused where nobody said where a component goes', () => {
     expect(() => planRestore({ ...input, targets: { identities: { how: '' } } })).toThrow(NoTarget);
-    expect(() => planRestore({ ...input, only: 'mediator' })).toThrow('the set has no mediator');
+    expect(() => planRestore({ ...input, only: 'mediator' })).toThrow('the backup has no mediator');
   });
 });
 

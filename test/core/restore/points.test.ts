@@ -42,7 +42,7 @@ describe('points in time', () => {
 
   test('do not exist where two logs have no time in common', () => {
     const apart = [logged('a', 'app', 0, 100), logged('s', 'sequencer', 500, 1000)];
-    const remedy = 'Restore sets, without --at.';
+    const remedy = 'Restore backups, without --at.';
     expect(() => chooseRestorePoints('latest', apart, () => 0)).toThrow(
       expect.objectContaining({ name: 'OutsideLog', remedy }),
     );

@@ -91,7 +91,11 @@ describe('judge', () => {
     ['only one side has a scope', [reader(1n), source(1n, { scope: 'y' })], 'nothing could be compared'],
     ['units differ', [reader(1n), source(1n, { unit: 'block' })], 'nothing could be compared'],
     ['a third has nothing in common', [reader(1n), source(1n), reader(1n, { scope: 'x' }, 'r2')], 'the read of r2 (x)'],
-    ['no law binds the two that are there', [reader(1n), reader(1n, {}, 'r2')], 'no law compares reader with r2'],
+    [
+      'no law binds the two that are there',
+      [reader(1n), reader(1n, {}, 'r2')],
+      'no consistency rule compares reader with r2',
+    ],
   ])('%s: unknown, with the reason', (_, readings, reason) => {
     expect(judged(readings)).toMatchObject({
       status: 'unknown',

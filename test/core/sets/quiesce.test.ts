@@ -25,6 +25,6 @@ describe('a database whose writers were stopped', () => {
   ])('is refused: %s', (why, before, after) => {
     const judge = () => assertNoWrites('sequencer', { ...quiet, ...before }, { ...quiet, ...after });
     expect(judge).toThrow(NotQuiet);
-    expect(judge).toThrow(`sequencer was not quiet while the writers were stopped: ${why}; no set was made`);
+    expect(judge).toThrow(`sequencer was not quiet while the writers were stopped: ${why}; no backup was made`);
   });
 });

@@ -46,7 +46,7 @@ describe('retention', () => {
       'one of the last 1',
       'the last of 2026-11-03',
       'the last of week 0',
-      'the newest proven set',
+      'the newest verified backup',
     ]);
     expect(reasons(8)).toEqual(['the last of 2026-11-02']);
     expect(reasons(1)).toEqual(['no rule keeps it']);
@@ -57,7 +57,7 @@ describe('retention', () => {
     const sets = [sealed(1, 0, held), sealed(2, 6, held), sealed(3, 12, { identities: 'missing' })];
     const { kept, reasons } = decide(sets, { keepLast: 1 });
     expect(kept).toEqual([3, 2]);
-    expect(reasons(2)).toEqual(['the newest set with the node’s identities']);
+    expect(reasons(2)).toEqual(['the newest backup with the node’s identities']);
     expect(decide([...sets, sealed(4, 18, held)], { keepLast: 1 }).kept).toEqual([4]);
     expect(decide([...sets, sealed(4, 18, { identities: 'kept-elsewhere' })], { keepLast: 1 }).kept).toEqual([4]);
   });
@@ -84,7 +84,7 @@ describe('retention', () => {
       sealed(4, 18, { verdict: 'unknown' }),
     ];
     expect(decide(sets, { keepLast: 1 }).kept).toEqual([4, 3, 2]);
-    expect(decide(sets, { keepLast: 0 }).reasons(3)).toEqual(['not proven, but no newer set is']);
+    expect(decide(sets, { keepLast: 0 }).reasons(3)).toEqual(['not verified, but no newer backup is']);
   });
 
   test('never drops a set that was pinned, taken before something irreversible, or is in use', () => {

@@ -104,10 +104,10 @@ test('a drill that has only opened files names no recovery time', async () => {
 });
 
 test('a refused drill ends with the error from AWS, by its name', async () => {
-  fake.onStart = (execution) => execution.fail('DrillRunning', '{"errorMessage":"a drill is running already"}');
+  fake.onStart = (execution) => execution.fail('DrillRunning', '{"errorMessage":"a restore test is running already"}');
   await expect(drilled()).rejects.toMatchObject({
     name: 'DrillRunning',
-    message: 'a drill is running already',
+    message: 'a restore test is running already',
   });
 });
 
@@ -115,8 +115,8 @@ test('a drill that was stopped is not called a backup', async () => {
   fake.onStart = (execution) => execution.end('ABORTED');
   await expect(drilled()).rejects.toMatchObject({
     name: 'ExecutionAborted',
-    message: expect.stringContaining('aborted before the drill was recorded'),
-    remedy: expect.stringContaining('Run the drill again'),
+    message: expect.stringContaining('aborted before the restore test was recorded'),
+    remedy: expect.stringContaining('Run the restore test again'),
   });
 });
 

@@ -18,7 +18,7 @@ import { assertMatchesSchema } from '../../support/json-result.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { type RestoreFixture, startRestoreFixture } from '../../support/restore/world.ts';
 
-describeWithPostgres('a drill', () => {
+describeWithPostgres('a restore test', () => {
   let world: RestoreFixture;
   let running = 0;
   beforeAll(async () => {

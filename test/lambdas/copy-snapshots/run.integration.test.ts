@@ -268,7 +268,7 @@ describe('what will not heal', () => {
   }
   const app = async () => {
     const [found] = (await listCopyOrders(world.vault)).filter(({ reference }) => reference.component === 'app');
-    if (found === undefined) throw new Error('a set has an app');
+    if (found === undefined) throw new Error('a backup has an app');
     return found;
   };
   const course = async (status: string) => {
@@ -294,7 +294,7 @@ describe('what will not heal', () => {
   });
 
   test.each([
-    ['with another set', { 'ledgerhold:set': 'toy-1/9' }],
+    ['with another backup', { 'ledgerhold:set': 'toy-1/9' }],
     ['with another receipt', { 'ledgerhold:receipt': 'f'.repeat(64) }],
     ['with another predecessor', { 'ledgerhold:after:wallet': 'f'.repeat(64) }],
     ['that does not say when it was asked for', { 'ledgerhold:asked-at': 'once' }],

@@ -32,7 +32,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const CONTENT = 'pg_dump-custom';
 const ACCOUNT = '111111111111';
 
-describeRecorded('the bundle that opens the files of a set', () => {
+describeRecorded('the bundle that opens the files of a backup', () => {
   test('reads the dump of a real participant, and finds a changed byte', async () => {
     const dump = join(fixtures ?? '', 'canton/a-participant.dump');
     await using kms = await serveAwsJson(createFakeKms());

@@ -82,7 +82,7 @@ const ofSets = awsAlarms.filter(
 /** Each fault, by what it is, with every alarm that it raises and no other. */
 const faults: readonly (readonly [string, readonly string[], () => Promise<void> | void])[] = [
   [
-    'runs fail until the newest set is too old',
+    'runs fail until the newest backup is too old',
     RPO,
     async () => {
       await failAt(12, 'VaultUnavailable');
@@ -118,18 +118,18 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     },
   ],
   [
-    'the newest set was taken in another order than its ledger demands',
+    'the newest backup was taken in another order than its ledger demands',
     ['toy-1_ORDER_VIOLATED'],
     async () => {
       const head = await readManifest(world.vault, 'toy-1', 2);
-      if (head === undefined) throw new Error('there is no set');
+      if (head === undefined) throw new Error('there is no backup');
       const { value, sha256 } = head;
       const reversed = { ...value, seq: 3, previous: sha256, waves: [...value.waves].reverse() };
       await putSigned(world.vault, world.keys.signer, getManifestKey('toy-1', 3), reversed);
     },
   ],
   [
-    'the newest set says nothing of its positions',
+    'the newest backup says nothing of its positions',
     ['toy-1_SET_UNPROVEN'],
     async () => {
       await sealAt(12, { ...healthy, app: { status: 'unknown', reason: 'a new schema' } });
@@ -137,7 +137,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     },
   ],
   [
-    'the newest set has the databases and no identities',
+    'the newest backup has the databases and no identities',
     ['toy-1_IDENTITIES_MISSING'],
     async () => {
       const now = () => new Date('2026-11-01T12:01:00Z');
@@ -146,7 +146,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     },
   ],
   [
-    'an artifact of the newest set is gone',
+    'an artifact of the newest backup is gone',
     ['toy-1_SET_DAMAGED'],
     () => {
       world.s3.memory.objects.delete(`toy-net/sets/toy-1/runs/${slotOf(8)}/1/app.bin`);
@@ -158,7 +158,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     () => damage('sets/toy-1/manifests/00000002.json', 'spreadSeconds'),
   ],
   [
-    'a receipt of the newest set was changed',
+    'a receipt of the newest backup was changed',
     ['toy-1_SET_DAMAGED'],
     () => damage(`sets/toy-1/runs/${slotOf(8)}/1/receipts/ledger.end.json`, 'size'),
   ],

@@ -338,7 +338,7 @@ describe('putting keys back', () => {
     });
     expect(node.wallet.size).toBe(0);
     expect(await putBack(node, bytes, { lostBlock })).toMatchObject({
-      mining: expect.stringContaining('it lacks block 40 of the set'),
+      mining: expect.stringContaining('it lacks block 40 of the backup'),
     });
     expect(node.answer('getinfo')).toMatchObject({ miningpaused: true });
   });

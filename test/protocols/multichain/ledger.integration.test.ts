@@ -72,7 +72,7 @@ describe('a running MultiChain node', () => {
     expect(sealed).toMatchObject({ code: 'SEALED', verdict: 'proven' });
     expect(await json('verify', '--deep', '--identity', 'identity.txt')).toMatchObject({ code: 'PROVEN_DEEP' });
     expect(await json('drill', '--identity', 'identity.txt')).toMatchObject({ code: 'DRILL_PASSED' });
-    expect((await cli('restore', 'plan', '--out', 'drilled.json')).stdout).toContain('a drill touches no node');
+    expect((await cli('restore', 'plan', '--out', 'drilled.json')).stdout).toContain('a restore test touches no node');
     expect(await json('status')).toMatchObject({ code: 'ON_TIME', nodes: [{ drill: { outcome: 'passed' } }] });
     expect(await json('show', 'master/1')).toMatchObject({
       signed: { facts: { 'keys.keys': String(own.length), 'keys.watchOnly': '2', 'keys.scripts': '2' } },
@@ -91,7 +91,7 @@ describe('a running MultiChain node', () => {
     if (extra === undefined) throw new Error('no key');
     master.put({ address: extra.address, label: '' });
     const { stdout } = await cli('doctor');
-    expect(stdout).toContain('master: addresses that the newest set, master/1, does not have: 1');
+    expect(stdout).toContain('master: addresses that the newest backup, master/1, does not have: 1');
     expect(stdout).toContain('master: 3 watch-only addresses: keys elsewhere, not protected');
     (master.wallet as Map<string, unknown>).delete(extra.address);
   });
@@ -101,7 +101,7 @@ describe('a running MultiChain node', () => {
     for (const { address } of lost) master.put({ address, label: '' });
     const { stdout, exit } = await cli('doctor');
     expect(stdout).toContain(
-      `the wallet has ${own.length - 2} private keys, and the newest set, master/1, has ${own.length}`,
+      `the wallet has ${own.length - 2} private keys, and the newest backup, master/1, has ${own.length}`,
     );
     expect(exit).toBe(1);
     // A restore would take it for the newest state, and bring back only these.
@@ -125,7 +125,7 @@ describe('a running MultiChain node', () => {
     master.put(multisig);
     const shrunk = (text: string) => ({ code: 'SET_SHRUNK', error: { message: expect.stringContaining(text) } });
     expect([addresses, scripts]).toMatchObject([shrunk('keys.addresses'), shrunk('keys.scripts')]);
-    expect(stdout).toContain(`the wallet has ${own.length + 3} addresses, and the newest set, master/1, has`);
+    expect(stdout).toContain(`the wallet has ${own.length + 3} addresses, and the newest backup, master/1, has`);
   });
 });
 

@@ -94,7 +94,7 @@ test('a set that lacks keys of the copied wallet is refuted', () => {
   expect(judged(3, 4)).toMatchObject({ status: 'proven' });
   expect(judged(5, 4)).toMatchObject({
     status: 'violated',
-    violations: [expect.stringContaining('addresses of the copied wallet have no private key in the set')],
+    violations: [expect.stringContaining('addresses of the copied wallet have no private key in the backup')],
   });
 });
 

@@ -83,7 +83,7 @@ describe('capturing what the node writes of its wallet', () => {
     }
     expect([await readdir(walletFolder), await readdir(join(root, walletFolder))]).toEqual([[], []]);
     const reduced = await omitUncapturable(config, createFetchPorts([]));
-    expect(reduced.omitted).toEqual([expect.stringContaining('the set has no copies of the wallet')]);
+    expect(reduced.omitted).toEqual([expect.stringContaining('the backup has no copies of the wallet')]);
     expect(listWalletFileComponents(reduced.node)).toEqual([]);
   });
 

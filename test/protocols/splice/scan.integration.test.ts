@@ -102,8 +102,8 @@ describe('describeSynchronizerChange', () => {
   });
 
   test.each([
-    ['the set does not tell', {}, now],
-    ['the set could not be told', set('unavailable: Scan answered 503'), now],
+    ['the backup does not tell', {}, now],
+    ['the backup could not be told', set('unavailable: Scan answered 503'), now],
     ['Scan does not answer', set('1'), { ...now, serial: 'unavailable: HostUnreachable' }],
   ])('says nothing where %s', (_, facts, scan) => {
     expect(describeSynchronizerChange(facts, scan)).toBeUndefined();

@@ -102,7 +102,7 @@ const STORIES: Readonly<Record<string, (lab: Lab) => Promise<void>>> = {
     await lab.expectNothingLost(master, standby);
   },
 
-  'a node that lacks the block of the set gets no key until it has met the survivor': async (lab) => {
+  'a node that lacks the block of the backup gets no key until it has met the survivor': async (lab) => {
     const { replica, witness } = await loseMaster(lab, 'before the backup');
     await lab.start(replica);
     await lab.configure(replica);
@@ -115,7 +115,7 @@ const STORIES: Readonly<Record<string, (lab: Lab) => Promise<void>>> = {
     expect(await lab.backUp()).toMatchObject(SEALED);
   },
 
-  'a node that has the block of the set and no peer does not mine; the old master is named when it returns': async (
+  'a node that has the block of the backup and no peer does not mine; the old master is named when it returns': async (
     lab,
   ) => {
     const { master, replica, witness } = await loseMaster(lab, 'after the backup');

@@ -441,7 +441,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       await steps.capture();
       await steps.seal();
     }),
-    message: /free for the vault; the newest sets need/,
+    message: /free for the vault; the newest backups need/,
   },
   machine: { cause: (site) => site.backUpUsers(), message: /is on the node’s own host/ },
   restorable: {

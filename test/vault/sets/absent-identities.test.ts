@@ -28,7 +28,7 @@ const sealAt = (hour: number, readings: Parameters<typeof runToyBackup>[3] = hea
   runToyBackup({ vault, keys, now: () => new Date(slot(hour)) }, slot(hour), WITH_IDENTITIES, readings);
 const manifestOf = async (seq: number) => {
   const manifest = await readManifest(vault, 'toy-1', seq);
-  if (manifest === undefined) throw new Error(`there is no set ${seq}`);
+  if (manifest === undefined) throw new Error(`there is no backup ${seq}`);
   return manifest.value;
 };
 

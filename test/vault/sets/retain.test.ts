@@ -53,7 +53,7 @@ describe('retention of a node', () => {
   test('leaves a set that a drill has taken up since the plan was made', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4), at(1, 8));
     const plan = await planRetention(question(vault, 1));
-    await placeRetentionHold({ node: 'toy-1', seq: 1, by: 'a drill', until: at(10, 0) }, ports(vault));
+    await placeRetentionHold({ node: 'toy-1', seq: 1, by: 'a restore test', until: at(10, 0) }, ports(vault));
     expect((await applyRetention(plan, ports(vault))).expired).toEqual(['toy-1/2']);
     const { sets } = await proof(vault);
     expect(sets.map((set) => set.expired)).toEqual([false, true, false]);

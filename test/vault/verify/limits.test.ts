@@ -34,7 +34,7 @@ test.each<[string, Partial<VerifyOptions>, string[]]>([
   ['the plain form', { newest: true, deepChain: committed }, ['SETS', 'CHAIN_FILES']],
   ['--quick', { newest: true, depth: 'structure' }, ['SETS', 'BYTES']],
   ['--no-chain-files', { chainFiles: false }, ['CHAIN_FILES']],
-  ['one set', { sets: ['toy-1/1'] }, ['SETS', 'HISTORIES']],
+  ['one backup', { sets: ['toy-1/1'] }, ['SETS', 'HISTORIES']],
 ])('verify says what it leaves out: %s', async (_, more, skipped) => {
   expect((await limits(more)).skipped).toEqual(skipped);
 });

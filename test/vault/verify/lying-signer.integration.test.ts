@@ -240,11 +240,11 @@ const OF_SETS: readonly Lie[] = [
   ['pieces that hold less than their receipt says', inPieces(11, PIECE), 'PLAIN_WRONG'],
   ['a piece of another node', inPieces(0, PIECE.replace('toy-1', 'toy-2')), 'ARTIFACT_FOREIGN'],
   [
-    'a drill of another manifest',
+    'a restore test of another manifest',
     saying('drills/toy-1/00000001.json', () => ({ manifest: '7'.repeat(64) })),
     'DRILL_WRONG',
   ],
-  ['a drill of another node', saying('drills/toy-1/00000001.json', () => ({ node: 'toy-2' })), 'DRILL_WRONG'],
+  ['a restore test of another node', saying('drills/toy-1/00000001.json', () => ({ node: 'toy-2' })), 'DRILL_WRONG'],
 ];
 
 /** What whoever may write to the vault can add or change. */
@@ -280,7 +280,7 @@ const UNSIGNED: readonly (readonly [what: string, key: string, value: object, co
   ['the progress of a capture', SEEN, { format: 'ledgerhold/seen/1', at: NOON }, []],
   ['damaged progress', SEEN, {}, ['DOCUMENT_DAMAGED']],
   ['progress of a newer version', SEEN, { format: 'ledgerhold/seen/2', at: NOON }, ['FORMAT_UNKNOWN']],
-  ['a set number 0', MANIFEST.replace('1.json', '0.json'), {}, ['MANIFEST_FOREIGN']],
+  ['a backup number 0', MANIFEST.replace('1.json', '0.json'), {}, ['MANIFEST_FOREIGN']],
   ['a history number 0', `chain/${CHAIN_NODE}/manifests/00000000.json`, {}, ['MANIFEST_FOREIGN']],
 ];
 
@@ -356,7 +356,7 @@ test('a drill of another network is found', async () => {
 });
 
 test.each([
-  ['of this set lets it expire', {}, 'proven'],
+  ['of this backup lets it expire', {}, 'proven'],
   ['of another network does not', { network: 'other' }, 'violated'],
   ['of a newer format may', { format: 'ledgerhold/tombstone/2' }, 'unknown'],
 ])('a tombstone %s', async (_, change, status) => {
@@ -398,12 +398,12 @@ describe('the record of a restore', () => {
   }
 
   test.each([
-    ['a set that is here', {}, []],
-    ['no set', { set: undefined, manifest: undefined }, []],
-    ['a set that is gone', { set: 'toy-1/2' }, ['SET_MISSING']],
+    ['a backup that is here', {}, []],
+    ['no backup', { set: undefined, manifest: undefined }, []],
+    ['a backup that is gone', { set: 'toy-1/2' }, ['SET_MISSING']],
     ['another manifest', { manifest: OTHER }, ['RESTORE_WRONG']],
-    ['a set without its manifest', { manifest: undefined }, ['RESTORE_WRONG']],
-    ['a set of another node', { set: 'toy-2/1' }, ['RESTORE_WRONG']],
+    ['a backup without its manifest', { manifest: undefined }, ['RESTORE_WRONG']],
+    ['a backup of another node', { set: 'toy-2/1' }, ['RESTORE_WRONG']],
   ])('is held to the set that it names: %s', async (_, change, expected) => {
     expect(await restored(change)).toEqual(expected);
   });

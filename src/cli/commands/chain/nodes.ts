@@ -21,7 +21,9 @@ export function define(command: Command, act: HandlerFactory): void {
   command.command('list').description('show each chain’s backup schedule, and who set it').action(act(runNodesList));
   command
     .command('set')
-    .description('change a chain’s backup schedule in the vault, from the next slot on; omitted settings are kept')
+    .description(
+      'change a chain’s backup schedule in the vault, from the next scheduled time on; omitted settings are kept',
+    )
     .argument('<node>', 'a chain in the config')
     .addOption(new Option('--enable', 'turn scheduled backups on').conflicts('disable'))
     .option('--disable', 'turn scheduled backups off')

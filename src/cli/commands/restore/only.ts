@@ -29,7 +29,7 @@ export function defineExtractComponentCommand(command: Command, act: HandlerFact
     .option('--only <component>', 'only this component; with plan: refused if that would fork the node')
     .option(
       '--to <file|time|folder>',
-      'the file for --only, or the new folder for a stored state; with plan: the latest time of the set, such as 2026-11-21T08:00, by default in the config’s time zone; with apply of a chain: a new data directory',
+      'the file for --only, or the new folder for a stored state; with plan: the latest time of the backup, such as 2026-11-21T08:00, by default in the config’s time zone; with apply of a chain: a new data directory',
     )
     .option('--set <set>', 'node/number, a number, a slot, or latest; default: the newest good one')
     .option('--node <name>', 'the node, if there are several')

@@ -20,7 +20,7 @@ const OUTCOMES = {
 export function definePlan(command: Command, act: HandlerFactory): void {
   command
     .command('plan')
-    .description('choose a set, and write a plan for its restore')
+    .description('choose a backup, and write a plan for its restore')
     .option(
       '--lost <part...>',
       'nodes or databases (node/component) that are lost: chooses backups that are consistent with the rest of the config, and writes a plan for each node',
@@ -30,17 +30,19 @@ export function definePlan(command: Command, act: HandlerFactory): void {
       'for databases in RDS or archived by pgBackRest: restore them to this time by their transaction logs, or `latest`; a database that another one reads from is restored to a slightly later time',
     )
     .option('--apart <seconds>', 'with --at: how much later; default: 60', parseSeconds)
-    .option('--with-repairs', 'with --lost: plan the others even if no set fits for some of them')
+    .option('--with-repairs', 'with --lost: plan the others even if no backup fits for some of them')
     .option(
       '--out <file>',
       'the new file for the plan; default: restore-<node>-<number>.json; with --lost: the new folder',
     )
     .addOption(
-      new Option('--accept <hazard...>', 'restore the set of --set despite these hazards').choices(ACCEPTABLE_HAZARDS),
+      new Option('--accept <hazard...>', 'restore the backup of --set despite these hazards').choices(
+        ACCEPTABLE_HAZARDS,
+      ),
     )
     .option(
       '--full',
-      'first read every byte of the set; default: apply checks them during the restore; --lost always does',
+      'first read every byte of the backup; default: apply checks them during the restore; --lost always does',
     )
     .option('--runbook', 'also write the restore as a Markdown runbook, next to the plan; --lost always does')
     .addOption(CLIENT_OPTION)
@@ -60,7 +62,7 @@ export async function runRestorePlan(
   assertSetBelongsToNode(request.node, request.set);
   if (request.apart !== undefined && request.at === undefined) {
     throw new UsageError(
-      '--apart needs --at, which restores by transaction logs: sets have their own times',
+      '--apart needs --at, which restores by transaction logs: backups have their own times',
       'Add --at latest, or leave --apart out.',
     );
   }

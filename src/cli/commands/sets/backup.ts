@@ -31,7 +31,7 @@ export function define(command: Command, act: HandlerFactory): void {
     .option('--node <name>', 'the node, if the config has several')
     .option('--slot <time>', 'the scheduled time of the run, or an id; default: now')
     .addOption(
-      new Option('--reason <reason>', 'recorded with the set; only manual and schedule sets expire')
+      new Option('--reason <reason>', 'recorded with the backup; only manual and schedule backups expire')
         .choices(Reason.options)
         .default('manual'),
     )

@@ -16,7 +16,7 @@ interface Options extends VaultAccess {
 export function define(command: Command, act: HandlerFactory): void {
   command
     .argument('<set>', 'node/number, a number, a slot, or latest')
-    .option('--node <name>', 'the set’s node, if the vault has several')
+    .option('--node <name>', 'the backup’s node, if the vault has several')
     .option(...VAULT_OPTION)
     .option(...PUBLIC_KEY_OPTION)
     .action(act<Options>(runShowSet));

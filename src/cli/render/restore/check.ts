@@ -25,7 +25,7 @@ export function formatRestoreCheck({ status, comparison, failover }: RestoreChec
       `  - ${node}/${component}: ${text}`,
       ...progress.map((each) => `    ${formatWaitProgress(each)}`),
     ]),
-    ...formatBulletSectionIfAny('Do not start these before they are restored from a set:', failover?.ahead ?? []),
+    ...formatBulletSectionIfAny('Do not start these before they are restored from a backup:', failover?.ahead ?? []),
     ...formatBulletSectionIfAny(AFTER_FAILOVER, failover?.after ?? []),
   ];
 }

@@ -4,8 +4,8 @@ import type { DrillReport } from '../../../features/restore/drill/run-drill.ts';
 import { formatMilliseconds, formatTable } from '../../../features/shared/format.ts';
 
 const VERDICTS: Readonly<Record<DrillResult['outcome'], string>> = {
-  passed: 'passed its drill: what comes back is what was captured',
-  failed: 'FAILED its drill',
+  passed: 'passed its restore test: what comes back is what was captured',
+  failed: 'FAILED its restore test',
   unknown: 'could not be tested',
 };
 
@@ -24,7 +24,7 @@ export function formatDrillReport({ result, record, unrecorded, execution }: Dri
       ]),
     ),
     ...(unopened.length > 0
-      ? [`Not opened: ${unopened.join(' and ')}. The drill says nothing of what is in there.`]
+      ? [`Not opened: ${unopened.join(' and ')}. The restore test says nothing of what is in there.`]
       : []),
     ...(outcome === 'passed' ? [formatRecoveryTime(rtoMilliseconds, where)] : []),
     unrecorded === undefined ? `Recorded as ${record}.` : `There is no record: ${unrecorded.reason}`,

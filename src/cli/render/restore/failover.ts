@@ -51,7 +51,7 @@ export function formatFailoverPlan({ plan, assessment, file, check, repair }: Fa
     ...formatRestoreCheckInstruction(check),
     ...formatBulletSectionIfAny(`${OUTSIDE_MEMBERS_TITLE}:`, describeStepsForOutsideMembers(plan)),
     '',
-    'Then restore what is ahead from a set that fits:',
+    'Then restore what is ahead from a backup that fits:',
     `  ${repair}`,
     ...formatWaitsAndLostCommitNotes(plan, check),
   ];

@@ -30,7 +30,7 @@ export function formatNetworkPlan(plan: NetworkPlan, folder: string | null, now:
     ...formatTable(parts.map((part) => [`  ${formatPartId(part)}`, describeChoice(part)])),
     ...formatRejectedChoices(parts),
     ...formatBulletSectionIfAny(
-      'No set fits for these. What remains:',
+      'No backup fits for these. What remains:',
       repairs.map(({ how, ...part }) => `${formatPartId(part)}: ${how}`),
     ),
     ...(folder === null

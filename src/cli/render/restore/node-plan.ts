@@ -40,10 +40,15 @@ export function formatNodePlan(result: NodePlanResult): string[] {
         : [['  settings', `of the databases: from ${set}, sealed ${sealedAt} (${formatTimeAgo(sealedAt, now)})`]]),
       ['  usable until', until],
       ...(drill
-        ? [['  takes', `${formatMilliseconds(drill.rtoMilliseconds)} in the drill of ${drill.set} at ${drill.endedAt}`]]
+        ? [
+            [
+              '  takes',
+              `${formatMilliseconds(drill.rtoMilliseconds)} in the restore test of ${drill.set} at ${drill.endedAt}`,
+            ],
+          ]
         : []),
       ...(drill && components.some(({ target }) => target.kind === 'node')
-        ? [['', 'that is for reading the set: a drill touches no node, whose import can take hours']]
+        ? [['', 'that is for reading the backup: a restore test touches no node, whose import can take hours']]
         : []),
       ...accepted.map(({ hazard, why }) => ['  accepted', `${hazard}: ${why}`]),
       ...passedOver.map(({ id, why }) => ['  skipped', `${id}: ${why.join('; ')}`]),
@@ -92,7 +97,7 @@ const TITLES = {
     before: 'First:',
     apply: 'Then, while the new node runs:',
     after: 'Then:',
-    preview: 'To check the set',
+    preview: 'To check the backup',
   },
 } as const;
 

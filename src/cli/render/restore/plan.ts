@@ -25,6 +25,6 @@ const formatConflictsOrRestoreAdvice = (conflicts: readonly string[]): string[] 
   conflicts.length === 0
     ? ['Restore all of these before you start any. Then start them in this order.']
     : [
-        'These plans do not fit together. Restore only those of the sources, or plan again with other sets:',
+        'These plans do not fit together. Restore only those of the sources, or plan again with other backups:',
         ...conflicts.map((each) => `  ${each}`),
       ];

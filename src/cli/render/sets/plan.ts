@@ -47,9 +47,9 @@ function formatNodePlan({ prepared, everySeconds, calls, logs, keep, retention, 
       ),
     ]),
     ...formatTable([
-      ['  every', `${every}: at most the changes of the last ${every} and of one run are in no set (RPO)`],
+      ['  every', `${every}: at most the changes of the last ${every} and of one run are in no backup (RPO)`],
       ...describeLogRestoreDataLoss(logs).map((loss) => ['  by log', `${loss}; \`status\` measures it`]),
-      ['  retention', `${formatRetention(keep) || 'keeps all sets'}; ${summarizeRetention(retention)}`],
+      ['  retention', `${formatRetention(keep) || 'keeps all backups'}; ${summarizeRetention(retention)}`],
       ...(retention ?? []).slice(0, MAX_SHOWN_SETS).map((each) => [`    ${each.set}`, formatRetentionDecision(each)]),
       ...warnings.map((warning) => ['  warning', warning]),
     ]),
@@ -67,10 +67,10 @@ function describeLogRestoreDataLoss({ rds, pgBackRest }: NodeBackupPlan['logs'])
 
 function summarizeRetention(retention: NodeBackupPlan['retention']): string {
   if (retention === undefined) return 'nothing is removed: see the warning';
-  if (retention.length === 0) return 'no sets yet';
+  if (retention.length === 0) return 'no backups yet';
   const kept = retention.filter(({ keep }) => keep).length;
   const removed = retention.length - kept;
-  return `of ${formatCount(retention.length, 'set')} ${formatCount(kept, 'is', 'are')} kept, ${removed} would be removed`;
+  return `of ${formatCount(retention.length, 'backup')} ${formatCount(kept, 'is', 'are')} kept, ${removed} would be removed`;
 }
 
 function formatRetentionDecision({ keep, reasons, snapshots }: RetentionDecision): string {

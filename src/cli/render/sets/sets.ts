@@ -16,14 +16,14 @@ export function formatSetList(list: SetList, now: Date): string[] {
     ...formatTable(list.areSignaturesChecked ? rows : rows.map((row) => row.slice(0, -1))),
     '',
     ...sets.flatMap((set) => ('fault' in set ? [`${set.id}: ${set.fault.message}. ${set.fault.remedy}`] : [])),
-    `${formatCount(sets.length, 'set')} in ${vault}. This list is not verified: \`ledgerhold verify\` does that.`,
+    `${formatCount(sets.length, 'backup')} in ${vault}. This list is not verified: \`ledgerhold verify\` does that.`,
   ];
 }
 
 const formatNoSets = ({ vault, chains }: SetList): string =>
   chains.length === 0
-    ? `No sets in ${vault} yet. Take the first with \`ledgerhold backup\`.`
-    : `No sets in ${vault}. It has the history of ${chains.join(', ')}: \`ledgerhold history\` lists the files.`;
+    ? `No backups in ${vault} yet. Take the first with \`ledgerhold backup\`.`
+    : `No backups in ${vault}. It has the history of ${chains.join(', ')}: \`ledgerhold history\` lists the files.`;
 
 function buildSetTableRow(set: ListedSet, now: Date): string[] {
   if ('fault' in set) return [set.id, '-', '-', set.state, '-', '-', '-'];

@@ -34,7 +34,7 @@ export function formatSetDetails(set: SetDetails, now: Date): string[] {
     ...value.components.flatMap(({ component, role }) => formatComponent(component, role, receipts)),
     ...formatComparisonsAndVerdictReasons(value.verdict),
     '',
-    'This comes from the set itself, and is not verified: `ledgerhold verify` does that.',
+    'This comes from the backup itself, and is not verified: `ledgerhold verify` does that.',
   ];
 }
 

@@ -45,10 +45,10 @@ export const formatNodeStatus = (node: NodeStatus, now: Date): string[] => [
 
 function buildLastSetRows(node: NodeStatus, now: Date): StatusRow[] {
   const { last, age, logLag } = node;
-  if (last === undefined) return [['last set', `none yet${formatOverdueSuffix(node)}`]];
+  if (last === undefined) return [['last backup', `none yet${formatOverdueSuffix(node)}`]];
   return [
     [
-      'last set',
+      'last backup',
       `${node.node}/${last.value.seq}, ${formatTimeAgo(last.value.sealedAt, now)}${formatOverdueSuffix(node)}`,
     ],
     ['recorded', `order ${last.value.verdict.status}`],
@@ -60,14 +60,14 @@ function buildLastSetRows(node: NodeStatus, now: Date): StatusRow[] {
       formatRpo(seconds, logLag?.answer[component]),
     ]),
     ['RPO by log', formatUnknownReasonIfAny(logLag?.unasked)],
-    ['sets kept', String(node.kept)],
+    ['backups kept', String(node.kept)],
   ];
 }
 
 const formatRpo = (secondsBySets: number, secondsByLog: number | undefined): string =>
   secondsByLog === undefined
     ? formatSeconds(secondsBySets)
-    : `${formatSeconds(secondsBySets)} by sets, ${formatSeconds(secondsByLog)} by its log`;
+    : `${formatSeconds(secondsBySets)} by backups, ${formatSeconds(secondsByLog)} by its log`;
 
 const formatUnknownReasonIfAny = (error: string | undefined): string | undefined =>
   error === undefined ? undefined : `unknown: ${error}`;

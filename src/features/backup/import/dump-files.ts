@@ -88,7 +88,7 @@ function assertDumpPositionsConsistent(
   });
   const verdict = evaluateInvariants({ laws: protocol.laws, sameIdentity: protocol.sameIdentity, readings });
   if (verdict.status !== 'violated') return;
-  throw new OrderViolated(`no set was made: ${verdict.violations.join('; ')}`, DUMP_ORDER_REMEDY);
+  throw new OrderViolated(`no backup was made: ${verdict.violations.join('; ')}`, DUMP_ORDER_REMEDY);
 }
 
 export const createNoDatabaseError = (node: string): UsageError =>

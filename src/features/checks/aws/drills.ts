@@ -14,7 +14,7 @@ export const drillsCheck: AccountCheck = {
     const names = config.nodes.filter((node) => node.enabled && isSetNode(node)).map(({ name }) => name);
     const notDrilled = names.filter((name) => !drilled.some(({ node }) => node === name));
     const remedy =
-      drills.open === true ? '' : ' If AWS makes its dumps, `open: true` in `aws.drills` lets drills open them.';
+      drills.open === true ? '' : ' If AWS makes its dumps, `open: true` in `aws.drills` lets restore tests open them.';
     return [
       ...(drilled.length === 0 ? [] : [toOkFinding(drilled.map(({ node }) => node).join(', '))]),
       ...notDrilled.map((name) =>

@@ -67,7 +67,7 @@ export async function takeOverAndRestoreNewestDatabase({
       lost,
     );
     if (replica === undefined || 'away' in replica) {
-      if (decision.kind === 'newest') throw new TypeError('a replica that is away has no newest write');
+      if (decision.kind === 'newest') throw new TypeError('a replica that is unreachable has no newest write');
       return decision;
     }
     // Record the gap on the replica: a later restore may run without the vault or spool that revealed it.

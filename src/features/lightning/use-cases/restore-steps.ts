@@ -16,7 +16,7 @@ export function listChannelClosingInstructions(
     '  1. See that the old node never starts again. If its disk can be read, stop here: its own database is the newest.',
     `     Move it here, with its -journal file if it has one, and with hsm_secret. Then run \`ledgerhold lightning snapshot${formatLightningdArgsSuffix(lightningdArgs)}\`.`,
     '     If that says that the node was restored on another machine, move its ledgerhold-lightning.json here, too.',
-    '  2. Get the secret and the recovery file from the newest set, into a folder without any database. Move files of these names away first:',
+    '  2. Get the secret and the recovery file from the newest backup, into a folder without any database. Move files of these names away first:',
     formatIndentedRestoreCommand('hsm-secret', 'hsm_secret'),
     formatIndentedRestoreCommand('emergency-recover', 'emergency.recover'),
     '  3. Start lightningd without the line `important-plugin=`, and run `lightning-cli emergencyrecover`.',

@@ -42,7 +42,7 @@ export const NotLeftOver = defineError('NotLeftOver', 'refused', (database: stri
 /** The undo is refused: only some of the restore's databases could be switched back to their old versions. */
 export const PartialUndo = defineError('PartialUndo', 'refused', (component: string, staying: string) => [
   `${component} alone would go back, and ${staying} would stay: the node would fork`,
-  'If a later restore is in place, undo that one first, with its own plan. If an old database was removed, restore a whole set: `ledgerhold restore plan`. Nothing was changed.',
+  'If a later restore is in place, undo that one first, with its own plan. If an old database was removed, restore a whole backup: `ledgerhold restore plan`. Nothing was changed.',
 ]);
 
 /** The user is not the owner of the database to replace, and may not act as its owner. */
@@ -83,8 +83,8 @@ export const RestoreRunning = defineError('RestoreRunning', 'refused', (node: st
 
 /** The set is damaged, or violates its ledger's rules. */
 export const SetNotSound = defineError('SetNotSound', 'violation', (set: string, findings: readonly string[]) => [
-  `set ${set} must not be restored: ${findings.join('; ')}`,
-  'Use another set: `ledgerhold restore plan` skips sets like this one.',
+  `backup ${set} must not be restored: ${findings.join('; ')}`,
+  'Use another backup: `ledgerhold restore plan` skips backups like this one.',
 ]);
 
 /** The only violation is that an unknown key has signed. */
@@ -104,20 +104,20 @@ export function assertKnownSigner(signedItemLabel: string, findings: readonly Fi
 
 /** The set could not be verified, and the plan does not accept that. */
 export const SetNotProven = defineError('SetNotProven', 'unknown', (set: string, findings: readonly string[]) => [
-  `set ${set} cannot be verified: ${findings.join('; ')}`,
+  `backup ${set} cannot be verified: ${findings.join('; ')}`,
   'Give the public key with --public-key, or make a plan that accepts it: restore plan --accept unproven.',
 ]);
 
 /** The restored data differs from what was captured. */
 export const RestoredDiffers = defineError('RestoredDiffers', 'violation', (what: string, why: string) => [
   `the restored ${what} is not what was captured: ${why}`,
-  'Use another set. The node’s databases have not changed.',
+  'Use another backup. The node’s databases have not changed.',
 ]);
 
 /** The snapshot of a set is missing or has changed. */
 export const SnapshotGone = defineError('SnapshotGone', 'violation', (id: string, why: string) => [
   `snapshot ${id} cannot be restored: ${why}`,
-  'Restore another set, or copy the snapshot back from the second vault. Nothing was created.',
+  'Restore another backup, or copy the snapshot back from the second vault. Nothing was created.',
 ]);
 
 /** The restore needs a name that another instance or cluster has. */
@@ -147,12 +147,12 @@ export const RestoreTooSlow = defineError(
 
 /** The volume has not been created from the snapshot yet, or a client has written to the volume since. */
 export const VolumeNotBack = defineError('VolumeNotBack', 'refused', (component: string, set: string, why: string) => [
-  `${component} does not have what set ${set} has: ${why}`,
+  `${component} does not have what backup ${set} has: ${why}`,
   'Run the commands of the plan that make its volume from the snapshot, and start only PostgreSQL. If they were run, something has written since: make a new plan, and run its commands. Do not start the node.',
 ]);
 
 /** Only the node's cluster can create a volume from the snapshot, so a drill on this machine cannot restore it. */
 export const VolumeNotDrilled = defineError('VolumeNotDrilled', 'external', (component: string) => [
-  `${component} is in a snapshot of a volume, which a drill cannot restore`,
+  `${component} is in a snapshot of a volume, which a restore test cannot restore`,
   'Make a second volume from it where the first one is, and start a PostgreSQL on it that the node does not use.',
 ]);

@@ -49,7 +49,7 @@ export function assertReadingsMatchCaptureAndInvariants(
     );
   }
   const verdict = evaluateInvariants({ laws, sameIdentity, readings: restored });
-  if (verdict.status === 'violated') throw new RestoredDiffers(`set ${set}`, verdict.violations.join('; '));
+  if (verdict.status === 'violated') throw new RestoredDiffers(`backup ${set}`, verdict.violations.join('; '));
   if (verdict.status === 'unknown' && !acceptsUnproven) throw new SetNotProven(set, verdict.reasons);
 }
 

@@ -7,7 +7,7 @@ import type { RestoreProtocol } from './reading.ts';
 export function assertValidSet(set: VerifiedSet): void {
   const { report } = set;
   if (report.expired) throw new SetNotSound(report.set, ['retention has removed what it held']);
-  assertKnownSigner(`set ${report.set}`, report.findings);
+  assertKnownSigner(`backup ${report.set}`, report.findings);
   const violations = listFindingTexts(set, 'violation');
   if (violations.length > 0) throw new SetNotSound(report.set, violations);
 }

@@ -26,8 +26,8 @@ export interface VolumeDatabase {
 
 export const describeVolumePositionMatch = ({ component, differs }: VolumeDatabase): string =>
   differs === undefined
-    ? `${component}: it has the positions of the set`
-    : `${component}: it does not have the positions of the set yet: ${differs}`;
+    ? `${component}: it has the positions of the backup`
+    : `${component}: it does not have the positions of the backup yet: ${differs}`;
 
 type VolumeComponent = RestorePlan['components'][number] & { readonly target: { readonly kind: 'volume' } };
 

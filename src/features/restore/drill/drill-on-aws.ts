@@ -61,7 +61,7 @@ async function assertNoRdsSnapshots(
   throw new UsageError(
     `${formatSetId(owner, seq)} has snapshots of RDS (${inRds.join(', ')}), which only AWS can restore`,
     hasAwsRestoreDrill
-      ? `\`ledgerhold drill --node ${owner}\` restores the newest set there.`
+      ? `\`ledgerhold drill --node ${owner}\` restores the newest backup there.`
       : 'Write `aws.drills` into the config and deploy it: docs/drills.md.',
   );
 }
@@ -69,9 +69,9 @@ async function assertNoRdsSnapshots(
 const ExecutionOutput = z.object({ drillCheck: z.object({ record: z.string() }) });
 
 const UNFINISHED_TEXTS: ExecutionMessages = {
-  unfinished: 'the drill was recorded',
-  afterStop: 'Run the drill again. It first deletes the databases that this one has left.',
-  afterInterrupt: () => 'The drill continues on AWS. `ledgerhold status` shows its result when it has ended.',
+  unfinished: 'the restore test was recorded',
+  afterStop: 'Run the restore test again. It first deletes the databases that this one has left.',
+  afterInterrupt: () => 'The restore test continues on AWS. `ledgerhold status` shows its result when it has ended.',
 };
 
 /** Starts the drill workflow, waits for its end, and reads the record that it wrote. */
@@ -82,6 +82,6 @@ async function drillOnAws(ctx: VaultContext, node: string, executions: Execution
     await waitForExecutionOutput(ctx, execution, executions, UNFINISHED_TEXTS),
   ).drillCheck;
   const stored = await readDocument(await ctx.openVault(), record, DrillRecord);
-  if (stored === undefined) throw new Error(`the drill was recorded as ${record}, but that is missing`);
+  if (stored === undefined) throw new Error(`the restore test was recorded as ${record}, but that is missing`);
   return { result: stored.value, record, execution };
 }

@@ -129,7 +129,7 @@ async function restoreAndCheckInTemporaryServers(
     }
     await runStep('check positions and identity', async () => {
       assertReadingsMatchCaptureAndInvariants(set.report.set, restored, restoreProtocol, false);
-      return { value: undefined, text: 'as attested at the capture, and within the ledger’s laws' };
+      return { value: undefined, text: 'as recorded at the capture, and within the ledger’s consistency rules' };
     });
     if (options.start !== undefined)
       await startAndWatchNode(options.start, mapLoginsByComponent(parts, servers), runStep, options);

@@ -21,13 +21,13 @@ export interface StartOptions {
 /** The software never became healthy, which can have many reasons. */
 export const NodeNotStarted = defineError('NodeNotStarted', 'unknown', (why: string, output: string) => [
   `the node did not become healthy: ${why}${formatLastLine(output)}`,
-  'Run the command by hand with the variables that docs/restore.md lists. The set may still be good.',
+  'Run the command by hand with the variables that docs/restore.md lists. The backup may still be good.',
 ]);
 
 /** The node was healthy, and then failed. That happens if its databases are inconsistent with each other. */
 export const NodeFellIll = defineError('NodeFellIll', 'violation', (why: string, output: string) => [
   `the node was healthy, and then ${why}${formatLastLine(output)}`,
-  'Read its log. A node that is ahead of what it reads from fails like this: do not restore this set before you know why.',
+  'Read its log. A node that is ahead of what it reads from fails like this: do not restore this backup before you know why.',
 ]);
 
 const formatLastLine = (output: string): string =>

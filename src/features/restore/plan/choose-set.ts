@@ -71,7 +71,7 @@ export async function chooseStoredSet(
     const choice = chooseSetToRestore(all, { ...criteria, now, policy });
     if (!choice.ok) {
       const requested = reports.filter(({ set }) => criteria.set === undefined || set === criteria.set);
-      for (const { set, findings } of requested.toReversed()) assertKnownSigner(`set ${set}`, findings);
+      for (const { set, findings } of requested.toReversed()) assertKnownSigner(`backup ${set}`, findings);
       throw new NoSafeSet(choice);
     }
     if (choice.chosen.takenAt !== undefined) return choice;
@@ -138,15 +138,15 @@ export async function findNewestUsableSet(
     passedOver.push({ id, why });
     reports.push(...sets);
   }
-  for (const { set, findings } of reports) assertKnownSigner(`set ${set}`, findings);
-  const hazards = [{ hazard: 'absent' as const, why: 'every set has violations' }];
+  for (const { set, findings } of reports) assertKnownSigner(`backup ${set}`, findings);
+  const hazards = [{ hazard: 'absent' as const, why: 'every backup has violations' }];
   throw new NoSafeSet({ ok: false, hazards, passedOver });
 }
 
 export const createMissingPublicKeyError = (): UsageError =>
   new UsageError(
-    'no set can be verified without a public key',
-    'Give it with --public-key FILE, or accept an unverified set: --set N --accept unproven.',
+    'no backup can be verified without a public key',
+    'Give it with --public-key FILE, or accept an unverified backup: --set N --accept unproven.',
   );
 
 /** The named node, or the only one with sets. Reads no manifest. Rejects with `NoSuchSet` or `UsageError`. */
@@ -165,7 +165,7 @@ export async function resolveNamedOrOnlyNodeWithSets(
       [],
     );
   if (another === undefined) return only;
-  throw new UsageError('the vault has sets of several nodes', `Name one with --node: ${nodes.join(', ')}.`);
+  throw new UsageError('the vault has backups of several nodes', `Name one with --node: ${nodes.join(', ')}.`);
 }
 
 /** Nodes that may be restored: those with sets and, unless a set is named, chains. */
@@ -178,7 +178,10 @@ export const listRestorableNodes = async (vault: Vault, set: string | undefined)
 export function assertSetBelongsToNode(node: string | undefined, set: string | undefined): void {
   const [owner, number] = set?.split('/') ?? [];
   if (node === undefined || number === undefined || owner === node) return;
-  throw new UsageError(`${set} is a set of ${owner}, not of ${node}`, `Leave out --node, or name a set of ${node}.`);
+  throw new UsageError(
+    `${set} is a backup of ${owner}, not of ${node}`,
+    `Leave out --node, or name a backup of ${node}.`,
+  );
 }
 
 /**

@@ -55,6 +55,6 @@ export function assertSupportedRequest(
   if (name === undefined) return;
   const option = name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
   const other =
-    kind === 'network' ? '--lost, which chooses the sets of all nodes' : '--at, which restores by transaction logs';
+    kind === 'network' ? '--lost, which chooses the backups of all nodes' : '--at, which restores by transaction logs';
   throw new UsageError(`--${option} does not go with ${other}`, 'Leave one of them out.');
 }

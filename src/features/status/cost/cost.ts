@@ -122,7 +122,7 @@ async function estimateNodeCostInputs(
     isAurora: references[index]?.engine.startsWith('aurora') ?? kind === 'cluster',
   }));
   if (newest === undefined || references.length < sources.length) {
-    recordAssumption(`${UNKNOWN_DATABASE_GB} GB for each database of ${node.name}, which has no set yet`);
+    recordAssumption(`${UNKNOWN_DATABASE_GB} GB for each database of ${node.name}, which has no backup yet`);
   }
   return {
     onAws,
@@ -187,7 +187,7 @@ function estimateRetainedSetCount(
 ): number {
   const maxSets = countMaxSets(everySeconds, getNodeRetention(config, node));
   if (Number.isFinite(maxSets)) return maxSets;
-  recordAssumption('one month of sets: without `retention` nothing is removed, and each month adds as many');
+  recordAssumption('one month of backups: without `retention` nothing is removed, and each month adds as many');
   return (30 * 86_400) / everySeconds;
 }
 

@@ -343,7 +343,7 @@ export class DatabaseFiller {
 const FUNCTION_CALLING_KINDS = ['MATERIALIZED VIEW DATA', 'INDEX'];
 /** Matches the SQLSTATE codes `undefined_function` and `undefined_table`. */
 const UNDEFINED_NAME_CODES = /^(?:42883|42P01)$/;
-const SET_PATH = '-- first set the search_path of the function: ALTER FUNCTION … SET search_path = …;';
+const SET_PATH = '-- first backup the search_path of the function: ALTER FUNCTION … SET search_path = …;';
 
 const EMPTY_PATH = "SET search_path TO '';";
 

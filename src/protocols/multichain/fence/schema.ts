@@ -13,7 +13,7 @@ export const standbyFields = {
     .toLowerCase()
     .regex(/^[0-9a-f]{64}$/, { error: 'write the hash that `restore apply` has printed, in quotes' })
     .optional()
-    .describe('During a restore: hash of the set’s last block, if no surviving node has that block'),
+    .describe('During a restore: hash of the backup’s last block, if no surviving node has that block'),
   peers: z
     .array(OtherNode)
     .min(1)
@@ -26,5 +26,5 @@ export const standbyFields = {
     .array(z.string().regex(/^[1-9A-HJ-NP-Za-km-z]{20,60}$/, { error: 'write an address of this blockchain' }))
     .min(1)
     .optional()
-    .describe('Addresses whose private keys the node must have. A set without them is not restored'),
+    .describe('Addresses whose private keys the node must have. A backup without them is not restored'),
 };

@@ -48,7 +48,7 @@ async function warnOfUnreplicatedOffChainStreams(
     unreplicated = unreplicated.filter(({ id }) => !streams.some(({ createtxid }) => createtxid === id));
   }
   if (unreplicated.length === 0) return [];
-  const text = `${node.name} has off-chain items that no set holds, and no node of the config subscribes to: in ${joinFirstTenNames(unreplicated)}`;
+  const text = `${node.name} has off-chain items that no backup holds, and no node of the config subscribes to: in ${joinFirstTenNames(unreplicated)}`;
   const remedy = `Run \`multichain-cli ${node.blockchain} subscribe STREAM\` on another node, and name that one under \`peers\`.`;
   return [{ level: 'warn', text, remedy }];
 }

@@ -23,7 +23,7 @@ export async function omitUncapturable(node: MultiChainNode, ports: NodePorts): 
       if (!(error instanceof LedgerholdError)) throw error;
       // Leave other errors to the run, which hits them too and reports them.
       if (![WalletDamaged, WalletNotWritten, RestartLocksWallet].some((kind) => error instanceof kind)) return true;
-      omitted.push(`the set has no ${componentLabel}: ${error.message}. ${error.remedy}`);
+      omitted.push(`the backup has no ${componentLabel}: ${error.message}. ${error.remedy}`);
       return false;
     }
   };

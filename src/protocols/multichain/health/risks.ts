@@ -9,7 +9,7 @@ export interface Risk {
 }
 
 export const describeNoPeer = (node: string): Risk => ({
-  text: `${node} has no peer: a set has only its keys, and the chain may be nowhere else`,
+  text: `${node} has no peer: a backup has only its keys, and the chain may be nowhere else`,
   remedy: 'Run a second node on another machine, or store the data folder with `state`.',
 });
 

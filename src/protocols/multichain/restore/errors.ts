@@ -11,7 +11,7 @@ export const SetBlockMissing = defineError(
   'SetBlockMissing',
   'refused',
   (node: string, chain: string, block: Tip, found: number | 'forked') => [
-    `${node} ${found === 'forked' ? 'is on another branch' : `is at block ${found}`}, and lacks block ${block.height} of the set: with the keys it could mine a branch that replaces confirmed transactions; nothing was imported`,
+    `${node} ${found === 'forked' ? 'is on another branch' : `is at block ${found}`}, and lacks block ${block.height} of the backup: with the keys it could mine a branch that replaces confirmed transactions; nothing was imported`,
     `${found === 'forked' ? formatForkRemedy(chain, block) : formatCatchUpRemedy(chain)} Only if no surviving node has that block, write \`lostBlock: '${block.hash}'\` into the node’s config.`,
   ],
 );

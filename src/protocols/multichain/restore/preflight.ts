@@ -85,7 +85,7 @@ async function assertNodeHasSetBlockUnlessLost(
     (found) => found === 'present' || isGivenUp,
   );
   if (blockStatus === 'present') return [];
-  if (isGivenUp) return [`it lacks block ${lastBlock.height} of the set`];
+  if (isGivenUp) return [`it lacks block ${lastBlock.height} of the backup`];
   const found = blockStatus === 'forked' ? blockStatus : (await readTip(rpc)).height;
   throw new SetBlockMissing(node.name, node.blockchain, lastBlock, found);
 }

@@ -19,7 +19,7 @@ export interface TarEntry {
 /** The archive cannot be read to its end. */
 export const TarDamaged = defineError('TarDamaged', 'violation', (why: string) => [
   `the archive is damaged: ${why}`,
-  'Use another set; `ledgerhold verify --all --deep` says which are good.',
+  'Use another backup; `ledgerhold verify --all --deep` says which are good.',
 ]);
 
 /** The two empty blocks that end an archive. */

@@ -17,14 +17,15 @@ import { buildIdentitiesFromRows, type Fail, IDENTITY_TABLES } from './stored-id
 export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
   name: 'derive-identities',
   schema: DeriveIdentitiesJson,
-  summary: 'extract the identities for `splice recover` from a dump of the participant’s database, if no set has them',
+  summary:
+    'extract the identities for `splice recover` from a dump of the participant’s database, if no backup has them',
   options: [
     {
       flags: '--from <dump>',
       about:
-        'a dump by pg_dump or pg_dumpall; `database` for the participant’s own, running or restored, as the config names it; default: the newest good set',
+        'a dump by pg_dump or pg_dumpall; `database` for the participant’s own, running or restored, as the config names it; default: the newest good backup',
     },
-    { flags: '--set <set>', about: 'node/number, a number, or a slot, for an earlier set' },
+    { flags: '--set <set>', about: 'node/number, a number, or a slot, for an earlier backup' },
     { flags: '--identity <file>', about: 'age identity file to decrypt with, or `kms` for data encrypted by AWS KMS' },
     PUBLIC_KEY,
     { flags: '--to <file>', about: 'the new file for the unencrypted identities; default: identities-NAME.json' },

@@ -21,13 +21,13 @@ export const IdentitiesUnusable = defineError(
   'violation',
   (set: string, why: string, remedy?: string) => [
     `the identities in ${set} cannot be used: ${why}`,
-    remedy ?? 'Take them from an earlier set, with --set.',
+    remedy ?? 'Take them from an earlier backup, with --set.',
   ],
 );
 
 export const NoIdentities = defineError('NoIdentities', 'usage', (node: string, why: string) => [
-  `no set of ${node} has its identities: ${why}`,
-  'Give a file with them: --from FILE, or an earlier set: --set N. Or read them out of the participant’s database: `ledgerhold splice derive-identities`.',
+  `no backup of ${node} has its identities: ${why}`,
+  'Give a file with them: --from FILE, or an earlier backup: --set N. Or read them out of the participant’s database: `ledgerhold splice derive-identities`.',
 ]);
 
 /** `where` names the dump and says why it has no identities. */

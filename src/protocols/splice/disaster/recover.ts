@@ -42,11 +42,11 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
     { flags: '--set <set>', about: 'node/number, a number, or a slot; default: the newest good one with identities' },
     PUBLIC_KEY,
     { flags: '--to <file>', about: 'the new file for the unencrypted identities; default: identities-NAME.json' },
-    { flags: '--from <file>', about: 'unencrypted identities from elsewhere, if no set has any' },
+    { flags: '--from <file>', about: 'unencrypted identities from elsewhere, if no backup has any' },
     { flags: '--new-id <name>', about: 'the new participant’s name; default: one that was never used' },
     {
       flags: '--party-hint <hint>',
-      about: 'the validator’s party hint; default: read from the app’s database in the set',
+      about: 'the validator’s party hint; default: read from the app’s database in the backup',
     },
   ],
   run: async (node, ports) => {
@@ -92,7 +92,7 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
       .filter(({ from }) => from === old)
       .map(
         ({ id, from, at, by }) =>
-          `it has the participant ${parseParticipantId(from).name}, for which \`splice recover\` gave out ${parseParticipantId(id).name} at ${at} to ${by}. If that one was ever started, it hosts the parties: do not restore this set`,
+          `it has the participant ${parseParticipantId(from).name}, for which \`splice recover\` gave out ${parseParticipantId(id).name} at ${at} to ${by}. If that one was ever started, it hosts the parties: do not restore this backup`,
       );
   },
 };
@@ -200,7 +200,7 @@ function buildRecoveryResult(node: SpliceNode, recovery: Recovery) {
       : ['                   Is one of these recoveries under way? Then do not start another.']),
     '',
     'This brings back Canton Coin and names. It does not bring back data of other applications, external parties, and',
-    'parties that other participants host too. If a set of databases is usable, restore that instead.',
+    'parties that other participants host too. If a backup of databases is usable, restore that instead.',
     '',
     ...formatSteps(steps),
   ];
@@ -220,12 +220,12 @@ function buildRecoverySteps(node: SpliceNode, recovery: Recovery): Step[] {
     ...deploymentSteps.before,
     { title: `Keep the new id at each later start: ${deploymentSteps.later}`, lines: [] },
     {
-      title: `When the wallet shows the old balance, name the new databases in the config${participant}. Then make a set of ${name}:`,
+      title: `When the wallet shows the old balance, name the new databases in the config${participant}. Then make a backup of ${name}:`,
       lines: [recovery.backup],
     },
     // Remove the file only after the set is sealed, because until then it may be the only copy.
     {
-      title: `When that set is sealed, remove the unencrypted keys${deploymentSteps.first}:`,
+      title: `When that backup is sealed, remove the unencrypted keys${deploymentSteps.first}:`,
       lines: [removeCommand, ...deploymentSteps.forget],
     },
   ];

@@ -30,7 +30,7 @@ const listSnapshotSources = (network: DeployedNetwork) =>
 
 describe('after a restore in RDS', () => {
   test.each([
-    ['from a set', []],
+    ['from a backup', []],
     ['to a point in time', ['--at', 'latest']],
   ])('%s, runs refuse the old instance until the new one is deployed', async (_, choice) => {
     await using network = await startBank();

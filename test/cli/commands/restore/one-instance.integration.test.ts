@@ -44,7 +44,7 @@ async function startValidator(source = 'rds'): Promise<DeployedNetwork> {
 
 async function readFirstSet({ vault }: DeployedNetwork) {
   const manifest = await readManifest(vault, 'validator', 1);
-  if (manifest === undefined) throw new Error('the run has sealed a set');
+  if (manifest === undefined) throw new Error('the run has sealed a backup');
   return manifest;
 }
 

@@ -111,7 +111,9 @@ describe('restore plan --at', () => {
     const [{ rpoSeconds, rpoByLogSeconds } = {}] = nodes.slice(1);
     expect(rpoSeconds?.['app']).toBeGreaterThanOrEqual(7200);
     expect(rpoByLogSeconds?.['app']).toBeLessThan(3600);
-    expect((await network.cli(['status'])).stdout).toMatch(/RPO sequencer +3 h by sets, \d+ min( \d+ s)? by its log/);
+    expect((await network.cli(['status'])).stdout).toMatch(
+      /RPO sequencer +3 h by backups, \d+ min( \d+ s)? by its log/,
+    );
   });
 });
 
@@ -131,7 +133,11 @@ test('restore plan --at says which set is newer than a log reaches, and which da
       plan: {
         parts: [{}, {}, { choice: { kind: 'set', set: 'bank/1' } }, { choice: { kind: 'time' } }],
         cautions: expect.arrayContaining([
-          { kind: 'set', about: 'bank/app', text: 'it comes from a set, not from a log: RDS keeps no log of db-app' },
+          {
+            kind: 'set',
+            about: 'bank/app',
+            text: 'it comes from a backup, not from a log: RDS keeps no log of db-app',
+          },
           { kind: 'set', about: 'bank/participant', text: expect.stringContaining('bank/2 is newer than its log') },
         ]),
       },

@@ -59,7 +59,7 @@ test('a plan for a participant lists exactly who was added since, also after the
   await backup('users');
   await backup('validator-1');
   expect(await planned('unknown.json')).toContainEqual(
-    expect.stringMatching(/^Nobody knows which users were added since the set: .* \(users\/1\)\.$/),
+    expect.stringMatching(/^Nobody knows which users were added since the backup: .* \(users\/1\)\.$/),
   );
   await backup('users');
   expect(await planned('none.json')).toContainEqual(

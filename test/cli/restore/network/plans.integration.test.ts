@@ -120,7 +120,7 @@ describe('the newest set of a participant is ahead of its sequencer’s', () => 
   });
 
   test('a plan for that set by name warns, also in its runbook', async () => {
-    const warning = 'no set of sync fits with this plan: restoring both would fork the network';
+    const warning = 'no backup of sync fits with this plan: restoring both would fork the network';
     expect(await planFromVault('--set', 'bank/2', '--runbook')).toMatchObject({
       exit: 0,
       stdout: expect.stringContaining(warning),
@@ -132,7 +132,7 @@ describe('the newest set of a participant is ahead of its sequencer’s', () => 
   test('a config that lacks the sequencer does not hide it', async () => {
     await writeConfig({ bank: ['participant'] });
     expect((await plan('--json')).json()).toMatchObject({ set: 'bank/1' });
-    expect((await plan('--lost', 'bank')).stdout).toContain('no set of sync fits with this plan');
+    expect((await plan('--lost', 'bank')).stdout).toContain('no backup of sync fits with this plan');
   });
 
   test('the command that it prints for that sequencer runs beside this config', async () => {
@@ -180,7 +180,7 @@ describe('the newest set of a participant is ahead of its sequencer’s', () => 
 
   test.each<[string, Record<string, string[]>, string]>([
     ['in the config', { sync: ['sequencer'] }, 'bank/participant: it is later than sync/sequencer of sync/1'],
-    ['only in the vault', {}, 'no set of sync fits with this plan'],
+    ['only in the vault', {}, 'no backup of sync fits with this plan'],
   ])('a point in an own server’s log is held against a sequencer %s', async (_, others, caution) => {
     await writeConfig({ bank: ['participant'], ...others });
     const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');
@@ -253,7 +253,7 @@ describe('sets of 35 days ago', () => {
 
   test.each<[string, KnownReading, string]>([
     ['another sequencer may have gone on', sequencer(20, { peers: ['SEQ::other'] }), ''],
-    ['the set does not list the members', sequencer(20, { members: undefined }), ''],
+    ['the backup does not list the members', sequencer(20, { members: undefined }), ''],
     ['the config has a limit of its own', sequencer(20), 'maxSetAge: 20 days, '],
   ])('must be accepted if %s, and the plan says how', async (_, source, limit) => {
     await backUpAll(JSON.parse(JSON.stringify(source)));

@@ -96,12 +96,12 @@ describe('databases in RDS and on own servers', () => {
       { app: -120, participant: -60, mediator: -60, sequencer: 0 },
     ],
     [
-      'without a log come from a set that fits',
+      'without a log come from a backup that fits',
       { sync: [logged('mediator'), logged('sequencer')], bank: [own('app'), inRds('participant')] },
       { app: 'set', participant: -60, mediator: -60, sequencer: 0 },
     ],
     [
-      'come from sets too if what they read from has no log',
+      'come from backups too if what they read from has no log',
       { sync: [inRds('mediator'), own('sequencer')], bank: [logged('app'), logged('participant')] },
       { app: 'set', participant: 'set', mediator: 'set', sequencer: 'set' },
     ],

@@ -161,7 +161,7 @@ nodes: [{ name: bank, protocol: canton, components: { participant: { postgres: $
       const plan = await restoreLatest('second');
       expect(await listNotes()).toBe('a b c');
       expect(await readFile(join(folder, 'second/runbook.md'), 'utf8')).toMatch(
-        new RegExp(`its newest set is newer.*it lacks ${lost}`, 's'),
+        new RegExp(`its newest backup is newer.*it lacks ${lost}`, 's'),
       );
 
       await follow(plan.servers?.backup);

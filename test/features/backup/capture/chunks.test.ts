@@ -211,7 +211,7 @@ describe('retention of pieces', () => {
     await backup(vault, 0, { a: 'aaa', log: 'x' });
     await backup(vault, 1, { a: 'aaa', log: 'y' });
     const manifest = await readManifest(vault, 'toy-1', 1);
-    if (manifest === undefined) throw new Error('no set');
+    if (manifest === undefined) throw new Error('no backup');
     // It removes what a manifest cites.
     const set = { stored: { id: 'toy-1/1', manifest, tombstone: undefined }, snapshots: new Map() };
     await expireSet(set, ['old'], ports(vault, hour(2)));

@@ -111,5 +111,5 @@ test('what would fork the network comes first', () => {
 test('without a drill and a second person, the page says what is unknown, and asks nobody', () => {
   const lines = formatNodeRunbook({ planned, undo: undefined });
   expect(titles(lines)).not.toContain('## 3. Let somebody approve it');
-  expect(lines.join('\n')).toContain('No drill has passed yet');
+  expect(lines.join('\n')).toContain('No restore test has passed yet');
 });

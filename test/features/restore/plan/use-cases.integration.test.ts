@@ -109,7 +109,7 @@ describe('planRestore', () => {
   test.each([
     [{ lost: ['bank'], set: '1' }, '--set does not go with --lost'],
     [{ at: 'latest', to: NOW }, '--to does not go with --at'],
-    [{ node: 'bank', set: 'shop/1' }, 'shop/1 is a set of shop, not of bank'],
+    [{ node: 'bank', set: 'shop/1' }, 'shop/1 is a backup of shop, not of bank'],
   ])('refuses %j', async (request, message) => {
     await expect(plan(await loadContext(), request)).rejects.toThrow(message);
   });

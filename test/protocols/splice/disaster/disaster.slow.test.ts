@@ -55,7 +55,9 @@ describe('the day on which a validator is lost', () => {
     expect(first?.json['participant']).not.toBe(second?.json['participant']);
     expect(first?.json['partyHintSource']).toMatch(/^read from validator-app of /);
     const planned = await world.run(['restore', 'plan', '--out', 'old.json']);
-    expect(planned.stdout + planned.stderr).toMatch(/for which `splice recover` gave out .* do not restore this set/);
+    expect(planned.stdout + planned.stderr).toMatch(
+      /for which `splice recover` gave out .* do not restore this backup/,
+    );
     const { keys } = JSON.parse(await readFile(join(world.folder, 'a.json'), 'utf8')) as {
       keys: { keyPair: string }[];
     };

@@ -37,7 +37,7 @@ async function previewNode(job: SetJob): Promise<NodePreviewed> {
   const { evidence: fence } = await verifyPlanAndInspectOldNode(plan, options);
   const status = fence.state === 'active' ? 'blocked' : 'previewed';
   if (status === 'previewed' && !(await preflightComponentsIfDecryptable(plan, options))) {
-    warn('without --identity, the node’s blocks and wallet are not compared with the set');
+    warn('without --identity, the node’s blocks and wallet are not compared with the backup');
   }
   return { kind: 'node-previewed', status, plan, fence, warnings };
 }

@@ -34,7 +34,10 @@ export async function recordRdsUndoAndUndoDumps({ ctx, plan, request, options, g
   assertNoLaterRestore(plan, log, applied);
   for (const { kind, old } of copies) {
     if ((await rds.find({ beside: old, snapshot: { kind } })) !== undefined) continue;
-    throw new PlanOutdated(`RDS has no ${old} to go back to`, 'Keep the restored databases, or restore another set.');
+    throw new PlanOutdated(
+      `RDS has no ${old} to go back to`,
+      'Keep the restored databases, or restore another backup.',
+    );
   }
   const databases = listDumpComponents(plan).length > 0 ? await undoDatabaseRestores(plan, options) : [];
   if (applied.act === 'restored') {

@@ -20,7 +20,7 @@ export function listCautions({ configured, decisions, surveyed, logs }: NetworkC
   const aboutLogs = [
     ...[...(logs?.unlogged ?? [])]
       .filter(([id]) => fromSets.has(id))
-      .map(([id, why]) => [id, `it comes from a set, not from a log: ${why}`] as const),
+      .map(([id, why]) => [id, `it comes from a backup, not from a log: ${why}`] as const),
     ...[...(logs === undefined ? [] : describeSetsNewerThanRestorePoint(surveyed.parts, logs.points))].filter(([id]) =>
       byLog.has(id),
     ),

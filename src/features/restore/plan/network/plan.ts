@@ -92,7 +92,7 @@ const listPlannedComponents = ({ configured, decisions, lost, repairs, surveyed 
 /** Suggests accepting a set's hazards first, because restoring a set is better than any repair. */
 function describeRepair(repair = 'create it again', acceptable: readonly AcceptableHazard[] = []): string {
   if (acceptable.length === 0) return repair;
-  return `plan again with \`--accept ${acceptable.join(' ')}\`, if the problems of its sets do not matter here; otherwise ${repair}`;
+  return `plan again with \`--accept ${acceptable.join(' ')}\`, if the problems of its backups do not matter here; otherwise ${repair}`;
 }
 
 function toPartWithRollbackState({ part, choice }: Decision) {

@@ -257,8 +257,8 @@ export function describeSetAdviceForOtherNode(
   { node, set, conflicts }: OtherNode,
   planCommand: (set: string) => string,
 ): string {
-  if (set === null && conflicts.length === 0) return `${node} is not compared: the vault has no usable set of it`;
-  const newest = conflicts.length === 0 ? '' : ` In its newest set, ${conflicts.join('; ')}.`;
-  if (set === null) return `no set of ${node} fits with this plan: restoring both would fork the network.${newest}`;
+  if (set === null && conflicts.length === 0) return `${node} is not compared: the vault has no usable backup of it`;
+  const newest = conflicts.length === 0 ? '' : ` In its newest backup, ${conflicts.join('; ')}.`;
+  if (set === null) return `no backup of ${node} fits with this plan: restoring both would fork the network.${newest}`;
   return `if ${node} is restored too, use ${set}: \`${planCommand(set)}\`.${newest}`;
 }

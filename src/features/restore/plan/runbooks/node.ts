@@ -60,7 +60,7 @@ export function formatNodeRunbook(input: NodeRunbookInput): string[] {
     ...formatSection('How long it takes', [
       ...formatDrillTimes(drill),
       ...(isIntoRunningNode
-        ? ['', 'A drill only reads the set, and touches no node. The node’s import can take hours.']
+        ? ['', 'A restore test only reads the backup, and touches no node. The node’s import can take hours.']
         : []),
     ]),
     ...formatSection('What comes back', [
@@ -122,7 +122,7 @@ const formatApplySections = ({ planned }: NodeRunbookInput): string[][] => [
     '',
     '| code | do |',
     '|---|---|',
-    '| 1 | Do not start the node. Do what the message says: the set is damaged, or the database is missing something |',
+    '| 1 | Do not start the node. Do what the message says: the backup is damaged, or the database is missing something |',
     '| 3 | Do not start the node before you have checked what the message names |',
     '| 4 | Something did not answer. Run the same command again: it continues |',
     '| 5 | It was refused, and says why: often a program is still connected. Stop it, and run the same command again |',
@@ -135,10 +135,10 @@ const formatApplySections = ({ planned }: NodeRunbookInput): string[][] => [
 
 function formatDrillTimes(drill: DrillRecord | undefined): string[] {
   if (drill === undefined)
-    return ['No drill has passed yet, so nobody knows. `ledgerhold drill` measures it, and changes nothing.'];
+    return ['No restore test has passed yet, so nobody knows. `ledgerhold drill` measures it, and changes nothing.'];
   const { set, endedAt, steps, rtoMilliseconds } = drill;
   return [
-    `${formatMilliseconds(rtoMilliseconds)} in the last drill that passed, of ${set} at ${endedAt}:`,
+    `${formatMilliseconds(rtoMilliseconds)} in the last restore test that passed, of ${set} at ${endedAt}:`,
     '',
     '| step | time |',
     '|---|---|',

@@ -8,7 +8,7 @@ import type { CurrentNames } from '../../apply/current-names.ts';
 export const APPROVAL_TITLE = 'Another person runs this first, under their own user name';
 
 export const OTHER_NODES_TITLE =
-  'Compared with the sets of other nodes in the vault, not with what these nodes have now:';
+  'Compared with the backups of other nodes in the vault, not with what these nodes have now:';
 
 export const formatForkWarning = ({ node }: RestorePlan): string =>
   `Do not apply this plan alone: the network would fork. Make one with \`ledgerhold restore plan --lost ${node}\`.`;

@@ -39,7 +39,7 @@ export async function describeUsersAddedSinceSet(
   } catch (error) {
     // Report an expected error as text instead of failing the plan: a restore does not need the list of added users.
     if (!(error instanceof LedgerholdError)) throw error;
-    return [`Nobody knows which users were added since the set: ${error.message}`];
+    return [`Nobody knows which users were added since the backup: ${error.message}`];
   }
 }
 
@@ -97,7 +97,7 @@ async function describeAddedUsers(
   if (before === undefined) return [fallback];
   if (before.seq === newest.seq) {
     const last = `${newest.sealedAt} (${formatSetId(newest.node, newest.seq)})`;
-    return [`Nobody knows which users were added since the set: they were last captured before it, at ${last}.`];
+    return [`Nobody knows which users were added since the backup: they were last captured before it, at ${last}.`];
   }
   try {
     const decrypt = await decryption();
@@ -129,6 +129,6 @@ async function readCapturedUsers(
 ): Promise<UsersDocument> {
   const { end } = await readReceipts(vault, { start: captured?.start.key ?? '', end: captured?.end.key ?? '' });
   const [artifact] = end?.value.artifacts ?? [];
-  if (artifact === undefined) throw new TypeError('a sealed set has an artifact');
+  if (artifact === undefined) throw new TypeError('a sealed backup has an artifact');
   return parseUsersDocument(Buffer.concat(await Array.fromAsync(openDecodedArtifactStream(vault, artifact, decrypt))));
 }

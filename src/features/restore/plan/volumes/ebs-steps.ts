@@ -62,7 +62,7 @@ export function buildEbsVolumeReplacementCommands({
         ]),
     {
       run: formatEc2Command(`wait snapshot-completed --snapshot-ids ${snapshot}`),
-      why: 'check that the snapshot exists. If this fails, go no further: choose another set',
+      why: 'check that the snapshot exists. If this fails, go no further: choose another backup',
     },
     {
       run: `${formatEc2Command(create)} > ${quoteShellArg(file)}`,

@@ -138,7 +138,7 @@ async function listCautionsForSetsNewerThanWalGap(
     if (point?.server?.missing === undefined) continue;
     const captured = Date.parse((await readNodeBackupStatus(vault, node, now)).capturedAt[component] ?? '');
     if (!(captured > point.at)) continue;
-    const text = `its newest set is newer, from ${formatIsoSeconds(captured)}: a plan without --at may lose less`;
+    const text = `its newest backup is newer, from ${formatIsoSeconds(captured)}: a plan without --at may lose less`;
     cautions.push({ kind: 'set', about: id, text });
   }
   return cautions;
@@ -164,5 +164,5 @@ function selectLostParts(
 const createNoArchiveError = (partIds: readonly string[]): UsageError =>
   new UsageError(
     `${partIds.join(', ')} must go back too, but the config names no pgBackRest archive`,
-    'Write postgres.pgbackrest into the component. Or name the node with --lost: then this component comes from a set.',
+    'Write postgres.pgbackrest into the component. Or name the node with --lost: then this component comes from a backup.',
   );
