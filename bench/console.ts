@@ -66,7 +66,7 @@ async function countRequests(toy: ToyVault, now: Date): Promise<number[]> {
     for (let n = 0; n < times; n += 1) {
       wait(5);
       await service.readState();
-      await read('overview');
+      await Promise.all([read('overview'), read('days')]);
       // Waits for what is read in the background.
       for (let seen = -1; seen !== toy.vault.requests; await setImmediate()) seen = toy.vault.requests;
     }

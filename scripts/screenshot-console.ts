@@ -14,7 +14,11 @@ await using view = await openConsolePage(browser, program, {
   viewport: { width: 1360, height: 560 },
   deviceScaleFactor: 1.5,
 });
-await view.panel('Nodes').waitFor();
+await view
+  .panel('Nodes')
+  .getByRole('img', { name: /^Backups on/ })
+  .first()
+  .waitFor();
 await mkdir(dirname(FILE), { recursive: true });
 await view.page.screenshot({ path: FILE, fullPage: true });
 console.log(FILE);

@@ -113,6 +113,7 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
 
     await page.getByText(/problems? needs? attention/).waitFor();
     await panel('Nodes').getByText(/^3 d/).waitFor();
+    await panel('Nodes').getByRole('img', { name: 'Backups on 1 day of the last 30' }).first().waitFor();
     const problems = panel('Problems').getByRole('listitem');
     await problems.getByText(/the run of .* failed.*password authentication failed/i).waitFor();
     const overdue = problems.filter({ hasText: 'RPO_EXCEEDED' });

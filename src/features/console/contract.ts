@@ -121,13 +121,14 @@ const Overview = z.object({
   nodes: z.array(
     z.object({
       node: z.string(),
-      /** The number of backups on each of the last 30 days in UTC, oldest first. */
-      days: z.array(z.object({ day: z.string(), backups: z.int() })),
       lastTest: z.union([RestoreTest, z.literal('unreadable')]).nullable(),
     }),
   ),
   command: z.string(),
 });
+
+/** The number of backups on each of the last 30 days in UTC, oldest first. */
+const Days = z.array(z.object({ node: z.string(), days: z.array(z.object({ day: z.string(), backups: z.int() })) }));
 
 const BackupSummary = z.object({
   id: z.string(),
@@ -261,6 +262,7 @@ export const MAX_CHAIN_BACKUPS = 320;
 export const VIEWS = {
   /** `partial` asks only the vault, so it does not wait for a node. */
   overview: { query: z.object({ partial: z.stringbool().optional() }), data: Overview },
+  days: { query: None, data: Days },
   backups: { query: OfNode.extend({ from: Seq.optional() }), data: Backups },
   backup: { query: OfNode.extend({ seq: Seq }), data: Backup },
   retention: {

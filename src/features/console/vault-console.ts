@@ -11,6 +11,7 @@ import { type ConsoleOptions, type ConsoleService, type ConsoleSource, createCon
 import type { VaultReader, Verifications } from './vault-reader.ts';
 import { readBackup, readBackups, readRetention } from './views/backups.ts';
 import { readChain, readHistoryDownload } from './views/chain.ts';
+import { createDaysReader } from './views/days.ts';
 import { readMembers } from './views/members.ts';
 import { createOverviewReader } from './views/overview.ts';
 import { readRecovery } from './views/recovery.ts';
@@ -92,6 +93,7 @@ function createVaultSource({ ctx, configured, vault, secrets }: VaultDeps, cache
     firstView: 'overview',
     views: {
       overview: withReader(createOverviewReader(ctx)),
+      days: withReader(createDaysReader()),
       backups: withReader(readBackups),
       backup: withReader(readBackup),
       retention: withReader(readRetention),

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { Fence, NodeName } from '../../../src/core/names.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { countBackupsByDay } from '../../../src/features/console/views/overview.ts';
+import { countBackupsByDay } from '../../../src/features/console/views/days.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { openToyConsole } from '../../support/console/service.ts';
 import { buildToyVault, type ToyVault } from '../../support/console/toy-vault.ts';
@@ -180,7 +180,7 @@ describe('polling an unchanged bucket', () => {
     const { service, read, wait } = await openToyConsole(toy, NOW);
     const poll = async () => {
       wait(5);
-      await Promise.all([service.readState(), read('overview'), read('backups', NODE), read('members')]);
+      await Promise.all([service.readState(), read('overview'), read('days'), read('backups', NODE), read('members')]);
     };
     await poll();
     return toy.vault.count(poll);

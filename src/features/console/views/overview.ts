@@ -1,41 +1,20 @@
 import type { Assessment } from '../../../core/findings.ts';
-import { HISTORY } from '../../../vault/chain/history.ts';
 import { mapConcurrent } from '../../../vault/concurrency.ts';
-import { readDocument } from '../../../vault/documents.ts';
-import { SETS } from '../../../vault/manifest-log.ts';
-import { readOrAddFinding } from '../../../vault/verify-log.ts';
 import { createAssessor } from '../../checks/assess.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import type { NodeActivityJson, ViewData, ViewQuery } from '../contract.ts';
 import { formatVaultCommand, type VaultReader, type Verifications } from '../vault-reader.ts';
 import { readRestoreTests } from './recovery.ts';
 
-const DAYS_SHOWN = 30;
-const DAY_MS = 86_400_000;
-
-/** Creates the reader of the Overview. It remembers the day of each manifest, because manifests never change. */
+/** Creates the reader of the Overview. Its checks reuse the answers of running nodes from poll to poll. */
 export function createOverviewReader(ctx: VaultContext) {
   const assess = createAssessor(ctx);
   const assessVault = createAssessor(ctx, { reach: ['vault', 'config'] });
-  const sealedDays = new Map<string, string>();
-
-  async function readSealedDay({ vault }: VaultReader, { name, isChain }: NodeActivityJson, seq: number) {
-    const log = isChain ? HISTORY : SETS;
-    const key = log.getKey(name, seq);
-    if (!sealedDays.has(key)) {
-      const manifest = await readOrAddFinding([], key, () => readDocument(vault, key, log.schema));
-      if (manifest !== undefined) sealedDays.set(key, manifest.value.sealedAt.slice(0, 10));
-    }
-    return sealedDays.get(key);
-  }
 
   return async (reader: VaultReader, { partial = false }: ViewQuery<'overview'>): Promise<ViewData<'overview'>> => {
     const readNode = async (node: NodeActivityJson) => {
-      const [days, { tests, unreadable }] = await Promise.all([
-        countBackupsByDay(node.newest, ctx.clock.now(), (seq) => readSealedDay(reader, node, seq)),
-        readRestoreTests(reader, node.name, 1),
-      ]);
-      return { node: node.name, days, lastTest: tests[0] ?? (unreadable.length > 0 ? ('unreadable' as const) : null) };
+      const { tests, unreadable } = await readRestoreTests(reader, node.name, 1);
+      return { node: node.name, lastTest: tests[0] ?? (unreadable.length > 0 ? ('unreadable' as const) : null) };
     };
     const [checked, nodes] = await Promise.all([
       partial ? assessVault() : assess(),
@@ -85,33 +64,3 @@ const completeCommands = (ctx: VaultContext, text: string): string =>
       ? whole
       : `\`${ctx.formatCommand([argv], READS_ANY_VAULT.test(argv) ? ctx.access : {})}\``,
   );
-
-/**
- * Counts the backups of each recent day. They are numbered in order of time, so bisection finds where a day ends, and
- * most manifests are not read. `readDay` resolves to undefined for an unreadable one.
- */
-export async function countBackupsByDay(
-  newest: number,
-  now: Date,
-  readDay: (seq: number) => Promise<string | undefined>,
-): Promise<{ day: string; backups: number }[]> {
-  const days = Array.from({ length: DAYS_SHOWN }, (_, n) =>
-    new Date(now.getTime() - (DAYS_SHOWN - 1 - n) * DAY_MS).toISOString().slice(0, 10),
-  );
-  const [firstDay = ''] = days;
-  const counts = new Map<string | undefined, number>();
-  // Counts the backups after `low`, up to `high`.
-  const count = async (low: number, lowDay: string | undefined, high: number, highDay: string | undefined) => {
-    if (highDay !== undefined && highDay < firstDay) return;
-    if (lowDay === highDay || high - low === 1) {
-      counts.set(highDay, (counts.get(highDay) ?? 0) + high - low);
-      return;
-    }
-    // Splits at a multiple of a power of two, so that the same manifests are read after the next backup.
-    const step = 2 ** Math.floor(Math.log2(high - low - 1));
-    const middleDay = await readDay(low + step);
-    await Promise.all([count(low, lowDay, low + step, middleDay), count(low + step, middleDay, high, highDay)]);
-  };
-  if (newest > 0) await count(0, '', newest, await readDay(newest));
-  return days.map((day) => ({ day, backups: counts.get(day) ?? 0 }));
-}

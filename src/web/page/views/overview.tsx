@@ -128,7 +128,7 @@ function Nodes({ overview, nodes }: { overview: Overview; nodes: readonly NodeAc
           title: 'Last restore test',
           cell: ({ lastTest = 'unreadable', activity }) => <LastTest test={lastTest} node={activity.name} />,
         },
-        { title: 'Last 30 days', kind: 'wide', cell: ({ days = [] }) => <Days days={days} /> },
+        { title: 'Last 30 days', kind: 'wide', cell: ({ activity }) => <Days node={activity.name} /> },
       ]}
     />
   );
@@ -216,7 +216,12 @@ function LastTest({ test, node }: { test: Overview['nodes'][number]['lastTest'];
   );
 }
 
-function Days({ days }: { days: Overview['nodes'][number]['days'] }) {
+/** Loaded after the rest, because it reads more manifests than the checks do. */
+function Days({ node }: { node: string }) {
+  const { value, problem } = useView('days');
+  const days = value?.data.find((each) => each.node === node)?.days;
+  if (problem !== undefined) return <Basis kind="unknown" />;
+  if (days === undefined) return <div class="days loading" />;
   const summary = `Backups on ${formatCount(days.filter(({ backups }) => backups > 0).length, 'day')}`;
   return (
     <>
