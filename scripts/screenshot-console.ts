@@ -11,7 +11,7 @@ await using consortium = await startConsortiumWithHistory(30);
 await using program = await startConsoleProgram(['--allow-actions'], consortium);
 await using browser = await launchChromium();
 await using view = await openConsolePage(browser, program, {
-  viewport: { width: 1360, height: 560 },
+  viewport: { width: 1360, height: 694 },
   deviceScaleFactor: 1.5,
 });
 await view
@@ -20,5 +20,5 @@ await view
   .first()
   .waitFor();
 await mkdir(dirname(FILE), { recursive: true });
-await view.page.screenshot({ path: FILE, fullPage: true });
+await view.page.screenshot({ path: FILE });
 console.log(FILE);
