@@ -82,7 +82,7 @@ describeWithPostgres('a stranger with a vault and a public key', () => {
   test('with --quick is told that only the structure holds', async () => {
     expect(await verify('--quick', ...key)).toMatchObject({ status: 0, json: { code: 'STRUCTURE_ONLY' } });
     const { stdout } = await runCli(['verify', '--quick', '--vault', './vault', ...key], { cwd: world.folder });
-    expect(stdout).toMatch(/^STRUCTURE_ONLY: 1 of 1 set /m);
+    expect(stdout).toMatch(/^STRUCTURE_ONLY: 1 of 1 backup /m);
     expect(stdout).not.toMatch(/proven/i);
   });
 

@@ -9,7 +9,7 @@ groups:
           alarm: RUN_FAILED
         annotations:
           summary: RUN_FAILED for {{ $labels.subject }} ({{ $labels.network }})
-          description: a run failed; the older the newest set, the more urgent this is
+          description: a run failed; the older the newest backup, the more urgent this is
           runbook: docs/runbooks/run-failed.md
       - alert: LedgerholdOrderViolated
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="ORDER_VIOLATED"}) == 1
@@ -18,7 +18,7 @@ groups:
           alarm: ORDER_VIOLATED
         annotations:
           summary: ORDER_VIOLATED for {{ $labels.subject }} ({{ $labels.network }})
-          description: the captures of a run violate the order that the ledger needs; such a set must not be restored
+          description: the captures of a run violate the order that the ledger needs; such a backup must not be restored
           runbook: docs/runbooks/order-violated.md
       - alert: LedgerholdSetUnproven
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="SET_UNPROVEN"}) == 1
@@ -27,7 +27,7 @@ groups:
           alarm: SET_UNPROVEN
         annotations:
           summary: SET_UNPROVEN for {{ $labels.subject }} ({{ $labels.network }})
-          description: a set was sealed, but its positions could not be read, so only receipts prove its order
+          description: a backup was sealed, but its positions could not be read, so only receipts prove its order
           runbook: docs/runbooks/set-unproven.md
       - alert: LedgerholdIdentitiesMissing
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="IDENTITIES_MISSING"}) == 1
@@ -36,7 +36,7 @@ groups:
           alarm: IDENTITIES_MISSING
         annotations:
           summary: IDENTITIES_MISSING for {{ $labels.subject }} ({{ $labels.network }})
-          description: "the newest set has the databases but not the node’s identities, because the validator does not give them out. This is the default of Splice from 0.10 on: set enableKeyDownload: true (Helm, splice-participant), or start with compose-enable-key-download.yaml (compose). If the keys are in KMS, write identities: { keptElsewhere: … }"
+          description: "the newest backup has the databases but not the node’s identities, because the validator does not give them out. This is the default of Splice from 0.10 on: set enableKeyDownload: true (Helm, splice-participant), or start with compose-enable-key-download.yaml (compose). If the keys are in KMS, write identities: { keptElsewhere: … }"
           runbook: docs/runbooks/identities-missing.md
       - alert: LedgerholdSetDamaged
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="SET_DAMAGED"}) == 1
@@ -45,7 +45,7 @@ groups:
           alarm: SET_DAMAGED
         annotations:
           summary: SET_DAMAGED for {{ $labels.subject }} ({{ $labels.network }})
-          description: a part of a set is missing, incomplete or changed
+          description: a part of a backup is missing, incomplete or changed
           runbook: docs/runbooks/set-damaged.md
       - alert: LedgerholdRpoExceeded
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="RPO_EXCEEDED"}) == 1
@@ -54,7 +54,7 @@ groups:
           alarm: RPO_EXCEEDED
         annotations:
           summary: RPO_EXCEEDED for {{ $labels.subject }} ({{ $labels.network }})
-          description: the newest proven set is older than one and a half times `every`, or its age is unknown
+          description: the newest verified backup is older than one and a half times `every`, or its age is unknown
           runbook: docs/runbooks/rpo-exceeded.md
       - alert: LedgerholdReplicationUnsafe
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="REPLICATION_UNSAFE"}) == 1
@@ -81,7 +81,7 @@ groups:
           alarm: DISK_TOO_FULL
         annotations:
           summary: DISK_TOO_FULL for {{ $labels.subject }} ({{ $labels.network }})
-          description: a run did not start, because the vault’s disk has no room for its set
+          description: a run did not start, because the vault’s disk has no room for its backup
           runbook: docs/runbooks/disk-too-full.md
       - alert: LedgerholdRetentionFailed
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="RETENTION_FAILED"}) == 1
@@ -90,7 +90,7 @@ groups:
           alarm: RETENTION_FAILED
         annotations:
           summary: RETENTION_FAILED for {{ $labels.subject }} ({{ $labels.network }})
-          description: old sets could not be removed; the vault grows until they are
+          description: old backups could not be removed; the vault grows until they are
           runbook: docs/runbooks/retention-failed.md
       - alert: LedgerholdSecondVaultBehind
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="SECOND_VAULT_BEHIND"}) == 1
@@ -162,7 +162,7 @@ groups:
           alarm: DRILL_FAILED
         annotations:
           summary: DRILL_FAILED for {{ $labels.subject }} ({{ $labels.network }})
-          description: "the last drill of a node did not pass: its newest set could perhaps not be restored"
+          description: "the last restore test of a node did not pass: its newest backup could perhaps not be restored"
           runbook: docs/runbooks/drill-failed.md
       - alert: LedgerholdClockWrong
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="CLOCK_WRONG"}) == 1

@@ -64,7 +64,7 @@ function formatOverallVerdictLine({
     deep: `${bytes} read and opened`,
   }[mode];
   const counts = [
-    ...(sets.length === 0 && chains.length > 0 ? [] : [formatProvenOutOfTotal(sets, 'set')]),
+    ...(sets.length === 0 && chains.length > 0 ? [] : [formatProvenOutOfTotal(sets, 'backup')]),
     ...(chains.length === 0 ? [] : [formatProvenOutOfTotal(chains, 'chain')]),
     ...(members.length === 0 ? [] : [formatProvenOutOfTotal(members, 'member')]),
   ];
