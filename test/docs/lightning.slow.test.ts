@@ -1,20 +1,21 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { appendFileSync, chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { appendFileSync, chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { deriveNodeId } from '../../src/protocols/lightning/secret.ts';
 import { ModelNode } from '../fakes/lightning/node.ts';
+import { readCodeBlocks, startGuide } from '../support/guide.ts';
+import { startLightningRpc } from '../support/lightning-rpc.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 
-/** The commands of a section, a block each. */
-function commandsOf(section: string): string[] {
-  const text = readFileSync(join(ROOT, 'docs/protocols/lightning.md'), 'utf8');
-  const own = text.split(`\n## ${section}\n`)[1]?.split(/^## /m)[0] ?? '';
-  return [...own.matchAll(/^ *```sh\n([^]*?)^ *```$/gm)].map(([, block = '']) => block.trim());
-}
+const PAGE = 'protocols/lightning.md';
+
+const commandsOf = (section: string) => readCodeBlocks(PAGE, 'sh', section);
 
 let folder = '';
 const running: ChildProcess[] = [];
@@ -177,4 +178,23 @@ test('a node goes on without its replica, is lost then, and is restored with its
   await pay(second, 10);
   expect(second.database.prepare('SELECT sum(amount) AS paid FROM payments').get()).toEqual({ paid: 34 });
   second.close();
+});
+
+test('the secret and the recovery file are backed up, and come back without the config, by the same page', async () => {
+  const [secret, recovery] = [randomBytes(32), randomBytes(700)];
+  const plugin = join(ROOT, 'dist/ledgerhold-lightning-plugin.js');
+  await using node = await startLightningRpc({
+    getinfo: { result: { id: deriveNodeId(secret), version: 'v26.06.6' } },
+    getemergencyrecoverdata: { result: { filedata: recovery.toString('hex'), backed_up_channel_ids: ['a'] } },
+    staticbackup: { result: { scb: ['0a'] } },
+    plugin: { result: { command: 'list', plugins: [{ name: plugin, active: true, dynamic: false }] } },
+    listconfigs: { result: { configs: { 'important-plugin': { values_str: [plugin], sources: ['config:1'] } } } },
+  });
+  writeFileSync(join(node.folder, 'hsm_secret'), secret);
+  const places = { '/home/bitcoin/.lightning/bitcoin': node.folder, URL: './vault' };
+  await using guide = await startGuide(PAGE, { section: 'The secret', places });
+  await guide.runThrough('ledgerhold drill');
+  await guide.run('rm ledgerhold.yaml signing-key.pem', ...guide.remaining);
+  expect(readFileSync(join(guide.home, 'hsm_secret'))).toEqual(secret);
+  expect(readFileSync(join(guide.home, 'emergency.recover'))).toEqual(recovery);
 });

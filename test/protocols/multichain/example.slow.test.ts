@@ -5,6 +5,7 @@ import { expect, test } from '@jest/globals';
 import { createImportWalletMethod } from '../../fakes/multichain/import-dump.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { type MockMultiChainNode, type NodeOptions, startNode } from '../../fakes/multichain/node.ts';
+import { readCodeBlocks, startGuide } from '../../support/guide.ts';
 import { createNodeShell, extractShellBlocks, hasTools } from '../../support/multichain-shell.ts';
 
 const testWithTools = hasTools ? test : test.skip;
@@ -20,6 +21,35 @@ async function lostNetwork(name: string) {
   for (const key of keys) master.put({ address: key.address, key, label: '' });
   return { password, start, master, balances: master.answer('getmultibalances') };
 }
+
+testWithTools('the page about MultiChain backs up a wallet, copies it to a standby, and restores it', async () => {
+  const page = 'protocols/multichain.md';
+  const { password, start, master, balances } = await lostNetwork('my-chain');
+  await using _ = master;
+  await using standby = await start({ autocombinemaxinputs: 0 });
+  await using fresh = await start();
+  for (const node of [standby, fresh]) node.answer('pause', 'mining');
+  await using guide = await startGuide(page, {
+    section: 'Start',
+    places: { 'http://127.0.0.1:6446': master.origin },
+    env: { MULTICHAIN_RPC_PASSWORD: password },
+    // The new node runs already.
+    programs: { multichaind: '/usr/bin/true' },
+  });
+  await guide.run(...guide.remaining);
+
+  const entry = `    standby: { rpc: ${standby.origin}, auth: { password: { env: MULTICHAIN_RPC_PASSWORD } } }\n`;
+  await guide.editConfig((yaml) => yaml + entry);
+  await guide.run(...readCodeBlocks(page, 'sh', 'Keep a standby'));
+  expect(standby.answer('getmultibalances')).toEqual(balances);
+
+  await master[Symbol.asyncDispose]();
+  const [restore = '', startWithoutGrant = ''] = readCodeBlocks(page, 'sh', 'Restore');
+  expect(await guide.run(startWithoutGrant)).toMatch(/-initprivkey=\w{50}/);
+  await guide.editConfig((yaml) => yaml.replace(entry, '').replace(master.origin, fresh.origin));
+  await guide.run(restore);
+  expect(fresh.answer('getmultibalances')).toEqual(balances);
+});
 
 testWithTools('the page about MultiChain restores by hand too: from the keys, and from a dump', async () => {
   const { password, start, master, balances } = await lostNetwork('CHAIN');

@@ -1,0 +1,72 @@
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { startValidatorEndpoint } from '../../src/cli/demo/network/validator-endpoint.ts';
+import { startGuide } from '../support/guide.ts';
+import { describeWithPostgres } from '../support/postgres.ts';
+import { startToySynchronizer, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
+import { connectPostgres, startPostgresDemoNetwork } from '../support/sets/demo-network.ts';
+
+async function queryDatabase(url: string, sql: string): Promise<unknown[]> {
+  const client = await connectPostgres(url);
+  return (await client.query(sql).finally(() => client.end())).rows;
+}
+
+/** Marks each database as newer than its backup. The returned function lists those that still are. */
+async function markDatabases(urls: readonly string[]): Promise<() => Promise<unknown[]>> {
+  for (const url of urls) await queryDatabase(url, 'CREATE TABLE after_the_backup ()');
+  const sql = `SELECT current_database() FROM pg_tables WHERE tablename = 'after_the_backup'`;
+  return async () => (await Promise.all(urls.map((url) => queryDatabase(url, sql)))).flat();
+}
+
+describeWithPostgres('the commands of the manual, on Canton', () => {
+  let canton: ToySynchronizer;
+  beforeAll(async () => {
+    canton = await startToySynchronizer();
+    canton.start();
+    await canton.oneEvent();
+    await canton.stop();
+  });
+  afterAll(() => canton.end());
+
+  test('the quick start ends with a participant that can be restored', async () => {
+    await using guide = await startGuide('quick-start.md', { env: { PARTICIPANT_DB_URL: canton.url('participant') } });
+    expect(await guide.runThrough('ledgerhold backup')).toContain('participant-1/1');
+    await guide.run(...guide.remaining);
+    expect(await guide.run('ledgerhold verify --json')).toContain('"code":"PROVEN"');
+  });
+
+  test('its guide backs up and restores a synchronizer', async () => {
+    const env = {
+      PARTICIPANT_DB_URL: canton.url('participant'),
+      MEDIATOR_DB_URL: canton.url('mediator'),
+      SEQUENCER_DB_URL: canton.url('sequencer'),
+    };
+    await using guide = await startGuide('protocols/canton.md', { env });
+    await guide.runThrough('restore plan');
+    const listUnrestored = await markDatabases(Object.values(env));
+    await guide.run(...guide.remaining);
+    expect(await listUnrestored()).toEqual([]);
+    expect(await canton.forks()).toEqual([]);
+  });
+});
+
+describeWithPostgres('the commands of the manual, on Splice', () => {
+  test('its guide backs up and restores a validator', async () => {
+    await using stack = new AsyncDisposableStack();
+    const network = stack.adopt(await startPostgresDemoNetwork(), (started) => started.stop());
+    // Like compose without authentication, it takes a self-signed token of the administrator.
+    const accepts = (token: string) =>
+      JSON.parse(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString()).sub === 'administrator';
+    const validator = await startValidatorEndpoint({ participant: network.who, accepts });
+    const stopValidator = stack.adopt(validator.stop, (stop) => stop());
+    const env = { VALIDATOR_DB_URL: network.appUrl, PARTICIPANT_DB_URL: network.participantUrl };
+    const places = { 'http://wallet.localhost': new URL(validator.url).origin };
+    await using guide = await startGuide('protocols/splice.md', { env, places });
+    await guide.runThrough('restore plan');
+
+    await network.halt();
+    await stopValidator();
+    const listUnrestored = await markDatabases(Object.values(env));
+    await guide.run(...guide.remaining);
+    expect(await listUnrestored()).toEqual([]);
+  });
+});

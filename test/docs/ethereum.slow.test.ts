@@ -1,0 +1,59 @@
+import { cp, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, test } from '@jest/globals';
+import { startFakeEthereumNode } from '../fakes/chain/ethereum-node.ts';
+import {
+  createTempFolder,
+  describeWithGeth,
+  dumpGenesis,
+  runGeth,
+  sendTransactions,
+  startDev,
+} from '../support/chain/geth.ts';
+import { readCodeBlocks, startGuide } from '../support/guide.ts';
+
+const PAGE = 'protocols/ethereum.md';
+
+/** Real blocks, so that a real client imports them. */
+async function mineChain(binary: string) {
+  await using folder = await createTempFolder();
+  const node = await startDev(binary, folder.path);
+  const blocks: Buffer[] = [];
+  try {
+    await sendTransactions(node, 3);
+    for (const head = Number(await node.ask('eth_blockNumber')); blocks.length <= head; ) {
+      const block = await node.ask('debug_getRawBlock', `0x${blocks.length.toString(16)}`);
+      blocks.push(Buffer.from(String(block).slice(2), 'hex'));
+    }
+  } finally {
+    await node.stop();
+  }
+  return { blocks, genesis: await dumpGenesis(binary, folder.path) };
+}
+
+describeWithGeth('1.17.8', 'the commands of the manual, on Ethereum', (binary) => {
+  test('its guide backs up a chain, restores it into geth, and imports its history elsewhere', async () => {
+    const { blocks, genesis } = await mineChain(binary);
+    await using monitor = await startFakeEthereumNode({ blocks });
+    await using bankA = await startFakeEthereumNode({ blocks });
+    await using bankB = await startFakeEthereumNode({ blocks });
+    const places = {
+      'http://10.0.0.5:8545': monitor.url,
+      'https://rpc.bank-a.example.com': bankA.url,
+      'https://rpc.bank-b.example.com': bankB.url,
+    };
+    await using guide = await startGuide(PAGE, { section: 'Start', places, programs: { geth: binary } });
+    await writeFile(join(guide.home, 'genesis.json'), genesis);
+    await guide.run(...guide.remaining);
+    const exported = join(guide.home, 'restored.rlp');
+    await runGeth(binary, ['--datadir', join(guide.home, 'restored'), 'export', exported]);
+    expect((await readFile(exported)).equals(Buffer.concat(blocks))).toBe(true);
+
+    await using newcomer = await startGuide(PAGE, { section: 'Start', places });
+    await writeFile(join(newcomer.home, 'genesis.json'), genesis);
+    await guide.run(`ledgerhold history --format kaleido > '${newcomer.home}/history.json'`);
+    await cp(join(guide.home, 'vault/chain/consortium'), join(newcomer.home, 'files'), { recursive: true });
+    await newcomer.run(...readCodeBlocks(PAGE, 'sh', 'Coming from Kaleido'));
+    expect(await newcomer.run('ledgerhold verify --all --json')).toContain('"code":"PROVEN"');
+  });
+});
