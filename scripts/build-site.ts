@@ -1,5 +1,5 @@
 // Builds the manual into site/dist. With --serve, then shows it on loopback.
-import { execFileSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -21,7 +21,12 @@ const { values: options } = parseArgs({
 });
 const base = `/${options.base}/`.replace(/\/+/g, '/');
 
-const run = (program: string, ...args: string[]) => execFileSync(program, args, { cwd: SITE, stdio: 'inherit' });
+function run(program: string, ...args: string[]): void {
+  const { error, status } = spawnSync(program, args, { cwd: SITE, stdio: 'inherit' });
+  if (error !== undefined) throw error;
+  if (status !== 0) process.exit(status ?? 1);
+}
+
 const readChangeTime = (file: string) => statSync(join(SITE, file), { throwIfNoEntry: false })?.mtimeMs ?? 0;
 
 if (readChangeTime('node_modules/.package-lock.json') < readChangeTime('package-lock.json'))

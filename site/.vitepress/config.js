@@ -19,6 +19,15 @@ function escapeBraces({ renderer: { rules } }) {
   }
 }
 
+/** Vue would take a placeholder such as `<node>` for a tag that is never closed. */
+function escapePlaceholders({ core }) {
+  core.ruler.after('inline', 'placeholders', ({ tokens }) => {
+    for (const token of tokens.flatMap(({ children }) => children ?? []))
+      if (token.type === 'html_inline' && !/^<(!--|\/?(a|br|img|kbd|sub|sup)\b)/.test(token.content))
+        token.type = 'text';
+  });
+}
+
 export default defineConfig({
   title: 'Ledgerhold',
   description: 'Backup and disaster recovery for ledger nodes',
@@ -31,7 +40,7 @@ export default defineConfig({
   markdown: {
     anchor: { slugify: slugifyHeading },
     attrs: { disable: true },
-    config: (markdown) => markdown.use(renderDiagrams).use(escapeBraces),
+    config: (markdown) => markdown.use(renderDiagrams).use(escapeBraces).use(escapePlaceholders),
   },
   themeConfig: {
     sidebar: buildSidebar(readFileSync(new URL('../pages/index.md', import.meta.url), 'utf8')),

@@ -20,7 +20,8 @@ async function markDatabases(urls: readonly string[]): Promise<() => Promise<unk
 describeWithPostgres('the commands of the manual, on Canton', () => {
   let canton: ToySynchronizer;
   beforeAll(async () => {
-    canton = await startToySynchronizer();
+    // PostgreSQL's defaults, which `doctor` demands of a sequencer.
+    canton = await startToySynchronizer({ synchronous_commit: 'on', fsync: 'on', full_page_writes: 'on' });
     canton.start();
     await canton.oneEvent();
     await canton.stop();

@@ -44,7 +44,12 @@ describe('the documents', () => {
     const pattern = /(?<!https?:\S*|nimbus-eth2 `)\b(docs\/[\w/-]+\.md|spec\/[\w./-]*\w)(?:#([\w-]+))?/g;
     const mentions = ['src', 'lib', 'lambdas', 'examples', 'deploy'].flatMap(listFiles).flatMap((file) => {
       const lines = read(file).match(/^.*\b(?:docs|spec)\/.*$/gm) ?? [];
-      return [...lines.join('\n').matchAll(pattern)].map(([text, path = '', anchor = '']) => ({ file, text, path, anchor }));
+      return [...lines.join('\n').matchAll(pattern)].map(([text, path = '', anchor = '']) => ({
+        file,
+        text,
+        path,
+        anchor,
+      }));
     });
     expect(mentions).not.toEqual([]);
     const broken = mentions.filter(({ path, anchor }) => isBroken(path, anchor));
@@ -93,15 +98,17 @@ describe('reading Markdown', () => {
   });
 
   test('turns the index into the sidebar, in its order', () => {
-    expect(buildSidebar('# Manual\n[x](x.md)\n## Ledgers\n\n- [A](a.md): [b](./p/b.md)\n- Members: [c](c.md)')).toEqual([
-      {
-        text: 'Ledgers',
-        collapsed: false,
-        items: [
-          { text: 'A', link: '/a.md', collapsed: true, items: [{ text: 'B', link: '/p/b.md' }] },
-          { text: 'C', link: '/c.md' },
-        ],
-      },
-    ]);
+    expect(buildSidebar('# Manual\n[x](x.md)\n## Ledgers\n\n- [A](a.md): [b](./p/b.md)\n- Members: [c](c.md)')).toEqual(
+      [
+        {
+          text: 'Ledgers',
+          collapsed: false,
+          items: [
+            { text: 'A', link: '/a.md', collapsed: true, items: [{ text: 'B', link: '/p/b.md' }] },
+            { text: 'C', link: '/c.md' },
+          ],
+        },
+      ],
+    );
   });
 });

@@ -51,7 +51,9 @@ export async function startGuide(page: string, options: GuideOptions = {}): Prom
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-guide-'));
   const [home, bin] = [join(folder, 'home'), join(folder, 'bin')];
   await Promise.all([mkdir(home), mkdir(bin)]);
-  await writeFile(join(bin, 'ledgerhold'), `#!/bin/sh\nexec '${process.execPath}' '${PROGRAM}' "$@"\n`, { mode: 0o755 });
+  await writeFile(join(bin, 'ledgerhold'), `#!/bin/sh\nexec '${process.execPath}' '${PROGRAM}' "$@"\n`, {
+    mode: 0o755,
+  });
   for (const [name, path] of Object.entries(programs)) await symlink(path, join(bin, name));
   const env = { ...process.env, ...options.env, PATH: `${bin}${delimiter}${process.env['PATH']}` };
 
