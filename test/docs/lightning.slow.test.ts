@@ -190,7 +190,8 @@ test('a node goes on without its replica, is lost then, and is restored with its
 });
 
 test('the secret and the recovery file are backed up, and come back without the config, by the same page', async () => {
-  const [secret, recovery] = [randomBytes(32), randomBytes(700)];
+  const secret = randomBytes(32);
+  const recovery = randomBytes(700);
   const plugin = join(ROOT, 'dist/ledgerhold-lightning-plugin.js');
   await using node = await startLightningRpc({
     getinfo: { result: { id: deriveNodeId(secret), version: 'v26.06.6' } },

@@ -49,7 +49,8 @@ export async function startGuide(page: string, options: GuideOptions = {}): Prom
   if (!/^ledgerhold init[\w -]*$/.test(init)) throw new Error(`${page} must start with init alone, not: ${init}`);
 
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-guide-'));
-  const [home, bin] = [join(folder, 'home'), join(folder, 'bin')];
+  const home = join(folder, 'home');
+  const bin = join(folder, 'bin');
   await Promise.all([mkdir(home), mkdir(bin)]);
   await writeFile(join(bin, 'ledgerhold'), `#!/bin/sh\nexec '${process.execPath}' '${PROGRAM}' "$@"\n`, {
     mode: 0o755,
