@@ -6,6 +6,9 @@ import { listSeeds } from '../support/seeds.ts';
 /** The gate runs a fifth of the other models' seeds, but all of these. */
 const MIN_LIVES = 2000;
 
+/** For a machine that has others to do, and for `LEDGERHOLD_TIMES=10`. */
+const TIMEOUT_MS = 3_600_000;
+
 const isOneLife = process.env['SEED'] !== undefined;
 const listFirstSeeds = (count: number) => Array.from({ length: count }, (_, n) => n + 1);
 const seeds = isOneLife ? listSeeds(1) : listFirstSeeds(Math.max(MIN_LIVES, listSeeds(MIN_LIVES).length));
@@ -16,14 +19,18 @@ beforeAll(async () => {
 });
 afterAll(() => simulator.close());
 
-test('no life breaks an oracle', async () => {
-  const { lives, failures, counts } = await simulator.run(seeds, { isVerbose: isOneLife });
-  expect(failures.slice(0, 3).map(formatFailure).join('\n\n')).toBe('');
-  expect(lives).toBe(seeds.length);
-  // Lives in which something never happens say nothing about it.
-  const rare = Object.entries(counts).filter(([, count]) => count < 10);
-  expect(isOneLife ? [] : rare).toEqual([]);
-});
+test(
+  'no life breaks an oracle',
+  async () => {
+    const { lives, failures, counts } = await simulator.run(seeds, { isVerbose: isOneLife });
+    expect(failures.slice(0, 3).map(formatFailure).join('\n\n')).toBe('');
+    expect(lives).toBe(seeds.length);
+    // Lives in which something never happens say nothing about it.
+    const rare = Object.entries(counts).filter(([, count]) => count < 10);
+    expect(isOneLife ? [] : rare).toEqual([]);
+  },
+  TIMEOUT_MS,
+);
 
 /** The oracles that may be the first to catch each bug. */
 const CAUGHT_BY: Record<BugName, RegExp> = {

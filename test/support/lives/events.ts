@@ -1,8 +1,7 @@
-import { registerAndCheckMember } from '../../../src/features/members/add.ts';
 import { markMemberAsLeft } from '../../../src/features/members/update.ts';
-import { INTERVAL, NETWORK } from './config.ts';
-import { backUp, catchUp, restoreNode, runWatched } from './person.ts';
-import { Store } from './store.ts';
+import { INTERVAL } from './config.ts';
+import { backUp, catchUp, registerMember, restoreNode, runWatched } from './person.ts';
+import type { Store } from './store.ts';
 import { CHAIN, DAY, HOUR, MINUTE, type World } from './world.ts';
 
 /** Something that happens to a life. Returns false if it cannot happen now. */
@@ -13,18 +12,7 @@ const formatDuration = (ms: number): string =>
 
 export const chooseKillPoint = ({ random }: World): number => random.below(random.one([8, 16, 40]));
 
-export async function addMember(world: World): Promise<void> {
-  const member = `bank-${world.members.size + 1}`;
-  const folder = `/members/${member}`;
-  world.members.set(member, {
-    store: new Store(`file://${folder}/ledgerhold/${NETWORK}/${member}`),
-    isAway: false,
-    hasLeft: false,
-  });
-  await runWatched(world, `members add ${member}`, (ctx) =>
-    registerAndCheckMember(ctx, { member, folder, deliver: true }),
-  );
-}
+export const addMember = (world: World): Promise<void> => registerMember(world, `bank-${world.members.size + 1}`);
 
 const chooseMember = ({ members, random }: World) =>
   random.one([...members].filter(([, { hasLeft }]) => !hasLeft)) ?? [];
@@ -103,7 +91,7 @@ export const EVENTS: Readonly<Record<string, Event>> = {
   'a catch-up is killed': (world) =>
     [world.second, ...[...world.members.values()].map(({ store }) => store)].some((copy) =>
       world.setup.nodes.some((node) => world.isAhead(copy, node)),
-    ) && catchUp(world, chooseKillPoint(world)),
+    ) && catchUp(world, {}, chooseKillPoint(world)),
   'a member joins': (world) => world.setup.nodes.includes(CHAIN) && world.members.size < 2 && addMember(world),
   'a member is away or back': (world) => {
     const [name, member] = chooseMember(world);

@@ -1,9 +1,10 @@
 import type { Finding } from '../../../src/core/findings.ts';
 import { NetworkName, NodeName, Sha256, toInstant } from '../../../src/core/names.ts';
 import { backUpNode } from '../../../src/features/backup/back-up-node.ts';
+import { registerAndCheckMember } from '../../../src/features/members/add.ts';
 import { deliverToMembers } from '../../../src/features/members/deliver.ts';
 import { acceptRollback } from '../../../src/features/restore/accept-rollback.ts';
-import { catchUpVault } from '../../../src/features/restore/catch-up.ts';
+import { type CatchUpRequest, catchUpVault } from '../../../src/features/restore/catch-up.ts';
 import { pruneBackups } from '../../../src/features/serve/prune.ts';
 import { openSigner } from '../../../src/features/shared/config.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
@@ -13,6 +14,7 @@ import { appendRestoreEntry } from '../../../src/vault/restores.ts';
 import { describeFailure, hasSucceeded, runCommand } from './commands.ts';
 import { getComponent, NETWORK } from './config.ts';
 import { chooseBackupToRestore, watchGoodCopies } from './oracles.ts';
+import { Store } from './store.ts';
 import { type Backup, type Events, isPrefix, MINUTE, SEQUENCER, VALIDATOR, type World } from './world.ts';
 
 /** Runs a command that may write, and judges what it did to the copies. */
@@ -39,8 +41,8 @@ export async function runWatched<T>(
 export const backUp = (world: World, node: string, killAfterChanges?: number) =>
   runWatched(world, `backup --node ${node}`, (ctx) => backUpNode(ctx, { node, reason: 'manual' }), killAfterChanges);
 
-export async function catchUp(world: World, killAfterChanges?: number): Promise<readonly { remedy: string }[]> {
-  const result = await runWatched(world, 'catch-up', (ctx) => catchUpVault(ctx, {}), killAfterChanges);
+export async function catchUp(world: World, request: CatchUpRequest, killAfterChanges?: number) {
+  const result = await runWatched(world, 'catch-up', (ctx) => catchUpVault(ctx, request), killAfterChanges);
   for (const error of result?.errors ?? []) world.story.push(`    ${describeFailure(error)}`);
   return result?.errors ?? [];
 }
@@ -104,10 +106,31 @@ function putBackDeletedFiles(world: World): void {
     store.put(key, { bytes: entry.bytes, modifiedAt: new Date(world.clockTime) });
 }
 
+/** Registers a member with a new, empty folder. */
+export async function registerMember(world: World, member: string): Promise<void> {
+  const folder = `/members/${member}-${world.trueTime}`;
+  const store = new Store(`file://${folder}/ledgerhold/${NETWORK}/${member}`);
+  const state = { store, isAway: false, hasLeft: false };
+  world.members.set(member, state);
+  world.folders.set(folder, state);
+  await runWatched(world, `members add ${member}`, (ctx) =>
+    registerAndCheckMember(ctx, { member, folder, deliver: true }),
+  );
+}
+
+async function catchUpAndFollowRefusals(world: World): Promise<void> {
+  for (const { message, remedy } of await catchUp(world, {})) {
+    const [member] = [...world.members].find(([, { store }]) => message.startsWith(`${store.url} `)) ?? [];
+    if (remedy.includes('empty location') && member !== undefined) await registerMember(world, member);
+    else if (world.deleted.length > 0) putBackDeletedFiles(world);
+    else if (remedy.includes('--skip-damaged')) await catchUp(world, { skipDamaged: true });
+  }
+}
+
 /** What a person does on reading these words in a remedy, the most urgent first. The person knows nothing else. */
 const ACTIONS: readonly [RegExp, (world: World, match: readonly string[]) => unknown][] = [
   [/put back|another copy|original file|repair/i, putBackDeletedFiles],
-  [/ledgerhold catch-up/, async (world) => (await catchUp(world)).length > 0 && putBackDeletedFiles(world)],
+  [/ledgerhold catch-up/, catchUpAndFollowRefusals],
   [/--set (\w+\/\d+).*accept-rollback/, (world, [, id = '']) => endRollback(world, id)],
   [/clock is right/, setClock],
   [/restore plan --lost/, repairFork],

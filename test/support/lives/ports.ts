@@ -57,9 +57,9 @@ export async function installPorts(): Promise<void> {
   installTimers();
   installMachine();
   installNodes();
-  replaceFunction(createDestinationOpener, () => async () => ({ member }) => {
-    const found = running.world.members.get(member);
-    if (found === undefined) throw new Error(`the life has no member ${member}`);
+  replaceFunction(createDestinationOpener, () => async () => ({ member, destination }) => {
+    const found = running.world.folders.get(destination?.kind === 'folder' ? destination.path : '');
+    if (found === undefined) throw new Error(`the life has no folder of ${member}`);
     return openDestination(found, running);
   });
   await installShortcuts();

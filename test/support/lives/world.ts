@@ -89,6 +89,8 @@ export class World {
   readonly vault = new Store('file:///life/vault');
   readonly second = new Store('file:///life/second');
   readonly members = new Map<string, Member>();
+  /** By path, also the folders that members had before: an older vault still names them. */
+  readonly folders = new Map<string, Member>();
   readonly snapshots = new Map<string, ManagedVolumeSnapshot & { readonly node: string }>();
   readonly stateFiles = new Map<string, unknown>();
   /** Earlier contents of the vault, which it can come back from. */
