@@ -43,25 +43,30 @@ export async function copySetBackups(context: BackupCopyContext, node: string, h
     manifest: await readOrMarkDamaged(context, SETS.getKey(node, seq), SETS.schema, true),
     tombstone: await readOrMarkDamaged(context, getTombstoneKey(node, seq), Tombstone),
   });
-  // The copy's newest backup expires only once a newer one has arrived, so that a failed copy never leaves it empty.
-  const newestKeptThere = createSeqRange(heads.theirs).findLast((seq) => !isExpiredThere(seq));
+  // A backup expires in the copy only once a newer one is whole there, so that a failed copy never leaves it empty.
+  const countDamage = () => context.damaged.size + context.damagedCopies.size;
   let postponed: Document<Tombstone> | undefined;
   for await (const backup of mapLazilyInGrowingBatches(createSeqRange(heads.ours).filter(isDue), readBackup)) {
     const { manifest } = backup;
     if (manifest === undefined) continue;
     const { seq } = manifest.value;
     const isExpired = backup.tombstone !== undefined || isExpiredThere(seq);
-    const damagedBefore = context.damaged.size;
+    const damagedBefore = countDamage();
     const absent = await copyCitedObjects(pass, SETS, manifest, isExpired);
     // Retention may have added a tombstone and removed the artifacts since the listing.
     const tombstone =
       backup.tombstone ??
       (absent.length === 0 ? undefined : await readOrMarkDamaged(context, getTombstoneKey(node, seq), Tombstone));
     for (const key of absent) if (tombstone === undefined || key.includes('/receipts/')) context.damaged.add(key);
-    if (tombstone !== undefined && seq === newestKeptThere) postponed = tombstone;
-    else if (tombstone !== undefined) await copySignedDocument(pass, tombstone, seq <= heads.theirs);
+    const wasCopied = seq <= heads.theirs;
+    // A summary does not show the tombstones that have arrived since it was written.
+    if (tombstone !== undefined && wasCopied && (await pass.findCopy(tombstone.key)) === undefined) {
+      if (postponed !== undefined) await copySignedDocument(pass, postponed, false);
+      postponed = tombstone;
+    } else if (tombstone !== undefined && (!wasCopied || context.recheck !== undefined))
+      await copySignedDocument(pass, tombstone, wasCopied);
     await copyManifestAndLeases(pass, manifest);
-    if (postponed === undefined || tombstone !== undefined || context.damaged.size > damagedBefore) continue;
+    if (postponed === undefined || isExpired || tombstone !== undefined || countDamage() > damagedBefore) continue;
     await copySignedDocument(pass, postponed, false);
     postponed = undefined;
   }

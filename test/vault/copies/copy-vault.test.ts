@@ -254,6 +254,22 @@ describe('two vaults', () => {
   });
 });
 
+test('the last whole backup in the second vault expires only when a newer one is whole there', async () => {
+  const from = await vaultOf(1);
+  const to = new MemoryVault();
+  await copyMissingVaultObjects(from, to);
+  await runToyBackup({ vault: from, keys, now: () => day(2) }, toSlot(day(2)));
+  await keepLast(from, { keepLast: 1 });
+  const key = artifacts(from).at(-1) ?? '';
+  flip(from, key);
+  for (let pass = 0; pass < 2; pass += 1)
+    await expect(copyMissingVaultObjects(from, to)).rejects.toBeInstanceOf(CopyRefused);
+  expect(to.objects.has('sets/toy-1/tombstones/00000001.json')).toBe(false);
+  flip(from, key);
+  await copyMissingVaultObjects(from, to);
+  expect(to.objects.has('sets/toy-1/tombstones/00000001.json')).toBe(true);
+});
+
 describe('damage in the second vault', () => {
   async function copyAndFlip() {
     const from = await vaultOf(2);
