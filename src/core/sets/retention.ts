@@ -58,6 +58,7 @@ export function decideRetention<S extends RetainableSet>(
   const dated = newestFirst.filter(({ sealedAt }) => !isInFuture(new Date(sealedAt), now));
   markSetsKeptByPolicy(dated, policy, addKeepReason);
   markProtectedSets(newestFirst, dated, now, guards, addKeepReason);
+  markSetsBeforeRecentPause(dated, policy, now, addKeepReason);
   markSetsThatCloseGaps(dated, (set) => reasons.get(set)?.length !== 0, guards.maxGapHours, addKeepReason);
   return newestFirst.map((set) => {
     const why = reasons.get(set) ?? [];
@@ -124,6 +125,49 @@ function markProtectedSets<S extends RetainableSet>(
 const hasIdentities = ({ identities }: RetainableSet): boolean => identities === 'held';
 
 const HOUR_MS = 3_600_000;
+
+/** Longer than the longest schedule. Such a pause between two backups may be a clock that has jumped ahead. */
+const LONG_PAUSE_MS = 8 * 24 * HOUR_MS;
+
+/** How long somebody has to correct the clock, before retention believes it. */
+const PAUSE_GRACE_MS = 7 * 24 * HOUR_MS;
+
+/** The two consecutive sets around a long pause that has ended within the grace period. */
+function findRecentPause<S extends RetainableSet>(newestFirst: readonly S[], now: Date) {
+  for (const [index, after] of newestFirst.entries()) {
+    const before = newestFirst[index + 1];
+    const endedAt = Date.parse(after.sealedAt);
+    if (now.getTime() - endedAt > PAUSE_GRACE_MS) break;
+    if (before?.seq === after.seq - 1 && endedAt - Date.parse(before.sealedAt) > LONG_PAUSE_MS)
+      return { before, after };
+  }
+  return undefined;
+}
+
+/** Dates after a long pause may be wrong, so for a while they take the place of no day or week before it. */
+function markSetsBeforeRecentPause<S extends RetainableSet>(
+  newestFirst: readonly S[],
+  policy: RetentionPolicy,
+  now: Date,
+  addKeepReason: Keep<S>,
+): void {
+  const pause = findRecentPause(newestFirst, now);
+  if (pause === undefined) return;
+  // The next run finds the pause by these two.
+  const kept = new Set([pause.before, pause.after]);
+  const earlier = newestFirst.filter(({ seq }) => seq <= pause.before.seq);
+  markSetsKeptByPolicy(earlier, { ...policy, keepLast: 0 }, (set) => kept.add(set));
+  for (const set of kept) addKeepReason(set, 'for a week after a long pause, in case the clock is ahead');
+}
+
+/** The time by which holds end: `now`, or the start of a long pause that is recent or still lasts. */
+export function findTimeForHolds(sets: readonly RetainableSet[], now: Date): Date {
+  const dated = sets.filter(({ sealedAt }) => !isInFuture(new Date(sealedAt), now)).sort((a, b) => b.seq - a.seq);
+  const [newest] = dated;
+  const isPaused = newest !== undefined && now.getTime() - Date.parse(newest.sealedAt) > LONG_PAUSE_MS;
+  const last = isPaused ? newest : findRecentPause(dated, now)?.before;
+  return last === undefined ? now : new Date(last.sealedAt);
+}
 
 /** If two kept sets are too far apart, keeps as few sets between them as possible to make the gaps short enough. */
 function markSetsThatCloseGaps<S extends RetainableSet>(

@@ -6,8 +6,7 @@ import type { RetentionPlan } from './retain.ts';
  */
 export function expireDamagedSetsToo(plan: RetentionPlan): RetentionPlan {
   const damagedSeqs = new Set(plan.damaged.map(({ set }) => set.seq));
-  const newestWhole = plan.sets.find(({ set, keep }) => keep && !damagedSeqs.has(set.seq) && set.verdict === 'proven');
-  const isExpiring = (seq: number) => damagedSeqs.has(seq) && seq < (newestWhole?.set.seq ?? 0);
+  const isExpiring = (seq: number) => damagedSeqs.has(seq) && seq < plan.newestGoodSeq && !plan.blocked.has(seq);
   return {
     ...plan,
     sets: plan.sets.map((each) => (isExpiring(each.set.seq) ? { ...each, keep: false } : each)),

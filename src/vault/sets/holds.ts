@@ -69,5 +69,7 @@ async function readHolds(vault: Vault, node: string, now: Date, summary: Retenti
     newest.set(`${hold.seq} ${hold.by}`, hold);
     n = Math.max(n, hold.n);
   }
-  return { n, active: [...newest.values()].filter(({ until }) => Date.parse(until) > now.getTime()) };
+  // A hold that ends when it is placed releases an earlier one, whatever the time is.
+  const isActive = ({ at, until }: Hold) => Date.parse(until) > Math.max(now.getTime(), Date.parse(at));
+  return { n, active: [...newest.values()].filter(isActive) };
 }

@@ -5,7 +5,13 @@ import type { Finding } from '../../core/proof.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import { type Leftover, SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
-import { decideRetention, type RetainableSet, type Retained, type RetentionPolicy } from '../../core/sets/retention.ts';
+import {
+  decideRetention,
+  findTimeForHolds,
+  type RetainableSet,
+  type Retained,
+  type RetentionPolicy,
+} from '../../core/sets/retention.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import {
   getVolumeSnapshotId,
@@ -76,6 +82,10 @@ export interface RetentionPlan {
    * would hide the damage.
    */
   readonly damaged: readonly { readonly set: LiveSet; readonly key: string }[];
+  /** Numbers of the sets that must stay even if they are damaged: held, or with snapshots that are out of reach. */
+  readonly blocked: ReadonlySet<number>;
+  /** The number of the newest set that is intact, verified and signed by a trusted key; 0 if there is none. */
+  readonly newestGoodSeq: number;
   /** Sets that expired in an interrupted run, and still have artifacts. */
   readonly unfinished: readonly SetWithSnapshots[];
   readonly leftovers: readonly Leftover<AttemptContents>[];
@@ -138,7 +148,7 @@ async function planRetentionSinceSummary(
   }
   const intact = live.filter((set) => !damaged.some((one) => one.set === set));
   const guards = {
-    inUse: await findReasonsBlockingSetDeletion(request, intact, summary),
+    inUse: await findReasonsBlockingSetDeletion(request, live, summary),
     maxGapHours: getMaxGapHoursOfNewestProtocol(request, intact),
   };
   const decided = decideRetention(intact, { ...keep, ...createCalendar(timeZone) }, now, guards);
@@ -180,6 +190,8 @@ async function planRetentionSinceSummary(
     ...(isDue && { nextSummary: { manifests, finishing } }),
     sets: [...decided, ...kept].sort((a, b) => b.set.seq - a.set.seq),
     damaged,
+    blocked: new Set(guards.inUse.keys()),
+    newestGoodSeq: intact.findLast(({ verdict }) => verdict === 'proven')?.seq ?? 0,
     unfinished: all.filter(
       (set) =>
         set.stored.tombstone !== undefined &&
@@ -385,7 +397,7 @@ async function findReasonsBlockingSetDeletion(
   sets: readonly LiveSet[],
   summary: RetentionSummary | undefined,
 ) {
-  const users = new Map(await readActiveHolds(vault, node, now, summary));
+  const users = new Map(await readActiveHolds(vault, node, findTimeForHolds(sets, now), summary));
   for (const { seq, stored } of sets) {
     if (snapshots === undefined && getSetArtifacts(stored).some(isSnapshotReferenceKey))
       users.set(seq, 'it has snapshots in RDS, which only retention on AWS can delete');

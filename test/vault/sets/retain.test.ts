@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { toSlot } from '../../../src/core/time/schedule.ts';
+import { expireDamagedSetsToo } from '../../../src/vault/sets/expire-damaged.ts';
 import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
 import { applyRetention, planRetention, RetentionRefused } from '../../../src/vault/sets/retain.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
@@ -57,6 +58,37 @@ describe('retention of a node', () => {
     expect((await applyRetention(plan, ports(vault))).expired).toEqual(['toy-1/2']);
     const { sets } = await proof(vault);
     expect(sets.map((set) => set.expired)).toEqual([false, true, false]);
+  });
+
+  test('ends no hold by a clock that has jumped ahead, until a week of backups bears it out', async () => {
+    const vault = await vaultWith(at(1, 0), at(1, 4), at(1, 8));
+    await placeRetentionHold({ node: 'toy-1', seq: 1, by: 'a restore', until: at(10, 0) }, ports(vault));
+    const isKeptOn = async (day: number) => (await planRetention(question(vault, 1, at(day, 0)))).sets.at(-1)?.keep;
+    const backUpOn = (day: number) => runToyBackup({ vault, keys, now: () => at(day, 0) }, toSlot(at(day, 0)));
+    expect(await isKeptOn(365)).toBe(true);
+    await backUpOn(365);
+    expect(await isKeptOn(365)).toBe(true);
+    await backUpOn(373);
+    expect(await isKeptOn(373)).toBe(false);
+  });
+
+  test('lets go of a hold that was released, also during a long pause', async () => {
+    const vault = await vaultWith(at(1, 0), at(1, 4));
+    for (const until of [at(10, 0), at(9, 0)])
+      await placeRetentionHold({ node: 'toy-1', seq: 1, by: 'a restore', until }, ports(vault));
+    expect((await planRetention(question(vault, 1, at(30, 0)))).sets.at(-1)?.keep).toBe(false);
+  });
+
+  test('expires a damaged set on request only for a trusted newer one, and not while it is held', async () => {
+    const vault = await vaultWith(at(1, 0));
+    await vault.remove([...vault.objects.keys()].find((key) => key.endsWith('.bin')) ?? '');
+    const isKept = async () => expireDamagedSetsToo(await planRetention(question(vault, 1))).sets.at(-1)?.keep;
+    await runToyBackup({ vault, keys: generateKeys(), now: () => at(1, 4) }, 'forged', { reason: 'manual' });
+    expect(await isKept()).toBe(true);
+    await runToyBackup({ vault, keys, now: () => at(1, 8) }, toSlot(at(1, 8)));
+    expect(await isKept()).toBe(false);
+    await placeRetentionHold({ node: 'toy-1', seq: 1, by: 'a restore', until: at(10, 0) }, ports(vault));
+    expect(await isKept()).toBe(true);
   });
 
   test('changes nothing when it is repeated', async () => {

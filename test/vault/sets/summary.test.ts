@@ -142,8 +142,8 @@ describe('after a summary', () => {
     const slot = toSlot(addHours(-1001));
     await claimSlotLease({ vault, clock, isHolderGone: () => false }, SETS, 'test', { node, slot });
     vault.overwrite(`sets/${node}/runs/${slot}/1/app.bin`, Buffer.from('half a dump'));
-    await sealBackups({ vault, keys, node }, [addHours(200)]);
-    expect(await retain(vault, addHours(200))).toMatchObject({ expired: [], swept: 1 });
+    await sealBackups({ vault, keys, node }, [addHours(180)]);
+    expect(await retain(vault, addHours(180))).toMatchObject({ expired: [], swept: 1 });
     expect(await requireSummary(vault)).toMatchObject({ seq: 401, holds: { n: 1, active: [1] } });
     expect((await retain(vault, addHours(299))).expired).toEqual([]);
     expect((await retain(vault, addHours(301))).expired).toEqual(['node-1/398']);
@@ -166,8 +166,8 @@ describe('after a summary', () => {
   ])('retention refuses before the next one if an expired manifest is %s', async (_, spoil) => {
     const vault = small.copy();
     await spoil(vault);
-    await sealBackups({ vault, keys, node }, [addHours(200)]);
-    await expect(retain(vault, addHours(200))).rejects.toThrow(RetentionRefused);
+    await sealBackups({ vault, keys, node }, [addHours(180)]);
+    await expect(retain(vault, addHours(180))).rejects.toThrow(RetentionRefused);
   });
 
   test('a restore refuses a backup that does not cite the expired one before it', async () => {
