@@ -134,7 +134,15 @@ class SealManifest extends StepLambda<typeof sealManifest> {
         storage.grant(role, {
           // A record in `takeovers/*` shows that a restore has given the node a new identity.
           // One in `restores/*` explains a position that has fallen.
-          read: ['leases/*', 'keys/*', 'sets/*/receipts/*', 'sets/*/manifests/*', 'takeovers/*', 'restores/*.json'],
+          read: [
+            'leases/*',
+            'keys/*',
+            'sets/*/receipts/*',
+            'sets/*/manifests/*',
+            'takeovers/*',
+            'restores/*.json',
+            'rollbacks/*',
+          ],
           writeOnce: ['leases/*', 'keys/*', 'sets/*/manifests/*', 'rollbacks/*'],
         });
         storage.grantSigning(role, 'It signs manifests, and stores the public key beside them.');

@@ -76,6 +76,8 @@ const ALLOWED: readonly Case[] = [
   ['Steps/PollCapture', 's3:PutObject', vault(LEASE), { context: once }],
   ['Steps/FinishCapture', 's3:PutObject', vault(RECEIPT.replace('start', 'end')), { context: once }],
   ['Steps/SealManifest', 's3:PutObject', vault(MANIFEST), { context: once }],
+  // After a lost response, only the object's metadata shows whether the write has succeeded.
+  ['Steps/SealManifest', 's3:GetObject', vault('rollbacks/validator-1/00000001.json')],
   ['Steps/SealManifest', 's3:GetObject', vault(RECEIPT)],
   ['Steps/SealManifest', 's3:GetObject', vault(TAKEOVER)],
   ['Steps/SealManifest', 'kms:Sign', kms('SigningKey')],
