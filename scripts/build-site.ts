@@ -1,6 +1,6 @@
 // Builds the manual into site/dist. With --serve, then shows it on loopback.
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { serve } from '@hono/node-server';
@@ -27,10 +27,13 @@ function run(program: string, ...args: string[]): void {
   if (status !== 0) process.exit(status ?? 1);
 }
 
-const readChangeTime = (file: string) => statSync(join(SITE, file), { throwIfNoEntry: false })?.mtimeMs ?? 0;
 
-if (readChangeTime('node_modules/.package-lock.json') < readChangeTime('package-lock.json'))
+const lockfile = readFileSync(join(SITE, 'package-lock.json'));
+const installed = join(SITE, 'node_modules/.installed-lock.json');
+if (!existsSync(installed) || !lockfile.equals(readFileSync(installed))) {
   run('npm', 'ci', '--include=dev', '--ignore-scripts', '--no-audit', '--no-fund');
+  writeFileSync(installed, lockfile);
+}
 
 rmSync(join(SITE, 'pages'), { recursive: true, force: true });
 for (const [page, content] of collectPages(ROOT)) {
