@@ -27,7 +27,6 @@ function run(program: string, ...args: string[]): void {
   if (status !== 0) process.exit(status ?? 1);
 }
 
-
 const lockfile = readFileSync(join(SITE, 'package-lock.json'));
 const installed = join(SITE, 'node_modules/.installed-lock.json');
 if (!existsSync(installed) || !lockfile.equals(readFileSync(installed))) {

@@ -25,7 +25,10 @@ export function collectPages(root: string): Map<string, string | Buffer> {
   const isFolder = (path: string) => statSync(join(root, path)).isDirectory();
   const locateInSite = (path: string) => {
     // Apart from the manual, because VitePress confuses SECURITY.md with security.md.
-    const inSite = (/^(docs|spec)\//.test(path) ? path.replace(/^docs\//, '') : `project/${path}`).replace(/(^|\/)\./g, '$1dot-');
+    const inSite = (/^(docs|spec)\//.test(path) ? path.replace(/^docs\//, '') : `project/${path}`).replace(
+      /(^|\/)\./g,
+      '$1dot-',
+    );
     if (isFolder(path)) return `${inSite}/files.md`;
     return path.endsWith('.md') || IMAGE.test(path) ? inSite : `${inSite.replaceAll('.', '-')}.md`;
   };
