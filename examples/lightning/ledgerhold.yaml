@@ -10,7 +10,7 @@
 # One name for all that this file describes: lower-case letters, digits, hyphens.
 network: my-lightning
 
-# Where the sets go. Best another disk, another machine, or a bucket:
+# Where backups are stored. Prefer another disk, another machine, or a bucket:
 #   vault: { s3: { bucket: my-backups, prefix: ledgerhold, region: eu-central-1, account: '111111111111' } }
 vault: { folder: ./vault }
 
@@ -32,10 +32,10 @@ nodes:
     protocol: lightning
     # The folder of the node's network: hsm_secret and lightning-rpc are in it, such as /home/bitcoin/.lightning/bitcoin.
     folder: /put-your-lightning-folder-here
-    # A channel that is opened after a run is in no set until the next one.
+    # A channel that is opened after a run is in no backup until the next one.
     every: 24 hours
 
-# Kept: the newest 7 sets, one a week for 26 weeks. Without this, everything is kept.
+# Kept: the newest 7 backups, one a week for 26 weeks. Without this, everything is kept.
 retention: { keepLast: 7, weekly: 26 }
 
 # Where `ledgerhold serve` sends alarms (docs/notifications.md). Try it with `ledgerhold notify test`.

@@ -4,13 +4,13 @@
 #   2. ledgerhold doctor     checks the config, and changes nothing
 #   3. ledgerhold backup     takes the first backup
 #   4. ledgerhold verify     verifies it
-# Paths are relative to this file. Secrets never stand in it: write { env: NAME }, { file: PATH } or
+# Paths are relative to this file. Keep secrets out of it: write { env: NAME }, { file: PATH } or
 # { secretsManager: ARN }, and put the secret there.
 
 # One name for all that this file describes: lower-case letters, digits, hyphens.
 network: my-chain
 
-# Where the sets go. Best another disk, another machine, or a bucket:
+# Where backups are stored. Prefer another disk, another machine, or a bucket:
 #   vault: { s3: { bucket: my-backups, prefix: ledgerhold, region: eu-central-1, account: '111111111111' } }
 vault: { folder: ./vault }
 
@@ -48,7 +48,7 @@ nodes:
     # An address that is created after a run is lost with the node until the next run.
     every: 1 hour
 
-# Kept: the newest 24 sets, one a day for 30 days, one a week for 26 weeks. Without this, everything is kept.
+# Kept: the newest 24 backups, one a day for 30 days, one a week for 26 weeks. Without this, everything is kept.
 retention: { keepLast: 24, daily: 30, weekly: 26 }
 
 # Where `ledgerhold serve` sends alarms (docs/notifications.md). Try it with `ledgerhold notify test`.
