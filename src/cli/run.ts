@@ -1,4 +1,4 @@
-import { CommanderError } from 'commander';
+import { type Command, CommanderError } from 'commander';
 import type { Clock } from '../core/ports.ts';
 import { Interrupted, type TerminationSignal } from '../features/shared/interrupted.ts';
 import { UsageError } from '../features/shared/usage-error.ts';
@@ -58,7 +58,7 @@ async function runCommandAndPrintResult(
   try {
     await parser.parseAsync(rewriteHelpCommand(args), { from: 'user' });
   } catch (error) {
-    return printFailureAndGetExitCode(error, createScreen(deps, flags), signal);
+    return printFailureAndGetExitCode(error, parser, createScreen(deps, flags), signal);
   }
   if (result === undefined) return 0;
   deps.onResult?.(result);
@@ -77,23 +77,37 @@ const peekGlobalFlags = (args: readonly string[]): GlobalFlags => ({
 const rewriteHelpCommand = ([first, ...rest]: readonly string[]): string[] =>
   first === 'help' ? [...rest, '--help'] : [...(first === undefined ? [] : [first]), ...rest];
 
-function printFailureAndGetExitCode(error: unknown, { failure }: Screen, signal: AbortSignal): ExitCode {
+function printFailureAndGetExitCode(
+  error: unknown,
+  parser: Command,
+  { failure }: Screen,
+  signal: AbortSignal,
+): ExitCode {
   // Commander also throws for help and version.
   if (error instanceof CommanderError && error.exitCode === 0) return 0;
-  const reported = toAbortReasonOrUsageError(error, signal);
+  const reported = toAbortReasonOrUsageError(error, parser, signal);
   const exit = getExitCode(reported);
   failure(reported, exit);
   return exit;
 }
 
-function toAbortReasonOrUsageError(error: unknown, signal: AbortSignal): unknown {
+/** The command that was being parsed, such as `ledgerhold restore plan`. */
+function getCommandPath(command: Command): string {
+  const child = command.commands.find((each) => each.name() === command.args[0]);
+  return child === undefined ? command.name() : `${command.name()} ${getCommandPath(child)}`;
+}
+
+function toAbortReasonOrUsageError(error: unknown, parser: Command, signal: AbortSignal): unknown {
   // After an interruption, any error is its consequence.
   if (signal.aborted) return signal.reason;
   if (!(error instanceof CommanderError)) return error;
   if (error.code === 'commander.help') return new UsageError('no command was given', 'Name one of the commands above.');
   return new UsageError(
-    error.message.replace(/^error: /, '').replace(/\s*\n\s*/g, ' '),
-    'See `ledgerhold --help`, or `--help` of the command.',
+    error.message
+      .replace(/^error: /, '')
+      .replace(/\s*\n\s*/g, ' ')
+      .replace(/ is invalid\. (?=[a-z])/, ' is invalid: '),
+    `See \`${getCommandPath(parser)} --help\`.`,
   );
 }
 

@@ -29,6 +29,15 @@ describe('the command line', () => {
     expect(stdout).toContain('Examples:');
   });
 
+  test.each([
+    [['bakup'], 'See `ledgerhold --help`.'],
+    [['-c', 'other.yaml', 'report', '--last', 'year'], 'See `ledgerhold report --help`.'],
+    [['restore', 'plan', '--nope'], 'See `ledgerhold restore plan --help`.'],
+    [['serve', '--listen', 'banana'], "'banana' is invalid: it must be HOST:PORT"],
+  ])('the usage error of %j says %j', async (args, text) => {
+    expect(await runCli(args, { cwd })).toMatchObject({ exit: 2, stderr: expect.stringContaining(text) });
+  });
+
   test('--version prints the version alone', async () => {
     expect(await runCli(['--version'], { cwd })).toMatchObject({ exit: 0, stdout: '0.0.0-test\n' });
   });

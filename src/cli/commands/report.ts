@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander';
+import { ConfigMissing } from '../../config/missing.ts';
 import { PERIOD_UNITS } from '../../core/report/period.ts';
 import { type WriteReportRequest, WrittenReport, writeReport } from '../../features/report/report.ts';
 import { VerifiedReport, verifyReportOffline, verifyReportWithVault } from '../../features/report/verify-report.ts';
@@ -35,6 +36,13 @@ async function runReport(cli: CliContext, flags: WriteReportRequest & VaultAcces
   return { ...RESULT_CODES[data.report.result], data, schema: WrittenReport, text: formatWrittenReport(data) };
 }
 
+/** An auditor has neither config nor vault, and needs only the key. */
+function askForPublicKey(error: unknown): never {
+  if (!(error instanceof ConfigMissing)) throw error;
+  const remedy = 'Give the signer’s public key with --public-key FILE, or name the config with --config FILE.';
+  throw new ConfigMissing(error.message, remedy, { cause: error.cause });
+}
+
 /** `verify --report`. With `--public-key` and no `--vault`, it reads only the report's files. */
 export async function runVerifyReport(
   cli: CliContext,
@@ -54,7 +62,9 @@ export async function runVerifyReport(
     vault === undefined && publicKey !== undefined
       ? await verifyReportOffline(createBaseContext(cli), { file, publicKey })
       : await verifyReportWithVault(
-          await loadVaultContext(cli, { ...(vault !== undefined && { vault }), ...(publicKey && { publicKey }) }),
+          await loadVaultContext(cli, { ...(vault !== undefined && { vault }), ...(publicKey && { publicKey }) }).catch(
+            askForPublicKey,
+          ),
           file,
         );
   return { ...STATUS_CODES[data.status], data, schema: VerifiedReport, text: formatVerifiedReport(data) };

@@ -40,6 +40,13 @@ export function createLineBasedProgressView(
   };
 }
 
+/** Until then, starting the tools outweighs the transfer, and a task of one second would announce ten minutes. */
+const RATE_AFTER_SECONDS = 3;
+
+/** Average bytes per second. Undefined while the figure would mislead. */
+export const computeRate = (bytes: number, seconds: number): number | undefined =>
+  seconds >= RATE_AFTER_SECONDS && bytes > 0 ? bytes / seconds : undefined;
+
 /** `1.2 GB of 3.4 GB, 35 %, 120 MB/s, 18 s left`, without unknown parts. */
 export function formatProgress({ bytes, of, message }: Progress, bytesPerSecond?: number): string {
   const known = of !== undefined && of > 0;

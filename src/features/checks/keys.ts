@@ -118,7 +118,7 @@ async function checkForIdentityFilesNearVault({
 async function testDecryptionOfNewestSets(ctx: CheckContext): Promise<readonly CheckFinding[]> {
   const { decrypt, vault } = ctx;
   if (decrypt === undefined) {
-    return [toWarnFinding('it is not checked that the identity opens them', 'Run doctor with --identity FILE.')];
+    return [toWarnFinding('it is not checked that your key decrypts the backups', 'Run doctor with --identity FILE.')];
   }
   const manifests = await readNewestManifests(ctx);
   if (manifests.length === 0) return [toDecryptionNotTestedWarning('nothing is stored yet')];

@@ -53,11 +53,9 @@ export async function verifyReportWithVault(ctx: VaultContext, file: string): Pr
 async function readAndVerifyFiles({ resolvePath }: BaseContext, file: string, trusted: ReadonlySet<string>) {
   const named = resolvePath(file);
   const path = named.replace(/\.(html|json|sig)$/, '');
-  if (path === named || (await readIfPresent(named)) === undefined)
-    throw new UsageError(
-      `${named} is not the file of a report`,
-      'Name its .html file, with the .json and .sig beside it.',
-    );
+  const remedy = 'Name the report’s .html file, with the .json and .sig beside it.';
+  if (path === named) throw new UsageError(`${named} is not a report file`, remedy);
+  if ((await readIfPresent(named)) === undefined) throw new UsageError(`${named} does not exist`, remedy);
   const [html, sig, json] = await Promise.all(REPORT_EXTENSIONS.map((each) => readIfPresent(`${path}.${each}`)));
   return verifyReportFiles(path, { html, sig, json }, trusted);
 }

@@ -24,7 +24,8 @@ export const identitiesCheck: NodeCheck<SpliceNode> = {
       class: form,
     } = await fetchIdentities(source, { http: ports.http(listAllowedOrigins(node)), now, signal });
     body.fill(0);
-    return [{ level: 'ok', text: `${node.name}: ${id}, ${formatCount(keys, 'key')}, ${form}` }];
+    const state = form === 'kms' ? 'in a KMS' : 'can be backed up';
+    return [{ level: 'ok', text: `${node.name}: ${id}, ${formatCount(keys, 'key')} ${state}` }];
   },
 };
 

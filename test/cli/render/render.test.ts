@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { formatFailure, toFailureJson } from '../../../src/cli/render/failure.ts';
-import { createLineBasedProgressView, formatProgress } from '../../../src/cli/render/progress.ts';
+import { computeRate, createLineBasedProgressView, formatProgress } from '../../../src/cli/render/progress.ts';
 import { renderLeftoverRows } from '../../../src/cli/render/restore/leftover-databases.ts';
 import { createCaptureProgress } from '../../../src/cli/render/sets/capture-progress.ts';
 import { formatBytes } from '../../../src/core/format-bytes.ts';
@@ -94,6 +94,10 @@ describe('progress', () => {
     expect(lines).toHaveLength(5);
     expect(lines[1]).toContain('10.0 MB, 1.0 MB/s');
     expect(lines.at(-1)).toBe('app          failed: gone');
+  });
+
+  test('has no rate, and so no time left, while the tools are starting', () => {
+    expect([computeRate(10_000, 0.8), computeRate(0, 5), computeRate(5e6, 5)]).toEqual([undefined, undefined, 1e6]);
   });
 });
 

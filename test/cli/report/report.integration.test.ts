@@ -33,6 +33,10 @@ test('an operator writes a report, and an auditor verifies it with only the publ
     stdout: expect.stringMatching(/genuine[^]*It says: .*not met/),
   });
   expect((await audit('--public-key', report.signer?.fingerprint ?? '')).exit).toBe(0);
+  expect(await audit()).toMatchObject({
+    exit: 2,
+    stderr: expect.stringContaining('public key with --public-key FILE'),
+  });
   expect((await audit('--vault', '../vault')).exit).toBe(3);
   expect((await audit(...key, '--deep')).exit).toBe(2);
   expect((await cli('verify', '--report', page)).exit).toBe(0);
@@ -59,7 +63,10 @@ test('a last day is included, a named vault is not signed for, and bad input wri
     ['--out', ''],
   ])
     expect([args, (await cli('report', ...args)).exit]).toEqual([args, 2]);
-  expect((await cli('verify', '--report', 'absent.html', '--public-key', 'public-key.pem')).exit).toBe(2);
+  expect(await cli('verify', '--report', 'absent.html', '--public-key', 'public-key.pem')).toMatchObject({
+    exit: 2,
+    stderr: expect.stringContaining('absent.html does not exist'),
+  });
   expect(await readdir(cwd)).toEqual(before);
   await mkdir(join(cwd, 'empty'));
   const period = ['--from', '2026-11-04', '--to', '2026-11-04'];

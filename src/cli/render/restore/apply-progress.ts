@@ -1,6 +1,7 @@
 import type { RestoreStep } from '../../../features/restore/apply/apply-plan.ts';
 import type { RestoreProgress } from '../../../features/restore/apply/targets/target.ts';
 import type { CliContext } from '../../command.ts';
+import { computeRate } from '../progress.ts';
 
 const STEP_TEXTS: Readonly<Record<Exclude<RestoreStep['kind'], 'restoring'>, string>> = {
   checked: 'restored under a temporary name, and matches the capture',
@@ -26,7 +27,7 @@ export async function openRestoreProgress(cli: CliContext, components: readonly 
       const seconds = (performance.now() - (startedAt.get(component) ?? 0)) / 1000;
       const { bytes = 0, of = 0 } = 'bytes' in step ? step : {};
       const message = step.kind === 'restoring' ? {} : { message: STEP_TEXTS[step.kind] };
-      view.update(component, { bytes, of, ...message }, seconds > 0.5 && bytes > 0 ? bytes / seconds : undefined);
+      view.update(component, { bytes, of, ...message }, computeRate(bytes, seconds));
     },
     close: () => view.close(),
   };

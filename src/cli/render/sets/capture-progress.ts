@@ -5,7 +5,7 @@ import type { Captured } from '../../../core/sets/receipts.ts';
 import { isRdsSnapshotArtifact } from '../../../core/snapshots/snapshots.ts';
 import type { CaptureObserver } from '../../../features/backup/sets/backup.ts';
 import { formatSeconds } from '../../../features/shared/format.ts';
-import type { ProgressView } from '../progress.ts';
+import { computeRate, type ProgressView } from '../progress.ts';
 
 /** Creates an observer that shows the progress of each capture in `view`. */
 export function createCaptureProgress(
@@ -24,7 +24,7 @@ export function createCaptureProgress(
           return view.update(
             component,
             event.progress,
-            computeRateAfterHalfSecond(event.progress.bytes, getElapsedSeconds(component)),
+            computeRate(event.progress.bytes, getElapsedSeconds(component)),
           );
         case 'ended':
           return view.end(component, formatCaptureSizeAndDuration(event.captured, getElapsedSeconds(component)));
@@ -35,10 +35,6 @@ export function createCaptureProgress(
     close: () => view.close(),
   };
 }
-
-/** Average bytes per second. Undefined in the first half second, when the figure would be unreliable. */
-const computeRateAfterHalfSecond = (bytes: number, seconds: number): number | undefined =>
-  seconds < 0.5 ? undefined : bytes / seconds;
 
 function formatCaptureSizeAndDuration(captured: Captured, seconds: number): string {
   if (captured.artifacts.some(isRdsSnapshotArtifact)) return `snapshot in RDS, after ${formatSeconds(seconds)}`;
