@@ -39,7 +39,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   },
   {
     name: 'status',
-    summary: 'show each node’s last backup, and running and failed backups',
+    summary: 'show whether each node can be restored now, and how much would be lost',
     load: () => import('./commands/sets/status.ts'),
   },
   {
