@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer, type IncomingMessage } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { type CountingVault, KEYS_PER_PAGE } from '../../test/fakes/counting-vault.ts';
@@ -14,7 +14,7 @@ interface Answer {
 export async function startBucketServer() {
   const buckets = new Map<string, CountingVault>();
   const counter = { requests: 0 };
-  const server = createServer(async (request, response) => {
+  const respond = async (request: IncomingMessage, response: ServerResponse) => {
     counter.requests += 1;
     const sent = await buffer(request);
     const { status, body = '' } = await answerRequest(buckets, request, sent);
@@ -22,7 +22,8 @@ export async function startBucketServer() {
       .update(sent.length > 0 ? sent : body)
       .digest('hex');
     response.writeHead(status, { 'content-length': Buffer.byteLength(body), etag: `"${etag}"` }).end(body);
-  });
+  };
+  const server = createServer((request, response) => void respond(request, response));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   return { endpoint, buckets, counter, stop: () => server.close().closeAllConnections() };

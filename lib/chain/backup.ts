@@ -1,7 +1,7 @@
 import { CfnOutput, Stack } from 'aws-cdk-lib';
 import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import { WatchedNode } from '../../src/core/alarms/watched-node.ts';
+import type { WatchedNode } from '../../src/core/alarms/watched-node.ts';
 import { ChainSettings, TICK_SECONDS } from '../../src/core/chain/settings.ts';
 import { getChainMachineName, getDeliveryDispatchMachineName } from '../../src/core/deployed-names.ts';
 import { ComponentName, type NetworkName } from '../../src/core/names.ts';

@@ -6,7 +6,7 @@ import type { FargateNode } from '../../src/config/capture-sources.ts';
 import type { VpcPlacement } from '../../src/config/nodes.ts';
 import type { Retained } from '../../src/config/schema.ts';
 import { hasRdsSnapshotSources, toEnabledWatchedNodes } from '../../src/config/watched-nodes.ts';
-import { WatchedNode } from '../../src/core/alarms/watched-node.ts';
+import type { WatchedNode } from '../../src/core/alarms/watched-node.ts';
 import { getBackupMachineName, getGroupNamePart } from '../../src/core/deployed-names.ts';
 import type { NetworkName } from '../../src/core/names.ts';
 import type { LockPolicy } from '../../src/core/object-lock.ts';

@@ -1,4 +1,4 @@
-import { WatchedNode } from '../core/alarms/watched-node.ts';
+import type { WatchedNode } from '../core/alarms/watched-node.ts';
 import { getIdentitiesSecretName } from '../core/deployed-names.ts';
 import { getComponentSecretName } from '../core/sets/identities-secret.ts';
 import { type CaptureSources, listCaptureSecretArns } from '../core/snapshots/capture-sources.ts';

@@ -1,5 +1,4 @@
 import type * as z from 'zod';
-import { Node } from '../config/nodes.ts';
 import type { CheckFinding } from '../core/checks/results.ts';
 import type { Manifest } from '../core/sets/manifest.ts';
 import type { Captured } from '../core/sets/receipts.ts';
@@ -8,8 +7,6 @@ import type { EthereumNode } from './ethereum/schema.ts';
 import type { Fence } from './fence.ts';
 import type { Calls, Fetched, FetchPorts, NodePorts, StoppableService } from './fetched.ts';
 import type { DumpCommandPorts, LedgerCommand } from './ledger-command.ts';
-import { omitUncapturable } from './multichain/health/omissions.ts';
-import { listSetRisks } from './multichain/health/risks.ts';
 import type { SetNode } from './node-schema.ts';
 import type { Protocol } from './protocol.ts';
 

@@ -33,7 +33,7 @@ describe('a public key', () => {
   test('may have a compressed point', async () => {
     const point = Buffer.from(readKey().replace(/-----.*/g, ''), 'base64').subarray(-65);
     const compressed = ECDH.convertKey(point, 'prime256v1', undefined, 'hex', 'compressed');
-    const der = Buffer.from(`3039301306072a8648ce3d020106082a8648ce3d030107032200${compressed}`, 'hex');
+    const der = Buffer.from(`3039301306072a8648ce3d020106082a8648ce3d030107032200${String(compressed)}`, 'hex');
     writeFileSync(at('short.pem'), `-----BEGIN PUBLIC KEY-----\n${der.toString('base64')}\n-----END PUBLIC KEY-----\n`);
     expect((await verify('short.pem')).exit).toBe(0);
   });

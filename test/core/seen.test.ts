@@ -42,7 +42,7 @@ describe('a visit', () => {
   test('finds a history that is shorter, and one that is gone', () => {
     const shorter = verifyNoRollbackOrFork(before, 'acme', [trail(seals(4)), sets]);
     expect(shorter).toMatchObject([{ level: 'violation', code: 'HISTORY_ROLLED_BACK' }]);
-    expect(shorter[0]?.text).toContain(`manifest 5 (${digest(5, 1)}) at ${at(1)}, but now it exits with 4`);
+    expect(shorter[0]?.text).toContain(`manifest 5 (${digest(5, 1)}) at ${at(1)}, but now it ends with 4`);
     expect(verifyNoRollbackOrFork(before, 'acme', [sets])[0]?.text).toContain('it has none');
     expect(codes(verifyNoRollbackOrFork(before, undefined, []))).toEqual([
       'HISTORY_ROLLED_BACK',

@@ -1,4 +1,3 @@
-import type { Write } from '../../features/lightning/ports.ts';
 import { defineError } from '../errors.ts';
 import { createCalendar } from './calendar.ts';
 import { DAY_SECONDS, listDailyDueTimes } from './schedule.ts';

@@ -1,4 +1,3 @@
-import type { Write } from '../../features/lightning/ports.ts';
 import { createCalendar } from './calendar.ts';
 
 /** A full date, or a date and a time, in ISO 8601. The zone is optional. A space may stand for the T. */

@@ -8,7 +8,7 @@ export const haltedCheck: Check = {
   id: 'halted',
   title: 'nodes that a backup has stopped',
   run: async (ctx) => {
-    const unreadable = await describeUnreadableServiceState(ctx);
+    const unreadable = describeUnreadableServiceState(ctx);
     const halts = await Promise.all(ctx.setNodes.map(({ name }) => findErrorIfNodeHalted(ctx, name)));
     return [
       ...(unreadable === undefined ? [] : [toUnknownFinding(unreadable, 'Run this command as the service’s user.')]),

@@ -8,7 +8,6 @@ import { pause } from '../../local/timers.ts';
 import { deduplicationWaits } from '../../protocols/canton/waits.ts';
 import { createLedgerApi, type LedgerApi } from '../../protocols/canton-users/ledger-api.ts';
 import { fetchSynchronizerTimes, type SynchronizerTime } from '../../protocols/canton-users/times.ts';
-import type { Write } from '../lightning/ports.ts';
 import type { Context } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';

@@ -74,6 +74,8 @@ function couldNotCheck({ findings, notChecked }: Assessment, { alarm, node, reas
       (subject === node || id === 'positions') &&
       subject !== undefined &&
       (reason.split(', ').includes(id) ||
+        // The running chain shows replaced blocks before a run records them.
+        (id === 'chains' && alarm === 'BLOCKS_REPLACED') ||
         [...CHECKS, KEYS_CHECK].some((check) => check.id === id && check.alarm === alarm)),
   );
 }

@@ -63,7 +63,11 @@ export async function serveUntilAborted(ctx: Context, listen?: ListenAddress): P
   const metrics = createServeMetrics(ctx.config.network, ctx.clock);
   // First of all, so that a slow vault fails no liveness probe.
   const server = await startMetricsServer(ctx, listen, metrics);
-  return runSchedules(ctx, metrics).finally(() => server.close());
+  try {
+    return await runSchedules(ctx, metrics);
+  } finally {
+    await server.close();
+  }
 }
 
 async function runSchedules(ctx: Context, metrics?: ServeMetrics): Promise<never> {

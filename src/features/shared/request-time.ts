@@ -1,5 +1,4 @@
 import { parseUserTime } from '../../core/time/parse-time.ts';
-import type { Write } from '../lightning/ports.ts';
 import { UsageError } from './usage-error.ts';
 
 /** Parses a time that a user typed. A time without an offset is in `timeZone`. Throws `UsageError`. */

@@ -45,7 +45,13 @@ export async function probeStateFolder(ctx: LoadedConfig): Promise<LedgerholdErr
   const { current } = findConfigStateFolders(ctx);
   const file = join(current, `probe.${process.pid}`);
   try {
-    await writeInStateFolder(current, () => writeFile(file, '\n').finally(() => rm(file, { force: true })));
+    await writeInStateFolder(current, async () => {
+      try {
+        await writeFile(file, '\n');
+      } finally {
+        await rm(file, { force: true });
+      }
+    });
     return undefined;
   } catch (error) {
     if (error instanceof LedgerholdError) return error;

@@ -1,6 +1,6 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Finding } from '../../core/proof.ts';
-import { Manifest } from '../../core/sets/manifest.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
 import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
 import { memoize } from '../../vault/checks/run.ts';
 import { readSnapshotCopyRecord } from '../../vault/copies/usable-copy.ts';

@@ -6,12 +6,9 @@ import {
   type Part,
   type State,
 } from '../../core/restore/fit.ts';
-import {
-  listComponentRestores,
-  listPassedConsistencyCheckTimes,
-  RestoreEntry,
-} from '../../core/restore/restore-log.ts';
-import { Manifest } from '../../core/sets/manifest.ts';
+import type { RestoreEntry } from '../../core/restore/restore-log.ts';
+import { listComponentRestores, listPassedConsistencyCheckTimes } from '../../core/restore/restore-log.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Invariant } from '../../core/sets/positions.ts';
 import { getReadingIfKnown } from '../../core/sets/positions.ts';
 import { mapConcurrent } from '../concurrency.ts';

@@ -1,7 +1,7 @@
 import { RPO_FACTOR } from '../../core/alarms/alarms.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Recovery } from '../../core/findings.ts';
-import { DrillRecord } from '../../core/sets/drill.ts';
+import type { DrillRecord } from '../../core/sets/drill.ts';
 import type { Invariant } from '../../core/sets/positions.ts';
 import { createSchedule, DAY_SECONDS, toSlot } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';

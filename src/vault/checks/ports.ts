@@ -1,7 +1,7 @@
 import type { Finding } from '../../core/proof.ts';
 import type { ChooseSetOptions } from '../../core/restore/choose-set.ts';
-import { Manifest } from '../../core/sets/manifest.ts';
-import { Reading } from '../../core/sets/positions.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
+import type { Reading } from '../../core/sets/positions.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import type { SetStatus } from '../sets/status.ts';

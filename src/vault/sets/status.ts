@@ -1,7 +1,7 @@
 import { buildSnapshotId } from '../../core/deployed-names.ts';
 import { createViolation, type Finding } from '../../core/proof.ts';
 import { isChunked } from '../../core/sets/chunks.ts';
-import { Manifest } from '../../core/sets/manifest.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
 import type { EndReceipt } from '../../core/sets/receipts.ts';
 import { isSnapshotReferenceKey, parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';

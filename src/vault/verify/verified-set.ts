@@ -1,6 +1,6 @@
 import { formatSetId } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
-import { Manifest } from '../../core/sets/manifest.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { NoSuchSet, readManifest, type StoredManifest } from '../manifests.ts';

@@ -3,11 +3,8 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { HostUnreachable } from '../../../src/io/http-errors.ts';
-import { NotJsonRpc } from '../../../src/io/json-rpc-errors.ts';
 import { createLeaseHolderId } from '../../../src/local/holder.ts';
 import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
-import { ReplicaNotHere } from '../../../src/protocols/multichain/state/errors.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';
 

@@ -24,7 +24,10 @@ test('a failed check becomes a finding with its kind, and the later checks still
   expect(report.checks.map(({ check }) => check.id)).toContain('machine');
 });
 
-test('before a deployment, a config without anything on AWS has only the finding that it is valid', async () => {
+test('before a deployment, a config without anything on AWS is valid, with a warning that its node cannot run there', async () => {
   const report = await runPreDeployChecks(await folder.load([SET_NODE]));
-  expect(toDoctorJson(report).findings).toEqual([{ check: 'config', level: 'ok', text: 'ledgerhold.yaml is valid' }]);
+  expect(toDoctorJson(report).findings).toMatchObject([
+    { check: 'config', level: 'ok', text: 'ledgerhold.yaml is valid' },
+    { check: 'aws-config', level: 'warn' },
+  ]);
 });

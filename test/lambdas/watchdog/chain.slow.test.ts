@@ -4,7 +4,6 @@ import { Template } from 'aws-cdk-lib/assertions';
 import { ChainStack, createBackupStacks } from '../../../lib/backup-stacks.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
-import type { AlarmName } from '../../../src/core/alarms/alarms.ts';
 import { WatchedNode } from '../../../src/core/alarms/watched-node.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import { updateChainSettings } from '../../../src/vault/chain/settings.ts';

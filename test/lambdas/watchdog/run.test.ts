@@ -275,7 +275,7 @@ describe('a turn of the watchdog', () => {
     expect(vault.mostAtOnce).toBeLessThanOrEqual(10);
     const first = vault.calls.get('toy-1') ?? 0;
     for (let n = 1; n <= 20; n += 1) {
-      await seal(vault, 'toy-1', `2026-10-${String(n + 10)}T00:00:00Z`, 21 * 1440);
+      await seal(vault, 'toy-1', `2026-10-${String(n + 10)}T00:00:00Z`);
     }
     vault.calls.clear();
     vault.pause = 0;

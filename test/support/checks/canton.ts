@@ -9,7 +9,11 @@ export async function createCantonDatabases({ env }: Site, server: ThrowawayPost
   const suffix = randomUUID().slice(0, 8);
   const query = async (database: string, sql: string): Promise<void> => {
     const client = await connectPostgres(server.url(database));
-    await client.query(sql).finally(() => client.end());
+    try {
+      await client.query(sql);
+    } finally {
+      await client.end();
+    }
   };
   const create = async (name: string, role: 'participant' | 'sequencer', move: (time: number) => string) => {
     const database = `${role}_${suffix}`;

@@ -101,7 +101,7 @@ export const EVENTS: Readonly<Record<string, Event>> = {
     return true;
   },
   'a member leaves': (world) => {
-    const [name = '', member] = chooseMember(world);
+    const [name, member] = chooseMember(world);
     if (member === undefined) return false;
     member.hasLeft = true;
     return runWatched(world, `members remove ${name}`, (ctx) => markMemberAsLeft(ctx, { member: name }));

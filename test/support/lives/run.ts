@@ -25,7 +25,11 @@ export async function startSimulator(workerCount: number): Promise<Simulator> {
   await bundleWorker(file);
   const resourceLimits = { maxYoungGenerationSizeMb: 192 };
   const workers = Array.from({ length: workerCount }, () => new Worker(file, { resourceLimits }));
-  await Promise.all(workers.map((worker) => once(worker, 'message'))).finally(() => rm(file));
+  try {
+    await Promise.all(workers.map((worker) => once(worker, 'message')));
+  } finally {
+    await rm(file);
+  }
   return {
     run: async (seeds, { onProgress, ...options } = {}) => {
       const waiting = [...seeds];

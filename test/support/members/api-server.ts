@@ -15,7 +15,10 @@ export const serveMemberApi = (
     const { method = '', url = '' } = request;
     const { status, json } = (await isSigned(request, body, credentials, region))
       ? await api.call(BANK_A, method, url.replace(/^\/v1/, ''), body === '' ? undefined : body)
-      : { status: 403, json: { message: `The signature does not match.\n${request.headers['x-amz-security-token']}` } };
+      : {
+          status: 403,
+          json: { message: `The signature does not match.\n${String(request.headers['x-amz-security-token'])}` },
+        };
     response.writeHead(status).end(JSON.stringify(json));
   });
 

@@ -11,7 +11,7 @@ import {
   type PassedOver,
 } from '../../../core/restore/choose-set.ts';
 import type { RdsLocation } from '../../../core/restore/other-region.ts';
-import { Manifest } from '../../../core/sets/manifest.ts';
+import type { Manifest } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { findSnapshotsRestorableInLocation } from '../../../vault/copies/usable-copy.ts';
 import {

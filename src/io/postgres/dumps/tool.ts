@@ -101,7 +101,11 @@ export async function queryVersionViaCommand(
   const program = await startVersionCommand(tool, connection, options);
   program.stdin.end();
   const answer = Promise.all([text(program.stdout), program.ended]);
-  const [stdout, end] = await waitForAnswer(answer, GREETING_MINUTES, connection).finally(program.stop);
-  if (end.status !== 0 || !/\d/.test(stdout)) throw createToolError(`${tool} --version`, end, connection);
-  return extractVersion(stdout);
+  try {
+    const [stdout, end] = await waitForAnswer(answer, GREETING_MINUTES, connection);
+    if (end.status !== 0 || !/\d/.test(stdout)) throw createToolError(`${tool} --version`, end, connection);
+    return extractVersion(stdout);
+  } finally {
+    await program.stop();
+  }
 }

@@ -40,7 +40,11 @@ export async function buildTableLockedError(
   let unknown = 'its holder was not found, and may have ended';
   try {
     const session = await connect();
-    rows = await session.queryRows(HOLDERS).finally(session.close);
+    try {
+      rows = await session.queryRows(HOLDERS);
+    } finally {
+      await session.close();
+    }
   } catch (error) {
     unknown = `its holder cannot be read: ${getErrorMessage(error)}`;
   }

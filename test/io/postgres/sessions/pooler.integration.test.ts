@@ -66,7 +66,7 @@ describeWithPgBouncer('before a pooler', () => {
       for (const more of [{}, behind()]) {
         const session = await openSession(parseConnection({ url: server.url('postgres'), ...more }), options);
         await session.run('SET lock_timeout = 1');
-        await expect(session.queryRows('SELECT FROM "public"."offsets"').finally(session.close)).rejects.toMatchObject({
+        await expect(session.queryRows('SELECT FROM "public"."offsets"')).rejects.toMatchObject({
           name: 'TableLocked',
           message: expect.stringMatching(
             new RegExp(
@@ -75,6 +75,7 @@ describeWithPgBouncer('before a pooler', () => {
           ),
           remedy: expect.stringContaining(`pg_terminate_backend(${pid})`),
         });
+        await session.close();
       }
     } finally {
       await holder.query('ROLLBACK; DROP TABLE other, offsets');
@@ -84,10 +85,11 @@ describeWithPgBouncer('before a pooler', () => {
 
   test('a statement without an answer is given up', async () => {
     const session = await openSession(parseConnection({ url: server.url('postgres') }), options, 0.001);
-    await expect(session.run('SELECT pg_sleep(30)').finally(session.close)).rejects.toMatchObject({
+    await expect(session.run('SELECT pg_sleep(30)')).rejects.toMatchObject({
       name: 'DatabaseUnavailable',
       message: expect.stringContaining('no answer for'),
     });
+    await session.close();
   });
 
   test('the server itself is none, over TCP, by its socket and behind a command', async () => {
