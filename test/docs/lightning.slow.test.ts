@@ -15,6 +15,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { generateAgeIdentity } from '../../src/io/age.ts';
 import { deriveNodeId } from '../../src/protocols/lightning/secret.ts';
 import { ModelNode } from '../fakes/lightning/node.ts';
 import { readCodeBlocks, startGuide } from '../support/guide.ts';
@@ -207,4 +208,49 @@ test('the secret and the recovery file are backed up, and come back without the 
   await guide.run('rm ledgerhold.yaml signing-key.pem', ...guide.remaining);
   expect(readFileSync(join(guide.home, 'hsm_secret'))).toEqual(secret);
   expect(readFileSync(join(guide.home, 'emergency.recover'))).toEqual(recovery);
+});
+
+/** Installs as the page says, with this command for the replica, and makes one payment of 8. */
+async function replicateOnePayment(replica: string): Promise<void> {
+  const [setUp = '', , name = '', snapshot = ''] = commandsOf('Install');
+  const pin = found(await type('first', setUp), /shop=([0-9a-f]{64})/);
+  const { address } = await startReplica(replica.replace('PIN', pin), 0);
+  addLine('first', await type('first', name.replace('HOST:PORT=PIN', address)));
+  makeDatabase('first');
+  await type('first', snapshot);
+  const node = await startNode('first');
+  await pay(node, 8);
+  node.close();
+}
+
+/** The commands of a section, with a folder for its bucket, and the recipient of the second machine's `identity.txt`. */
+async function readVaultCommands(section: string): Promise<string[]> {
+  const { identity, recipient } = await generateAgeIdentity();
+  mkdirSync(join(folder, 'second'), { recursive: true });
+  writeFileSync(join(folder, 'second/identity.txt'), identity, { mode: 0o600 });
+  return commandsOf(section)
+    .flatMap((block) => block.split('\n'))
+    .map((line) => line.replace(/s3:\/\/\S+/, join(folder, 'vault')).replace('age1…', recipient));
+}
+
+test('the records are shipped and read back, by the same page', async () => {
+  const [ship = '', records = ''] = await readVaultCommands('Keep an off-site copy of the records');
+  await replicateOnePayment(commandsOf('Install')[1] ?? '');
+  await type('second', `${ship} --once`);
+  await type('second', records);
+  using old = new DatabaseSync(join(folder, 'second/old.sqlite3'));
+  expect(old.prepare('SELECT sum(amount) AS paid FROM old_payments').get()).toEqual({ paid: 15 });
+});
+
+test('a node and its replica are lost together, and come back from the vault, by the same page', async () => {
+  const [command = ''] = await readVaultCommands('Replicate without a second machine');
+  const replica = command.replace(/ --listen \S+/, '');
+  await replicateOnePayment(replica);
+  for (const child of running) await stop(child);
+
+  const [setUp = '', , name = ''] = commandsOf('Install');
+  const pin = found(await type('new', setUp), /shop=([0-9a-f]{64})/);
+  const { address } = await startReplica(`${replica.replace('PIN', pin)} --folder empty --identity identity.txt`, 0);
+  await type('new', name.replace('HOST:PORT=PIN', address));
+  expect(await type('new', commandsOf('Restore')[2] ?? '')).toContain('is the newest database of shop: version 42');
 });
