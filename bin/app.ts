@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { App, Validations } from 'aws-cdk-lib';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { createAllStacks } from '../lib/all-stacks.ts';
 import { withConfigFile } from '../lib/read-config.ts';
+import { createAllStacks } from '../lib/stacks/all-stacks.ts';
 import { LedgerholdError } from '../src/core/errors.ts';
 
 const app = new App();

@@ -1,18 +1,18 @@
 import { findAwsProblems } from '../src/config/aws/problems.ts';
 import { getSnapshotRetention, listRdsNodes } from '../src/config/aws/snapshots.ts';
+import { hasRdsSnapshotSources } from '../src/config/aws/watched-nodes.ts';
 import { getRegionIfUsedInNames } from '../src/config/named-region.ts';
 import { groupNodesIntoStacks } from '../src/config/node-groups.ts';
 import { explainAwsUnsupported, NotOnAws } from '../src/config/not-on-aws.ts';
 import type { Config } from '../src/config/schema.ts';
-import { hasRdsSnapshotSources } from '../src/config/watched-nodes.ts';
 import type { LockPolicy } from '../src/core/object-lock.ts';
 import { getAlarmListeners } from './alarms/topics.ts';
 import { getAwsTarget } from './aws-target.ts';
-import { getSecondVaultLocation } from './copies/second-vault-location.ts';
 import { loadEarlierKeyFingerprints } from './earlier-keys.ts';
 import type { GroupBackupProps } from './group-backup.ts';
 import { hasMembersWithAwsAccount } from './members/delivery-stack.ts';
 import { listMissingAwsSectionWarnings, listSnapshotQuotaRemarks, toRemark } from './remarks.ts';
+import { getSecondVaultLocation } from './second-vault-location.ts';
 
 /** The backup props of one group of nodes, without the vault and watchdog, which the first group's backup creates. */
 export type GroupProps = Omit<GroupBackupProps, 'storage' | 'watch'> & { readonly group: number };

@@ -10,7 +10,7 @@
  *     if (delivery !== undefined) new Delivery(stack, 'Delivery', { ...delivery, storage, watch });
  */
 import type { App, Stack } from 'aws-cdk-lib';
-import { createAllStacks } from './all-stacks.ts';
+import { listRequiredParts } from './app/own-app.ts';
 import { getAwsTarget } from './aws-target.ts';
 import { buildBackupProps, type GroupProps } from './backup-props.ts';
 import { ChainBackup as BackupOfChain, type ChainBackupProps } from './chain/backup.ts';
@@ -22,9 +22,9 @@ import type { MemberApiProps } from './members/api.ts';
 import type { DeliveryProps } from './members/delivery.ts';
 import { hasMembersWithAwsAccount } from './members/delivery-stack.ts';
 import { buildMemberApiProps, getMemberAccounts, listDisabledMembers } from './members/list.ts';
-import { listRequiredParts } from './own-app.ts';
 import { withConciseConstructorErrors, withConfigFile } from './read-config.ts';
 import { buildReportsProps, type ReportsProps } from './reports/reports.ts';
+import { createAllStacks } from './stacks/all-stacks.ts';
 
 export type { BackupNode } from '../src/config/backup-nodes.ts';
 export type { VpcPlacement as VpcPlace } from '../src/config/nodes.ts';
@@ -33,7 +33,6 @@ export type { Listeners } from './alarms/topics.ts';
 export { Watch } from './alarms/watch.ts';
 export type { GroupProps } from './backup-props.ts';
 export type { ChainBackupProps } from './chain/backup.ts';
-export { type SecondPlace } from './copies/second-vault-location.ts';
 export { SecondVaultStack } from './copies/second-vault-stack.ts';
 export { Drills, type DrillsProps } from './drills/drills.ts';
 export type { GroupBackupProps as LedgerBackupProps } from './group-backup.ts';
@@ -41,6 +40,7 @@ export { MemberApi, type MemberApiProps } from './members/api.ts';
 export { MemberBucket, type MemberBucketProps } from './members/bucket.ts';
 export { Delivery, type DeliveryProps } from './members/delivery.ts';
 export { Reports, type ReportsProps } from './reports/reports.ts';
+export { type SecondPlace } from './second-vault-location.ts';
 export { Storage } from './storage.ts';
 
 // Only these two constructs can throw config errors from their constructors.

@@ -1,7 +1,7 @@
 import { Annotations, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
+import { markPartAdded, type RequiredPart, warnOfMissingParts } from './app/own-app.ts';
 import { type AwsTarget, addStackOutput, applyTagsAndWarnOfTargetMismatch } from './aws-target.ts';
-import { markPartAdded, type RequiredPart, warnOfMissingParts } from './own-app.ts';
 import { listCaptureVpcEndpoints } from './private-network.ts';
 import type { Remark } from './remarks.ts';
 import { LedgerBackup, type LedgerBackupProps } from './sets/ledger-backup.ts';

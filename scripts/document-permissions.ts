@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { App } from 'aws-cdk-lib';
-import { createAllStacks } from '../lib/all-stacks.ts';
+import { createAllStacks } from '../lib/stacks/all-stacks.ts';
 import { UNBUNDLED } from '../lib/step-lambda.ts';
 import { parseConfig } from '../src/config/parse.ts';
 import { listRolePermissions, mapPathsByLogicalId, type RolePermissions, type Statement } from './role-permissions.ts';

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { WatchedNode } from '../../src/core/alarms/watched-node.ts';
+import { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import { NetworkName } from '../../src/core/names.ts';
 import { defineStep } from '../../src/core/step.ts';
 

@@ -1,6 +1,6 @@
 import type { AwsAlarm } from '../../src/core/alarms/alarms.ts';
 import type { GaugeName } from '../../src/core/alarms/gauges.ts';
-import type { WatchedNode } from '../../src/core/alarms/watched-node.ts';
+import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import type { Finding } from '../../src/core/findings.ts';
 import type { Gauges } from '../../src/core/ports.ts';
 import { isLeaseValid } from '../../src/core/sets/slot.ts';

@@ -1,6 +1,6 @@
 import { awsAlarms } from '../../src/core/alarms/alarms.ts';
-import type { WatchedNode } from '../../src/core/alarms/watched-node.ts';
 import { toAssessment } from '../../src/core/checks/results.ts';
+import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import { LedgerholdError } from '../../src/core/errors.ts';
 import type { Assessment } from '../../src/core/findings.ts';
 import type { LogFields } from '../../src/core/ports.ts';

@@ -1,4 +1,4 @@
-import type { WatchedNode } from '../../src/core/alarms/watched-node.ts';
+import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import type { Gauges, Journal } from '../../src/core/ports.ts';
 import { listReplicationConcerns, type Replicated } from '../../src/core/replication/posture.ts';
 import { detectRdsReplication, type RdsReplicationInfo } from '../../src/core/replication/rds-replication.ts';

@@ -5,7 +5,7 @@ import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
 import { buildVaultReport } from '../../src/vault/reports/build.ts';
-import { sealReport, storeReport } from '../../src/vault/reports/files.ts';
+import { sealReport, storeReport } from '../../src/vault/verify/report-files.ts';
 import type { writeReport } from './contract.ts';
 
 export interface ReportPorts {

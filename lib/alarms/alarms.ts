@@ -25,7 +25,7 @@ import {
   getRunbookPath,
   RPO_FACTOR,
 } from '../../src/core/alarms/alarms.ts';
-import type { WatchedNode } from '../../src/core/alarms/watched-node.ts';
+import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import { getAlarmName } from '../../src/core/deployed-names.ts';
 import type { NetworkName, NodeName } from '../../src/core/names.ts';
 import { DAY_SECONDS } from '../../src/core/time/schedule.ts';

@@ -24,7 +24,7 @@ import {
   RPO_FACTOR,
 } from '../../src/core/alarms/alarms.ts';
 import { GAUGES, type GaugeName, NAMESPACE } from '../../src/core/alarms/gauges.ts';
-import type { WatchedNode } from '../../src/core/alarms/watched-node.ts';
+import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import { getDashboardName } from '../../src/core/deployed-names.ts';
 import { LAG_SECONDS } from '../../src/core/members/alarms.ts';
 import type { NetworkName } from '../../src/core/names.ts';

@@ -3,7 +3,7 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import type { Construct } from 'constructs';
 import { watchdog } from '../../lambdas/watchdog/contract.ts';
-import type { WatchedNode } from '../../src/core/alarms/watched-node.ts';
+import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import { type SnapshotKind, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
 import { addRolePermission } from '../grants.ts';
 import { createScheduleRole } from '../schedule-starts.ts';

@@ -1,16 +1,16 @@
 import { CfnOutput, Stack } from 'aws-cdk-lib';
 import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import type { WatchedNode } from '../../src/core/alarms/watched-node.ts';
 import { ChainSettings, TICK_SECONDS } from '../../src/core/chain/settings.ts';
+import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import { getChainMachineName, getDeliveryDispatchMachineName } from '../../src/core/deployed-names.ts';
 import { ComponentName, type NetworkName } from '../../src/core/names.ts';
 import { DAY_SECONDS } from '../../src/core/time/schedule.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
+import { markPartAdded } from '../app/own-app.ts';
 import { type AwsTarget, addStackOutput, applyTagsAndWarnOfTargetMismatch } from '../aws-target.ts';
 import { buildStateMachineArn } from '../machine-arn.ts';
-import { markPartAdded } from '../own-app.ts';
 import { listChainVpcEndpoints } from '../private-network.ts';
 import { Schedules } from '../sets/schedules.ts';
 import type { Storage } from '../storage.ts';

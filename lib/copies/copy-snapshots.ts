@@ -10,10 +10,10 @@ import {
 } from '../../src/core/deployed-names.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
 import { addRolePermission } from '../grants.ts';
+import type { SecondPlace } from '../second-vault-location.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import { allowSecondVaultAccess } from './copy-vault.ts';
-import type { SecondPlace } from './second-vault-location.ts';
 
 /**
  * Copies snapshots to the second vault. Only this role may share snapshots. It can neither take nor delete any, and in

@@ -5,9 +5,9 @@ import { copyVault } from '../../lambdas/copy-vault/contract.ts';
 import { getSecondVaultRoleName } from '../../src/core/deployed-names.ts';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { addRolePermission, type Grant } from '../grants.ts';
+import type { SecondPlace } from '../second-vault-location.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
-import type { SecondPlace } from './second-vault-location.ts';
 
 /** Copies the vault to the second vault. Only this role may read artifacts, and it can write only to that bucket. */
 export class CopyVault extends StepLambda<typeof copyVault> {

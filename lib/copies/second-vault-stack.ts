@@ -14,10 +14,10 @@ import {
 import { NetworkStack } from '../network-stack.ts';
 import { admitReportRole } from '../reports/second-vault.ts';
 import { createOrImportRetainedKey } from '../retained-key.ts';
+import { getSecondVaultLocation, type SecondPlace } from '../second-vault-location.ts';
 import { createVaultBucket, importRetainedBucket } from '../vault-bucket.ts';
 import { COPY_RECORDS_PATTERN } from './copy-snapshots.ts';
 import { PruneCopies } from './prune-copies.ts';
-import { getSecondVaultLocation, type SecondPlace } from './second-vault-location.ts';
 import { createSnapshotCopyRole, type SnapshotOrigin } from './snapshot-keeper.ts';
 
 /** A role that writes here from the first vault's account. Named in policy conditions, so it need not exist yet. */

@@ -2,10 +2,10 @@ import { CfnOutput } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
 import { scheduleHourlyExecution } from '../schedule-starts.ts';
+import type { SecondPlace } from '../second-vault-location.ts';
 import type { Storage } from '../storage.ts';
 import { CopySnapshots } from './copy-snapshots.ts';
 import { CopyVault } from './copy-vault.ts';
-import type { SecondPlace } from './second-vault-location.ts';
 import { SecondVaultWorkflow } from './second-vault-workflow.ts';
 
 export interface SecondVaultProps {

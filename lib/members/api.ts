@@ -18,10 +18,10 @@ import { type ApiList, type ChainDefaults, memberApi } from '../../lambdas/membe
 import { getDeliveryDispatchMachineName } from '../../src/core/deployed-names.ts';
 import { ROUTES, type Route } from '../../src/core/members/api.ts';
 import type { MemberAccounts } from '../../src/core/members/list.ts';
+import { markPartAdded } from '../app/own-app.ts';
 import { type AwsTarget, applyTagsAndWarnOfTargetMismatch } from '../aws-target.ts';
 import { addRolePermission } from '../grants.ts';
 import { buildStateMachineArn } from '../machine-arn.ts';
-import { markPartAdded } from '../own-app.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 

@@ -4,8 +4,8 @@ import type { Key } from 'aws-cdk-lib/aws-kms';
 import type { Bucket } from 'aws-cdk-lib/aws-s3';
 import { getReportRoleName } from '../../src/core/deployed-names.ts';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
-import type { SecondPlace } from '../copies/second-vault-location.ts';
 import { addRolePermission } from '../grants.ts';
+import type { SecondPlace } from '../second-vault-location.ts';
 import { BACKUP_DOCUMENTS } from './reads.ts';
 
 /** The first account's half of the permission to read the second vault's documents. */

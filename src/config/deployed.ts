@@ -3,7 +3,7 @@ import { type Dimension, GAUGES } from '../core/alarms/gauges.ts';
 import type { Deployed } from '../core/cost/cost.ts';
 import type { CaptureSource } from '../core/snapshots/capture-sources.ts';
 import { listCaptureSecretArns } from '../core/snapshots/capture-sources.ts';
-import { getDrilledNodes } from './drilled-nodes.ts';
+import { getDrilledNodes } from './aws/drilled-nodes.ts';
 import { groupNodesIntoStacks, type NodeGroup } from './node-groups.ts';
 import { isChainNode } from './order.ts';
 import type { Config } from './schema.ts';

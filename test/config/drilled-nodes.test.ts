@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { getDrilledNodes } from '../../src/config/drilled-nodes.ts';
+import { getDrilledNodes } from '../../src/config/aws/drilled-nodes.ts';
 import { Config } from '../../src/config/schema.ts';
 
 const node = (name: string, source: object, more: object = {}) => ({

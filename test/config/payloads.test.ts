@@ -58,7 +58,7 @@ describe('the payloads beside a chain', () => {
     protocol: canton
     components: { participant: { postgres: { url: "postgres://p@127.0.0.1/p" } } }`,
       },
-      'this name is used for the sets',
+      'this name is used for the backups',
     ],
   ])('are refused with %s', (_, given, message) => {
     expect(() => config(given)).toThrow(ConfigInvalid);

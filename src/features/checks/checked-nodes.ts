@@ -1,4 +1,5 @@
 import { stat } from 'node:fs/promises';
+import { toEnabledWatchedNodes } from '../../config/aws/watched-nodes.ts';
 import { getBackupNodes } from '../../config/backup-nodes.ts';
 import { getCaptureSources } from '../../config/capture-sources.ts';
 import { getIntervalSeconds } from '../../config/every.ts';
@@ -7,7 +8,6 @@ import type { AnyNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
 import { getRestoreAgeLimit } from '../../config/restore-policy.ts';
-import { toEnabledWatchedNodes } from '../../config/watched-nodes.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { EthereumNode } from '../../protocols/ethereum/schema.ts';
 import type { SetNode } from '../../protocols/node-schema.ts';

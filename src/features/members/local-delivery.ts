@@ -7,9 +7,9 @@ import type { Deliverable } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
-import { compareLog, getNodeLogs, isBehindOrForked, VaultOutdated } from '../../vault/copies/compare-logs.ts';
 import { listVaultSubfolderNames } from '../../vault/manifests.ts';
 import { recheckMemberIfDiskReturned } from '../../vault/members/check.ts';
+import { compareLog, getNodeLogs, isBehindOrForked, VaultOutdated } from '../../vault/members/compare-logs.ts';
 import {
   type DeliverOptions,
   type DeliverPorts,

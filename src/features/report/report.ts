@@ -8,7 +8,7 @@ import { createCalendar } from '../../core/time/calendar.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { initOrAssertVaultNetwork } from '../../vault/format.ts';
 import { buildVaultReport } from '../../vault/reports/build.ts';
-import { REPORT_EXTENSIONS, sealReport, storeReport } from '../../vault/reports/files.ts';
+import { REPORT_EXTENSIONS, sealReport, storeReport } from '../../vault/verify/report-files.ts';
 import { openSigner } from '../shared/config.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { FileNotWritten, writeNewFile } from '../shared/new-file.ts';

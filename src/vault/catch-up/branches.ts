@@ -5,10 +5,10 @@ import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
 import { createSeqRange, mapConcurrent } from '../concurrency.ts';
-import { isAsSigned, listFolderNames, toLog } from '../copies/compare-logs.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { FORKS_PREFIX, getEndorsementKey, getPublicKeyObjectKey, getSignatureKey } from '../layout.ts';
 import type { ManifestLog } from '../manifest-log.ts';
+import { isAsSigned, listFolderNames, toLog } from '../members/compare-logs.ts';
 import { findNewestNumber } from '../numbered.ts';
 import { checkTrustedSignature, UNKNOWN_SIGNER_REMEDY } from '../trust.ts';
 

@@ -11,7 +11,6 @@ import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import { hashObject, listCitedObjects } from '../copies/cited-objects.ts';
-import { listFolderNames, toLog } from '../copies/compare-logs.ts';
 import { type Document, putDocumentIfAbsent, putSigned, readDocument } from '../documents.ts';
 import {
   FORKS_PREFIX,
@@ -22,6 +21,7 @@ import {
   getTombstoneKey,
   parseKeyNumber,
 } from '../layout.ts';
+import { listFolderNames, toLog } from '../members/compare-logs.ts';
 import { recordRollbackIfPositionFell } from '../rollbacks.ts';
 import { checkTrustedSignature, storeSignerPublicKey, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';

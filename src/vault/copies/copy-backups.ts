@@ -15,9 +15,9 @@ import {
   parseKeyNumber,
 } from '../layout.ts';
 import { type ManifestLog, SETS } from '../manifest-log.ts';
+import type { LogComparison } from '../members/compare-logs.ts';
 import { readRetentionSummary } from '../sets/summary.ts';
 import { type CitedObject, hashObject, listCitedObjects } from './cited-objects.ts';
-import type { LogComparison } from './compare-logs.ts';
 import {
   assertCopiesMatch,
   type CopyContext,

@@ -8,7 +8,6 @@ import {
   parseKeyNumber,
   REPORTS_PREFIX,
 } from '../layout.ts';
-import { findNewestNumber } from '../numbered.ts';
 import {
   compareLog,
   getNodeLogs,
@@ -18,7 +17,8 @@ import {
   listMemberLogs,
   toLog,
   VaultOutdated,
-} from './compare-logs.ts';
+} from '../members/compare-logs.ts';
+import { findNewestNumber } from '../numbered.ts';
 import { type BackupCopyContext, copyChainBackups, copySetBackups, copyUnderPrefix } from './copy-backups.ts';
 import { CopiesDiffer, CopyDamaged, CopyRefused, copyObjectOrMarkDamaged, type LargeCopy } from './copy-object.ts';
 

@@ -4,8 +4,14 @@ import { HISTORY } from '../chain/history.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import { FORMAT_KEY, getTombstoneKey } from '../layout.ts';
 import { readSealedManifest, SETS } from '../manifest-log.ts';
+import {
+  compareLog,
+  getNodeLogs,
+  isBehindOrForked,
+  type LogComparison,
+  VaultOutdated,
+} from '../members/compare-logs.ts';
 import { type CitedObject, hashObject, listCitedObjects } from './cited-objects.ts';
-import { compareLog, getNodeLogs, isBehindOrForked, type LogComparison, VaultOutdated } from './compare-logs.ts';
 import { CopiesDiffer, CopyDamaged } from './copy-object.ts';
 
 export type SecondVaultState =

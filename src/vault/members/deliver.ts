@@ -12,9 +12,9 @@ import {
   MemberActRefused,
   type MemberFault,
 } from '../../core/members/members.ts';
-import { VaultOutdated } from '../copies/compare-logs.ts';
 import { getChainManifestKey } from '../layout.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
+import { VaultOutdated } from './compare-logs.ts';
 import { readDeliveredState } from './deliveries.ts';
 import { type DeliverySessionPorts, MemberDeliverySession } from './delivery-session.ts';
 import { type DeliverBounds, deliverChains } from './delivery-walk.ts';

@@ -5,11 +5,11 @@ import type { MemberFault } from '../../core/members/members.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { HISTORY } from '../chain/history.ts';
-import { VaultOutdated } from '../copies/compare-logs.ts';
 import type { Document } from '../documents.ts';
 import { type DestinationMarker, getChainManifestKey, getDestinationMarkerKey } from '../layout.ts';
 import { readSealedManifest } from '../manifest-log.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
+import { VaultOutdated } from './compare-logs.ts';
 import {
   assertManifestUnchanged,
   type DeliveryUnit,

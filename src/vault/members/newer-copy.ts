@@ -4,10 +4,10 @@ import type { Member, MemberFault } from '../../core/members/members.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
-import { VaultOutdated } from '../copies/compare-logs.ts';
 import { NotADocument, parseCanonicalDocument } from '../documents.ts';
 import { getChainManifestKey, getPublicKeyObjectKey, getSignatureKey } from '../layout.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
+import { VaultOutdated } from './compare-logs.ts';
 import { readDeliveredState } from './deliveries.ts';
 import { type MemberDeliverySession, readStreamUntilSizeLimit } from './delivery-session.ts';
 

@@ -20,7 +20,6 @@ import {
   verifyReceiptsAndReadBacksOfMembers,
   verifyRegistryOfUndeliveredMembers,
 } from '../members/verify-deliveries.ts';
-import { verifyStoredReports } from '../reports/files.ts';
 import { listSetObjectSizes, verifyLogOfKeptAndNamedSets } from '../sets/open-log.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import { type SetVerification, verifySetReceiptsOrderAndPositions } from '../sets/verify-set.ts';
@@ -31,6 +30,7 @@ import { type CheckpointBaseline, type LogEntry, readOrAddFinding, verifyManifes
 import { verifySize } from '../verify-size.ts';
 import { type Limit, listSkippedChecks, listUnverifiableClaims, type Unread } from './limits.ts';
 import { verifyMembersSinceCheckpoint } from './members-since.ts';
+import { verifyStoredReports } from './report-files.ts';
 import { verifyArtifactWithoutDecrypting, verifyReceiptRolesOwnersAndSizes } from './verify-artifacts.ts';
 import {
   noteSuccessorAndUntrustedSigners,

@@ -4,7 +4,7 @@ import { Template } from 'aws-cdk-lib/assertions';
 import { ChainStack, createBackupStacks } from '../../../lib/backup-stacks.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
-import { WatchedNode } from '../../../src/core/alarms/watched-node.ts';
+import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import { updateChainSettings } from '../../../src/vault/chain/settings.ts';
 import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/state.ts';

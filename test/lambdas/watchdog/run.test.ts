@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { type WatchdogPorts } from '../../../lambdas/watchdog/ports.ts';
 import { run } from '../../../lambdas/watchdog/run.ts';
-import { WatchedNode } from '../../../src/core/alarms/watched-node.ts';
+import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
 import { buildSnapshotId } from '../../../src/core/deployed-names.ts';
 import { NetworkName, NodeName, Sha256 } from '../../../src/core/names.ts';
 import type { Gauges, Journal } from '../../../src/core/ports.ts';

@@ -15,7 +15,7 @@ import { createS3Vault } from '../../../src/aws/s3/vault.ts';
 import { fetchSecretVersionOrFault } from '../../../src/aws/secret-states.ts';
 import { readSnapshotInventory } from '../../../src/aws/snapshots/inventory.ts';
 import { fetchHighestSnapshotQuotaPercent } from '../../../src/aws/snapshots/quotas.ts';
-import { WatchedNode } from '../../../src/core/alarms/watched-node.ts';
+import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { createCachedRetainedSetsReader } from '../../../src/vault/rotation/retained-sets.ts';

@@ -4,12 +4,12 @@ import { createKeyInspector, findKeyUnusableReason } from '../../../src/aws/key-
 import { inspectSecret } from '../../../src/aws/secret-states.ts';
 import { readSnapshotInventory } from '../../../src/aws/snapshots/inventory.ts';
 import { fetchHighestSnapshotQuotaPercent } from '../../../src/aws/snapshots/quotas.ts';
+import { toEnabledWatchedNodes } from '../../../src/config/aws/watched-nodes.ts';
 import { getBackupNodes } from '../../../src/config/backup-nodes.ts';
 import { getCaptureSources } from '../../../src/config/capture-sources.ts';
 import { getInitialChainSettings, getIntervalSeconds } from '../../../src/config/every.ts';
 import { isChainNode } from '../../../src/config/order.ts';
-import { toEnabledWatchedNodes } from '../../../src/config/watched-nodes.ts';
-import { WatchedNode } from '../../../src/core/alarms/watched-node.ts';
+import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
 import type { LogFields } from '../../../src/core/ports.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { createCachedRetainedSetsReader } from '../../../src/vault/rotation/retained-sets.ts';

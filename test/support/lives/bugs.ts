@@ -4,7 +4,7 @@ import { pingIfAllIsWell } from '../../../src/features/serve/monitor.ts';
 import { createSnapshotExistenceVerifier } from '../../../src/features/verify/snapshots.ts';
 import { getLossSeconds } from '../../../src/vault/checks/inspect.ts';
 import { withTimeLimit } from '../../../src/vault/checks/run.ts';
-import { compareLog } from '../../../src/vault/copies/compare-logs.ts';
+import { compareLog } from '../../../src/vault/members/compare-logs.ts';
 import { detectSignedManifestOnlyAtMember } from '../../../src/vault/members/newer-copy.ts';
 import { acceptOpenRollbacks, recordRollbackIfPositionFell } from '../../../src/vault/rollbacks.ts';
 import { readActiveHolds } from '../../../src/vault/sets/holds.ts';

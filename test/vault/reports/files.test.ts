@@ -4,8 +4,13 @@ import { BACKUP_DOCUMENTS, REPORT_READS } from '../../../lib/reports/reads.ts';
 import { formatReportHtml } from '../../../src/core/report/html.ts';
 import type { Report } from '../../../src/core/report/report.ts';
 import { verifySignature } from '../../../src/io/signatures.ts';
-import { type ReportFiles, sealReport, storeReport, verifyReportFiles } from '../../../src/vault/reports/files.ts';
 import { isVaultKey } from '../../../src/vault/uncited.ts';
+import {
+  type ReportFiles,
+  sealReport,
+  storeReport,
+  verifyReportFiles,
+} from '../../../src/vault/verify/report-files.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import type { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createGoodDay, type ReportWorld, WITH_CHAIN } from '../../support/reports/world.ts';

@@ -1,4 +1,4 @@
-import { getDrilledNodes } from '../../../config/drilled-nodes.ts';
+import { getDrilledNodes } from '../../../config/aws/drilled-nodes.ts';
 import { isSetNode } from '../../../config/order.ts';
 import { toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import type { AccountCheck } from '../check.ts';

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { getDrilledNodes } from '../../../config/drilled-nodes.ts';
+import { getDrilledNodes } from '../../../config/aws/drilled-nodes.ts';
 import { getDrillMachineName } from '../../../core/deployed-names.ts';
 import { buildExecutionName, type Executions } from '../../../core/executions.ts';
 import { formatSetId } from '../../../core/names.ts';

@@ -1,6 +1,6 @@
 import * as z from 'zod';
+import { getDrilledNodes } from '../../../config/aws/drilled-nodes.ts';
 import { countDeployedResources } from '../../../config/deployed.ts';
-import { getDrilledNodes } from '../../../config/drilled-nodes.ts';
 import { isSecondVaultCopiedOnAws, runsOnAws } from '../../../config/from-aws.ts';
 import type { EthereumNode, SetNode } from '../../../config/nodes.ts';
 import type { Config } from '../../../config/schema.ts';

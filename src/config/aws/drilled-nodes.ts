@@ -1,7 +1,7 @@
-import type { NodeName } from '../core/names.ts';
-import { getCaptureSources } from './capture-sources.ts';
-import { isSetNode } from './order.ts';
-import type { Config } from './schema.ts';
+import type { NodeName } from '../../core/names.ts';
+import { getCaptureSources } from '../capture-sources.ts';
+import { isSetNode } from '../order.ts';
+import type { Config } from '../schema.ts';
 
 /** A node that AWS drills: one with databases that are captured as snapshots, or with files that drills may open. */
 export interface DrilledNode {

@@ -1,4 +1,4 @@
-import type { Config } from '../../src/config/schema.ts';
+import type { Config } from '../src/config/schema.ts';
 
 /** Where the second vault is on AWS. */
 export interface SecondPlace {

@@ -1,8 +1,8 @@
-import type { WatchedNode } from '../core/alarms/watched-node.ts';
-import { getIdentitiesSecretName } from '../core/deployed-names.ts';
-import { getComponentSecretName } from '../core/sets/identities-secret.ts';
-import { type CaptureSources, listCaptureSecretArns } from '../core/snapshots/capture-sources.ts';
-import type { BackupNode } from './backup-nodes.ts';
+import type { WatchedNode } from '../../core/checks/watched-node.ts';
+import { getIdentitiesSecretName } from '../../core/deployed-names.ts';
+import { getComponentSecretName } from '../../core/sets/identities-secret.ts';
+import { type CaptureSources, listCaptureSecretArns } from '../../core/snapshots/capture-sources.ts';
+import type { BackupNode } from '../backup-nodes.ts';
 
 /** What the watchdog must know about scheduled nodes. */
 export const toEnabledWatchedNodes = (

@@ -1,9 +1,9 @@
 import type { App, Stack } from 'aws-cdk-lib';
-import type { Config } from '../src/config/schema.ts';
-import { createBackupStacks } from './backup-stacks.ts';
-import { createSecondVaultStack } from './copies/second-vault-stack.ts';
-import { createMemberApiStack } from './members/api-stack.ts';
-import { createReportsStack } from './reports/stack.ts';
+import type { Config } from '../../src/config/schema.ts';
+import { createBackupStacks } from '../backup-stacks.ts';
+import { createSecondVaultStack } from '../copies/second-vault-stack.ts';
+import { createMemberApiStack } from '../members/api-stack.ts';
+import { createReportsStack } from '../reports/stack.ts';
 
 /** Every stack of a config, for this repository's app and for `createStacks` of `ledgerhold/cdk`. */
 export function createAllStacks(app: App, config: Config): Stack[] {

@@ -1,10 +1,10 @@
 import { Annotations, Aspects } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { getDrilledNodes } from '../src/config/drilled-nodes.ts';
-import { groupNodesIntoStacks } from '../src/config/node-groups.ts';
-import { isChainNode } from '../src/config/order.ts';
-import type { Config } from '../src/config/schema.ts';
-import type { Storage } from './storage.ts';
+import { getDrilledNodes } from '../../src/config/aws/drilled-nodes.ts';
+import { groupNodesIntoStacks } from '../../src/config/node-groups.ts';
+import { isChainNode } from '../../src/config/order.ts';
+import type { Config } from '../../src/config/schema.ts';
+import type { Storage } from '../storage.ts';
 
 /** A construct that a config needs beside its first `LedgerBackup`. */
 export interface RequiredPart {

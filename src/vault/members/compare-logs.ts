@@ -14,9 +14,9 @@ import {
   getReadBacksPrefix,
   getSignatureKey,
 } from '../layout.ts';
-import { readMemberVersions } from '../members/members.ts';
 import { findNewestNumber } from '../numbered.ts';
 import { readOrAddFinding } from '../verify-log.ts';
+import { readMemberVersions } from './members.ts';
 
 /** Another copy has records that this vault lacks, as after the vault came back from an older image. */
 export const VaultOutdated = defineError('VaultOutdated', 'violation', (copyUrl: string, key: string) => [
