@@ -38,12 +38,12 @@ export async function renderCliReference(): Promise<string> {
 
 function renderCommandSection(command: Command, mark: string): string[] {
   const rows = [
-    ...command.registeredArguments.map((argument) => [`\`${argument.name()}\``, argument.description]),
+    ...command.registeredArguments.map((argument) => [`\`${argument.name()}\``, escapeTags(argument.description)]),
     ...buildOptionRows(command),
   ];
   const usage = command.registeredArguments.map((argument) => {
     const word = `${argument.name()}${argument.variadic ? '…' : ''}`;
-    return argument.required ? ` <${word}>` : ` [${word}]`;
+    return argument.required ? ` &lt;${word}>` : ` [${word}]`;
   });
   return [
     `${mark} ${getCommandPath(command)}${usage.join('')}`,
@@ -61,11 +61,14 @@ const buildOptionRows = (command: Command): string[][] =>
     .map(({ flags, description, defaultValue, defaultValueDescription, argChoices }) => [
       `\`${flags}\``,
       [
-        description,
+        escapeTags(description),
         ...(argChoices === undefined ? [] : [`one of ${argChoices.join(', ')}`]),
         ...(defaultValue === undefined ? [] : [`default \`${defaultValueDescription ?? defaultValue}\``]),
       ].join('; '),
     ]);
+
+/** Markdown would hide a placeholder such as `<node>` outside code, as an unknown tag. */
+const escapeTags = (text: string): string => text.replaceAll(/(`[^`]*`)|</g, (_, code?: string) => code ?? '&lt;');
 
 const renderTable = (head: readonly string[], rows: readonly (readonly string[])[]): string[] =>
   [head, head.map(() => '---'), ...rows].map(

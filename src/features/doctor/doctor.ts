@@ -45,6 +45,9 @@ export interface DoctorReport {
 /** `doctor` is run to find out why something hangs, so it waits for the errors of the nodes' own time limits. */
 const CHECK_TIMEOUT_SECONDS = 300;
 
+/** Only a check that takes this long is announced. */
+const SLOW_CHECK_MS = 1000;
+
 const CONFIG_CHECK: CheckInfo = { id: 'config', title: 'config', needs: 'config' };
 
 /**
@@ -59,18 +62,19 @@ export async function runDoctor(ctx: Context, request: DoctorRequest = {}): Prom
   };
   // The only change that `doctor` makes: such a node cannot wait.
   const restarts = await restartNodesAndReopenGates(ctx, ctx.clock);
-  let announced = '';
-  const run = await createCheckRunner(ctx, {
+  let announcement: NodeJS.Timeout | undefined;
+  const runChecks = createCheckRunner(ctx, {
     reach: Object.keys(NEEDS) as Need[],
     nodes: named,
     includesDisabled: named !== undefined,
     timeoutSeconds: CHECK_TIMEOUT_SECONDS,
     keys,
     onCheck: ({ title }) => {
-      if (title !== announced) ctx.report({ type: 'progress', message: `checking ${title}` });
-      announced = title;
+      clearTimeout(announcement);
+      announcement = setTimeout(() => ctx.report({ type: 'progress', message: `checking ${title}` }), SLOW_CHECK_MS);
     },
-  })();
+  });
+  const run = await runChecks().finally(() => clearTimeout(announcement));
   const disabled = run.recovery.filter(
     ({ node, nextRunAt }) => !named && nextRunAt === undefined && ctx.config.nodes.some(({ name }) => name === node),
   );

@@ -177,7 +177,11 @@ const lastRunCheck: VaultCheck = {
     if (lease?.state !== 'failed' || lease.error === undefined) return [];
     const { sealedAt } = (await inspector.readBackups(node)).newest ?? {};
     if (sealedAt !== undefined && !isInFuture(sealedAt, inspector.now) && sealedAt > new Date(lease.at)) return [];
-    const { name, message, remedy = formatBackupRemedy(node.name) } = lease.error;
+    const {
+      name,
+      message,
+      remedy = `Find the cause with \`ledgerhold doctor --node ${node.name}\`, then run \`ledgerhold backup --node ${node.name}\`.`,
+    } = lease.error;
     // Only a warning, because the cause may be mended by now. A run that a person stopped raises no alarm.
     const finding = toWarnFinding(`${node.name}: the run of ${lease.slot} failed: ${name}: ${message}`, remedy);
     if (name === 'Interrupted') return [finding];

@@ -1,19 +1,16 @@
 import { expect, test } from '@jest/globals';
 import { runDoctor, runPreDeployChecks } from '../../../src/features/doctor/doctor.ts';
 import { DoctorJson, toDoctorJson } from '../../../src/features/doctor/json.ts';
-import type { ProgressEvent } from '../../../src/features/shared/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
 
 const folder = useStatusFolder();
 const DISABLED_NODE = SET_NODE.replace('every: 4 hours', 'enabled: false');
 
-test('warnings leave the report healthy, and each check is announced', async () => {
-  const events: ProgressEvent[] = [];
-  const report = await runDoctor(await folder.load([DISABLED_NODE], { events }));
+test('warnings leave the report healthy', async () => {
+  const report = await runDoctor(await folder.load([DISABLED_NODE]));
   expect(report).toMatchObject({ status: 'HEALTHY', problemKinds: [] });
   expect(report.checks[0]?.findings.map(({ level }) => level)).toEqual(['ok', 'warn']);
-  expect(events).toContainEqual({ type: 'progress', message: 'checking vault' });
   assertMatchesSchema(DoctorJson, toDoctorJson(report));
 });
 
