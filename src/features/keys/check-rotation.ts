@@ -12,7 +12,7 @@ import { readSeenKeysIfTrusted } from '../../vault/rotation/seen-keys.ts';
 import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
 import { verifyVault } from '../../vault/verify/verify.ts';
 import type { Context } from '../shared/context.ts';
-import { openVault, openWritableVault } from '../shared/vaults.ts';
+import { openJanitor, openVault, openWritableVault } from '../shared/vaults.ts';
 import type { Blocker } from './blocker.ts';
 import {
   checkRdsSnapshots,
@@ -144,7 +144,8 @@ async function openAndSyncSecondVault(ctx: Context, node: SetNode, vault: Vault)
   }
   const second = await openVault(location, ctx.path);
   try {
-    await copyMissingVaultObjects(vault, await openWritableVault(location, ctx.path), { signal: ctx.signal });
+    const janitor = location.folder === undefined ? undefined : await openJanitor(location, ctx.path);
+    await copyMissingVaultObjects(vault, await openWritableVault(location, ctx.path), { signal: ctx.signal, janitor });
     return { vault: second };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;

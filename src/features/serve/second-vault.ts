@@ -10,7 +10,7 @@ import { listVaultSubfolderNames } from '../../vault/manifests.ts';
 import { selectNamedOrEnabledNodes } from '../shared/config.ts';
 import { createStateStore } from '../shared/state.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { openVault, openWritableVault } from '../shared/vaults.ts';
+import { openJanitor, openVault, openWritableVault } from '../shared/vaults.ts';
 import type { ServeContext } from './context.ts';
 import { expireBackupsInSecondVault } from './retention.ts';
 import type { SlotSteps } from './slot-work.ts';
@@ -69,8 +69,11 @@ async function copyAndExpire(
     total.objects += 1;
     total.bytes += size;
   };
+  // This machine should not have permission to delete from a second bucket.
+  const janitor = location.folder === undefined ? undefined : await openJanitor(location, ctx.path);
+  const options = { signal, onObject, janitor };
   const copy = (to: Vault, only: readonly string[] | undefined) =>
-    copyMissingVaultObjects(ctx.vault, to, { signal, onObject, ...(only ? { nodes: only } : { recheck: 'bytes' }) });
+    copyMissingVaultObjects(ctx.vault, to, { ...options, ...(only ? { nodes: only } : { recheck: 'bytes' }) });
   const expire = (only?: readonly string[]) => expireBackupsInSecondVault(ctx, second, location, signal, only);
   const lines: string[] = [];
   for (let isCopied = false; !isCopied; ) {

@@ -1,7 +1,7 @@
 import type * as z from 'zod';
 import type { ChainManifest } from '../../core/chain/chain.ts';
 import { type Manifest, Tombstone } from '../../core/sets/manifest.ts';
-import type { StoredObject, Vault } from '../../core/vault.ts';
+import type { StoredObject, Vault, VaultJanitor } from '../../core/vault.ts';
 import { verifySignature } from '../../io/signatures.ts';
 import { HISTORY } from '../chain/history.ts';
 import { createSeqRange, mapLazilyInGrowingBatches } from '../concurrency.ts';
@@ -17,6 +17,7 @@ import {
 import { type ManifestLog, SETS } from '../manifest-log.ts';
 import type { LogComparison } from '../members/compare-logs.ts';
 import { readRetentionSummary } from '../sets/summary.ts';
+import { readOrAddFinding } from '../verify-log.ts';
 import { type CitedObject, hashObject, listCitedObjects } from './cited-objects.ts';
 import {
   assertCopiesMatch,
@@ -30,11 +31,13 @@ export interface BackupCopyContext extends CopyContext {
   readonly recheck: 'sizes' | 'bytes' | undefined;
   /** Keys in `to` whose bytes have changed. */
   readonly damagedCopies: Set<string>;
+  readonly janitor: Pick<VaultJanitor, 'remove'> | undefined;
 }
 
 /** Copies a node's new backups and tombstones, and compares the backups that are kept. */
 export async function copySetBackups(context: BackupCopyContext, node: string, heads: LogComparison): Promise<void> {
   if (heads.ours === 0) return;
+  if (heads.ours > heads.theirs) await removeLeftoverTombstone(context, node, heads.theirs + 1);
   const isExpiredThere = await loadExpiryTest(context, node);
   // The newest copied backup is always visited: its lease may have ended after it was copied.
   const isDue = (seq: number) => context.recheck !== undefined || seq >= heads.theirs || !isExpiredThere(seq);
@@ -70,6 +73,22 @@ export async function copySetBackups(context: BackupCopyContext, node: string, h
     await copySignedDocument(pass, postponed, false);
     postponed = undefined;
   }
+}
+
+/** An interrupted copy may have left a tombstone for a number that an older vault has since given to another backup. */
+async function removeLeftoverTombstone(context: BackupCopyContext, node: string, seq: number): Promise<void> {
+  const key = getTombstoneKey(node, seq);
+  const tombstone = await readOrAddFinding([], key, () => readDocument(context.to, key, Tombstone));
+  if (tombstone === undefined) return;
+  const digest = await hashObject(context.from, SETS.getKey(node, seq));
+  if (digest !== undefined && digest !== tombstone.value.manifest) await removeLeftover(context, key);
+}
+
+/** Without a janitor, reports the object as damaged and resolves to false. */
+async function removeLeftover({ janitor, damagedCopies }: BackupCopyContext, key: string): Promise<boolean> {
+  if (janitor === undefined) damagedCopies.add(key);
+  else await janitor.remove(key);
+  return janitor !== undefined;
 }
 
 /** How many of a chain's copied runs are compared at each copy. */
@@ -148,18 +167,31 @@ async function copyCitedObjects<M extends Manifest | ChainManifest>(
   { value }: Document<M>,
   isExpired: boolean,
 ): Promise<string[]> {
-  const { node, seq } = value;
+  const { node, seq, slot } = value;
+  const isFirstCitedHere = (key: string) =>
+    seq > pass.heads.theirs && (!key.includes('/pieces/') || key.includes(`/${slot}/`));
   const copiedManifest = seq <= pass.heads.theirs ? await pass.findCopy(log.getKey(node, seq)) : undefined;
   const absent: string[] = [];
   for (const cited of await listCitedObjects(pass.from, value, isExpired)) {
     pass.signal.throwIfAborted();
     if (pass.visited.has(cited.key)) continue;
     const copy = await pass.findCopy(cited.key);
-    if (copy !== undefined) await compareCopy(pass, cited, copy, copiedManifest);
+    const isThere = copy !== undefined && !(isFirstCitedHere(cited.key) && (await removeIfLeftover(pass, cited, copy)));
+    if (isThere) await compareCopy(pass, cited, copy, copiedManifest);
     else if (!(await copyObjectOrMarkDamaged(pass, { size: 0, ...cited }, cited.sha256))) absent.push(cited.key);
     if (cited.key.includes('/pieces/') && absent.at(-1) !== cited.key) pass.visited.add(cited.key);
   }
   return absent;
+}
+
+/**
+ * A file that arrived without its manifest may be of another backup: a vault that comes back from an older image uses
+ * the same keys again, often for files of the same size. Resolves to true if the key is free now.
+ */
+async function removeIfLeftover(pass: Pass, cited: CitedObject, copy: StoredObject): Promise<boolean> {
+  const readsBytes = copy.size < (pass.large?.atLeast ?? Infinity);
+  if (!(await hasChanged(pass.to, cited, copy, readsBytes, pass.signal))) return false;
+  return removeLeftover(pass, cited.key);
 }
 
 async function compareCopy(pass: Pass, cited: CitedObject, copy: StoredObject, manifest: StoredObject | undefined) {

@@ -1,4 +1,4 @@
-import type { Vault } from '../../core/vault.ts';
+import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import {
   FORKS_PREFIX,
@@ -30,6 +30,8 @@ interface CopyOptions {
   readonly onObject?: (key: string, size: number) => void;
   /** How to copy large objects. Default: through this process, like all others. */
   readonly large?: LargeCopy;
+  /** Removes from `to` what an interrupted copy of another backup has left in the way. Without it, that is damage. */
+  readonly janitor?: Pick<VaultJanitor, 'remove'> | undefined;
   /** Copies only these nodes, and the members' records if one is a chain. Default: all. */
   readonly nodes?: readonly string[];
   /**
@@ -62,7 +64,7 @@ export async function copyMissingVaultObjects(from: Vault, to: Vault, options: C
     total.bytes += size;
     options.onObject?.(key, size);
   };
-  const { signal = AbortSignal.any([]), large } = options;
+  const { signal = AbortSignal.any([]), large, janitor } = options;
   const [ownFormat, format] = await Promise.all([from.get(FORMAT_KEY), to.get(FORMAT_KEY)]);
   if (format !== undefined && ownFormat !== undefined && Buffer.compare(format, ownFormat) !== 0)
     throw new CopiesDiffer(FORMAT_KEY, from, to);
@@ -74,7 +76,7 @@ export async function copyMissingVaultObjects(from: Vault, to: Vault, options: C
   const listKeys = (state: LogComparison['state']) => all.filter((each) => each.state === state).map(({ key }) => key);
   const damage = { damaged: new Set(listKeys('vault-damaged')), damagedCopies: new Set(listKeys('copy-damaged')) };
   const recheck = options.recheck ?? (format === undefined ? 'sizes' : undefined);
-  const context: BackupCopyContext = { from, to, signal, onObject, large, recheck, ...damage };
+  const context: BackupCopyContext = { from, to, signal, onObject, large, janitor, recheck, ...damage };
   for (const prefix of ['format', 'keys/', 'ledgers/', REPORTS_PREFIX]) await copyUnderPrefix(context, prefix);
   for (const { node, sets, chain, lightning } of nodes) {
     await copySetBackups(context, node, sets);
