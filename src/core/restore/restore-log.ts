@@ -15,7 +15,10 @@ export const RestoreEntry = z.strictObject({
   act: z.enum(['approved', 'restored', 'undone', 'fits', 'begun', 'ended', 'moved']),
   /** SHA-256 of the plan in canonical form. */
   plan: Sha256,
-  /** The restored set and its manifest's digest. For a point-in-time restore or a failover: the newest set, if any. */
+  /**
+   * The restored set and its manifest's digest. For a point-in-time restore or a failover: the newest set, if any.
+   * Absent if `catch-up` has left that set in a fork.
+   */
   set: z.string().optional(),
   manifest: Sha256.optional(),
   at: Instant,
@@ -48,7 +51,8 @@ export const RestoreEntry = z.strictObject({
 export type RestoreEntry = z.infer<typeof RestoreEntry>;
 
 /** Describes what was restored, when and by whom. */
-export function describeRestoreEntry({ act, set, at, by, databases = [] }: RestoreEntry): string {
+export function describeRestoreEntry(entry: RestoreEntry): string {
+  const { act, set = 'a backup that was set aside', at, by, databases = [] } = entry;
   if (act === 'undone') return `no longer from ${set}: undone at ${at}, by ${by}`;
   const [to] = databases.flatMap((each) => each.to ?? []).toSorted((a, b) => Date.parse(a) - Date.parse(b));
   const isStandby = databases.some(({ position }) => position !== undefined);

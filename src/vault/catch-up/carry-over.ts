@@ -14,6 +14,7 @@ import { hashObject, listCitedObjects } from '../copies/cited-objects.ts';
 import { type Document, putDocumentIfAbsent, putSigned, readDocument } from '../documents.ts';
 import {
   FORKS_PREFIX,
+  getChainManifestKey,
   getLeasesPrefix,
   getManifestKey,
   getManifestsPrefix,
@@ -141,6 +142,9 @@ interface NodeRecord {
   readonly n: number;
   readonly signer?: string;
   readonly previous?: string | null;
+  readonly node?: string;
+  readonly seq?: number;
+  readonly set?: string | undefined;
   readonly manifest?: string | undefined;
 }
 
@@ -166,21 +170,35 @@ async function appendRecords(
   for (const document of await readLog(vault, `${fork}/${prefix}`, schema)) {
     const { value } = document;
     if (value.signer !== undefined && !(await isTrusted(ports, document, value.signer))) continue;
-    const move = moves.find(({ was }) => was.sha256 === value.manifest);
-    if (move !== undefined && move.now === undefined) continue;
+    const content = await updateCitation(vault, value, moves);
+    if (content === undefined) continue;
     const last = current.at(-1);
     const record = {
-      ...value,
+      ...content,
       n: (last?.n ?? 0) + 1,
       ...('previous' in value && { previous: last ? digestOf(last) : null }),
       ...('signer' in value && { signer: await storeSignerPublicKey(vault, signer) }),
-      ...(move?.now && citeBackup(value, move.now)),
     };
     if (current.some((each) => toContent(each) === toContent(record))) continue;
     const key = toLog(prefix).keyOf(record.n);
     await ('signer' in value ? putSigned(vault, signer, key, record) : putDocumentIfAbsent(vault, key, record));
     current.push(record);
   }
+}
+
+/**
+ * Makes a record cite its backup's new number. If that backup stays in the fork, a rollback stays with it. A restore
+ * has still happened, and counts as one from an unknown backup.
+ */
+async function updateCitation(vault: Vault, record: NodeRecord, moves: readonly Move[]) {
+  const { set, manifest, ...uncited } = record;
+  if (manifest === undefined) return record;
+  const now = moves.find(({ was }) => was.sha256 === manifest)?.now;
+  if (now !== undefined) return { ...record, ...citeBackup(record, now) };
+  const { node = '', seq = Number(set?.split('/')[1]) } = record;
+  for (const getKey of seq > 0 ? [getManifestKey, getChainManifestKey] : [])
+    if ((await hashObject(vault, getKey(node, seq))) === manifest) return record;
+  return 'seq' in record ? undefined : uncited;
 }
 
 const citeBackup = (record: NodeRecord, manifest: Manifest) => ({

@@ -1,13 +1,17 @@
 import { describe, expect, test } from '@jest/globals';
+import { NetworkName, NodeName, toInstant } from '../../../src/core/names.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
 import type { Vault } from '../../../src/core/vault.ts';
+import { sha256 } from '../../../src/io/digest.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { applyCatchUp } from '../../../src/vault/catch-up/apply.ts';
 import { carryOverForks } from '../../../src/vault/catch-up/carry-over.ts';
 import { planCatchUp } from '../../../src/vault/catch-up/plan.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { inspectSecondVault } from '../../../src/vault/copies/inspect-copy.ts';
+import { getManifestKey } from '../../../src/vault/layout.ts';
 import { readAllSetsOrThrow } from '../../../src/vault/manifests.ts';
+import { appendRestoreEntry, findNewestRestoreOrUndo } from '../../../src/vault/restores.ts';
 import { readOpenRollbacks } from '../../../src/vault/rollbacks.ts';
 import { applyRetention, planRetention } from '../../../src/vault/sets/retain.ts';
 import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
@@ -124,6 +128,62 @@ describe('an older vault', () => {
     expect(sets.map(({ expired }) => expired)).toEqual([true, true, false, false, false]);
     expect(await listDays(vault)).toEqual([1, 2, 3, 5, 6]);
     await expectBothSound(vault, second);
+  });
+
+  test.each([
+    ['follows the copy’s', [4], 2, 'toy-1/4'],
+    ['has expired', [4, 5], 1, undefined],
+    ['stays in the fork', [3.5], 2, undefined],
+  ])('keeps the record of a restore from its own backup that %s', async (_, own, kept, set) => {
+    const { vault, second } = await createOlderVault();
+    await backUp(vault, own);
+    const at = toInstant(day(6));
+    await appendRestoreEntry(vault, keys.signer, {
+      network: NetworkName.parse('toy-net'),
+      node: NodeName.parse('toy-1'),
+      act: 'restored',
+      plan: sha256(Buffer.from('plan')),
+      set: 'toy-1/2',
+      manifest: sha256(vault.objects.get(getManifestKey('toy-1', 2)) ?? Buffer.alloc(0)),
+      at,
+      user: 'ada',
+      by: 'ada',
+    });
+    await keepLast(vault, kept);
+    await catchUp(vault, second);
+    const restore = await findNewestRestoreOrUndo(vault, 'toy-1');
+    expect([restore?.at, restore?.set]).toEqual([at, set]);
+    await expectBothSound(vault, second);
+  });
+
+  describe('whose lost backup reached the second vault without its manifest', () => {
+    /** Both branches have a second backup, for the same slot. */
+    async function createInterruptedCopy({ isExpired = false } = {}) {
+      const first = new MemoryVault();
+      await backUp(first, [1]);
+      const vault = clone(first);
+      const second = clone(first);
+      await backUp(first, isExpired ? [2, 3] : [2]);
+      if (isExpired) await keepLast(first, 1);
+      const putOnce: Vault['putOnce'] = (key, body) =>
+        key === getManifestKey('toy-1', 2) ? Promise.reject(new Error('killed')) : second.putOnce(key, body);
+      const mortal: MemoryVault = Object.assign(Object.create(second), { putOnce });
+      await expect(copyMissingVaultObjects(first, mortal)).rejects.toThrow('killed');
+      await backUp(vault, [2.5]);
+      return { vault, second };
+    }
+
+    test.each([false, true])('replaces what is left of it there (expired: %s)', async (isExpired) => {
+      const { vault, second } = await createInterruptedCopy({ isExpired });
+      await copyMissingVaultObjects(vault, second, { janitor: second });
+      expect(await verify(second)).toMatchObject({ status: 'proven', sets: [{}, { expired: false }] });
+      expect((await plan(new MemoryVault(), second))?.damage).toEqual([]);
+    });
+
+    test('reports these files if it may not remove them', async () => {
+      const { vault, second } = await createInterruptedCopy();
+      await expect(copyMissingVaultObjects(vault, second)).rejects.toMatchObject({ name: 'CopyDamaged' });
+    });
   });
 
   test('keeps the copy’s newest backup if the node came back from the same image', async () => {
