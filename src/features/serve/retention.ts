@@ -8,6 +8,7 @@ import type { VolumeJanitor } from '../../core/sets/volumes.ts';
 import type { SnapshotJanitor } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
 import { refillReserveFile, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
+import { assertCatchUpFinished } from '../../vault/catch-up/carry-over.ts';
 import { expireDamagedSetsToo } from '../../vault/sets/expire-damaged.ts';
 import {
   applyRetention,
@@ -49,6 +50,7 @@ export async function prepareNodeRetention(
   const { config } = ctx;
   const named = requireNamedOrOnlyNode(config, node);
   const keep = isSetNode(named) ? getNodeRetention(config, named) : {};
+  await assertCatchUpFinished(ctx.vault, node);
   const first = {
     vault: ctx.vault,
     location: config.vault,

@@ -24,6 +24,7 @@ import {
 } from '../layout.ts';
 import { listFolderNames, toLog } from '../members/compare-logs.ts';
 import { recordRollbackIfPositionFell } from '../rollbacks.ts';
+import { RetentionRefused } from '../sets/retain.ts';
 import { checkTrustedSignature, storeSignerPublicKey, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import { copyWithinVault } from './apply.ts';
@@ -51,10 +52,7 @@ export interface CarriedBackup {
 export async function carryOverForks(ports: CarryOverPorts): Promise<CarriedBackup[]> {
   const { vault } = ports;
   const carried: CarriedBackup[] = [];
-  for (const id of await listFolderNames(vault, 'forks')) {
-    const fork = `${FORKS_PREFIX}${id}`;
-    const marker = `${fork}/canary/carried-over.json`;
-    if ((await vault.stat(marker)) !== undefined) continue;
+  for (const fork of await listUnfinishedForks(vault)) {
     const moves: Move[] = [];
     for (const node of await listFolderNames(vault, `${fork}/sets`))
       moves.push(...(await planMoves(ports, fork, node)));
@@ -64,9 +62,30 @@ export async function carryOverForks(ports: CarryOverPorts): Promise<CarriedBack
         await appendRecords(ports, fork, `${folder}/${node}/`, schema, moves);
     }
     for (const move of moves) carried.push(await sealAgain(ports, fork, move));
-    await vault.putOnce(marker, Buffer.from('{}'));
+    await vault.putOnce(getMarkerKey(fork), Buffer.from('{}'));
   }
   return carried;
+}
+
+const getMarkerKey = (fork: string): string => `${fork}/canary/carried-over.json`;
+
+async function listUnfinishedForks(vault: Vault): Promise<string[]> {
+  const forks = (await listFolderNames(vault, 'forks')).map((id) => `${FORKS_PREFIX}${id}`);
+  const markers = await mapConcurrent(forks, (fork) => vault.stat(getMarkerKey(fork)));
+  return forks.filter((_, index) => markers[index] === undefined);
+}
+
+/**
+ * Until a fork is carried over, retention does not see its rollbacks, and would take the files of its backups for those
+ * of failed runs. Rejects with `RetentionRefused`.
+ */
+export async function assertCatchUpFinished(vault: Vault, node: string): Promise<void> {
+  const [fork] = await listUnfinishedForks(vault);
+  if (fork === undefined) return;
+  throw new RetentionRefused(
+    `nothing of ${node} expires, because the catch-up that made ${fork} has not finished`,
+    'Stop `serve`, and run `ledgerhold catch-up` again.',
+  );
 }
 
 interface Move {

@@ -5,7 +5,7 @@ import type { Vault } from '../../../src/core/vault.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { applyCatchUp } from '../../../src/vault/catch-up/apply.ts';
-import { carryOverForks } from '../../../src/vault/catch-up/carry-over.ts';
+import { assertCatchUpFinished, carryOverForks } from '../../../src/vault/catch-up/carry-over.ts';
 import { planCatchUp } from '../../../src/vault/catch-up/plan.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { inspectSecondVault } from '../../../src/vault/copies/inspect-copy.ts';
@@ -209,6 +209,16 @@ describe('an older vault', () => {
       await catchUp(vault, second);
       expect([allowed, await listDays(vault), (await verify(vault)).status]).toEqual([allowed, [1, 2, 3, 4], 'proven']);
     }
+  });
+
+  test('refuses retention until an interrupted catch-up has finished', async () => {
+    const { vault, second } = await createOlderVault();
+    await backUp(vault, [4]);
+    const planned = await plan(vault, second);
+    if (planned) await applyCatchUp(planned, second, { vault, janitor: vault, clock, signal, onObject() {} });
+    await expect(assertCatchUpFinished(vault, 'toy-1')).rejects.toMatchObject({ name: 'RetentionRefused' });
+    await catchUp(vault, second);
+    await expect(assertCatchUpFinished(vault, 'toy-1')).resolves.toBeUndefined();
   });
 
   test('does not go back to the branch that it has left', async () => {
