@@ -215,6 +215,9 @@ async function updateCitation(vault: Vault, record: NodeRecord, moves: readonly 
   const now = moves.find(({ was }) => was.sha256 === manifest)?.now;
   if (now !== undefined) return { ...record, ...citeBackup(record, now) };
   const { node = '', seq = Number(set?.split('/')[1]) } = record;
+  // The copy has let the kept backup expire for a newer one. Later backups are compared with that one.
+  const isOpenRollback = 'seq' in record && !('acceptedBy' in record);
+  if (isOpenRollback && (await vault.stat(getTombstoneKey(node, seq))) !== undefined) return undefined;
   for (const getKey of seq > 0 ? [getManifestKey, getChainManifestKey] : [])
     if ((await hashObject(vault, getKey(node, seq))) === manifest) return record;
   return 'seq' in record ? undefined : uncited;

@@ -1,6 +1,8 @@
+import { Rollback } from '../../core/sets/rollback.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import { NODE_RECORD_FOLDERS } from '../copies/copy-vault.ts';
+import { readDocument } from '../documents.ts';
 import {
   FORKS_PREFIX,
   getLeasesPrefix,
@@ -95,7 +97,10 @@ async function planFolder(
   const conflicts = await listConflicts(vault, copy, own, other);
   if (top === 'lightning' && conflicts.length > 0) throw createLightningForkError(copy, conflicts);
   const citing = CITES_MANIFESTS.test(folder) ? await listCitingKeys(vault, own, replaced) : [];
-  const dependent = isOfMember && forkedMembers.has(name) ? ownKeys.filter((key) => !otherKeys.has(key)) : [];
+  const ownOnly = ownKeys.filter((key) => !otherKeys.has(key));
+  if (top === 'rollbacks' && replaced.some(({ value }) => value.node === name && 'components' in value))
+    citing.push(...(await listExpiredRollbacks(vault, copy, ownOnly)));
+  const dependent = isOfMember && forkedMembers.has(name) ? ownOnly : [];
   const tombstones = replaced.map(({ value }) => getTombstoneKey(value.node, value.seq));
   const numbers = new Set(
     [...conflicts, ...citing, ...dependent, ...tombstones.filter((key) => getFolder(key) === folder)].flatMap(
@@ -148,6 +153,15 @@ async function listCitingKeys(vault: Vault, own: readonly StoredObject[], manife
     return manifests.some(({ sha256 }) => text.includes(sha256)) ? [key] : [];
   });
   return citing.flat();
+}
+
+/** The vault's rollbacks whose kept backup has expired in the copy. */
+async function listExpiredRollbacks(vault: Vault, copy: Vault, keys: readonly string[]): Promise<string[]> {
+  const expired = await mapConcurrent(keys, async (key) => {
+    const rollback = (await readDocument(vault, key, Rollback))?.value;
+    return rollback && (await copy.stat(getTombstoneKey(rollback.node, rollback.seq))) ? [key] : [];
+  });
+  return expired.flat();
 }
 
 const createLightningForkError = ({ url }: Vault, [key]: readonly string[]) =>

@@ -167,6 +167,10 @@ export function watchGoodCopies(world: World, { isCatchUp = false } = {}): () =>
       if (!world.hasData(second, backup) && !(hasExpired && hasNewerData(world, backup)) && !isCatchUp)
         world.fail(GOOD_COPY, `the second vault has lost ${backup.id}`);
     }
+    // The copy's history wins: it has replaced such a backup with a newer one.
+    for (const backup of isCatchUp ? world.held : [])
+      if (world.hasManifest(second, backup) && second.has(getTombstoneKey(backup.node, backup.seq)))
+        world.held.delete(backup);
     noteFalls(world, known);
     for (const backup of own.filter((each) => !isCatchUp && !world.hasData(vault, each))) {
       if (world.held.has(backup))

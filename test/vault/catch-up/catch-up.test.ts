@@ -194,6 +194,19 @@ describe('an older vault', () => {
     expect(await readOpenRollbacks(vault, 'toy-1')).toMatchObject([{ seq: 4 }]);
   });
 
+  test('keeps the copy’s newest backup in place of one from before a rollback that has expired there', async () => {
+    const vault = new MemoryVault();
+    const ahead = { ...healthy, ledger: buildReading('ledger', 'end', 207) };
+    await backUp(vault, [1], ahead);
+    const second = clone(vault);
+    await backUp(second, [2], ahead);
+    await keepLast(second, 1);
+    await backUp(vault, [3]);
+    expect(await readOpenRollbacks(vault, 'toy-1')).toMatchObject([{ seq: 1 }]);
+    await catchUp(vault, second);
+    expect(await readOpenRollbacks(vault, 'toy-1')).toMatchObject([{ seq: 2 }]);
+  });
+
   test('finishes a catch-up that was interrupted at any write', async () => {
     const { vault: forked, second } = await createOlderVault();
     await backUp(forked, [3.5, 4]);
