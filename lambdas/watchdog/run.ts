@@ -110,7 +110,7 @@ async function watchNode(
 function logAssessment(journal: Journal, { recovery, findings, notChecked }: Assessment): void {
   for (const { node, restorable, backup = '' } of recovery) journal.note('recovery', { node, restorable, backup });
   for (const { id, subject, severity, code = '', alarm = '', message, remedy = '' } of findings)
-    journal.note('found', { node: subject, check: id, level: severity, code, alarm, text: message, remedy });
+    journal.note('found', { node: subject, check: id, severity, code, alarm, text: message, remedy });
   for (const { id, subject = '', reason } of notChecked)
     journal.note('not checked', { node: subject, check: id, reason });
 }

@@ -144,8 +144,10 @@ describe('the project that `cdk init` writes, with the package as it is publishe
     const out = join(folder, 'cdk.out');
     const assets = readdirSync(out).filter((name) => name.startsWith('asset.') && !name.includes('.zip'));
     const ours = assets.filter((name) => readdirSync(join(out, name)).includes('index.mjs'));
-    // Drills are in a stack that only our own app makes.
-    const exported = readdirSync(join(root, 'dist/lambdas')).filter((name) => !name.startsWith('drill-'));
+    // This app has no drills, no reports, and not the second account's stack.
+    const exported = readdirSync(join(root, 'dist/lambdas')).filter(
+      (name) => !/^(drill-|write-report|prune-copies)/.test(name),
+    );
     expect(ours).toHaveLength(exported.length);
     // The one member lies beside the code of those that go by the list.
     expect(ours.filter((name) => readdirSync(join(out, name)).includes('list.json'))).toHaveLength(3);

@@ -136,8 +136,10 @@ describeWithEmulator('ministack', 'an alarm, followed through its runbook in a d
     const KeyId = watched.watched['ENVELOPE_KEY'] ?? '';
     await network.kms.send(new ScheduleKeyDeletionCommand({ KeyId, PendingWindowInDays: 7 }));
     expect(await raisedNow()).toEqual(['KEY_ENDANGERED']);
-    const seen = await follow('KEY_ENDANGERED', { KEY_ARN: /"key":"(arn:[^"]+)"/ });
-    expect(seen).toMatch(new RegExp(`"key":"${KeyId}","backups":"[^"]+","why":"PendingDeletion, due \\d{4}-`));
+    const seen = await follow('KEY_ENDANGERED', { KEY_ARN: /the KMS key (arn:\S+)/ });
+    expect(seen).toMatch(
+      new RegExp(`${KeyId} is in danger \\(PendingDeletion, due \\d{4}-.*: synchronizer-1/\\S+ cannot be restored`),
+    );
     expect(seen).toMatch(new RegExp(`^${KeyId}\\s+PendingDeletion\\s+\\d+`, 'm'));
     expect(seen).toMatch(/"eventName": ?"ScheduleKeyDeletion"/);
     await network.kms.send(new CancelKeyDeletionCommand({ KeyId }));
@@ -148,8 +150,8 @@ describeWithEmulator('ministack', 'an alarm, followed through its runbook in a d
   test('IDENTITY_UNREADABLE leads to the secret, since when it is being deleted, and by whom', async () => {
     await watched.aws('secretsmanager', 'delete-secret', '--secret-id', secret, '--recovery-window-in-days', '7');
     expect(await raisedNow()).toEqual(['validator-1_IDENTITY_UNREADABLE']);
-    const seen = await follow('IDENTITY_UNREADABLE', { SECRET: /"secret":"([^"]+)"/ }, 'validator-1');
-    expect(seen).toContain(`"secret":"${secret}","why":"it is being deleted since 2`);
+    const seen = await follow('IDENTITY_UNREADABLE', { SECRET: /the secret (\S+): / }, 'validator-1');
+    expect(seen).toContain(`the secret ${secret}: it is being deleted since 2`);
     expect(seen).toContain('validator-client');
     expect(seen).toContain('AWSCURRENT');
     expect(seen).toMatch(/"eventName": ?"DeleteSecret"/);
@@ -180,7 +182,9 @@ describeWithEmulator('ministack', 'an alarm, followed through its runbook in a d
     await network.rds.send(new DeleteDBSnapshotCommand({ DBSnapshotIdentifier }));
     expect(await raised()).toContain('synchronizer-1_SET_DAMAGED');
     const seen = await follow('SET_DAMAGED');
-    expect(seen).toMatch(new RegExp(`"set":${await head()},"code":"SNAPSHOT_MISSING",.*${DBSnapshotIdentifier}`));
+    expect(seen).toMatch(
+      new RegExp(`"code":"SNAPSHOT_MISSING",.*synchronizer-1/${await head()}: .*${DBSnapshotIdentifier}`),
+    );
     expect(seen).toMatch(/"eventName": ?"DeleteDBSnapshot"/);
   });
 });
