@@ -154,8 +154,8 @@ describe('a backup that is killed', () => {
   ])('%s leaves a replica that the next command starts', async (_when, isThere, next) => {
     const gate = 'gate: { close: sh -c "touch closed; sleep 0.5", open: rm closed }\n      stopWithin: 10 seconds';
     await world.configure({ stop: slowly('stopping', 'stop'), start: slowly('starting', 'start'), more: gate });
-    // Nothing of this one is used again, so that there is something to copy.
-    await rm(at('vault/sets/replica/pieces'), { recursive: true, force: true });
+    // Without earlier backups there is something to copy.
+    for (const folder of ['sets', 'leases']) await rm(at(`vault/${folder}`), { recursive: true, force: true });
     const backup = spawn(process.execPath, [PROGRAM, 'backup'], {
       cwd: world.cwd,
       env: { ...world.env },
