@@ -93,6 +93,8 @@ const told = 'catch (e) { return [e.name, e.constructor.name, e.message] }';
 const LARGEST: Readonly<Record<string, number>> = {
   'export-range': 800_000,
   'start-capture': 625_000,
+  // It has the checks of the vault, with the comparison of nodes.
+  watchdog: 675_000,
   // It has the whole verifier and the page, and starts once a day at most.
   'write-report': 650_000,
 };

@@ -297,7 +297,10 @@ const replacedBlocksCheck: VaultCheck = {
     const replaced = await findRecentFinalBlockReplacement(vault, name, now);
     if (replaced === undefined) return [];
     const remedy = `Follow ${getRunbookPath('BLOCKS_REPLACED')}.`;
-    return [{ ...toFailFinding(describeReplacedFinalBlocks(replaced), remedy), code: replaced.set }];
+    // Only a warning, because it lasts a day whatever a person does.
+    return [
+      { ...toWarnFinding(describeReplacedFinalBlocks(replaced), remedy), alarm: 'BLOCKS_REPLACED', code: replaced.set },
+    ];
   },
 };
 

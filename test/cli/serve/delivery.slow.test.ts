@@ -106,7 +106,7 @@ test('a damaged chain is told, and keeps nobody from being told who is suspended
   await rename(join(world.cwd, 'bank-b'), join(world.cwd, 'away'));
   now = new Date('2026-11-09T00:00:30Z');
   const { stderr } = await world.cli('serve', '--once');
-  expect(stderr).toContain('the progress of members with consortium is unknown: ');
+  expect(stderr).toContain('consortium: SET_DAMAGED raised: ');
   expect(stderr).toContain('bank-b: MEMBER_SUSPENDED raised: NO_SUCH_FOLDER');
   const listed = await world.cli('members', 'list');
   expect(listed.json()).toMatchObject({ code: 'DAMAGED', members: [{ state: 'active' }, { state: 'suspended' }] });

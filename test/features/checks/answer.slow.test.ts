@@ -65,7 +65,7 @@ test('a chain cannot be restored without a file of an old run', async () => {
   await (await backUpChain(site)).grow(12);
   expect(await ask()).toMatchObject({ exit: 0, restorable: 'yes', backup: 'consortium/2' });
   await rm(await findVaultFile(site, /-block-0*4-\d+.*\.rlp(\.gz|\.zst)?$/));
-  expect(await ask()).toMatchObject({ exit: 1, restorable: 'no', reason: expect.stringContaining('block 4') });
+  expect(await ask()).toMatchObject({ exit: 1, restorable: 'no', reason: expect.stringContaining('block-4-7') });
 });
 
 test('`plan`, `doctor` and `status` go by a chain’s schedule in the vault', async () => {

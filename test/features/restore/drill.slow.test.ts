@@ -83,7 +83,9 @@ describeWithPostgres('a restore test', () => {
   test('leaves signed records that verify proves, however many record at once', async () => {
     const { vault } = await copied('recorded');
     const result = await drillSet('validator-1', 1, { ...options(), vault });
-    const keys = await Promise.all([1, 2, 3].map(() => recordDrill(vault, world.keys.signer, result)));
+    const keys = await Promise.all(
+      [1, 2, 3].map((rtoMilliseconds) => recordDrill(vault, world.keys.signer, { ...result, rtoMilliseconds })),
+    );
     expect(keys.sort()).toEqual([1, 2, 3].map((n) => `drills/validator-1/0000000${n}.json`));
     const report = await verifyVault({
       vault,

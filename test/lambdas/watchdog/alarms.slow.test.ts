@@ -90,6 +90,16 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     },
   ],
   [
+    'the newest backup is dated in the future',
+    ['CHECK_FAILED'],
+    async () => {
+      await runToyBackup(
+        { vault: world.vault, keys: world.keys, now: () => new Date('2026-11-02T08:00:00Z') },
+        'ahead',
+      );
+    },
+  ],
+  [
     'nobody begins a slot for 20 minutes',
     ['toy-1_SCHEDULE_SILENT'],
     () => {
@@ -237,7 +247,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
   ],
   [
     'the key that signs is on its way to deletion, so that nothing can be proved',
-    ['KEY_ENDANGERED', 'WATCHDOG_SILENT', 'toy-1_IDENTITY_UNREADABLE', 'toy-1_SCHEDULE_SILENT', ...RPO],
+    ['KEY_ENDANGERED', 'WATCHDOG_SILENT', 'toy-1_IDENTITY_UNREADABLE', ...RPO],
     () => {
       world.account.keys.set(KEYS[0] ?? '', { state: 'PendingDeletion' });
     },

@@ -176,9 +176,17 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
       world.now = new Date('2026-11-08T19:00:00Z');
     },
   ],
-  ['a file that the newest run has stored is gone', ['SET_DAMAGED'], () => remove('block-4-7.rlp')],
-  ['a record of the newest run is gone', ['SET_DAMAGED'], () => remove('records/2026-11-01T08:00:00Z-block-8-9')],
-  ['no manifest is signed by our key', ['chain_RPO_EXCEEDED'], () => remove('.sig')],
+  [
+    'a file that the newest run has stored is gone',
+    ['SET_DAMAGED', 'chain_RPO_EXCEEDED'],
+    () => remove('block-4-7.rlp'),
+  ],
+  [
+    'a record of the newest run is gone',
+    ['SET_DAMAGED', 'chain_RPO_EXCEEDED'],
+    () => remove('records/2026-11-01T08:00:00Z-block-8-9'),
+  ],
+  ['no manifest is signed by our key', ['SET_DAMAGED', 'chain_RPO_EXCEEDED'], () => remove('.sig')],
 ];
 
 describe('the watchdog over a chain', () => {
