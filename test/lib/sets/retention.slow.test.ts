@@ -66,7 +66,7 @@ describe('retention', () => {
     const reads = statements()
       .filter(([id, { Action }]) => id.includes('RetainNodeRole') && [Action].flat().includes('s3:GetObject'))
       .flatMap(([, { Resource }]) => [Resource].flat().map((each) => JSON.stringify(each)));
-    expect(reads).toHaveLength(7);
+    expect(reads).toHaveLength(8);
     expect(reads.filter((arn) => arn.includes('/runs/'))).toEqual([]);
   });
 
