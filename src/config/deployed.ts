@@ -94,7 +94,8 @@ function getOncePerStackAlarms(
 ): MonitoredStack['has'] {
   const has = new Set<AwsRule['each'] | AwsAlarm>(PER_WORKFLOW);
   if (!isFirstStack) return has;
-  for (const each of ['retention', 'RETENTION_FAILED', 'KEY_ENDANGERED', 'CHECK_FAILED', 'WATCHDOG_SILENT'] as const) has.add(each);
+  for (const each of ['retention', 'RETENTION_FAILED', 'KEY_ENDANGERED', 'CHECK_FAILED', 'WATCHDOG_SILENT'] as const)
+    has.add(each);
   if (sources.some((source) => 'rds' in source)) has.add('SNAPSHOT_QUOTA');
   if (aws !== undefined && secondVault?.s3 !== undefined && secondVault.s3.endpoint === undefined)
     has.add('second vault');

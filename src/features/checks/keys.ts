@@ -42,6 +42,7 @@ export const publicKeyCopyCheck: Check = {
     // Any machine can fetch the public key of a KMS key. `signingCheck` reports a key file that cannot be used.
     const signer = keyFile === undefined ? undefined : await openSigner(ctx).catch(() => undefined);
     if (keyFile === undefined || signer === undefined) return [];
+    if ((await findSigningKeyMismatch(ctx, ctx.vault)) !== undefined) return [];
     const copy = checkPublicKeyCopy(await signer.fingerprint(), ctx.publicKeys);
     return [copy, ...(await checkKeyFileIsGitIgnored(ctx.path(keyFile)))];
   },

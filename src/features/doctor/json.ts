@@ -16,9 +16,22 @@ export const DoctorJson = z.object({
   assessment: Assessment.optional(),
 });
 
+/** Checks that were split off keep their earlier id in `findings`, by which programs select them. */
+const RELEASED_CHECK_IDS: Readonly<Record<string, string>> = {
+  'public-key': 'signing',
+  'vault-network': 'vault',
+  takeover: 'old-nodes',
+  positions: 'databases',
+};
+
 export const toDoctorJson = ({ checks, assessment }: DoctorReport): Json<typeof DoctorJson> => ({
   findings: checks.flatMap(({ check: { id }, findings }) =>
-    findings.map(({ level, text, remedy }) => ({ check: id, level, text, ...(remedy !== undefined && { remedy }) })),
+    findings.map(({ level, text, remedy }) => ({
+      check: RELEASED_CHECK_IDS[id] ?? id,
+      level,
+      text,
+      ...(remedy !== undefined && { remedy }),
+    })),
   ),
   ...(assessment && { assessment }),
 });

@@ -62,7 +62,7 @@ export function listUnverifiableClaims(
       'NOTES',
       'what receipts, manifests and tombstones say for people: sources, versions, notes, facts, what was removed',
     ],
-    [sets.length > 0, 'ACTS', 'how restore tests went, who restored, and holds and takeovers, if there are any'],
+    [sets.length > 0, 'ACTS', 'how drills went, who restored, and holds and takeovers, if there are any'],
     [isInSnapshot, 'SNAPSHOTS', 'that the snapshots exist, and their positions: only RDS has them'],
     [isInVolume, 'VOLUMES', 'what snapshots of volumes hold: the vault has only their names. `--deep` looks for them'],
     [chains.length > 0, 'VALIDATORS', 'who the validators are, and what they answered: they have not signed it'],
@@ -91,7 +91,7 @@ export function listSkippedChecks({ trails, sets, chains }: VerifyResults, scope
     [
       isRead && chainFiles && unsealed.length > 0,
       'SEALS',
-      `who committed the blocks of ${unsealed.join(', ')}: for QBFT, IBFT and Clique \`--genesis FILE\` verifies it`,
+      `who committed the blocks of ${unsealed.join(', ')}: for QBFT, IBFT and Clique \`--genesis FILE\` proves it`,
     ],
     [isRead && records > 0, 'RECORDS', `${formatCount(records, 'file')} under ledgers/: \`--all\` reads them`],
     [hasLightning, 'LIGHTNING', 'the entries under lightning/: `lightning ship` checks them'],

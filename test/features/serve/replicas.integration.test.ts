@@ -72,7 +72,7 @@ notify: { command: [tee, -a, notices] }
       spool.add({ version, statements: ['any'] }, 1000);
       expect(await notices()).toHaveLength(1);
     }
-    expect((await ports.assess()).findings[0]?.message).toMatch(
+    expect((await ports.assess()).findings.find(({ id }) => id === 'lightning-replica')?.message).toMatch(
       /only .*alice has the newest changes of alice \(104 B\).* waits at 5\.0 MB$/,
     );
 

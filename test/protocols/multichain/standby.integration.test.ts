@@ -195,7 +195,7 @@ nodes:
       `BOTH CAN SPEND THE SAME ASSETS: ${master.origin} may send, ${standby.origin} may send`,
     );
     standby.answer('pause', 'mining');
-    expect(await status()).toContain(`senders     ${master.origin} may send, ${standby.origin} is paused`);
+    expect(await status()).toContain(`  ${master.origin} may send, ${standby.origin} is paused`);
     await master[Symbol.asyncDispose]();
     expect(await status()).toContain(`${master.origin} cannot be asked, ${standby.origin} is paused`);
     expect((await cli('status', '--json')).json()).toMatchObject({
