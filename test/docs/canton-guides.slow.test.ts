@@ -7,7 +7,11 @@ import { connectPostgres, startPostgresDemoNetwork } from '../support/sets/demo-
 
 async function queryDatabase(url: string, sql: string): Promise<unknown[]> {
   const client = await connectPostgres(url);
-  return (await client.query(sql).finally(() => client.end())).rows;
+  try {
+    return (await client.query(sql)).rows;
+  } finally {
+    await client.end();
+  }
 }
 
 /** Marks each database as newer than its backup. The returned function lists those that still are. */

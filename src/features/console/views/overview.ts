@@ -55,7 +55,7 @@ function addFailedVerifications(assessment: Assessment, verifications: Verificat
   return { ...assessment, needsAttention: true, recovery, findings: [...findings, ...assessment.findings] };
 }
 
-const READS_ANY_VAULT = /^(drill|report|restore plan|backups|show|status|verify)\b/;
+const READS_ANY_VAULT = /^(drill|report|restore plan|sets|show|status|verify)\b/;
 
 /** Adds this console's config, vault and keys to the commands in a text, so that they can be pasted as they are. */
 const completeCommands = (ctx: VaultContext, text: string): string =>
