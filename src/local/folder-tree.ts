@@ -18,6 +18,8 @@ export interface FolderTree {
   readonly settled: Set<string>;
   /** By folder path: the fsync in progress, and the next one, which all callers that arrive meanwhile share. */
   readonly syncs: Map<string, { running: Promise<void>; next: Promise<void> | undefined }>;
+  /** By folder path: the `realpath` under way. The documents of a folder are often read side by side. */
+  readonly lookups: Map<string, Promise<string | undefined>>;
   /** The vault root with symbolic links resolved, as of the last check. Undefined before the first. */
   real: string | undefined;
   /** Rejects if the vault root must not be used. Called before creating the root, and if its real path changes. */
@@ -28,6 +30,7 @@ export const createFolderTree = (path: string, assertRootUsable: FolderTree['gua
   root: resolve(path),
   settled: new Set(),
   syncs: new Map(),
+  lookups: new Map(),
   real: undefined,
   guard: assertRootUsable,
 });
@@ -86,7 +89,9 @@ export function getStatsIfRegularFile(path: string, stats: Stats): Stats | undef
 /** Whether the folder exists. Throws if its path passes through a symbolic link below the root. */
 async function checkFolderExistsRejectingSymlinks(tree: FolderTree, path: string): Promise<boolean> {
   const below = path.slice(tree.root.length);
-  const real = await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, realpath(path));
+  // A lookup under way may have begun before the folder was created, so only its success is shared.
+  const running = tree.lookups.get(path);
+  const real = (running && (await running)) ?? (await lookUpFolder(tree, path));
   if (real !== undefined && tree.real !== undefined && real === tree.real + below) return true;
   await tree.guard();
   tree.real = await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, realpath(tree.root));
@@ -105,4 +110,10 @@ async function ensureDurableFolder(tree: FolderTree, path: string): Promise<void
   }
   await fsyncFolderCoalesced(tree, dirname(path));
   tree.settled.add(path);
+}
+
+function lookUpFolder(tree: FolderTree, path: string): Promise<string | undefined> {
+  const lookup = ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, realpath(path));
+  tree.lookups.set(path, lookup);
+  return lookup.finally(() => tree.lookups.delete(path));
 }

@@ -51,6 +51,9 @@ export interface Alarm {
 /** A set older than this multiple of `every` exceeds the RPO. This gives the next run half a period to finish. */
 export const RPO_FACTOR = 1.5;
 
+/** The loss above which a person is needed. At least a minute, because a run and its checks take seconds themselves. */
+export const getMaxLossSeconds = (everySeconds: number): number => Math.max(60, everySeconds * RPO_FACTOR);
+
 /** The watchdog runs every 5 minutes. */
 const WATCH_SECONDS = 300;
 

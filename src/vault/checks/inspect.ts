@@ -1,4 +1,4 @@
-import { RPO_FACTOR } from '../../core/alarms/alarms.ts';
+import { getMaxLossSeconds } from '../../core/alarms/alarms.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Recovery } from '../../core/findings.ts';
 import type { DrillRecord } from '../../core/sets/drill.ts';
@@ -173,7 +173,7 @@ export function toRecovery(
     ...(lossSeconds !== undefined && { lossSeconds }),
     ...(reason !== undefined && { reason }),
     ...(schedule?.enabled === true && {
-      maxLossSeconds: schedule.everySeconds * RPO_FACTOR + waitSeconds,
+      maxLossSeconds: getMaxLossSeconds(schedule.everySeconds) + waitSeconds,
       nextRunAt: createSchedule(schedule.everySeconds, schedule.timeZone).next(now).toISOString(),
     }),
   };

@@ -1,5 +1,5 @@
 import type { AlarmName } from '../../core/alarms/alarms.ts';
-import { ALARMS, getRunbookPath, RPO_FACTOR } from '../../core/alarms/alarms.ts';
+import { ALARMS, getMaxLossSeconds, getRunbookPath } from '../../core/alarms/alarms.ts';
 import { describeReplacedFinalBlocks } from '../../core/chain/observations.ts';
 import type { CheckFinding, CheckInfo } from '../../core/checks/results.ts';
 import { toFailFinding, toOkFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
@@ -50,7 +50,7 @@ export const restorableCheck: VaultCheck = {
     const { newest, usable, fitting, rejections, doubt, isCatchingUp } = await inspector.readBackups(node);
     const [rejection] = rejections;
     const remedy = formatRejectionRemedy(node, rejection);
-    const limit = schedule?.enabled === true ? schedule.everySeconds * RPO_FACTOR : Number.POSITIVE_INFINITY;
+    const limit = schedule?.enabled === true ? getMaxLossSeconds(schedule.everySeconds) : Number.POSITIVE_INFINITY;
     const isRecent = (at: Date | undefined) =>
       at !== undefined && !isInFuture(at, now) && getAgeSeconds(at, now) <= limit;
     // After a change of its settings, or while it catches up, a chain gets the time that its next run needs.

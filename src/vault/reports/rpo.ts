@@ -1,4 +1,4 @@
-import { RPO_FACTOR } from '../../core/alarms/alarms.ts';
+import { getMaxLossSeconds, RPO_FACTOR } from '../../core/alarms/alarms.ts';
 import { type ChainSettings, getIntervalSeconds, StoredSettings } from '../../core/chain/settings.ts';
 import { toInstant } from '../../core/names.ts';
 import { type LossGap, measureLoss, type Objective } from '../../core/report/loss.ts';
@@ -23,7 +23,7 @@ export async function assessRpo(facts: ReportFacts): Promise<Control> {
 }
 
 const toMaxLoss = (enabled: boolean, everySeconds: number): number | null =>
-  enabled ? everySeconds * RPO_FACTOR * 1000 : null;
+  enabled ? getMaxLossSeconds(everySeconds) * 1000 : null;
 const toChainMaxLoss = (settings: ChainSettings) => toMaxLoss(settings.enabled, getIntervalSeconds(settings));
 const formatDuration = (milliseconds: number): string => formatSeconds(milliseconds / 1000);
 

@@ -38,3 +38,8 @@ test('a chain has its files and the age of its recovery point', async () => {
   expect(result).toMatchObject({ status: 'ON_TIME', chains: [{ files: 2, unfinished: false, rpoSeconds: 3600 }] });
   assertMatchesSchema(StatusJson, toStatusJson(result));
 });
+
+test('a node that is backed up every second may lose a minute', async () => {
+  const { assessment } = await readNetworkStatus(await folder.load([SET_NODE.replace('4 hours', '1 second')]));
+  expect(assessment.recovery).toMatchObject([{ maxLossSeconds: 60 }]);
+});
