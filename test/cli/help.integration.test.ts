@@ -94,7 +94,11 @@ describe.each(['bash', 'zsh', 'fish'] as const)('completion in %s', (shell) => {
     ['ledgerhold completion ', ['bash', 'fish', 'zsh']],
   ])('of "%s"', async (line, expected) => {
     const { stdout: script } = await runCli(['completion', shell], { cwd });
-    const found = execFileSync(shell, [], { input: COMPLETE[shell](script, line), encoding: 'utf8' });
+    // Through `cat`, because fish cannot read a script from the socket that Node gives a child as its input.
+    const found = execFileSync('sh', ['-c', `cat | ${shell}`], {
+      input: COMPLETE[shell](script, line),
+      encoding: 'utf8',
+    });
     expect(found.trim().split('\n').sort()).toEqual(expected);
   });
 });

@@ -17,7 +17,7 @@ export const DoctorJson = z.object({
 });
 
 /** Checks that were split off keep their earlier id in `findings`, by which programs select them. */
-const RELEASED_CHECK_IDS: Readonly<Record<string, string>> = {
+export const RELEASED_CHECK_IDS: Readonly<Record<string, string>> = {
   'public-key': 'signing',
   'vault-network': 'vault',
   takeover: 'old-nodes',

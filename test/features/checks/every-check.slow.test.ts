@@ -6,7 +6,7 @@ import { ALL_CHECKS } from '../../../src/features/checks/registry.ts';
 import { assessBeforeRestore } from '../../../src/features/checks/restore-plan.ts';
 import type { ViewData } from '../../../src/features/console/contract.ts';
 import { openVaultConsole } from '../../../src/features/console/vault-console.ts';
-import { DoctorJson } from '../../../src/features/doctor/json.ts';
+import { DoctorJson, RELEASED_CHECK_IDS } from '../../../src/features/doctor/json.ts';
 import { createServeMetrics } from '../../../src/features/serve/metrics/metrics.ts';
 import { assessAndUpdateAlarms, pingIfAllIsWell } from '../../../src/features/serve/monitor.ts';
 import { prepareServe } from '../../../src/features/serve/ports.ts';
@@ -45,7 +45,8 @@ function expectReported({ findings, notChecked }: Assessment, row: Row, reach: r
 async function expectInDoctor(site: Site, { id, message, doctorOptions = [] }: Row): Promise<string> {
   const { exit, json, stdout, stderr } = await site.cli('doctor', '--json', ...doctorOptions);
   const problems = DoctorJson.parse(json()).findings.filter(({ level }) => level !== 'ok');
-  expect(problems).toContainEqual(expect.objectContaining({ check: id, text: expect.stringMatching(message) }));
+  const check = RELEASED_CHECK_IDS[id] ?? id;
+  expect(problems).toContainEqual(expect.objectContaining({ check, text: expect.stringMatching(message) }));
   expect(exit === 0).toBe(problems.every(({ level }) => level === 'warn'));
   return stdout + stderr;
 }
