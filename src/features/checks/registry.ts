@@ -41,7 +41,7 @@ const hasPostgres = hasComponent(({ postgres }) => postgres !== undefined);
 const hasRds = hasComponent(({ rds, rdsCluster }) => (rds ?? rdsCluster) !== undefined);
 const hasArchive = (node: AnyNode): boolean =>
   isSetNode(node) && Object.keys(node.components).some((name) => findPgBackRestConfig(node.components, name));
-const hasLightningReplica = (node: AnyNode): boolean =>
+export const hasLightningReplica = (node: AnyNode): boolean =>
   isSetNode(node) && getSetLedger(node.protocol).getReplicationFolder?.(node) !== undefined;
 const comparesPositions = (node: AnyNode): boolean => isSetNode(node) && getProtocol(node.protocol).laws.length > 0;
 

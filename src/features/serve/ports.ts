@@ -1,11 +1,9 @@
-import { isSetNode } from '../../config/order.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
-import type { Config } from '../../config/schema.ts';
 import { findSecretReferences, readSecret, SecretMissing } from '../../config/secrets.ts';
 import { pause } from '../../local/timers.ts';
-import { getSetLedger } from '../../protocols/registry.ts';
 import { restartStoppedNodesOrWarn } from '../backup/halted-nodes.ts';
 import { createAssessor } from '../checks/assess.ts';
+import { hasLightningReplica } from '../checks/registry.ts';
 import { openOrInitializeMemberRegistry } from '../members/registry.ts';
 import { openSigner } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
@@ -51,7 +49,7 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
     deliver: serveMembers,
     assess: createServeAssessor(ctx, nodes, recordFailure !== undefined),
     // Lightning payments in flight time out within minutes.
-    ...(hasLightningReplica(ctx.config) && { checkSeconds: 60 }),
+    ...(ctx.config.nodes.some(hasLightningReplica) && { checkSeconds: 60 }),
     ...createDeadMansSwitchPorts(ctx),
   };
   return { nodes, ports };
@@ -71,9 +69,6 @@ function createServeAssessor(ctx: Context, nodes: readonly ServedNode[], isOnce:
     return { ...assessment, findings };
   };
 }
-
-const hasLightningReplica = ({ nodes }: Config): boolean =>
-  nodes.some((node) => isSetNode(node) && getSetLedger(node.protocol).getReplicationFolder?.(node) !== undefined);
 
 /** Warns of missing secrets at the start, not at the first alarm or run that needs them. */
 async function warnOfMissingSecrets(ctx: Context): Promise<void> {
