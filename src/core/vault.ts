@@ -14,6 +14,11 @@ export interface ByteRange {
   readonly end: number;
 }
 
+export interface ReadOptions {
+  /** The reader retains no chunk, so the vault may overwrite each one when the next is requested. Saves CPU time. */
+  readonly reuseBuffer?: boolean;
+}
+
 /**
  * The bucket or folder that stores all backups. Keys are relative, have `/` between segments, only printable ASCII, and
  * no `.` or `..` segments; any other key is `InvalidKey` (`src/vault/keys.ts`). No key is also the folder of others (`a`
@@ -49,7 +54,7 @@ export interface Vault {
    * An object's bytes in order, or the existing bytes of a range. Rejects when iteration begins: with `NoSuchKey` if
    * absent, with `RangeError` if the range is not valid.
    */
-  read(key: string, range?: ByteRange): AsyncIterable<Uint8Array>;
+  read(key: string, range?: ByteRange, options?: ReadOptions): AsyncIterable<Uint8Array>;
 
   /** Returns an object's size and modification time, or undefined if the key does not exist. */
   stat(key: string): Promise<StoredObject | undefined>;

@@ -15,7 +15,7 @@ export async function verifyStoredSha256(
   options: BytesOptions,
 ): Promise<Finding[]> {
   const hash = createHash('sha256');
-  for await (const chunk of options.vault.read(key)) {
+  for await (const chunk of options.vault.read(key, undefined, { reuseBuffer: true })) {
     options.signal?.throwIfAborted();
     hash.update(chunk);
     options.onBytes?.(chunk.length, key);

@@ -241,6 +241,16 @@ function testReads(the: () => Vault): void {
     expect(middle.equals(bytes.subarray(4_999_999, 11_000_001))).toBe(true);
   });
 
+  test('chunks stay valid, unless the reader allows that their buffer is reused', async () => {
+    const bytes = generateNoise(2_500_000);
+    await the().writeOnce('read/reused', streamChunks(bytes));
+    expect(Buffer.concat(await Array.fromAsync(the().read('read/reused'))).equals(bytes)).toBe(true);
+    const copies: Buffer[] = [];
+    for await (const chunk of the().read('read/reused', undefined, { reuseBuffer: true }))
+      copies.push(Buffer.from(chunk));
+    expect(Buffer.concat(copies).equals(bytes)).toBe(true);
+  });
+
   test('a reader may stop early', async () => {
     await the().writeOnce('read/early', streamChunks(generateNoise(6_000_000)));
     for await (const chunk of the().read('read/early')) {

@@ -1,9 +1,10 @@
+import { randomBytes } from 'node:crypto';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { Artifact } from '../../src/core/sets/receipts.ts';
-import type { Vault } from '../../src/core/vault.ts';
+import type { ReadOptions, Vault } from '../../src/core/vault.ts';
 import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../src/io/age.ts';
 import { noEncryption } from '../../src/io/no-encryption.ts';
 import { createFolderVault } from '../../src/local/folder-vault.ts';
@@ -43,10 +44,21 @@ describe('an artifact', () => {
       const encodings = [...(compress === 'none' ? [] : [compress]), ...(secret ? ['age'] : [])];
       expect(artifact).toMatchObject({ content: 'bytes', encodings, plain: { size } });
       expect(await vault.stat(artifact.key)).toMatchObject({ size: artifact.size });
-      expect(
-        (await collect(openDecodedArtifactStream(vault, artifact, createAgeDecryption(identity)))).equals(bytes),
-      ).toBe(true);
+      for (const reuseBuffer of [false, true]) {
+        const opened = openDecodedArtifactStream(vault, artifact, createAgeDecryption(identity), { reuseBuffer });
+        expect((await collect(opened)).equals(bytes)).toBe(true);
+      }
     }
+  });
+
+  test('yields chunks that stay valid, and frees them only for a reader that retains none', async () => {
+    const { identity, recipient } = await generateAgeIdentity();
+    const bytes = randomBytes(3_000_001);
+    const artifact = await stored(bytes, { compress: 'zstd', encryption: createAgeEncryption([recipient]) });
+    const retainChunks = (options?: ReadOptions) =>
+      Array.fromAsync(openDecodedArtifactStream(vault, artifact, createAgeDecryption(identity), options));
+    expect(Buffer.concat(await retainChunks()).equals(bytes)).toBe(true);
+    expect((await retainChunks({ reuseBuffer: true })).filter((chunk) => chunk.length > 0)).toEqual([]);
   });
 
   test.each(ways)(

@@ -132,7 +132,7 @@ async function testDecryptionOfNewestSets(ctx: CheckContext): Promise<readonly C
         if (artifact === undefined)
           return [toDecryptionNotTestedWarning(`${formatSetId(node, seq)} has no encrypted artifact`)];
         // Decrypts the whole stream and discards the bytes: truncation is detected only at the end of the file.
-        for await (const _ of openDecodedArtifactStream(vault, artifact, decrypt));
+        for await (const _ of openDecodedArtifactStream(vault, artifact, decrypt, { reuseBuffer: true }));
         return [toOkFinding(`the identity opens ${artifact.key}`)];
       })),
     );

@@ -47,7 +47,7 @@ export async function hashObject(
 ): Promise<string | undefined> {
   const hash = createHash('sha256');
   try {
-    for await (const chunk of vault.read(key)) {
+    for await (const chunk of vault.read(key, undefined, { reuseBuffer: true })) {
       signal?.throwIfAborted();
       hash.update(chunk);
     }

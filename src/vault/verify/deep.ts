@@ -120,9 +120,8 @@ async function readArtifactPositions(
 ): Promise<Reading | undefined> {
   const { key, content } = artifact;
   try {
-    const opened = countStreamBytes(openDecodedArtifactStream(options.vault, artifact, options.decrypt), (n) =>
-      options.onBytes?.(n, key),
-    );
+    const decoded = openDecodedArtifactStream(options.vault, artifact, options.decrypt, { reuseBuffer: true });
+    const opened = countStreamBytes(decoded, (n) => options.onBytes?.(n, key));
     const reader: ContentReader | undefined = protocol.contents?.[content];
     if (reader?.stream !== undefined) return await reader.stream(opened);
     if (reader !== undefined) return await parseBufferedThenWipe(opened, reader);

@@ -50,7 +50,9 @@ const decodeOuterEncodingsAndDiscard = (
   artifact: Artifact,
   outer: readonly Encoding[],
 ): AsyncIterable<Uint8Array> =>
-  openDecodedArtifactStream(vault, { ...artifact, encodings: ['age', ...outer], plain: { size: 0 } }, drainStream);
+  openDecodedArtifactStream(vault, { ...artifact, encodings: ['age', ...outer], plain: { size: 0 } }, drainStream, {
+    reuseBuffer: true,
+  });
 
 // oxlint-disable-next-line require-yield -- the encrypted bytes are discarded
 async function* drainStream(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
@@ -68,7 +70,7 @@ export async function verifyArtifactWithoutDecrypting(artifact: Artifact, option
   const isOpen = outer.length === encodings.length;
   try {
     const opened = isOpen
-      ? openDecodedArtifactStream(options.vault, artifact)
+      ? openDecodedArtifactStream(options.vault, artifact, undefined, { reuseBuffer: true })
       : decodeOuterEncodingsAndDiscard(options.vault, artifact, outer);
     for await (const bytes of opened) {
       options.signal?.throwIfAborted();

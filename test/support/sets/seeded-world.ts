@@ -82,7 +82,7 @@ export function createSeededFixture(random: SeededRandom, keys: Keys, node: Node
     putOnce: (key, body) => runEffect(() => vault.putOnce(key, body)),
     writeOnce: (...args) => runEffect(() => vault.writeOnce(...args)),
     get: (...args) => vault.get(...args),
-    read: (...args) => vault.read(...args),
+    read: (key, range) => vault.read(key, range),
     stat: (key) => vault.stat(key),
     list: (...args) => vault.list(...args),
   };
