@@ -99,6 +99,11 @@ export const ApplyJson = z.union([
     undo: z.string(),
   }),
   z.strictObject({ set: z.string(), copies: z.array(Copy), databases: z.array(UndoneDatabase) }),
+  z.strictObject({
+    plan: RestorePlan,
+    copies: z.array(Copy),
+    databases: z.array(UndoneDatabase.extend({ visitors: Texts })),
+  }),
   z.strictObject({ plan: RestorePlan, databases: z.array(z.never()), volumes: z.array(Volume) }),
   RestoredSet.extend({ databases: z.array(DatabaseInPlace) }),
   z.strictObject({ plan: RestorePlan, fence: Fence, warnings: Texts }),
@@ -142,6 +147,8 @@ export function toApplyJson(result: ApplyResult): Json<typeof ApplyJson> {
     }
     case 'rds-undone':
       return { set, copies: result.copies, databases: result.databases };
+    case 'undo-previewed':
+      return { plan: result.plan, copies: result.copies, databases: result.databases };
     case 'volumes-previewed':
       return { plan: result.plan, databases: [], volumes: result.volumes };
     case 'volumes-restored':

@@ -11,6 +11,7 @@ import { rdsTarget } from './apply/targets/rds.ts';
 import type { ApplyResult } from './apply/targets/results.ts';
 import { prepareSetJob, type SetJob } from './apply/targets/set-job.ts';
 import type { ApplyRequest, RestoreTarget } from './apply/targets/target.ts';
+import { previewUndo } from './apply/targets/undo-preview.ts';
 import { volumesTarget } from './apply/targets/volumes.ts';
 import { listVolumeComponents } from './apply/volumes.ts';
 import { type AnyPlan, readPlan } from './plan-file.ts';
@@ -22,10 +23,15 @@ import { type AnyPlan, readPlan } from './plan-file.ts';
 export async function applyRestore(ctx: VaultContext, request: ApplyRequest): Promise<ApplyResult> {
   const { plan } = request;
   assertRequestSuitsPlan(request);
-  if (plan.format === 'ledgerhold/chain-restore-plan/1') return previewApplyOrUndo(chainTarget, { ctx, plan, request });
+  if (plan.format === 'ledgerhold/chain-restore-plan/1') return previewOrApply(chainTarget, { ctx, plan, request });
   const job = await prepareSetJob(requireConfig(ctx), plan, request);
-  if (request.undo !== true) await assertApprovedOrWarnOnDryRun(job);
-  return previewApplyOrUndo(selectRestoreTarget(plan), job);
+  const target = selectRestoreTarget(plan);
+  if (request.undo === true) {
+    const undo = requireUndoFunction(target);
+    return request.dryRun === true ? previewUndo(job) : undo(job);
+  }
+  await assertApprovedOrWarnOnDryRun(job);
+  return previewOrApply(target, job);
 }
 
 /** Reads a plan file, and rejects if the request does not suit it. Needs no config: the plan decides if one is needed. */
@@ -45,14 +51,8 @@ const SET_TARGETS: readonly (readonly [matches: (plan: RestorePlan) => boolean, 
 const selectRestoreTarget = (plan: RestorePlan): RestoreTarget<SetJob> =>
   SET_TARGETS.find(([matches]) => matches(plan))?.[1] ?? databasesTarget;
 
-function previewApplyOrUndo<Job extends { readonly request: ApplyRequest }>(
-  target: RestoreTarget<Job>,
-  job: Job,
-): Promise<ApplyResult> {
-  const { dryRun, undo } = job.request;
-  const change = undo === true ? requireUndoFunction(target) : target.apply;
-  return dryRun === true ? target.preview(job) : change(job);
-}
+const previewOrApply = <Job extends { readonly request: ApplyRequest }>(target: RestoreTarget<Job>, job: Job) =>
+  job.request.dryRun === true ? target.preview(job) : target.apply(job);
 
 function requireUndoFunction<Job>({ undo }: RestoreTarget<Job>): (job: Job) => Promise<ApplyResult> {
   if (typeof undo === 'function') return undo;

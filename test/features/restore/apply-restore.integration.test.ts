@@ -44,6 +44,7 @@ describe('a plan for RDS', () => {
       copies: [{ identifier: 'ledger-bank-1', step: { next: 'restore' } }],
     });
     await expect(apply(ctx, {})).rejects.toMatchObject({ name: 'FenceMissing' });
+    await expect(apply(ctx, { undo: true, dryRun: true })).rejects.toThrow('nothing to undo');
     expect([...network.rds.world.instances.keys()]).toEqual(['ledger']);
 
     const fenced = { by: 'on-call', because: 'the host is gone' };
@@ -57,7 +58,13 @@ describe('a plan for RDS', () => {
       undoCommand: 'ledgerhold restore apply plan.json --fenced --undo',
     });
     expect(events).toContainEqual({ type: 'progress', message: 'participant: ledger-bank-1 is available' });
-    expect(await apply(ctx, { fenced, undo: true, dryRun: true })).toMatchObject({ kind: 'rds-previewed' });
+    const preview = await network.cli('restore', 'apply', planFile, '--undo', '--dry-run');
+    expect(preview).toMatchObject({
+      exit: 0,
+      stdout: expect.stringContaining('back to ledger, in place of ledger-bank-1'),
+    });
+    expect(await apply(ctx, { fenced, undo: true, dryRun: true })).toMatchObject({ kind: 'undo-previewed' });
+    expect((await readRestoreLog(network.vault, 'bank')).map(({ act }) => act)).not.toContain('undone');
     expect(await apply(ctx, { fenced, undo: true })).toMatchObject({ kind: 'rds-undone', copies: [{ old: 'ledger' }] });
 
     const by = expect.stringMatching(/^on-call, as tester on .+: the host is gone$/);

@@ -122,7 +122,9 @@ describeWithPostgres('restore apply', () => {
         'ledgerhold restore remove direct_app_before_validator-1-1 direct_participant_before_validator-1-1',
     });
     expect(seen.at(-1)).toEqual({ kind: 'in-place', component: 'participant' });
-    expect(await apply({ undo: true })).toMatchObject({ status: 'undone', forks: [] });
+    const back = [{ outcome: 'back', keptAs: 'direct_app_validator-1-1' }, { outcome: 'back' }];
+    expect(await apply({ undo: true, dryRun: true })).toMatchObject({ status: 'previewed', databases: back });
+    expect(await apply({ undo: true })).toMatchObject({ status: 'undone', databases: back, forks: [] });
 
     await expect(dropNamedLeftoverDatabases(ctx, { databases: ['direct_app'] })).rejects.toMatchObject({
       name: 'NotLeftOver',

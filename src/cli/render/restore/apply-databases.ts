@@ -4,7 +4,11 @@ import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { Command, RestorePlan } from '../../../core/restore/plan.ts';
 import type { TargetState } from '../../../core/restore/state.ts';
 import type { RestoredDatabase } from '../../../features/restore/apply/apply-plan.ts';
-import type { ApplyResult, DatabasesPreviewed } from '../../../features/restore/apply/targets/results.ts';
+import type {
+  ApplyResult,
+  DatabasesPreviewed,
+  UndoPreviewed,
+} from '../../../features/restore/apply/targets/results.ts';
 import type { UndoneDatabase } from '../../../features/restore/apply/undo.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
@@ -135,6 +139,27 @@ const OUTCOMES = {
   dropped: 'the restored database is removed',
   untouched: 'not changed: this plan has put nothing in place, or the old database was removed since',
 };
+
+const PREVIEWED_OUTCOMES = {
+  ...OUTCOMES,
+  back: 'the old database will get its name back',
+  'set-aside': 'will not be in place any more; there was no old database',
+  dropped: 'the restored database, which was never in use, will be removed',
+};
+
+export const formatUndoDryRun = ({ plan, copies, databases }: UndoPreviewed): string[] => [
+  copies.length === 0 && databases.every(({ outcome }) => outcome === 'untouched')
+    ? `There is nothing to undo of the restore from ${plan.set}.`
+    : `The restore from ${plan.set} can be undone. Nothing has been changed.`,
+  ...copies.map(
+    ({ component, identifier, old }) => `  ${component}: will go back to ${old}, in place of ${identifier}`,
+  ),
+  ...databases.flatMap(({ component, outcome, keptAs, visitors }) => [
+    `  ${component}: ${PREVIEWED_OUTCOMES[outcome]}${keptAs === null ? '' : `; the restored one will be kept as ${keptAs}`}`,
+    ...visitors.map((client) => `    in use by ${client}`),
+  ]),
+  ...(databases.some(({ visitors }) => visitors.length > 0) ? ['Stop these connections before you undo it.'] : []),
+];
 
 /** Reports what undoing a restore did to each database, and any conflicts with other nodes that the undo caused. */
 export function renderUndoneDatabases(

@@ -4,6 +4,7 @@ import { formatChainRestoreDryRun, renderRestoredChain } from './apply-chain.ts'
 import {
   formatDatabaseRestoreDryRun,
   formatSetValidNothingChangedLine,
+  formatUndoDryRun,
   renderRestoredDatabases,
   renderUndoneDatabases,
 } from './apply-databases.ts';
@@ -24,6 +25,8 @@ export function renderApplyResult(result: ApplyResult): string[] {
       return renderRestoredRds(result);
     case 'rds-undone':
       return renderUndoneRds(result);
+    case 'undo-previewed':
+      return formatUndoDryRun(result);
     case 'volumes-previewed':
       return [
         formatSetValidNothingChangedLine(result.plan),

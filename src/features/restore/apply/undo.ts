@@ -27,6 +27,11 @@ export interface UndoneDatabase {
   readonly takenBackAt?: string;
 }
 
+export interface UndoPreview extends UndoneDatabase {
+  /** The connections that would block the undo. */
+  readonly visitors: readonly string[];
+}
+
 export interface UndoOptions extends DestinationOptions {
   readonly clock: Clock;
   readonly fencedBy?: string;
@@ -49,10 +54,7 @@ export async function undoDatabaseRestores(plan: RestorePlan, options: UndoOptio
   const destinations = await openDestinations(plan, options);
   try {
     await destinations.lock();
-    const all: DestinationState[] = [];
-    for (const destination of destinations.all)
-      all.push({ destination, state: await queryNextRestoreStep(destination) });
-    await assertUndoCoversAllDatabases(all);
+    const all = await requireUndoableStates(destinations.all);
     for (const { destination, state } of all)
       if (state.next === 'nothing') await assertNoClients(destination, state.names);
     const undone: UndoneDatabase[] = [];
@@ -64,6 +66,30 @@ export async function undoDatabaseRestores(plan: RestorePlan, options: UndoOptio
   } finally {
     await destinations.close();
   }
+}
+
+/** What `undoDatabaseRestores` would do. Changes nothing, and lists the connections instead of rejecting for them. */
+export async function previewDatabaseUndo(plan: RestorePlan, options: DestinationOptions): Promise<UndoPreview[]> {
+  const destinations = await openDestinations(plan, options);
+  try {
+    const previews: UndoPreview[] = [];
+    for (const { destination, state } of await requireUndoableStates(destinations.all)) {
+      const visitors: string[] = [];
+      for (const name of state.next === 'nothing' ? [state.names.database, state.names.beside] : [])
+        visitors.push(...(await destination.server.listClients(name)).map(({ text }) => text));
+      previews.push({ ...(await queryUndoOutcome(destination, state)), visitors });
+    }
+    return previews;
+  } finally {
+    await destinations.close();
+  }
+}
+
+async function requireUndoableStates(destinations: readonly Destination[]): Promise<DestinationState[]> {
+  const all: DestinationState[] = [];
+  for (const destination of destinations) all.push({ destination, state: await queryNextRestoreStep(destination) });
+  await assertUndoCoversAllDatabases(all);
+  return all;
 }
 
 /** Rejects with `PartialUndo` if some databases would go back while another one of the restore stays: the node would fork. */
@@ -109,16 +135,16 @@ async function undoServerDatabases(
   }
   if (renamings.length > 0) await server.rename(renamings);
   const undone: UndoneDatabase[] = [];
-  for (const { destination, state } of databasesOnServer)
-    undone.push(await dropUnusedStagingAndGetOutcome(destination, state));
+  for (const { destination, state } of databasesOnServer) {
+    const result = await queryUndoOutcome(destination, state);
+    if (result.outcome === 'dropped') await server.drop(state.names.beside);
+    undone.push(result);
+  }
   return undone;
 }
 
-async function dropUnusedStagingAndGetOutcome(destination: Destination, state: TargetState): Promise<UndoneDatabase> {
-  const {
-    server,
-    component: { component },
-  } = destination;
+async function queryUndoOutcome(destination: Destination, state: TargetState): Promise<UndoneDatabase> {
+  const { component } = destination.component;
   const { beside } = state.names;
   if (state.next === 'nothing') return { component, outcome: state.old ? 'back' : 'set-aside', keptAs: beside };
   const ours = state.next === 'switch' || (state.next === 'restore' && state.beside === 'leftover');
@@ -126,6 +152,5 @@ async function dropUnusedStagingAndGetOutcome(destination: Destination, state: T
     const takenBackAt = await findLastMarkTime(destination, ['taken-back']);
     return { component, outcome: 'untouched', keptAs: null, ...(takenBackAt !== undefined && { takenBackAt }) };
   }
-  await server.drop(beside);
   return { component, outcome: 'dropped', keptAs: null };
 }

@@ -18,27 +18,11 @@ import type { SetJob } from './set-job.ts';
  * Records that the node goes back to its old instances, so that backups accept those again and refuse the restored
  * ones. Undoes the plan's dumps, and changes nothing in RDS.
  */
-export async function recordRdsUndoAndUndoDumps({ ctx, plan, request, options, guard }: SetJob): Promise<RdsUndone> {
+export async function recordRdsUndoAndUndoDumps(job: SetJob): Promise<RdsUndone> {
+  const { ctx, plan, request, options, guard } = job;
   const { vault, fencedBy } = options;
-  const rds = await openRdsClientInPlanRegion(plan);
-  const digest = computePlanDigest(plan);
-  const log = await readRestoreLog(vault, plan.node);
-  const ownEntries = log.filter((entry) => entry.plan === digest);
-  const applied = ownEntries.findLast(({ act }) => act === 'restored' || act === 'undone');
-  if (applied === undefined) {
-    await unblockBackupsIfAllUndone(guard, plan, request.planFile);
-    throw createNothingToUndoError(plan);
-  }
+  const { applied, copies } = await requireUndoableRdsRestore(job);
   if (fencedBy === undefined) throw new FenceMissing(plan.node);
-  const copies = listNewAndReplacedInstances(plan, ownEntries);
-  assertNoLaterRestore(plan, log, applied);
-  for (const { kind, old } of copies) {
-    if ((await rds.find({ beside: old, snapshot: { kind } })) !== undefined) continue;
-    throw new PlanOutdated(
-      `RDS has no ${old} to go back to`,
-      'Keep the restored databases, or restore another backup.',
-    );
-  }
   const databases = listDumpComponents(plan).length > 0 ? await undoDatabaseRestores(plan, options) : [];
   if (applied.act === 'restored') {
     await appendRestoreEntryForPlan(vault, await openSigner(ctx), plan, {
@@ -54,6 +38,29 @@ export async function recordRdsUndoAndUndoDumps({ ctx, plan, request, options, g
   }
   await unblockBackupsIfAllUndone(guard, plan, request.planFile);
   return { kind: 'rds-undone', status: 'undone', plan, copies, databases, isDeployed: ctx.config.aws !== undefined };
+}
+
+/** Finds the record of the plan's restore, and checks that the node can go back to the old instances. */
+export async function requireUndoableRdsRestore({ plan, request, options, guard }: SetJob) {
+  const rds = await openRdsClientInPlanRegion(plan);
+  const digest = computePlanDigest(plan);
+  const log = await readRestoreLog(options.vault, plan.node);
+  const ownEntries = log.filter((entry) => entry.plan === digest);
+  const applied = ownEntries.findLast(({ act }) => act === 'restored' || act === 'undone');
+  if (applied === undefined) {
+    if (request.dryRun !== true) await unblockBackupsIfAllUndone(guard, plan, request.planFile);
+    throw createNothingToUndoError(plan);
+  }
+  const copies = listNewAndReplacedInstances(plan, ownEntries);
+  assertNoLaterRestore(plan, log, applied);
+  for (const { kind, old } of copies) {
+    if ((await rds.find({ beside: old, snapshot: { kind } })) !== undefined) continue;
+    throw new PlanOutdated(
+      `RDS has no ${old} to go back to`,
+      'Keep the restored databases, or restore another backup.',
+    );
+  }
+  return { applied, copies };
 }
 
 /** Pairs each restored RDS instance with the one in use before, which may differ from the snapshot's source. */

@@ -7,7 +7,7 @@ import type { RestoredChain } from '../chain/restore.ts';
 import type { DatabasePreview } from '../preview.ts';
 import type { NodeImport } from '../running-node.ts';
 import type { CopyPreview, RestoredCopy, SnapshotsRestored } from '../snapshots.ts';
-import type { UndoneDatabase } from '../undo.ts';
+import type { UndoneDatabase, UndoPreview } from '../undo.ts';
 import type { VolumeDatabase } from '../volumes.ts';
 
 /** `blocked`: the old node is still active, so the restore would be refused. `uncertain`: the restore could fail. */
@@ -23,6 +23,7 @@ export type ApplyResult =
   | RdsPreviewed
   | RdsRestored
   | RdsUndone
+  | UndoPreviewed
   | VolumesPreviewed
   | VolumesRestored
   | NodePreviewed
@@ -77,6 +78,10 @@ export interface RdsUndone extends Result<'rds-undone', 'undone'> {
   readonly copies: readonly Omit<RestoredCopy, 'endpoint'>[];
   readonly databases: readonly UndoneDatabase[];
   readonly isDeployed: boolean;
+}
+
+export interface UndoPreviewed extends Result<'undo-previewed', PreviewStatus>, Pick<RdsUndone, 'copies'> {
+  readonly databases: readonly UndoPreview[];
 }
 
 export interface VolumesPreviewed extends Result<'volumes-previewed', 'previewed'> {

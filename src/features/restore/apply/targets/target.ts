@@ -8,7 +8,7 @@ export interface ApplyRequest {
   readonly plan: AnyPlan;
   /** The plan's path as the user gave it. Printed commands repeat it, and a network's plan is read from its folder. */
   readonly planFile: string;
-  /** Runs the checks of a restore and changes nothing, also with `undo`. */
+  /** Runs the checks of the restore or the undo, and changes nothing. */
   readonly dryRun?: boolean | undefined;
   readonly undo?: boolean | undefined;
   /** Absent if nobody has confirmed that the node is stopped. */
