@@ -29,6 +29,7 @@ import {
 } from './apply/chain/valid-history.ts';
 import { type ClientOverrides, type ClientSettings, resolveClientSettings } from './chain-settings.ts';
 import { compareLiveNodesWithBackup, compareVaultCopiesWithBackup, findChainConfig } from './chain-survey.ts';
+import { pickAccessBeyondPlan } from './plan/commands.ts';
 import type { RestorePlanRequest } from './plan/request.ts';
 import { writePlan } from './plan-file.ts';
 
@@ -77,11 +78,10 @@ export async function planChainRestore(
     (await hasPayloadSets(vault, node)) || findChainConfig(configured, chain)?.components !== undefined;
   const needsTessera = hasTessera && detectTesseraLinkSetting(client, args, {}) === 'unset';
   const datadir = request.datadir ?? 'DATADIR';
-  const { publicKey } = ctx.access;
   const unknown = settings.genesis === undefined ? ['--genesis', 'GENESIS'] : [];
   const apply = ctx.formatCommand(
     ['restore', 'apply', quoteShellPath(file), '--to', quoteShellPath(datadir), ...unknown],
-    { ...(publicKey && { publicKey }) },
+    pickAccessBeyondPlan(ctx.access),
   );
   const described = buildPlanFieldsFromHistory(history, vault, ctx.clock.now());
   const importGenesis = changed ?? settings.genesis;

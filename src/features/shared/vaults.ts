@@ -66,15 +66,25 @@ export async function assertDiskStillMounted(
   for (const each of [current, ...others]) await assertRecordedDiskStillMounted(each, toAbsolutePath(folder));
 }
 
-/** The vault of a plan. If the config has the same vault, uses the config's settings for it. */
+/** The vault of a plan, unless the user names another one. If the config has the same vault, uses its settings for it. */
 export async function openPlanVault(
-  { config, path, resolvePath }: LoadedConfig & { readonly resolvePath: (path: string) => string },
+  { access, findConfig, resolvePath }: PlanVaultContext,
   plan: { readonly vault: string },
 ): Promise<Vault> {
-  const configured = await openVault(config.vault, path);
-  return configured.url === plan.vault
-    ? configured
-    : openVault(parseVaultLocation(plan.vault, resolvePath('.')), (each) => each);
+  const address = access.vault ?? plan.vault;
+  const named = await openVault(parseVaultLocation(address, resolvePath('.')), (each) => each);
+  const loaded = hasBucketSettings(address) ? undefined : findConfig();
+  const configured = loaded && (await openVault(loaded.config.vault, loaded.path));
+  return configured?.url === named.url ? configured : named;
+}
+
+/** Whether a vault's address has a Region or an endpoint. `Vault.url`, and thus a plan, has neither. */
+export const hasBucketSettings = (address: string): boolean => /^s3:.*\?/i.test(address);
+
+interface PlanVaultContext {
+  readonly access: { readonly vault?: string };
+  readonly findConfig: () => LoadedConfig | undefined;
+  readonly resolvePath: (path: string) => string;
 }
 
 /** Opens a vault for deleting. Only retention needs this. */

@@ -1,9 +1,10 @@
-import { readdir, writeFile } from 'node:fs/promises';
+import { readdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import type { ApplyRequest } from '../../../src/features/restore/apply/targets/target.ts';
 import { applyRestore, readPlanToApply } from '../../../src/features/restore/apply.ts';
 import { ApplyJson, toApplyJson } from '../../../src/features/restore/apply-json.ts';
+import { pickAccessBeyondPlan } from '../../../src/features/restore/plan/commands.ts';
 import type { ProgressEvent, VaultContext } from '../../../src/features/shared/context.ts';
 import { readRestoreLog } from '../../../src/vault/sets/backup-guard.ts';
 import { openNetworkCli } from '../../support/chain/network-cli.ts';
@@ -75,6 +76,15 @@ describe('a plan for RDS', () => {
     ]);
   });
 
+  test('is applied from the vault that the user names, and recorded there', async () => {
+    await using network = await planBank();
+    const cwd = network.folder;
+    await rename(join(cwd, 'vault'), join(cwd, 'moved'));
+    const ctx = await loadTestContext({ cwd }, { vault: 'moved' });
+    expect(await apply(ctx, { fenced: {} })).toMatchObject({ kind: 'rds-restored' });
+    expect((await readRestoreLog(await ctx.openVault(), 'bank')).map(({ act }) => act)).toContain('restored');
+  });
+
   test('needs the config, and the approvals that the config requires; a dry run only warns of those', async () => {
     await using network = await planBank();
     const cwd = network.folder;
@@ -109,4 +119,16 @@ test('a chain’s plan needs a folder, cannot be undone, and is previewed withou
     survivors: [{ state: 'same' }, { state: 'same' }],
   });
   expect(await readdir(cwd)).not.toContain('node');
+
+  await rename(join(cwd, 'vault'), join(cwd, 'moved'));
+  const moved = await loadTestContext({ cwd }, { vault: 'moved' });
+  expect(await apply(moved, { chain, dryRun: true })).toMatchObject({ kind: 'chain-previewed' });
+});
+
+test('the printed commands name the vault only if the plan does not say how to reach it', () => {
+  const vault = 's3://backups/acme?endpoint=http://127.0.0.1:7070';
+  expect(pickAccessBeyondPlan({ vault })).toEqual({ vault });
+  expect(pickAccessBeyondPlan({ vault: 's3://backups/acme', publicKey: ['key.pem'] })).toEqual({
+    publicKey: ['key.pem'],
+  });
 });

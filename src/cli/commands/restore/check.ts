@@ -2,13 +2,14 @@ import type { Command } from 'commander';
 import { checkPositionsAndRecordOutcome } from '../../../features/restore/check.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '../../../features/restore/plan/check/json.ts';
 import { readNetworkOrFailoverPlan } from '../../../features/restore/plan-file.ts';
+import type { VaultAccess } from '../../../features/shared/context.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { formatRestoreCheck } from '../../render/restore/check.ts';
 import { parseTolerance, TOLERANCE_OPTION } from './tolerance-option.ts';
 
-interface CheckFlags {
+interface CheckFlags extends VaultAccess {
   readonly wait?: boolean;
   readonly tolerance?: string;
 }
@@ -33,12 +34,17 @@ export function defineCheck(command: Command, act: HandlerFactory): void {
 
 async function runRestoreCheck(
   cli: CliContext,
-  { wait, tolerance }: CheckFlags,
+  { wait, tolerance, ...access }: CheckFlags,
   [file = '']: readonly string[],
 ): Promise<CommandResult> {
   const toleranceSeconds = parseTolerance(tolerance);
   const plan = await readNetworkOrFailoverPlan(createBaseContext(cli), file);
-  const result = await checkPositionsAndRecordOutcome(await loadContext(cli), { plan, file, wait, toleranceSeconds });
+  const result = await checkPositionsAndRecordOutcome(await loadContext(cli, access), {
+    plan,
+    file,
+    wait,
+    toleranceSeconds,
+  });
   return {
     ...OUTCOMES[result.status],
     data: toRestoreCheckJson(result),

@@ -3,7 +3,8 @@ import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { quoteShellPath } from '../../../core/shell-quote.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
-import type { VaultContext } from '../../shared/context.ts';
+import type { VaultAccess, VaultContext } from '../../shared/context.ts';
+import { hasBucketSettings } from '../../shared/vaults.ts';
 
 interface FetchOptions {
   readonly vault: Vault;
@@ -42,6 +43,12 @@ export function formatPlanCommand(
   return ctx.formatCommand(argv, { ...ctx.access, ...(vault && { vault }), ...(identity && { identity }) });
 }
 
+/** The options that a command with a plan needs, because the plan does not record them. */
+export const pickAccessBeyondPlan = ({ vault, publicKey }: VaultAccess): VaultAccess => ({
+  ...(vault !== undefined && hasBucketSettings(vault) && { vault }),
+  ...(publicKey && { publicKey }),
+});
+
 export interface ApplyCommands {
   /** What a second person runs first. Absent if the config requires no approval. */
   readonly approve?: string;
@@ -62,15 +69,16 @@ export function formatApplyCommands(
     ({ artifact, target }) =>
       (target.kind === 'database' || target.kind === 'node') && artifact.encodings.includes('age'),
   );
-  const { publicKey } = ctx.access;
-  const options = { ...(publicKey && { publicKey }), ...(isEncrypted && { identity }) };
+  const options = { ...pickAccessBeyondPlan(ctx.access), ...(isEncrypted && { identity }) };
   const apply = ['restore', 'apply', quoteShellPath(file)];
   // If the ledger itself checks that the old node is stopped, `--fenced` is only needed when that check is inconclusive.
   const checksFence =
     getSetLedger(plan.protocol).fence !== undefined && plan.components.some(({ target }) => target.kind === 'node');
   const needsApproval = (config?.restore?.people ?? 1) >= 2;
   return {
-    ...(needsApproval && { approve: ctx.formatCommand(['restore', 'approve', quoteShellPath(file)]) }),
+    ...(needsApproval && {
+      approve: ctx.formatCommand(['restore', 'approve', quoteShellPath(file)], pickAccessBeyondPlan(ctx.access)),
+    }),
     apply: ctx.formatCommand(checksFence ? apply : [...apply, '--fenced'], options),
     preview: ctx.formatCommand([...apply, '--dry-run'], options),
   };

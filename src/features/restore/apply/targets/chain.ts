@@ -5,7 +5,7 @@ import { listStartSteps } from '../../../../protocols/ethereum/restore/start-ste
 import type { LoadedConfig } from '../../../shared/config.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
-import { openPlanVault, openVault, parseVaultLocation } from '../../../shared/vaults.ts';
+import { openPlanVault } from '../../../shared/vaults.ts';
 import { readGenesisJson } from '../../../verify/genesis.ts';
 import { requireGenesis } from '../../chain-settings.ts';
 import { compareLiveNodesWithBackup, findChainConfig, listSurvivorConflicts, type Survey } from '../../chain-survey.ts';
@@ -100,10 +100,7 @@ async function openVaultAndBuildApplyOptions(
   const { binary = plan.binary ?? 'geth', accept = [] } = request.chain ?? {};
   const datadir = ctx.resolvePath(requireDatadir(request));
   const genesis = resolveNetworkGenesisPath(job, loaded);
-  const vault =
-    loaded === undefined
-      ? await openVault(parseVaultLocation(plan.vault, ctx.resolvePath('.')), (path) => path)
-      : await openPlanVault({ ...loaded, resolvePath: ctx.resolvePath }, plan);
+  const vault = await openPlanVault(ctx, plan);
   const config = findChainConfig(loaded, plan);
   return {
     vault,
