@@ -1,5 +1,6 @@
 import { readdir, rename, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { homedir } from 'node:os';
+import { join, relative } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import type { ApplyRequest } from '../../../src/features/restore/apply/targets/target.ts';
 import { applyRestore, readPlanToApply } from '../../../src/features/restore/apply.ts';
@@ -119,6 +120,9 @@ test('a chain’s plan needs a folder, cannot be undone, and is previewed withou
     survivors: [{ state: 'same' }, { state: 'same' }],
   });
   expect(await readdir(cwd)).not.toContain('node');
+  const binary = `~/${relative(homedir(), chain.binary)}`;
+  const options = ['--to', 'node', '--genesis', 'genesis.json', `--binary=${binary}`, '--dry-run'];
+  expect(await network.run(2, 'restore', 'apply', planFile, ...options)).toMatchObject({ exit: 0 });
 
   await rename(join(cwd, 'vault'), join(cwd, 'moved'));
   const moved = await loadTestContext({ cwd }, { vault: 'moved' });

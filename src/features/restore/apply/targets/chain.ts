@@ -4,6 +4,7 @@ import { detectTesseraLinkSetting } from '../../../../protocols/ethereum/restore
 import { listStartSteps } from '../../../../protocols/ethereum/restore/start-steps.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import type { VaultContext } from '../../../shared/context.ts';
+import { resolveProgramPath } from '../../../shared/paths.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
 import { readGenesisJson } from '../../../verify/genesis.ts';
@@ -97,7 +98,8 @@ async function openVaultAndBuildApplyOptions(
   loaded: LoadedConfig | undefined,
 ): Promise<ChainApplyOptions> {
   const { ctx, plan, request } = job;
-  const { binary = plan.binary ?? 'geth', accept = [] } = request.chain ?? {};
+  const { binary: named, accept = [] } = request.chain ?? {};
+  const binary = named === undefined ? (plan.binary ?? 'geth') : resolveProgramPath(named, ctx.resolvePath);
   const datadir = ctx.resolvePath(requireDatadir(request));
   const genesis = resolveNetworkGenesisPath(job, loaded);
   const vault = await openPlanVault(ctx, plan);
