@@ -1,7 +1,7 @@
 import { ConfigMissing } from '../../config/missing.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
 import { type BaseContext, type Context, createContext, type VaultContext } from '../shared/context.ts';
-import { UsageError } from '../shared/usage-error.ts';
+import { refuseOptions, UsageError } from '../shared/usage-error.ts';
 import { ApprovalMissing, assertApproved } from './apply/fence/approval.ts';
 import { listRdsTargets } from './apply/snapshots.ts';
 import { chainTarget, requireDatadir } from './apply/targets/chain.ts';
@@ -64,7 +64,15 @@ function assertRequestSuitsPlan(request: ApplyRequest): void {
   if (plan.format === 'ledgerhold/chain-restore-plan/1') {
     requireDatadir(request);
     if (request.undo === true) requireUndoFunction(chainTarget);
-  } else if (plan.components.every(({ target }) => target.kind === 'file')) {
+    return;
+  }
+  const { datadir: to, ...client } = request.chain ?? {};
+  refuseOptions(
+    { to, ...client },
+    'is for the plan of a chain',
+    'Leave it out: this plan says what is restored, and where.',
+  );
+  if (plan.components.every(({ target }) => target.kind === 'file')) {
     throw new UsageError(
       'the plan restores no database, because it was made without the config',
       'Make a plan with the config, or get the files.',

@@ -86,6 +86,21 @@ describe('a plan for RDS', () => {
     expect((await readRestoreLog(await ctx.openVault(), 'bank')).map(({ act }) => act)).toContain('restored');
   });
 
+  test('is not applied with options that seem to choose something else', async () => {
+    await using network = await planBank();
+    const command = ['restore', 'apply', planFile, '--fenced'];
+    for (const option of ['--only', '--set', '--node', '--to', '--binary']) {
+      const refused = { exit: 2, stderr: expect.stringContaining(`${option} `) };
+      expect(await network.cli(...command, option, '7')).toMatchObject(refused);
+    }
+    expect([...network.rds.world.instances.keys()]).toEqual(['ledger']);
+    expect(await network.cli(...command, '--node', 'bank', '--dry-run')).toMatchObject({ exit: 0 });
+    for (const other of [['resume'], ['remove', 'old']]) {
+      const refused = { exit: 2, stderr: expect.stringContaining('--vault has no effect') };
+      expect(await network.cli('restore', ...other, '--vault', 'copy')).toMatchObject(refused);
+    }
+  });
+
   test('needs the config, and the approvals that the config requires; a dry run only warns of those', async () => {
     await using network = await planBank();
     const cwd = network.folder;

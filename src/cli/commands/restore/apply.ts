@@ -5,6 +5,7 @@ import type { ApplyResult } from '../../../features/restore/apply/targets/result
 import { applyRestore, readPlanToApply } from '../../../features/restore/apply.ts';
 import { ApplyJson, toApplyJson } from '../../../features/restore/apply-json.ts';
 import { createVaultContext, type VaultAccess, type VaultContext } from '../../../features/shared/context.ts';
+import { refuseOptions } from '../../../features/shared/usage-error.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
@@ -16,6 +17,9 @@ interface ApplyFlags extends VaultAccess, FenceFlags {
   readonly dryRun?: boolean;
   readonly undo?: boolean;
   readonly identity?: string;
+  readonly only?: string;
+  readonly set?: string;
+  readonly node?: string;
   readonly to?: string;
   readonly binary?: string;
   readonly genesis?: string;
@@ -51,7 +55,7 @@ export async function runApply(
   flags: ApplyFlags,
   [planFile = '']: readonly string[],
 ): Promise<CommandResult> {
-  const { dryRun, undo, identity, to, binary, genesis, accept } = flags;
+  const { dryRun, undo, identity, to, binary, genesis, accept, only, set, node } = flags;
   const request = {
     planFile,
     dryRun,
@@ -62,6 +66,12 @@ export async function runApply(
     openProgress: (components: readonly string[]) => openRestoreProgress(cli, components),
   };
   const plan = await readPlanToApply(createBaseContext(cli), request);
+  // These are options of the parent command. Ignoring them would replace other databases than the user has named.
+  refuseOptions(
+    { only, set, node: node === plan.node ? undefined : node },
+    'does not change what a plan restores',
+    'Leave it out, or give it to `ledgerhold restore plan` for a new plan.',
+  );
   const isChain = plan.format === 'ledgerhold/chain-restore-plan/1';
   const ctx = isChain ? await loadContextWithOptionalConfig(cli, flags) : await loadContext(cli, flags);
   const result = await applyRestore(ctx, { ...request, plan });

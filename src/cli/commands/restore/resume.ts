@@ -5,6 +5,8 @@ import {
   toResumedBackupsJson,
   unblockBackupsAfterRestore,
 } from '../../../features/restore/resume.ts';
+import type { VaultAccess } from '../../../features/shared/context.ts';
+import { refuseOptions } from '../../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { formatResumedBackups } from '../../render/restore/resume.ts';
@@ -17,7 +19,11 @@ export function defineResumeBackupsCommand(command: Command, act: HandlerFactory
     .action(act(runResumeBackups));
 }
 
-async function runResumeBackups(cli: CliContext, request: ResumeBackupsRequest): Promise<CommandResult> {
+async function runResumeBackups(
+  cli: CliContext,
+  { vault, ...request }: ResumeBackupsRequest & VaultAccess,
+): Promise<CommandResult> {
+  refuseOptions({ vault }, 'has no effect: backups go to the config’s vault');
   const result = await unblockBackupsAfterRestore(await loadContext(cli), request);
   const exit = result.status === 'RESUMED' ? 0 : 5;
   const text = formatResumedBackups(result);

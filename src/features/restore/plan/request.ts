@@ -1,6 +1,6 @@
 import type { AcceptableHazard } from '../../../core/restore/choose-set.ts';
 import type { VaultContext } from '../../shared/context.ts';
-import { UsageError } from '../../shared/usage-error.ts';
+import { refuseOptions } from '../../shared/usage-error.ts';
 import type { ClientOverrides } from '../chain-settings.ts';
 import type { PointOptions } from './points.ts';
 
@@ -50,11 +50,8 @@ export function assertSupportedRequest(
   request: RestorePlanRequest,
   kind: keyof typeof UNSUPPORTED,
 ): void {
-  const fields = Object.entries({ ...request, ...access });
-  const [name] = fields.find(([key, value]) => UNSUPPORTED[kind].includes(key) && value !== undefined) ?? [];
-  if (name === undefined) return;
-  const option = name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+  const fields = Object.entries({ ...request, ...access }).filter(([key]) => UNSUPPORTED[kind].includes(key));
   const other =
     kind === 'network' ? '--lost, which chooses the backups of all nodes' : '--at, which restores by transaction logs';
-  throw new UsageError(`--${option} does not go with ${other}`, 'Leave one of them out.');
+  refuseOptions(Object.fromEntries(fields), `does not go with ${other}`, 'Leave one of them out.');
 }
