@@ -16,7 +16,7 @@ import { runCli } from '../../support/cli/cli.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { createDrillFixture } from '../../support/drills/world.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
-import { generateKeys } from '../../support/sets/toy-sets.ts';
+import { generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 
 const aws = { account: '111111111111', region: 'eu-central-1' };
 const configOf = (drills: string) => `network: toy-net
@@ -95,6 +95,23 @@ test.each([
   fake.executions.clear();
   const { json } = await runCli(['drill', '--json'], { cwd: folder });
   expect(json()).toMatchObject({ code: `DRILL_${outcome.toUpperCase()}`, set: 'toy-1/1', outcome });
+});
+
+test.each(['--start', '--healthy', '--stay', '--dir', '--identity', '--binary', '--genesis', '--public-key'])(
+  '%s is refused, because AWS would ignore it',
+  async (option) => {
+    const stderr = expect.stringContaining(`${option} has no effect`);
+    fake.onStart = (execution) => execution.end('ABORTED');
+    expect(await runCli(['drill', option, '.'], { cwd: folder })).toMatchObject({ exit: 2, stderr });
+    expect(fake.executions.size).toBe(0);
+  },
+);
+
+test('the options for a chain are refused for another node', async () => {
+  const vault = createFolderVault(join(folder, 'vault'));
+  await runToyBackup({ vault, keys: generateKeys() }, '2026-11-01T00:00:00Z');
+  const refused = { exit: 2, stderr: expect.stringContaining('--binary is for a chain') };
+  expect(await runCli(['drill', '--vault', 'vault', '--binary', 'geth'], { cwd: folder })).toMatchObject(refused);
 });
 
 test('a drill that has only opened files names no recovery time', async () => {

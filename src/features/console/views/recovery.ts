@@ -9,6 +9,7 @@ import { getDrillKey, getDrillsPrefix } from '../../../vault/layout.ts';
 import { findNewestNumber } from '../../../vault/numbered.ts';
 import { readRestoresNewestFirst } from '../../../vault/restores.ts';
 import { readOrAddFinding } from '../../../vault/verify-log.ts';
+import { isDrilledOnAws } from '../../restore/drill/drill-on-aws.ts';
 import type { ViewData, ViewQuery } from '../contract.ts';
 import {
   checkSignature,
@@ -32,7 +33,10 @@ export async function readRecovery(reader: VaultReader, { node }: ViewQuery<'rec
     ...tests,
     restores,
     steps: listRestoreSteps(reader, node, identity),
-    testCommand: ctx.formatCommand(['drill', '--node', node], { ...ctx.access, ...identity }),
+    testCommand: ctx.formatCommand(
+      ['drill', '--node', node],
+      isDrilledOnAws(ctx, node) ? {} : { ...ctx.access, ...identity },
+    ),
   };
 }
 

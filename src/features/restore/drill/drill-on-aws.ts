@@ -10,7 +10,7 @@ import { readDocument } from '../../../vault/documents.ts';
 import { NoSuchSet, requireSetBySelector } from '../../../vault/manifests.ts';
 import { type ExecutionMessages, waitForExecutionOutput } from '../../backup/run-execution.ts';
 import type { VaultContext } from '../../shared/context.ts';
-import { UsageError } from '../../shared/usage-error.ts';
+import { refuseOptions, UsageError } from '../../shared/usage-error.ts';
 
 export interface AwsDrill {
   readonly result: DrillRecord;
@@ -20,23 +20,33 @@ export interface AwsDrill {
   readonly execution: string;
 }
 
+/** Whether AWS runs a node's restore tests. It does not if it merely opens dumps, which this machine can fully restore. */
+export const isDrilledOnAws = (ctx: VaultContext, node: string | undefined): boolean => {
+  const config = ctx.access.vault === undefined ? ctx.findConfig()?.config : undefined;
+  return config !== undefined && getDrilledNodes(config).some((each) => each.restores && each.node === node);
+};
+
 /**
  * Drills the newest set on AWS if the config says that this node is drilled there. Undefined if the drill must run on
- * this machine, as for a named set or another vault. Rejects with `UsageError` if only AWS could restore that set.
+ * this machine, as for a named set or another vault. Rejects with `UsageError` if only AWS could restore that set,
+ * or if AWS would ignore one of `localOptions`.
  */
 export async function drillOnAwsIfConfigured(
   ctx: VaultContext,
   { node, set }: { readonly node?: string; readonly set?: string },
+  localOptions: object = {},
 ): Promise<AwsDrill | undefined> {
   const config = ctx.access.vault === undefined ? ctx.findConfig()?.config : undefined;
   const name = node ?? (config?.nodes.length === 1 ? config.nodes[0]?.name : undefined);
-  // Use the AWS drill only if it restores the node. It merely opens dumps, which this machine can fully restore.
-  const isDeployed =
-    config !== undefined && getDrilledNodes(config).some((each) => each.restores && each.node === name);
+  const isDeployed = isDrilledOnAws(ctx, name);
   if (set !== undefined || config?.aws === undefined || name === undefined || !isDeployed) {
     await assertNoRdsSnapshots(await ctx.openVault(), set ?? 'latest', name, isDeployed);
     return undefined;
   }
+  refuseOptions(
+    { ...localOptions, publicKey: ctx.access.publicKey },
+    `has no effect: the restore test of ${name} runs on AWS, with the settings of \`aws.drills\``,
+  );
   const { createDeploymentExecutionsClient } = await import('../../../aws/executions.ts');
   return drillOnAws(ctx, name, createDeploymentExecutionsClient(config.aws, getDrillMachineName(config.network)));
 }

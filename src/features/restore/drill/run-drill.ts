@@ -10,7 +10,7 @@ import { withSetProtectedFromRetention } from '../../backup/hold-set.ts';
 import { openSigner } from '../../shared/config.ts';
 import type { BaseContext, VaultContext } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
-import { UsageError } from '../../shared/usage-error.ts';
+import { refuseOptions, UsageError } from '../../shared/usage-error.ts';
 import { findNamedOrOnlyChain, requireGenesis, resolveClientSettings } from '../chain-settings.ts';
 import { applyDefaultNode, assertSetBelongsToNode, listRestorableNodes } from '../plan/choose-set.ts';
 import { drillChain } from './drill-chain.ts';
@@ -45,9 +45,10 @@ export interface DrillReport {
 
 /** Restores a set or a chain in isolation, checks and times it, and writes a signed record of the result. */
 export async function runDrill(ctx: VaultContext, request: DrillRequest): Promise<DrillReport> {
-  const { set } = request;
+  const { set, start, healthy, stay, identity, client, binary, genesis } = request;
   assertSetBelongsToNode(request.node, set);
-  const deployed = await drillOnAwsIfConfigured(ctx, request);
+  const localOptions = { start, healthy, stay, dir: request.dir, identity, client, binary, genesis };
+  const deployed = await drillOnAwsIfConfigured(ctx, request, localOptions);
   if (deployed !== undefined) return deployed;
   const dir = request.dir === undefined ? undefined : await resolveDrillFolder(ctx, request.dir);
   const vault = await ctx.openVault();
@@ -88,6 +89,12 @@ async function runSetDrill(ctx: VaultContext, request: DrillRequest, options: Co
   const decrypt = await openDecryption(ctx, request.identity);
   const start = resolveStartOptions(ctx, request);
   const { node, seq } = (await requireSetBySelector(vault, request.set ?? 'latest', request.node)).manifest.value;
+  const { client, binary, genesis } = request;
+  refuseOptions(
+    { client, binary, genesis },
+    `is for a chain, and ${node} is not one`,
+    'Leave it out, or name a chain with --node.',
+  );
   if (start !== undefined) {
     const message = `--start starts software with the identity of ${node}: it must not reach the live network`;
     ctx.report({ type: 'warning', message });
@@ -114,17 +121,10 @@ async function runChainDrill(
   options: CommonOptions,
 ): Promise<DrillResult> {
   const { node, seq, dir } = request;
-  if (request.start !== undefined) {
-    throw new UsageError(`${node} is a chain, whose drill starts its client anyway`, 'Leave out --start.');
-  }
+  const { start, healthy, stay } = request;
+  refuseOptions({ start, healthy, stay }, `has no effect: ${node} is a chain, whose drill starts its client anyway`);
   const readNewestChainRecord = async () => (await readChainState(options.vault, node)).last?.value;
-  const { client, ...settings } = await resolveClientSettings(
-    ctx,
-    request,
-
-    node,
-    readNewestChainRecord,
-  );
+  const { client, ...settings } = await resolveClientSettings(ctx, request, node, readNewestChainRecord);
   return drillChain(node, {
     ...options,
     client,
