@@ -109,7 +109,9 @@ test.each(['--start', '--healthy', '--stay', '--dir', '--identity', '--binary', 
 
 test('the options for a chain are refused for another node', async () => {
   const vault = createFolderVault(join(folder, 'vault'));
-  await runToyBackup({ vault, keys: generateKeys() }, '2026-11-01T00:00:00Z');
+  const keys = generateKeys();
+  await writeFile(join(folder, 'key.pem'), keys.privateKey, { mode: 0o600 });
+  await runToyBackup({ vault, keys }, '2026-11-01T00:00:00Z');
   const refused = { exit: 2, stderr: expect.stringContaining('--binary is for a chain') };
   expect(await runCli(['drill', '--vault', 'vault', '--binary', 'geth'], { cwd: folder })).toMatchObject(refused);
 });
