@@ -39,13 +39,19 @@ export async function listFolderKeys(tree: FolderTree, folderKey: string): Promi
   return (await reading).keys;
 }
 
+/** Turns the names in a folder into keys, and drops the invalid ones. */
+export const toSortedKeys = (folderKey: string, names: readonly string[]): string[] =>
+  names
+    .map((name) => folderKey + name)
+    .filter((key) => isValidKey(key.endsWith('/') ? `${key}x` : key))
+    .sort();
+
 async function readFolder(tree: FolderTree, folderKey: string): Promise<Reading> {
   const startedAt = Date.now();
   const listing = readdir(join(tree.root, folderKey), { withFileTypes: true });
-  const keys = ((await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, listing)) ?? [])
-    .map((entry) => folderKey + (entry.isDirectory() ? `${entry.name}/` : entry.name))
-    .filter((key) => isValidKey(key.endsWith('/') ? `${key}x` : key))
-    .sort();
+  const entries = (await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, listing)) ?? [];
+  const names = entries.map((entry) => (entry.isDirectory() ? `${entry.name}/` : entry.name));
+  const keys = toSortedKeys(folderKey, names);
   const folder = keys.length < MIN_CACHED_ENTRIES ? undefined : await readVersion(tree, folderKey);
   return folder !== undefined && folder.changedAt < startedAt - SETTLED_MS
     ? { keys, version: folder.version }

@@ -1,12 +1,12 @@
 import { constants, type Stats } from 'node:fs';
 import { type FileHandle, lstat, open } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type ByteRange, NoSuchKey, type StoredObject } from '../core/vault.ts';
-import { mapLazilyInGrowingBatches } from '../vault/concurrency.ts';
+import { type ByteRange, NoSuchKey, type ReadOptions, type StoredObject } from '../core/vault.ts';
 import { clampToHalfOpenRange } from '../vault/get-small.ts';
 import { assertValidPrefix } from '../vault/keys.ts';
 import { ignoreOrTranslateDiskErrors, translateDiskErrors } from './disk-errors.ts';
-import { listFolderKeys } from './folder-names.ts';
+import { listFolderKeys, toSortedKeys } from './folder-names.ts';
+import { type PathInfo, readCachedPathInfos } from './folder-thread.ts';
 import {
   type FolderTree,
   getStatsIfRegularFile,
@@ -19,11 +19,16 @@ const BLOCK_BYTES = 1024 * 1024;
 /** Never waits for the writer of a pipe, and never follows a symbolic link out of the vault. */
 const READ_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 
-export async function* readObject(tree: FolderTree, key: string, range?: ByteRange): AsyncGenerator<Uint8Array> {
+export async function* readObject(
+  tree: FolderTree,
+  key: string,
+  range?: ByteRange,
+  options: ReadOptions = {},
+): AsyncGenerator<Uint8Array> {
   const { file, stats } = await openObject(tree, key);
   try {
     const { from, to } = clampToHalfOpenRange(stats.size, range);
-    yield* readRange(tree, file, from, to);
+    yield* readRange(tree, file, from, to, options);
   } finally {
     await file.close();
   }
@@ -52,10 +57,13 @@ async function* readRange(
   file: FileHandle,
   startOffset: number,
   endOffsetExclusive: number,
+  { reuseBuffer = false }: ReadOptions,
 ): AsyncGenerator<Uint8Array> {
+  let buffer: Buffer | undefined;
   for (let at = startOffset; at < endOffsetExclusive; ) {
-    const buffer = Buffer.allocUnsafeSlow(Math.min(BLOCK_BYTES, endOffsetExclusive - at));
-    const { bytesRead } = await translateDiskErrors(tree.root, file.read(buffer, 0, buffer.length, at));
+    const length = Math.min(BLOCK_BYTES, endOffsetExclusive - at);
+    if (buffer === undefined || !reuseBuffer) buffer = Buffer.allocUnsafeSlow(length);
+    const { bytesRead } = await translateDiskErrors(tree.root, file.read(buffer, 0, length, at));
     if (bytesRead === 0) return;
     at += bytesRead;
     yield buffer.subarray(0, bytesRead);
@@ -73,56 +81,40 @@ async function statFile(tree: FolderTree, path: string, key: string): Promise<St
   return file === undefined ? undefined : { key, size: file.size, modifiedAt: file.mtime };
 }
 
+/** An object, or the key of a file or folder (ending in `/`) that has not been read yet. */
+type Entry = StoredObject | string;
+
+const MAX_BATCH = 128;
+/** Smaller batches are not worth a message to a thread. */
+const MIN_THREAD_BATCH = 8;
+
+/** Lists objects in key order, depth first. Ignores names that are not valid keys. Rejects at links and devices. */
 export async function* listObjects(tree: FolderTree, prefix: string, startAfter = ''): AsyncGenerator<StoredObject> {
   assertValidPrefix(prefix);
   // Checks that the prefix's folder exists and is not behind a symbolic link. `x` is only a dummy file name.
   if ((await resolveKeyPathIfFolderExists(tree, `${prefix}x`)) === undefined) return;
-  const query = { tree, prefix, after: startAfter };
-  yield* walkObjectsDepthFirst(query, await listFolderEntries(query, prefix.slice(0, prefix.lastIndexOf('/') + 1)));
-}
-
-interface ListQuery {
-  readonly tree: FolderTree;
-  readonly prefix: string;
-  readonly after: string;
-}
-
-/** An object, or the key of a file or folder (ending in `/`) that has not been read yet. */
-type Entry = StoredObject | string;
-
-/**
- * Lists objects depth first, holding one folder's entries per level in memory. Ignores names that are not valid keys.
- * Rejects at links and devices.
- */
-async function* walkObjectsDepthFirst(query: ListQuery, entries: readonly Entry[]): AsyncGenerator<StoredObject> {
-  const listFolderOrStatFile = async (entry: Entry) => {
+  const isWanted = (key: string) =>
+    (key > startAfter || (key.endsWith('/') && startAfter.startsWith(key))) && key.startsWith(prefix);
+  const listFolder = async (folderKey: string) => (await listFolderKeys(tree, folderKey)).filter(isWanted);
+  const readEntry = (entry: Entry, info: PathInfo | undefined) => {
     if (typeof entry !== 'string') return entry;
-    return entry.endsWith('/') ? listFolderEntries(query, entry) : statListedKey(query, entry);
+    if (Array.isArray(info)) return toSortedKeys(entry, info).filter(isWanted);
+    if (info !== undefined) return { key: entry, size: info.size, modifiedAt: new Date(info.time) };
+    return entry.endsWith('/') ? listFolder(entry) : statFile(tree, join(tree.root, entry), entry);
   };
-  // Start with a page of one entry, because many callers need only the first object.
-  for await (const found of mapLazilyInGrowingBatches(entries, listFolderOrStatFile, 1)) {
-    if (Array.isArray(found)) yield* walkObjectsDepthFirst(query, found);
-    else if (found !== undefined) yield found;
+  // The next entry is on top. A batch spans folders, because most of them hold only a file or two.
+  const stack: Entry[] = (await listFolder(prefix.slice(0, prefix.lastIndexOf('/') + 1))).reverse();
+  // Batches start with one entry and grow once an object is reached, because many callers need only the first.
+  for (let size = 1; stack.length > 0; ) {
+    const batch = stack.splice(-size).reverse();
+    const keys = batch.map((entry) => (typeof entry === 'string' ? entry : undefined));
+    const infos = batch.length < MIN_THREAD_BATCH ? [] : await readCachedPathInfos(tree, keys);
+    const found = (await Promise.all(batch.map((entry, n) => readEntry(entry, infos[n])))).flat();
+    if (typeof found[0] !== 'string') size = Math.min(2 * size, MAX_BATCH);
+    for (const entry of found.reverse()) if (entry !== undefined) stack.push(entry);
+    for (let top = stack.at(-1); typeof top === 'object'; top = stack.at(-1)) {
+      stack.pop();
+      yield top;
+    }
   }
 }
-
-/** A folder with at most this many entries has them read right away, not lazily. Most folders hold a file or two. */
-const MAX_EAGER_ENTRIES = 4;
-
-/** Lists the matching entries of the folder `folderKey` (empty, or ending in `/`) in key order. */
-async function listFolderEntries(query: ListQuery, folderKey: string): Promise<Entry[]> {
-  const { tree, prefix, after } = query;
-  const wanted = (await listFolderKeys(tree, folderKey)).filter(
-    (key) => (key > after || (key.endsWith('/') && after.startsWith(key))) && key.startsWith(prefix),
-  );
-  if (folderKey === '' || wanted.length > MAX_EAGER_ENTRIES) return wanted;
-  const expanded = await Promise.all(
-    wanted.map(async (key) =>
-      key.endsWith('/') ? listFolderEntries(query, key) : ((await statListedKey(query, key)) ?? []),
-    ),
-  );
-  return expanded.flat();
-}
-
-const statListedKey = ({ tree }: ListQuery, key: string): Promise<StoredObject | undefined> =>
-  statFile(tree, join(tree.root, key), key);

@@ -34,7 +34,7 @@ export function createTreeVault(tree: FolderTree): Vault {
       return { key, ...written };
     },
     get: (key, limit) => readSmallObject((at) => readObject(tree, at), key, limit),
-    read: (key, range) => readObject(tree, key, range),
+    read: (key, range, options) => readObject(tree, key, range, options),
     stat: (key) => statObject(tree, key),
     list: (prefix, startAfter) => listObjects(tree, prefix, startAfter),
   };

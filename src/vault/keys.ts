@@ -17,17 +17,18 @@ export const InvalidKey = defineError('InvalidKey', 'usage', (key: string, why: 
 ]);
 export type InvalidKey = InstanceType<typeof InvalidKey>;
 
-/** What is wrong with `key`; undefined if it is valid. */
+/** What is wrong with `key`; undefined if it is valid. Avoids splitting it, because listings check every key. */
 function findKeyError(key: string): string | undefined {
   if (key === '') return 'it is empty';
   if (key.length > MAX_KEY) return `it is longer than ${MAX_KEY} characters`;
   if (!printable.test(key)) return 'it has characters that are not printable ASCII';
   if (key.includes('\\')) return 'it has a backslash';
-  const segments = key.split('/');
-  if (segments.includes('')) return 'it begins or ends with `/`, or has two in a row';
-  if (segments.some((segment) => segment === '.' || segment === '..')) return 'it has a `.` or `..` segment';
-  if (segments.some((segment) => segment.length > MAX_SEGMENT)) return `a segment is longer than ${MAX_SEGMENT}`;
-  return RESERVED.includes(segments[0] ?? '') ? `${segments[0]} is reserved` : undefined;
+  if (/^\/|\/\/|\/$/.test(key)) return 'it begins or ends with `/`, or has two in a row';
+  if (/(?:^|\/)\.\.?(?:\/|$)/.test(key)) return 'it has a `.` or `..` segment';
+  if (key.length > MAX_SEGMENT && key.split('/').some((segment) => segment.length > MAX_SEGMENT))
+    return `a segment is longer than ${MAX_SEGMENT}`;
+  const reserved = RESERVED.find((name) => key.startsWith(name) && (key[name.length] ?? '/') === '/');
+  return reserved && `${reserved} is reserved`;
 }
 
 export const isValidKey = (key: string): boolean => findKeyError(key) === undefined;

@@ -1,7 +1,8 @@
+import { mkdirSync, mkdtempSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect, test } from '@jest/globals';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { createFolderJanitor, createFolderVault } from '../../src/local/folder-vault.ts';
 import { behavesLikeAVault } from '../conformance/behaves-like-a-vault.ts';
 
@@ -24,4 +25,32 @@ test('a sweep under a clock that is ahead leaves the file that this process is w
   }
   expect(await createFolderVault(folder).writeOnce('x', sweepBetweenChunks())).toMatchObject({ size: 2 });
   await rm(folder, { recursive: true });
+});
+
+describe('a listing that is long enough for a thread', () => {
+  let folder: string;
+  const keys = Array.from({ length: 700 }, (_, n) => [`a/${n}-x`, `a/${n}/1/file`, `a/${n}0x`]).flat();
+  beforeAll(() => {
+    folder = mkdtempSync(join(tmpdir(), 'ledgerhold-test-'));
+    for (const [n, key] of [...keys, 'a/998/ü'].entries()) {
+      mkdirSync(dirname(join(folder, key)), { recursive: true });
+      writeFileSync(join(folder, key), key);
+      utimesSync(join(folder, key), 0, 1_700_000_000 + n * 0.0003);
+    }
+  });
+  afterAll(() => rm(folder, { recursive: true }));
+
+  test('gives the same as a `stat` of each key, in order, also beside another listing', async () => {
+    const vault = createFolderVault(folder);
+    const expected = await Promise.all(keys.toSorted().map(vault.stat));
+    const [all, later] = await Promise.all([Array.fromAsync(vault.list('')), Array.fromAsync(vault.list('a/', 'a/3'))]);
+    expect(all).toEqual(expected);
+    expect(later).toEqual(all.filter(({ key }) => key > 'a/3'));
+  });
+
+  test('rejects at a link', async () => {
+    symlinkSync('0-x', join(folder, 'a/999'));
+    const listing = Array.fromAsync(createFolderVault(folder).list(''));
+    await expect(listing.finally(() => rm(join(folder, 'a/999')))).rejects.toThrow(/a\/999 is a symbolic link/);
+  });
 });

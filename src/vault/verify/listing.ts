@@ -35,12 +35,11 @@ export async function createCachedDocumentListing(vault: Vault): Promise<Listing
   };
   const collectObjectsUnderPrefixes = (prefixes: readonly string[]) =>
     mapConcurrent(prefixes, (prefix) => collectObjectsUnderPrefix(prefix));
-  await collectObjectsUnderPrefixes([
-    'leases/',
-    'drills/',
-    ...(await listVaultSubfolderNames(vault, 'proofs')).map(getReadBacksPrefix),
-  ]);
-  await collectObjectsUnderPrefixes((await listVaultSubfolderNames(vault, 'deliveries')).map(getDeliveriesPrefix));
+  const collectMemberDocuments = async () => {
+    await collectObjectsUnderPrefixes((await listVaultSubfolderNames(vault, 'proofs')).map(getReadBacksPrefix));
+    await collectObjectsUnderPrefixes((await listVaultSubfolderNames(vault, 'deliveries')).map(getDeliveriesPrefix));
+  };
+  await Promise.all([collectObjectsUnderPrefixes(['leases/', 'drills/']), collectMemberDocuments()]);
   const nodes = await listVaultSubfolderNames(vault);
   const chains = await listVaultSubfolderNames(vault, 'chain');
   await collectObjectsUnderPrefixes(['members/', ...nodes.map(getTombstonesPrefix)]);
@@ -48,9 +47,11 @@ export async function createCachedDocumentListing(vault: Vault): Promise<Listing
   await mapConcurrent(chains, async (node) => {
     const all = getChainPrefix(node);
     const manifests = getChainManifestsPrefix(node);
-    await collectObjectsUnderPrefix(all, undefined, manifests);
-    // '0' is the byte after '/', so this skips the manifests.
-    await collectObjectsUnderPrefix(all, `${manifests.slice(0, -1)}0`);
+    await Promise.all([
+      collectObjectsUnderPrefix(all, undefined, manifests),
+      // '0' is the byte after '/', so this skips the manifests.
+      collectObjectsUnderPrefix(all, `${manifests.slice(0, -1)}0`),
+    ]);
   });
   objects.sort((a, b) => (a.key < b.key ? -1 : 1));
   return { vault: withCachedListing(vault, objects), objects };
