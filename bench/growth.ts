@@ -1,26 +1,23 @@
-import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { openS3Janitor, openS3Vault } from '../src/aws/open.ts';
-import { createSchedule } from '../src/core/time/schedule.ts';
-import { putChainSummary } from '../src/vault/chain/state.ts';
 import { startFakeEthereumNode } from '../test/fakes/chain/ethereum-node.ts';
 import { CountingVault } from '../test/fakes/counting-vault.ts';
-import { buildBranch } from '../test/support/chain/toy-network.ts';
-import { buildToyChain } from '../test/support/chain/writer.ts';
-import {
-  listTimesUpTo,
-  NETWORK,
-  runRetention,
-  sealBackups,
-  writeChainRuns,
-} from '../test/support/growth/long-lives.ts';
-import { generateKeys } from '../test/support/sets/toy-sets.ts';
+import { listTimesUpTo, runRetention, sealBackups } from '../test/support/growth/long-lives.ts';
 import type { BenchResult } from './result.ts';
 import { startBucketServer } from './support/bucket-server.ts';
+import {
+  buildChainHistory,
+  describeChainNode,
+  getLastSlot,
+  keys,
+  runCli,
+  writeConfig,
+  writeFolderSite,
+} from './support/sites.ts';
 
 const BACKUPS = 10_000;
 const KEPT = 100;
@@ -28,9 +25,6 @@ const CHAIN_RUNS = 3000;
 const NODES = 30;
 const BACKUPS_PER_NODE = 12;
 const MAX_RATIO = 1.5;
-
-const CLI = join(import.meta.dirname, '../dist/ledgerhold.js');
-const keys = generateKeys();
 
 /** Requests by command. */
 type Counts = Record<string, number>;
@@ -83,8 +77,6 @@ export async function run(): Promise<BenchResult> {
   }
 }
 
-const getLastSlot = (hours: number): Date => createSchedule(hours * 3600, 'UTC').last(new Date());
-
 async function buildNodes({ databasePort }: Bench, vault: CountingVault, count: number, backups: number) {
   const names = Array.from({ length: count }, (_, n) => `node-${n + 1}`);
   const getAddress = (node: string, component: string) => `127.0.0.1:${databasePort}/${node}-${component}`;
@@ -131,13 +123,9 @@ function countTickWithSecondBucket(bench: Bench, bucket: string, vault: Counting
 
 async function measureChain(bench: Bench, size: number): Promise<Counts> {
   const vault = new CountingVault();
-  const chain = await buildToyChain(buildBranch(size + 1, 1));
-  await writeChainRuns({ vault, keys, node: 'chain' }, chain, listTimesUpTo(getLastSlot(6), size, 6));
-  await putChainSummary(vault, keys.signer, 'chain');
+  const chain = await buildChainHistory(vault, size);
   await using node = await startFakeEthereumNode({ blocks: chain.blocks, finalized: size });
-  const rpc = node.url;
-  const described = { protocol: 'ethereum', client: 'geth', monitor: { rpc }, validators: [{ name: 'one', rpc }] };
-  const config = { nodes: [{ name: 'chain', enabled: true, timesADay: 4, ...described }] };
+  const config = { nodes: [describeChainNode(node.url)] };
   const site = createSite(bench, `chain-${size}`, vault, config);
   if (size === CHAIN_RUNS) await printFolderStatusTime(bench, `${size} runs`, vault, config);
   return {
@@ -182,20 +170,8 @@ function createSite({ root, s3 }: Bench, bucket: string, vault: CountingVault, c
   return { address, count, countCommand, countIdleTick };
 }
 
-function writeConfig(folder: string, config: object): string {
-  mkdirSync(folder, { recursive: true });
-  writeFileSync(join(folder, 'key.pem'), keys.privateKey, { mode: 0o600 });
-  const common = { network: NETWORK, encryption: 'none', signing: { keyFile: './key.pem' } };
-  writeFileSync(join(folder, 'ledgerhold.yaml'), JSON.stringify({ ...common, ...config }));
-  return folder;
-}
-
 async function printFolderStatusTime({ root }: Bench, what: string, vault: CountingVault, config: object) {
-  const cwd = writeConfig(join(root, what), { ...config, vault: { folder: './vault' } });
-  for (const [key, body] of vault.objects) {
-    mkdirSync(dirname(join(cwd, 'vault', key)), { recursive: true });
-    writeFileSync(join(cwd, 'vault', key), body);
-  }
+  const cwd = writeFolderSite(join(root, what), vault, config);
   const timer = join(cwd, 'timer.cjs');
   writeFileSync(
     timer,
@@ -212,15 +188,4 @@ async function printFolderStatusTime({ root }: Bench, what: string, vault: Count
   }
   const [best, cpu] = [seconds, cpuSeconds].map((each) => Math.min(...each).toFixed(2));
   console.log(`status of a folder with ${what}: ${best} s, ${cpu} s of processor time`);
-}
-
-/** Rejects if the command fails. `doctor` may: it finds the databases unreachable. */
-function runCli(cwd: string, argv: readonly string[], nodeOptions: readonly string[] = []): Promise<void> {
-  const env = { ...process.env, HOME: cwd, XDG_STATE_HOME: cwd, XDG_CACHE_HOME: cwd };
-  return new Promise((resolve, reject) => {
-    execFile(process.execPath, [...nodeOptions, CLI, ...argv], { cwd, env, maxBuffer: 2 ** 26 }, (error, stdout) => {
-      if (error === null || argv[0] === 'doctor') resolve();
-      else reject(new Error(`${error.message}\n${stdout}`));
-    });
-  });
 }

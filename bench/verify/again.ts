@@ -1,85 +1,65 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { type Delivered, type DeliveryReceipt, NOTHING_DELIVERED } from '../../src/core/members/delivery.ts';
 import { type Member, MemberId } from '../../src/core/members/members.ts';
 import type { ManifestUnit } from '../../src/core/members/verify-receipts.ts';
-import { NetworkName, Seq, toInstant } from '../../src/core/names.ts';
+import { Seq, toInstant } from '../../src/core/names.ts';
 import { sha256 } from '../../src/io/digest.ts';
-import { createFolderVault } from '../../src/local/folder-vault.ts';
 import { getProtocol } from '../../src/protocols/registry.ts';
 import { appendReceipt, type DeliveredState } from '../../src/vault/members/deliveries.ts';
 import { updateMember } from '../../src/vault/members/members.ts';
-import { verifyVaultUsingCheckpoints } from '../../src/vault/verify/checkpoint.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
-import { MemoryVault } from '../../test/fakes/memory-vault.ts';
-import { createMemoryCheckpoints } from '../../test/support/checkpoints.ts';
-import { createToySigner, ToyHistory } from '../../test/support/members/toy-deliveries.ts';
+import { CountingVault } from '../../test/fakes/counting-vault.ts';
+import { NETWORK } from '../../test/support/growth/long-lives.ts';
 import type { BenchResult } from '../result.ts';
+import { computeMedian, measureSeconds } from '../support/rounds.ts';
+import { buildChainHistory, describeChainNode, keys, runCli, writeFolderSite } from '../support/sites.ts';
 
 const RUNS = 3000;
 const MEMBERS = 50;
 /** Four runs a day, and a delivery a week. */
 const RUNS_PER_DELIVERY = 28;
-const LIMIT_SECONDS = 2;
+const ROUNDS = 5;
+const MAX_RATIO = 0.1;
 
-const NETWORK = NetworkName.parse('acme');
-const NOW = new Date('2026-11-01T00:00:00Z');
+const NOW = new Date();
 const AT = toInstant(NOW);
 
-/** Times `verify` of a long history with many members in a folder vault, with and without a checkpoint. */
+/** Times the built CLI's `verify` of a long history with many members in a folder, with and without a checkpoint. */
 export async function run(): Promise<BenchResult> {
-  const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-verify-again-'));
+  const cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-verify-again-'));
   try {
-    const { objects, publicKey } = await buildFilledVault();
-    for (const [key, body] of objects) {
-      mkdirSync(dirname(join(folder, key)), { recursive: true });
-      writeFileSync(join(folder, key), body);
-    }
-    const checkpoints = createMemoryCheckpoints(() => NOW);
-    const measureVerify = async (): Promise<{ readonly seconds: number; readonly isSince: boolean }> => {
-      const began = performance.now();
-      const cpu = process.cpuUsage();
-      const options = {
-        vault: createFolderVault(folder),
-        publicKeys: [publicKey],
-        lookupProtocol: getProtocol,
-        depth: 'bytes',
-      } as const;
-      const report = await verifyVaultUsingCheckpoints({ ...options, newest: true }, checkpoints);
-      if (report.status !== 'proven' || report.members.length !== MEMBERS)
-        throw new Error(`${report.status}, not proven`);
-      const { user, system } = process.cpuUsage(cpu);
-      const seconds = (performance.now() - began) / 1000;
-      const isSince = report.checkpoint !== undefined;
-      console.log(
-        `${isSince ? 'with' : 'without'} a checkpoint: ${((user + system) / 1e6).toFixed(2)} s of processor time`,
-      );
-      return { seconds, isSince };
-    };
-    const full = await measureVerify();
-    const again = await measureVerify();
-    if (!again.isSince) throw new Error('the checkpoint was not used');
+    const vault = new CountingVault();
+    await buildChainHistory(vault, RUNS);
+    await addMembersWithReceipts(vault);
+    // `verify` does not ask the nodes.
+    writeFolderSite(cwd, vault, { nodes: [describeChainNode('http://127.0.0.1:9')] });
+    const measureVerify = (hasCheckpoint: boolean) =>
+      measureSeconds(async () => {
+        const { members, checkpoint } = JSON.parse(await runCli(cwd, ['verify', '--json']));
+        if (members.length !== MEMBERS) throw new Error(`${members.length} members were verified`);
+        if ((checkpoint !== null) !== hasCheckpoint) throw new Error(`the checkpoint is ${JSON.stringify(checkpoint)}`);
+      });
+    const full = await measureVerify(false);
+    const seconds: number[] = [];
+    for (let round = 0; round < ROUNDS; round += 1) seconds.push(await measureVerify(true));
+    const again = computeMedian(seconds);
     return {
       name: 'verify-again',
       unit: 's',
-      ours: again.seconds,
-      peer: { name: `the same ${objects.size} files, all read`, value: full.seconds },
-      ratio: again.seconds / full.seconds,
-      limit: { name: `${LIMIT_SECONDS} s for ${RUNS} runs and ${MEMBERS} members`, value: LIMIT_SECONDS },
+      ours: again,
+      peer: { name: `the same ${vault.objects.size} files, all read`, value: full },
+      ratio: again / full,
+      limit: { name: `${MAX_RATIO} times that`, value: MAX_RATIO * full },
     };
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(cwd, { recursive: true });
   }
 }
 
-async function buildFilledVault(): Promise<{
-  readonly objects: ReadonlyMap<string, Uint8Array>;
-  readonly publicKey: string;
-}> {
-  const vault = new MemoryVault();
-  const signer = createToySigner();
-  const publicKey = await signer.publicKeyPem();
+async function addMembersWithReceipts(vault: CountingVault): Promise<void> {
+  const { signer } = keys;
   const registry = { vault, clock: { now: () => NOW }, network: NETWORK, by: 'a benchmark' };
   const members: Member[] = [];
   for (let n = 0; n < MEMBERS; n++) {
@@ -88,11 +68,9 @@ async function buildFilledVault(): Promise<{
     await updateMember(registry, member, { what: 'check', report: { at: AT, faults: [], reads: true } });
     members.push((await updateMember(registry, member, { what: 'set', environmentBackupTarget: true })).value);
   }
-  const history = new ToyHistory(vault, signer);
-  for (let run = 0; run < RUNS; run++) await history.seal(Buffer.from(`${run}`));
   const { reached } = await verifyVault({
     vault,
-    publicKeys: [publicKey],
+    publicKeys: [keys.publicKey],
     lookupProtocol: getProtocol,
     depth: 'structure',
   });
@@ -103,12 +81,11 @@ async function buildFilledVault(): Promise<{
     const url = `file:///${member.member}/ledgerhold/${NETWORK}/${member.member}`;
     for (const part of parts) state = await appendReceipt({ ...registry, signer }, member, state, { url, ...part });
   }
-  return { objects: vault.objects, publicKey };
 }
 
 /** Builds the receipt entries and cursors that a delivery of `units` would record. */
 function buildReceiptPart(
-  vault: MemoryVault,
+  vault: CountingVault,
   units: readonly ManifestUnit[],
 ): { readonly delivered: readonly Delivered[]; readonly cursors: DeliveryReceipt['cursors'] } {
   const delivered = units.flatMap(({ seq, objects }) =>

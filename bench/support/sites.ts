@@ -1,0 +1,61 @@
+import { execFile } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { createSchedule } from '../../src/core/time/schedule.ts';
+import { putChainSummary } from '../../src/vault/chain/state.ts';
+import type { CountingVault } from '../../test/fakes/counting-vault.ts';
+import { buildBranch } from '../../test/support/chain/toy-network.ts';
+import { buildToyChain, type ToyChain } from '../../test/support/chain/writer.ts';
+import { listTimesUpTo, NETWORK, writeChainRuns } from '../../test/support/growth/long-lives.ts';
+import { generateKeys } from '../../test/support/sets/toy-sets.ts';
+
+const CLI = join(import.meta.dirname, '../../dist/ledgerhold.js');
+export const keys = generateKeys();
+
+export const getLastSlot = (hours: number): Date => createSchedule(hours * 3600, 'UTC').last(new Date());
+
+/** Writes the history of the node `chain` up to now: four runs a day, with a block each. One more block is not saved. */
+export async function buildChainHistory(vault: CountingVault, runs: number): Promise<ToyChain> {
+  const chain = await buildToyChain(buildBranch(runs + 1, 1));
+  await writeChainRuns({ vault, keys, node: 'chain' }, chain, listTimesUpTo(getLastSlot(6), runs, 6));
+  await putChainSummary(vault, keys.signer, 'chain');
+  return chain;
+}
+
+export const describeChainNode = (rpc: string) => ({
+  name: 'chain',
+  enabled: true,
+  timesADay: 4,
+  protocol: 'ethereum',
+  client: 'geth',
+  monitor: { rpc },
+  validators: [{ name: 'one', rpc }],
+});
+
+export function writeConfig(folder: string, config: object): string {
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(join(folder, 'key.pem'), keys.privateKey, { mode: 0o600 });
+  const common = { network: NETWORK, encryption: 'none', signing: { keyFile: './key.pem' } };
+  writeFileSync(join(folder, 'ledgerhold.yaml'), JSON.stringify({ ...common, ...config }));
+  return folder;
+}
+
+/** Writes a config, and its vault in a folder. */
+export function writeFolderSite(folder: string, vault: CountingVault, config: object): string {
+  for (const [key, body] of vault.objects) {
+    mkdirSync(dirname(join(folder, 'vault', key)), { recursive: true });
+    writeFileSync(join(folder, 'vault', key), body);
+  }
+  return writeConfig(folder, { ...config, vault: { folder: './vault' } });
+}
+
+/** Runs the built CLI, and resolves to its output. Rejects if it fails. `doctor` may: it finds databases unreachable. */
+export function runCli(cwd: string, argv: readonly string[], nodeOptions: readonly string[] = []): Promise<string> {
+  const env = { ...process.env, HOME: cwd, XDG_STATE_HOME: cwd, XDG_CACHE_HOME: cwd };
+  return new Promise((resolve, reject) => {
+    execFile(process.execPath, [...nodeOptions, CLI, ...argv], { cwd, env, maxBuffer: 2 ** 26 }, (error, stdout) => {
+      if (error === null || argv[0] === 'doctor') resolve(stdout);
+      else reject(new Error(`${error.message}\n${stdout}`));
+    });
+  });
+}
