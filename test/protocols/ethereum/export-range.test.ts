@@ -1,8 +1,13 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
-import { type ExpectedRange, verifyBlockStream } from '../../../src/protocols/ethereum/export-range.ts';
+import { splitBlocks } from '../../../src/protocols/ethereum/blocks/split-blocks.ts';
+import {
+  type ExpectedRange,
+  verifyBlockStream,
+  verifyRangeFile,
+} from '../../../src/protocols/ethereum/export-range.ts';
 import { buildBranch } from '../../support/chain/toy-network.ts';
-import { buildToyChain, type ToyChain } from '../../support/chain/writer.ts';
+import { buildQbftSeal, buildToyChain, type ToyChain } from '../../support/chain/writer.ts';
 
 let chain: ToyChain;
 beforeAll(async () => {
@@ -26,6 +31,21 @@ async function* each(blocks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> 
 }
 
 describe('a range of blocks', () => {
+  test('may arrive in a reused Buffer, also if its hashes are by the less likely rule', async () => {
+    const seal = buildQbftSeal();
+    const { blocks, hashes } = await buildToyChain([{}, {}, {}].map(() => ({ seal: { ...seal, hashed: seal.extra } })));
+    async function* reuseBuffer(): AsyncGenerator<Uint8Array> {
+      const buffer = Buffer.alloc(2000);
+      for (const block of blocks) yield buffer.fill(block).subarray(0, block.length);
+    }
+    const expected = { start: 0, end: 2, parentHash: undefined, endHash: hashes[2] ?? '' };
+    expect(await verifyRangeFile(reuseBuffer(), expected, await createKeccak256())).toMatchObject({
+      end: { number: 2 },
+    });
+    const copies = await Array.fromAsync(splitBlocks(reuseBuffer()));
+    expect(Buffer.concat(copies)).toEqual(Buffer.concat(blocks));
+  });
+
   test('goes through as it came, and both of its ends are told', async () => {
     const { bytes, proven } = await through();
     expect(bytes).toEqual(Buffer.concat(chain.blocks.slice(2, 6)));

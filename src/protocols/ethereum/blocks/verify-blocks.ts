@@ -95,7 +95,8 @@ export function createBlockVerifier(keccak: Keccak, choice: RuleChoice, onHeader
 
   function summarizeCurrentBlock(bytes: Uint8Array): BlockSummary {
     const all = getCandidateHashRules(bytes, layout, choice);
-    const header = all.length > 1 ? bytes.slice(layout.header, layout.headerEnd) : undefined;
+    // `slice` would not copy a Buffer.
+    const header = all.length > 1 ? new Uint8Array(bytes.subarray(layout.header, layout.headerEnd)) : undefined;
     const unclear = choice === 'auto' && all.length === 1 && hasIstanbulMixHash(bytes, layout);
     const hash = computeBlockHash(bytes, layout, all[0] ?? 'keccak', keccak);
     return { number: layout.number, hash, rules: all, header, unclear };
