@@ -34,6 +34,7 @@ export const getCliBundleOptions = (dependencies: readonly string[], outdir: str
     ledgerhold: 'bin/ledgerhold.ts',
     'ledgerhold-lightning-plugin': 'bin/lightning-plugin.ts',
     'verify-file-worker': 'src/protocols/ethereum/verify-file-worker.ts',
+    'seal-worker': 'src/protocols/ethereum/seals/seal-worker.ts',
   },
   outdir,
   bundle: true,

@@ -43,7 +43,7 @@ interface PoolOptions<Task, Result> {
 }
 
 /** Memory for short-lived objects in each thread. The default is ten times as much. */
-const YOUNG_MEGABYTES = 4;
+export const THREAD_RESOURCE_LIMITS = { maxYoungGenerationSizeMb: 4 } as const;
 
 /** Runs tasks in several threads, one at a time in each. Results are in the order of the tasks. */
 export async function runInWorkerThreads<Task, Result>(
@@ -55,7 +55,7 @@ export async function runInWorkerThreads<Task, Result>(
   const workers: Worker[] = [];
   const terminateAll = () => Promise.all(workers.map((worker) => worker.terminate()));
   const runWorker = async () => {
-    const worker = new Worker(options.module, { resourceLimits: { maxYoungGenerationSizeMb: YOUNG_MEGABYTES } });
+    const worker = new Worker(options.module, { resourceLimits: THREAD_RESOURCE_LIMITS });
     workers.push(worker);
     for (const [position, task] of queue) {
       options.onStart(task);

@@ -47,8 +47,10 @@ describe('the CLI’s bundle', () => {
     ).toEqual([]);
   });
 
-  test('has the module of its threads beside it', () => {
-    expect(Object.keys(outputs).map((file) => file.split('/').at(-1))).toContain('verify-file-worker.js');
+  test('has the modules of its threads beside it', () => {
+    expect(Object.keys(outputs).map((file) => file.split('/').at(-1))).toEqual(
+      expect.arrayContaining(['verify-file-worker.js', 'seal-worker.js']),
+    );
   });
 
   test('shows its help and version without any package installed', () => {

@@ -11,6 +11,7 @@ import { findGenesisProblems } from '../../protocols/ethereum/seals/verify-genes
 import type { LoadedConfig } from '../shared/config.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
+import { createSealThreadOptions } from './threads.ts';
 
 export interface Genesis {
   readonly genesis: object;
@@ -105,5 +106,8 @@ export async function addSealCheckIfGenesisConfigured(
   );
   if (consensus === undefined) return source;
   const { createSealCheckFactory } = await import('../../protocols/ethereum/seals/seal-check.ts');
-  return { ...source, sealCheck: await createSealCheckFactory(await createKeccak256(), consensus) };
+  return {
+    ...source,
+    sealCheck: await createSealCheckFactory(await createKeccak256(), consensus, createSealThreadOptions()),
+  };
 }

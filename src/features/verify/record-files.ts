@@ -18,7 +18,7 @@ import type { SealSpan } from '../../protocols/ethereum/seals/spans.ts';
 import { verifyRecordAgainstBlocks } from '../../vault/chain/verify-blocks.ts';
 import { getChainFileKey } from '../../vault/layout.ts';
 import type { BaseContext } from '../shared/context.ts';
-import { type TrackFiles, verifyFilesInThreads } from './threads.ts';
+import { createSealThreadOptions, type TrackFiles, verifyFilesInThreads } from './threads.ts';
 
 export interface VerifiedRecord {
   readonly record: ChainRecord;
@@ -118,18 +118,29 @@ async function verifyRecordFilesByStreaming(
   const keccak = await createKeccak256();
   const createSealReader =
     consensus &&
-    (await (await import('../../protocols/ethereum/seals/seal-reader.ts')).createSealReaderFactory(keccak, consensus));
-  const verified: VerifiedRecord[] = [];
+    (await (
+      await import('../../protocols/ethereum/seals/seal-reader.ts')
+    ).createSealReaderFactory(keccak, consensus, createSealThreadOptions()));
+  const verified = [];
   for (const record of records) {
     ctx.signal.throwIfAborted();
     const reader = createSealReader?.();
     // Rejects bytes after the compressed data, as the threads do. The reader that restores use ignores them.
-    const blocks = decompressStream(vault.read(getRecordChainFileKey(record)), record.file.compression);
+    const blocks = decompressStream(readUntilAborted(vault, record, ctx.signal), record.file.compression);
     const findings = await verifyRangeFile(blocks, getExpectedRange(record), keccak, reader?.readBlock)
       .then((range) => verifyRecordAgainstBlocks(record, range))
       .catch((error: unknown) => [toBlockFindingOrRethrow(record, error)]);
-    verified.push({ record, findings, seals: reader?.getSpans() ?? [] });
+    verified.push({ record, findings, reader });
     ctx.report({ type: 'progress', message: `${record.file.name}: blocks verified` });
   }
-  return verified;
+  // Only now, so that the threads need not run dry after each file.
+  return verified.map(({ reader, ...file }) => ({ ...file, seals: reader?.getSpans() ?? [] }));
+}
+
+/** The seals of one file can take minutes. */
+async function* readUntilAborted(vault: Vault, record: ChainRecord, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+  for await (const bytes of vault.read(getRecordChainFileKey(record))) {
+    signal.throwIfAborted();
+    yield bytes;
+  }
 }

@@ -1,11 +1,12 @@
 import { availableParallelism } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Progress } from '../../core/ports.ts';
 import { openDecompressed } from '../../io/decompressed-file.ts';
 import { deserializeError, runInWorkerThreads } from '../../io/worker-pool.ts';
 import type { InputFile } from '../../protocols/ethereum/files/parts.ts';
 import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
+import { createSpareCoreCounter, type SpareThreadOptions } from '../../protocols/ethereum/seals/spare-threads.ts';
 import type { VerifyFileTask } from '../../protocols/ethereum/verify-file-worker.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { PACKAGE_ROOT } from '../shared/package-root.ts';
@@ -30,22 +31,28 @@ const MAX_THREADS = 2;
 /** A thread takes a tenth of a second to start. A running thread verifies this many bytes in that time. */
 const BYTES_PER_THREAD = 1 << 20;
 
-/** The module that the threads run: the source file, or the built one. */
-const MODULE = import.meta.filename.endsWith('.ts')
-  ? join(import.meta.dirname, '../../protocols/ethereum/verify-file-worker.ts')
-  : join(PACKAGE_ROOT, 'dist/verify-file-worker.js');
+/** Returns the path of a module that threads run: the source file, or the built one. */
+const getWorkerModule = (name: string): string =>
+  import.meta.filename.endsWith('.ts')
+    ? join(import.meta.dirname, `../../protocols/ethereum/${name}.ts`)
+    : join(PACKAGE_ROOT, `dist/${basename(name)}.js`);
+
+/** Lets the threads that read blocks, `readers` in number, recover signers on all other cores too. */
+export const createSealThreadOptions = (readers = 1): SpareThreadOptions => ({
+  module: getWorkerModule('seals/seal-worker'),
+  spareCores: createSpareCoreCounter(availableParallelism() - readers),
+});
 
 /**
- * Verifies files in parallel. Checking seals needs much time and little memory, so it uses all cores. An `InputFile`
- * may be split into parts, or be an archive, which gives a report for each file in it.
+ * Verifies files in parallel. Checking seals needs much time and little memory, so it uses all cores, also for one
+ * file. An `InputFile` may be split into parts, or be an archive, which gives a report for each file in it.
  */
 export async function verifyFilesInThreads(
   { signal }: Pick<BaseContext, 'signal'>,
   files: readonly (string | InputFile)[],
-  options: Omit<VerifyFileTask, 'file' | 'given'>,
+  options: Omit<VerifyFileTask, 'file' | 'given' | 'sealThreads'>,
   trackFiles: TrackFiles | undefined,
 ): Promise<ChainFileReport[]> {
-  const threads = Math.min(options.consensus === undefined ? MAX_THREADS : Infinity, availableParallelism());
   // Opens all files first, so that a wrong name is reported at once, not after hours.
   const sizes = new Map<string, number>();
   const tasks = files.map((file): VerifyFileTask => {
@@ -62,17 +69,29 @@ export async function verifyFilesInThreads(
   }
   const bytes = [...sizes.values()].reduce((sum, size) => sum + size, 0);
   const useful = Math.max(1, Math.ceil(bytes / BYTES_PER_THREAD));
+  const limit = options.consensus === undefined ? MAX_THREADS : Infinity;
+  const threads = Math.min(limit, availableParallelism(), useful, tasks.length);
+  const sealThreads = createSealThreadOptions(threads);
+  let unfinished = tasks.length;
   const progress = await trackFiles?.([...sizes.keys()]);
   try {
-    const reports = await runInWorkerThreads<VerifyFileTask, readonly ChainFileReport[]>(tasks, {
-      module: pathToFileURL(MODULE),
-      threads: Math.min(threads, useful),
-      signal,
-      onStart: ({ file }) => progress?.onStart(file),
-      onProgress: ({ file }, bytes) => progress?.onProgress(file, { bytes, of: sizes.get(file) ?? 0 }),
-      onEnd: ({ file }, found) => progress && reportFileVerifiedOrFailed(progress, file, found),
-      toError: (_task, failure) => deserializeError(failure),
-    });
+    const reports = await runInWorkerThreads<VerifyFileTask, readonly ChainFileReport[]>(
+      tasks.map((task) => ({ ...task, sealThreads })),
+      {
+        module: pathToFileURL(getWorkerModule('verify-file-worker')),
+        threads,
+        signal,
+        onStart: ({ file }) => progress?.onStart(file),
+        onProgress: ({ file }, bytes) => progress?.onProgress(file, { bytes, of: sizes.get(file) ?? 0 }),
+        onEnd: ({ file }, found) => {
+          unfinished -= 1;
+          // No file is left for this thread, so the others may use its core.
+          if (unfinished < threads) Atomics.add(sealThreads.spareCores, 0, 1);
+          if (progress) reportFileVerifiedOrFailed(progress, file, found);
+        },
+        toError: (_task, failure) => deserializeError(failure),
+      },
+    );
     return reports.flat();
   } finally {
     await progress?.close();

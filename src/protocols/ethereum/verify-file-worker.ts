@@ -5,6 +5,7 @@ import { createKeccak256 } from './blocks/keccak.ts';
 import type { InputFile } from './files/parts.ts';
 import type { ChainFileReport } from './report.ts';
 import type { Consensus } from './seals/consensus.ts';
+import type { SpareThreadOptions } from './seals/spare-threads.ts';
 import { verifyChainFile } from './verify-file.ts';
 
 /** A task for this worker thread, which verifies block files one after another. */
@@ -17,13 +18,14 @@ export interface VerifyFileTask {
   readonly rule: RuleChoice;
   /** Also read the seals, by these rules. */
   readonly consensus?: Consensus;
+  readonly sealThreads?: SpareThreadOptions;
 }
 
 /** Often enough for a smooth progress bar. */
 const PROGRESS_INTERVAL_MS = 200;
 
 async function verifyFileAndPostResult(
-  { file, given, hash = false, rule, consensus }: VerifyFileTask,
+  { file, given, hash = false, rule, consensus, sealThreads }: VerifyFileTask,
   port: MessagePort,
 ): Promise<void> {
   const sendMessage = (message: WorkerMessage<readonly ChainFileReport[]>) => port.postMessage(message);
@@ -39,7 +41,8 @@ async function verifyFileAndPostResult(
     const keccak = await createKeccak256();
     // Imported lazily, because seal recovery needs a native library.
     const seals =
-      consensus && (await (await import('./seals/seal-reader.ts')).createSealReaderFactory(keccak, consensus));
+      consensus &&
+      (await (await import('./seals/seal-reader.ts')).createSealReaderFactory(keccak, consensus, sealThreads));
     const options = { rule, keccak, onRead, ...(seals && { seals }) };
     const result =
       given === undefined

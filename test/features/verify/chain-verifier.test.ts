@@ -57,6 +57,20 @@ test.each([
   expect(await verify(Buffer.concat([frame, tail]))).toMatchObject([{ code: 'BLOCKS_WRONG', about: key }]);
 });
 
+test('Ctrl-C ends the verification of a file in a bucket before its end', async () => {
+  const world = await createHistoryFixture(4);
+  await world.run('one');
+  const record = parseStoredJson<ChainRecord>(world.vault.objects, getRecordKey(CHAIN_NODE, 'one-block-0-3.rlp'));
+  const controller = new AbortController();
+  async function* read(key: string) {
+    controller.abort(new Error('interrupted'));
+    yield* world.vault.read(key);
+  }
+  const ctx = createTestVaultContext({ cwd: tmpdir(), signal: controller.signal }, {});
+  const verify = createChainVerifier(ctx, { url: world.vault.url, read } as unknown as Vault);
+  await expect(verify([record])).rejects.toThrow('interrupted');
+});
+
 test('the genesis is held against the block 0 that the history has now, not against one that it has left', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'verify-deep-'));
   const vault = new MemoryVault();

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { ISTANBUL_MIX } from '../blocks/hash-rules.ts';
 import { createEmptyBlockLayout, parseHeaderOffsetsIntoLayout } from '../blocks/layout.ts';
 import { encodeRlp } from '../blocks/rlp-write.ts';
-import { readSealsAndRecoverSigners } from './read-seals.ts';
+import { readListedValidators } from './read-seals.ts';
 
 /** What a genesis file says about the validators, as plain data for threads. Lists are sorted by block. */
 export interface Consensus {
@@ -157,11 +157,8 @@ function readGenesisValidators({ extradata }: z.infer<typeof Genesis>, clique: b
   ]);
   const layout = createEmptyBlockLayout();
   parseHeaderOffsetsIntoLayout(header, 0, header.length, layout);
-  return readSealsAndRecoverSigners(header, layout, clique, STUB_TOOLS).listed;
+  return readListedValidators(header, layout, clique);
 }
-
-/** Stubs suffice, because block 0 has no seals to recover. */
-const STUB_TOOLS = { keccak: () => new Uint8Array(32), recoverSigner: () => undefined };
 
 const readEpochLength = (engine: z.infer<typeof Engine> | null | undefined): number =>
   (engine?.epochlength ?? 0) || (engine?.epoch ?? 0) || EPOCH;

@@ -55,6 +55,12 @@ export function readSealsAndRecoverSigners(
     : readBftSeals(bytes, layout, form, tools);
 }
 
+/** Reads the validators that a header lists, without the cost of its seals. Throws as `readSealsAndRecoverSigners` does. */
+export const readListedValidators = (bytes: Uint8Array, layout: BlockLayout, isClique: boolean): readonly string[] =>
+  readSealsAndRecoverSigners(bytes, layout, isClique, NO_RECOVERY).listed;
+
+const NO_RECOVERY: SealTools = { keccak: () => EMPTY_BYTES, recoverSigner: () => undefined };
+
 /** Extra data: vanity, in checkpoints the signers, and the seal of one signer over everything before it. */
 function readCliqueSeals(bytes: Uint8Array, layout: BlockLayout, { keccak, recoverSigner }: SealTools): BlockSeals {
   const start = getFieldPayloadStart(bytes, layout, FIELD.extraData);
@@ -128,8 +134,9 @@ function readBftSeals(
   const seals = readSealList(bytes, sealsAt, end);
   const committed = hashHeader([first, sealsAt], after);
   const signers = seals.map((seal) => recoverSigner(committed, seal) ?? '');
+  // Seals that are no signatures are none for another round either.
   const otherRound =
-    listed.length === 0 || signers.some((signer) => listed.includes(signer))
+    listed.length === 0 || signers.every((signer) => signer === '') || signers.some((signer) => listed.includes(signer))
       ? undefined
       : ROUNDS.find((other) => {
           const written = encodeRlp(

@@ -9,26 +9,35 @@ import {
   resetsVotesAtBlock,
   startsEpoch,
 } from './consensus.ts';
-import { type BlockSeals, readSealsAndRecoverSigners, type SealTools } from './read-seals.ts';
+import { type BlockSeals, readListedValidators } from './read-seals.ts';
 import { loadKeyRecovery } from './recover-key.ts';
+import { createSealQueue, type SealQueue } from './seal-queue.ts';
 import { createSignerRecovery } from './signer.ts';
-import type { SealSpan } from './spans.ts';
+import type { SealSpan, Vote } from './spans.ts';
+import type { SpareThreadOptions } from './spare-threads.ts';
 
 /** Reads the seals of consecutive blocks. */
 export interface SealReader {
   readBlock(bytes: Uint8Array, layout: BlockLayout): void;
+  /** First recovers the signers that are still missing. */
   getSpans(): readonly SealSpan[];
 }
 
-export async function createSealReaderFactory(keccak: Keccak, consensus: Consensus): Promise<() => SealReader> {
+/** The readers share their threads. Without `threads`, they use only the calling one. */
+export async function createSealReaderFactory(
+  keccak: Keccak,
+  consensus: Consensus,
+  threads?: SpareThreadOptions,
+): Promise<() => SealReader> {
   const tools = { keccak, recoverSigner: createSignerRecovery(keccak, await loadKeyRecovery()) };
-  return () => createSealReader(tools, consensus);
+  const queue = createSealQueue(tools, consensus.engine === 'clique', threads);
+  return () => createSealReader(queue, consensus);
 }
 
 /** Most distinct groups of invalid seals per block span; further ones are merged. More than a report shows. */
 const MAX_GROUPS = 256;
 
-function createSealReader(tools: SealTools, consensus: Consensus): SealReader {
+function createSealReader(queue: SealQueue, consensus: Consensus): SealReader {
   const clique = consensus.engine === 'clique';
   const spans: SealSpan[] = [];
   /** Maps a pattern of seals, such as their count or their signers, to its index in the newest span's `groups`. */
@@ -37,6 +46,8 @@ function createSealReader(tools: SealTools, consensus: Consensus): SealReader {
   const votes = new Map<string, boolean>();
   /** Clique only: maps each signer's address to the number of the last block that it signed. */
   const lastBlockBySigner = new Map<string, number>();
+  /** Clique only: the first vote for the proposal that was last voted on. */
+  let lastVote: Vote | undefined;
 
   function continueOrStartSpan(
     { protocol, listed }: BlockSeals,
@@ -50,9 +61,8 @@ function createSealReader(tools: SealTools, consensus: Consensus): SealReader {
       last.byContract === isContractSelected &&
       isSameList(last.listed, listed) &&
       !resetsVotesAtBlock(consensus, number);
-    // Forget the recorded votes if the validators may have changed. In Clique that is always possible, because ordinary
-    // headers do not list them.
-    if (!same || clique) votes.clear();
+    // Forget the recorded votes if the validators may have changed.
+    if (!same) votes.clear();
     // Continue the current span of blocks only if the quorum rule is unchanged and its last block cast no vote: each
     // group of seals in a span is verified only at its first block.
     if (same && !changesQuorumRuleAtBlock(consensus, number) && last.vote === undefined && last.first > 0) return last;
@@ -73,6 +83,13 @@ function createSealReader(tools: SealTools, consensus: Consensus): SealReader {
 
   function recordVoteIfNew({ vote }: BlockSeals): boolean {
     if (vote === undefined) return false;
+    // Clique's headers do not show when the validators change, and any other proposal's vote may change them. Nor is a
+    // proposal's first vote remembered: it may let older votes for the opposite take effect, and then counts again.
+    if (clique && (vote.on !== lastVote?.on || vote.add !== lastVote.add)) {
+      lastVote = vote;
+      votes.clear();
+      return true;
+    }
     const key = `${vote.by} ${vote.on}`;
     if (votes.get(key) === vote.add) return false;
     votes.set(key, vote.add);
@@ -111,26 +128,34 @@ function createSealReader(tools: SealTools, consensus: Consensus): SealReader {
     };
   }
 
+  function addBlockToSpan(seals: BlockSeals, number: number, byContract: boolean): void {
+    const span = continueOrStartSpan(seals, number, byContract);
+    span.last = number;
+    if (startsEpoch(consensus, number)) {
+      span.startsEpoch = true;
+      votes.clear();
+    }
+    if (seals.vote && isVoteCountedAtBlock(consensus, number) && recordVoteIfNew(seals)) span.vote = seals.vote;
+    for (const signer of new Set(seals.signers)) {
+      if (isPossibleValidator(seals, signer)) span.sealed[signer] = (span.sealed[signer] ?? 0) + 1;
+    }
+    addBlockToSealGroup(span, seals, number);
+  }
+
   return {
-    getSpans: () => spans,
+    getSpans() {
+      queue.flush();
+      return spans;
+    },
     readBlock(bytes, layout) {
       const { number } = layout;
-      const seals = readSealsAndRecoverSigners(bytes, layout, clique, tools);
+      // Also finds a damaged list now, so that it is reported in its place among the file's problems.
+      const listed = readListedValidators(bytes, layout, clique);
       const byContract =
         !clique &&
-        seals.listed.length === 0 &&
+        listed.length === 0 &&
         allowsContractSelectedValidators(consensus, number, readTimestamp(bytes, layout));
-      const span = continueOrStartSpan(seals, number, byContract);
-      span.last = number;
-      if (startsEpoch(consensus, number)) {
-        span.startsEpoch = true;
-        votes.clear();
-      }
-      if (seals.vote && isVoteCountedAtBlock(consensus, number) && recordVoteIfNew(seals)) span.vote = seals.vote;
-      for (const signer of new Set(seals.signers)) {
-        if (isPossibleValidator(seals, signer)) span.sealed[signer] = (span.sealed[signer] ?? 0) + 1;
-      }
-      addBlockToSealGroup(span, seals, number);
+      queue.add(bytes.subarray(layout.header, layout.headerEnd), (seals) => addBlockToSpan(seals, number, byContract));
     },
   };
 }

@@ -123,6 +123,38 @@ describe('votes', () => {
     ]);
   });
 
+  test('that Clique’s signers repeat without a majority take no memory, and still count', async () => {
+    const vote = { on: e as Member, add: true };
+    const standing = Array.from({ length: 10 }, () => [{ vote }, { vote }, {}, {}]).flat();
+    const { problems, ranges, spans } = await prove('clique', [
+      ...standing,
+      {},
+      {},
+      { vote },
+      { proposer: e as Member },
+    ]);
+    expect(problems).toEqual([]);
+    expect(ranges.at(-1)).toMatchObject({ from: 44, validators: { length: 5 } });
+    expect(spans.length).toBeLessThan(8);
+  });
+
+  test('count again in Clique after they have let older votes for the opposite take effect', async () => {
+    const [add, drop] = [true, false].map((isAdd) => (on?: Member) => ({ on, add: isAdd }));
+    const blocks = [
+      ...[a, b].map((proposer) => ({ proposer, vote: add?.(e) })),
+      // Once d is out, the two votes for e are a majority. The next vote on e, which is against it, lets it in.
+      ...[c, a, b].map((proposer) => ({ proposer, vote: drop?.(d) })),
+      { proposer: c, vote: drop?.(e) },
+      { proposer: e },
+      ...[a, b, c].map((proposer) => ({ proposer, vote: drop?.(e) })),
+      { proposer: a },
+    ];
+    const withPauses = blocks.toSpliced(3, 0, { proposer: d });
+    const { problems, ranges } = await prove('clique', withPauses as Partial<SealedBlock>[]);
+    expect(problems).toEqual([]);
+    expect(ranges.map(({ validators }) => validators?.length)).toEqual([4, 3, 4, 3]);
+  });
+
   test('start again with each epoch', async () => {
     const vote = { on: e as Member, add: true };
     const blocks = [a, b, c].map((proposer) => ({ proposer: proposer as Member, vote }));
