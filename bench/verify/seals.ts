@@ -1,106 +1,160 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { createWriteStream, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { secp256k1 as noble } from '@noble/curves/secp256k1.js';
-import secp256k1 from 'secp256k1';
-import { runInWorkerThreads } from '../../src/io/worker-pool.ts';
-import type { ChainFileReport } from '../../src/protocols/ethereum/report.ts';
-import { parseConsensus } from '../../src/protocols/ethereum/seals/consensus.ts';
-import type { RecoverKey } from '../../src/protocols/ethereum/seals/recover-key.ts';
-import { loadWasmKeyRecovery } from '../../src/protocols/ethereum/seals/wasm-recovery.ts';
-import type { VerifyFileTask } from '../../src/protocols/ethereum/verify-file-worker.ts';
-import { buildSealedChain, createMembers } from '../../test/support/chain/sealed-chain.ts';
+import { text } from 'node:stream/consumers';
+import { pipeline } from 'node:stream/promises';
+import { createKeccak256 } from '../../src/protocols/ethereum/blocks/keccak.ts';
+import { splitBlocks } from '../../src/protocols/ethereum/blocks/split-blocks.ts';
+import { startFakeEthereumNode } from '../../test/fakes/chain/ethereum-node.ts';
+import { getCoreCountOptions } from '../../test/support/cores.ts';
+import { generateKeys } from '../../test/support/sets/toy-sets.ts';
 import type { BenchResult } from '../result.ts';
+import { computeMedian, measureInterleaved } from '../support/rounds.ts';
+import { type Engine, generateSealedBlocks, QUORUM, VALIDATORS } from '../support/sealed-blocks.ts';
 
-const VALIDATORS = 4;
-const BLOCKS = 500;
-/** How often the blocks are repeated in a file. Their seals are recovered again each time. */
-const TIMES = 20;
-const PEER_SEALS = 300;
-const WASM_SEALS = 3000;
-const ROUNDS = 3;
-const MIN_RATIO = 15;
+const BLOCKS = Number(process.env['BLOCKS'] ?? 20_000);
+const ROUNDS = Number(process.env['ROUNDS'] ?? 1);
+/** Any of `qbft`, `clique`, `import` and `backup`. The first, which gives the result, always runs. */
+const PARTS = (process.env['PARTS'] ?? 'qbft,clique,import').split(',');
+/** With `0`, one thread verifies as many blocks as all cores do. A long chain takes less time with a limit. */
+const ONE_THREAD_BLOCKS = Number(process.env['ONE_THREAD_BLOCKS'] ?? 0) || BLOCKS;
+/** A Clique block has one seal, so its chain is this many times as long. */
+const CLIQUE_TIMES = 10;
+const MIN_RATIO = 1.8;
+const CLI = join(import.meta.dirname, '../../dist/ledgerhold.js');
+const CORES = availableParallelism();
 
-/** Measures seals verified per second as part of full block verification in one thread, against key recovery alone. */
+/** Measures the built CLI on a chain of 20 validators in one file, on all cores against one thread, with its startup. */
 export async function run(): Promise<BenchResult> {
-  const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-verify-seals-'));
+  const folder = mkdtempSync(join(process.env['BENCH_FOLDER'] ?? tmpdir(), 'ledgerhold-verify-seals-'));
   try {
-    const validators = await createMembers(VALIDATORS);
-    const blocks = await buildSealedChain(Array.from({ length: BLOCKS }, () => ({ protocol: 'qbft', validators })));
-    const files = Array.from({ length: availableParallelism() }, (_, n) => join(folder, `${n}.rlp`));
-    for (const file of files) writeFileSync(file, Buffer.concat(Array.from({ length: TIMES }, () => blocks).flat()));
-    const one: number[] = [];
-    const all: number[] = [];
-    const peer: number[] = [];
-    const wasm: number[] = [];
-    const recoverByWasm = await loadWasmKeyRecovery();
-    for (let round = 0; round < ROUNDS; round++) {
-      peer.push(measurePeerRate());
-      wasm.push(measureWasmRate(recoverByWasm));
-      one.push(await measureSealRate(files.slice(0, 1)));
-      all.push(await measureSealRate(files));
-    }
-    const best = { one: Math.max(...one), all: Math.max(...all), peer: Math.max(...peer), wasm: Math.max(...wasm) };
-    console.log(`${files.length} threads                                ${(best.all / best.one).toFixed(2)} × one`);
-    console.log(`WebAssembly, recovery alone              ${(best.wasm / best.peer).toFixed(1)} × @noble/curves`);
+    const { one, all } = await measureChainVerify(folder, 'qbft', 1);
+    if (PARTS.includes('clique')) await measureChainVerify(folder, 'clique', CLIQUE_TIMES);
+    for (const command of ['import', 'backup'] as const)
+      if (PARTS.includes(command)) await measureVault(folder, command);
     return {
       name: 'verify-seals',
       unit: 'seals/s',
-      ours: best.one,
-      peer: { name: '@noble/curves, recovery alone', value: best.peer },
-      ratio: best.one / best.peer,
-      limit: { name: `${MIN_RATIO} × @noble/curves`, value: MIN_RATIO * best.peer },
+      ours: all * QUORUM,
+      peer: { name: 'one thread', value: one * QUORUM },
+      ratio: all / one,
+      limit: { name: `${MIN_RATIO} × one thread`, value: MIN_RATIO * one * QUORUM },
     };
   } finally {
     rmSync(folder, { recursive: true });
   }
 }
 
-/** Verifies one file per thread. Thread startup is included in the time. */
-async function measureSealRate(files: readonly string[]): Promise<number> {
-  const consensus = parseConsensus({ config: { qbft: {} } });
-  if (consensus === undefined) throw new Error('the genesis is not read');
-  const started = performance.now();
-  const reports = await runInWorkerThreads<VerifyFileTask, readonly ChainFileReport[]>(
-    files.map((file) => ({ file, rule: 'auto', consensus })),
-    {
-      module: pathToFileURL(join(import.meta.dirname, '../../src/protocols/ethereum/verify-file-worker.ts')),
-      threads: files.length,
-      signal: new AbortController().signal,
-      onStart: () => {},
-      onProgress: () => {},
-      onEnd: () => {},
-      toError: (_task, { message }) => new Error(message),
+async function measureChainVerify(folder: string, engine: Engine, times: number) {
+  const all = await writeChain(folder, engine, times * BLOCKS);
+  const one = ONE_THREAD_BLOCKS === BLOCKS ? all : await writeChain(folder, engine, times * ONE_THREAD_BLOCKS);
+  return await compareThreads(`chain verify, ${engine}`, async (cores) => {
+    const { file, blocks, head } = cores === 1 ? one : all;
+    const args = ['chain', 'verify', file, '--genesis', `${engine}.json`, '--expect-head', head];
+    const { output, ...measured } = await runCli(folder, cores, args);
+    const { committed } = JSON.parse(output) as { committed: { to: number; least: number; validators: string[] }[] };
+    const [range] = committed;
+    const seals = engine === 'qbft' ? QUORUM : 1;
+    if (range?.to !== blocks - 1 || range.least !== seals || range.validators.length !== VALIDATORS)
+      throw new Error(`not all seals were verified: ${output}`);
+    return { ...measured, blocks };
+  });
+}
+
+/** Fills a new vault and verifies it. For a backup, the mock node in this process competes for the cores. */
+async function measureVault(folder: string, command: 'import' | 'backup'): Promise<void> {
+  const { file, head, genesis } = await writeChain(folder, 'qbft', BLOCKS);
+  const blocks = await Array.fromAsync(splitBlocks(readWhole(join(folder, file))));
+  await using node = await startFakeEthereumNode({ blocks });
+  const zero = `0x${'0'.repeat(64)}`;
+  const start_block = { block: 0, hash: genesis, parent_hash: zero };
+  const end_block = { block: BLOCKS - 1, hash: head, parent_hash: zero };
+  const history = [{ file, canonical_chain: true, start_block, end_block }];
+  writeFileSync(join(folder, 'history.json'), JSON.stringify({ history }));
+  writeFileSync(join(folder, 'key.pem'), generateKeys().privateKey, { mode: 0o600 });
+  const rpc = node.url;
+  const chain = { name: 'chain', protocol: 'ethereum', client: 'besu', enabled: true, monitor: { rpc } };
+  const nodes = [{ ...chain, validators: [{ name: 'one', rpc }], restore: { genesis: 'qbft.json' } }];
+  let cwd = folder;
+  const measure = async (cores: number, ...args: string[]) => ({
+    ...(await runCli(folder, cores, [...args, '--config', 'ledgerhold.yaml'], cwd)),
+    blocks: BLOCKS,
+  });
+  await compareThreads(command === 'import' ? 'import-history' : 'first backup', (cores) => {
+    cwd = mkdtempSync(join(folder, 'site-'));
+    const keys = { encryption: 'none', signing: { keyFile: 'key.pem' } };
+    const config = { network: 'bench', vault: { folder: join(cwd, 'vault') }, ...keys, nodes };
+    writeFileSync(join(folder, 'ledgerhold.yaml'), JSON.stringify(config));
+    return command === 'import'
+      ? measure(cores, 'import-history', 'history.json', '--files', '.')
+      : measure(cores, 'backup');
+  });
+  if (command === 'import') await compareThreads('verify --all', (cores) => measure(cores, 'verify', '--all'));
+}
+
+async function* readWhole(file: string): AsyncGenerator<Uint8Array> {
+  yield readFileSync(file);
+}
+
+async function writeChain(folder: string, engine: Engine, blocks: number) {
+  const chain = { file: `${engine}-${blocks}.rlp`, blocks, genesis: '', head: '' };
+  await pipeline(
+    async function* () {
+      for await (const { bytes, hash } of generateSealedBlocks(engine, blocks, await createKeccak256())) {
+        chain.genesis ||= hash;
+        chain.head = hash;
+        yield bytes;
+      }
     },
+    createWriteStream(join(folder, chain.file), { highWaterMark: 1 << 20 }),
   );
-  const seconds = (performance.now() - started) / 1000;
-  return reports.flat().reduce((sum, report) => sum + countRecoveredSeals(report), 0) / seconds;
+  writeFileSync(join(folder, `${engine}.json`), JSON.stringify({ config: { [engine]: {} }, gasLimit: 8_000_000 }));
+  return chain;
 }
 
-function countRecoveredSeals({ seals = [] }: ChainFileReport): number {
-  const groups = seals.flatMap((span) => span.groups);
-  const count = groups.reduce((sum, { signers, blocks }) => sum + signers.length * blocks, 0);
-  if (count === VALIDATORS * (BLOCKS - 1) * TIMES && groups.every(({ signers }) => !signers.includes(''))) return count;
-  throw new Error(`only ${count} seals were recovered`);
+interface Measured {
+  readonly seconds: number;
+  /** Tells idle cores from slow ones. */
+  readonly cpuSeconds: number;
+  /** The peak memory so far in MB, ten times a second. */
+  readonly peaks: readonly number[];
 }
 
-const HASH = new Uint8Array(32).fill(7);
-const SEAL = secp256k1.ecdsaSign(HASH, new Uint8Array(32).fill(9));
-
-function measurePeerRate(): number {
-  const { signature, recid } = SEAL;
-  return measureRecoveryRate(PEER_SEALS, () =>
-    noble.Signature.fromBytes(signature, 'compact').addRecoveryBit(recid).recoverPublicKey(HASH).toBytes(false),
-  );
+/** Prints each run, and returns the median blocks per second. */
+async function compareThreads(name: string, measure: (cores: number) => Promise<Measured & { blocks: number }>) {
+  const rates = await measureInterleaved(ROUNDS, ['one', 'all'], async (kind) => {
+    const { seconds, cpuSeconds, peaks, blocks } = await measure(kind === 'one' ? 1 : CORES);
+    const tenths = Array.from({ length: 10 }, (_, n) => peaks[Math.ceil(((n + 1) * peaks.length) / 10) - 1] ?? '?');
+    const run = `${kind === 'one' ? 'one thread' : `${CORES} cores`}: ${blocks} blocks in ${seconds.toFixed(1)} s (${cpuSeconds.toFixed(1)} s of CPU)`;
+    console.log(`  ${run.padEnd(54)} peak MB by tenths of that: ${tenths.join(' ')}`);
+    return blocks / seconds;
+  });
+  const one = computeMedian(rates.one);
+  const all = computeMedian(rates.all);
+  console.log(`${name.padEnd(40)} ${(all / one).toFixed(2)} × one thread`);
+  return { one, all };
 }
 
-/** WebAssembly is the fallback on platforms without a native binary, such as ARM. */
-const measureWasmRate = (recoverKey: RecoverKey): number =>
-  measureRecoveryRate(WASM_SEALS, () => recoverKey(HASH, SEAL.signature, SEAL.recid === 0 ? 0 : 1));
-
-function measureRecoveryRate(times: number, recover: () => Uint8Array | undefined): number {
+async function runCli(cwd: string, cores: number, args: string[], home = cwd): Promise<Measured & { output: string }> {
   const started = performance.now();
-  for (let n = 0; n < times; n++) if (recover() === undefined) throw new Error('no key was recovered');
-  return times / ((performance.now() - started) / 1000);
+  const child = spawn(process.execPath, [...(cores === 1 ? getCoreCountOptions(1) : []), CLI, ...args, '--json'], {
+    cwd,
+    env: { ...process.env, HOME: home, XDG_STATE_HOME: home, XDG_CACHE_HOME: home },
+  });
+  const peaks: number[] = [];
+  let cpuSeconds = Number.NaN;
+  const timer = setInterval(() => {
+    if (child.exitCode !== null || !existsSync(`/proc/${child.pid}`)) return;
+    const readProc = (name: string) => readFileSync(`/proc/${child.pid}/${name}`, 'utf8');
+    const kilobytes = /^VmHWM:\s+(\d+)/m.exec(readProc('status'))?.[1];
+    if (kilobytes) peaks.push(Math.round(Number(kilobytes) / 1024));
+    const [user, system] = readProc('stat').split(' ').slice(13);
+    cpuSeconds = (Number(user) + Number(system)) / 100;
+  }, 100);
+  const [output, errors] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'exit')]);
+  clearInterval(timer);
+  if (child.exitCode !== 0 || errors.includes('not checked')) throw new Error(`${args[0]} failed: ${output}${errors}`);
+  return { output, seconds: (performance.now() - started) / 1000, cpuSeconds, peaks };
 }
