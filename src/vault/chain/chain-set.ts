@@ -1,9 +1,11 @@
+import type { ChainManifest } from '../../core/chain/chain.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
-import { findHeadSeq } from '../manifest-log.ts';
+import { mapConcurrent, mapLazilyInGrowingBatches } from '../concurrency.ts';
+import { readSealedManifestWithSignature } from '../manifest-log.ts';
 import { listVaultSubfolderNames, NoSuchSet } from '../manifests.ts';
-import { HISTORY, readHistory } from './history.ts';
-import { readChainManifestsNewestFirst } from './newest-history.ts';
+import { listDocumentNumbersAndGapStarts } from '../numbered.ts';
+import { HISTORY } from './history.ts';
 
 /** A chain's history as of one manifest. */
 export interface ChainSet {
@@ -35,21 +37,28 @@ export async function resolveChainManifestSelector(
     const candidates = chains.map((each) => `${each}/${rest}`);
     throw new NoSuchSet(selector, [], candidates);
   }
-  const newest = await findHeadSeq(vault, HISTORY, node);
-  const seq =
-    rest === 'latest' ? newest : /^\d{1,8}$/.test(rest) ? Number(rest) : await findManifestSeqOfSlot(vault, node, rest);
+  const seqs = await listDocumentNumbersAndGapStarts(vault, HISTORY.getPrefix(node));
+  const read = async (n: number) => (await readSealedManifestWithSignature(vault, HISTORY, node, n))?.link.value;
+  const findSeqOfSlot = async () => {
+    for await (const manifest of mapLazilyInGrowingBatches(seqs.toReversed(), read, 1))
+      if (manifest?.slot === rest) return manifest.seq;
+    return undefined;
+  };
+  const newest = seqs.at(-1) ?? 0;
+  const seq = rest === 'latest' ? newest : /^\d{1,8}$/.test(rest) ? Number(rest) : await findSeqOfSlot();
   if (seq === undefined || seq < 1 || seq > newest) {
-    const known = Array.from({ length: newest }, (_, n) => formatSetId(node, n + 1));
+    const known = seqs.map((n) => formatSetId(node, n));
     throw new NoSuchSet(`${node}/${rest}`, known);
   }
-  const { entries, reorganisations } = await readHistory(vault, node);
-  const later = reorganisations.filter((manifest) => manifest.seq > seq);
-  const orphanedLater = new Set(later.flatMap(({ orphaned }) => orphaned.map(({ sha256 }) => sha256)));
-  const isEarlierBranch = entries.some((entry) => entry.seq <= seq && orphanedLater.has(entry.record.sha256));
-  return { node, seq, isEarlierBranch };
+  const later = await mapConcurrent(
+    seqs.filter((n) => n > seq),
+    read,
+  );
+  return { node, seq, isEarlierBranch: orphansEarlierRecords(later.filter((manifest) => manifest !== undefined)) };
 }
 
-async function findManifestSeqOfSlot(vault: Vault, node: string, slot: string): Promise<number | undefined> {
-  for await (const { value } of readChainManifestsNewestFirst(vault, node)) if (value.slot === slot) return value.seq;
-  return undefined;
+/** Whether these manifests take a record out of the chain that none of them has added. */
+function orphansEarlierRecords(manifests: readonly ChainManifest[]): boolean {
+  const added = new Set(manifests.flatMap(({ records }) => records.map(({ sha256 }) => sha256)));
+  return manifests.some(({ orphaned }) => orphaned.some(({ sha256 }) => !added.has(sha256)));
 }

@@ -43,6 +43,8 @@ interface HistoryOptions extends BytesOptions {
   readonly deepChain?: (records: readonly ChainRecord[]) => Promise<Finding[]>;
   /** The checkpoint of an earlier verification. Only what was added since then is read. */
   readonly known?: CheckpointBaseline<KnownLog> | undefined;
+  /** The manifest that `branch` ends with. Default: the newest. Later ones are verified all the same. */
+  readonly branchSeq?: number | undefined;
 }
 
 /** The result for one chain's history. */
@@ -72,6 +74,8 @@ interface VerifiedHistory {
   /** What each manifest adds for members. */
   readonly units: readonly ManifestUnit[];
   readonly signers: readonly string[];
+  /** The manifest `branchSeq`, and the records that were part of the chain then. Lacks what a checkpoint covers. */
+  readonly branch: { readonly head: Document<ChainManifest> | undefined; readonly records: readonly ChainRecord[] };
 }
 
 interface RecordWithManifestSeq {
@@ -101,10 +105,13 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
   const units: ManifestUnit[] = [];
   let before: Pick<Document<ChainManifest>, 'sha256'> | undefined = known.manifests.at(-1);
   let agreed: ChainAgreement | undefined;
+  let branch: VerifiedHistory['branch'] = { head: undefined, records: [] };
   const all = await listDocumentNumbersAndGapStarts(vault, HISTORY.getPrefix(node));
   findings.push(...reportManifestNumberZero(all, HISTORY.getKey(node, 0)));
   const seqs = all.filter((seq) => seq > known.manifests.length);
   const entries = await mapConcurrent(seqs, async (seq) => ({ seq, ...(await readManifestWithRecords(context, seq)) }));
+  const { branchSeq = Number.POSITIVE_INFINITY } = options;
+  const branchHead = entries.findLast(({ seq, manifest }) => seq <= branchSeq && manifest !== undefined)?.manifest;
   for (const { seq, manifest, findings: own, records, agreement } of entries) {
     findings.push(...own, ...verifyPreviousDigestAndUniqueSlot(context, manifest, seq, before));
     before = manifest;
@@ -112,6 +119,7 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
     const { value, sha256 } = manifest;
     signers.add(value.signer);
     const applied = checkAndApplyRecordsToCanonicalList(context, value, records, { knownRecords, canonical });
+    if (manifest === branchHead) branch = { head: manifest, records: canonical.map(({ record }) => record.value) };
     findings.push(...applied.findings, ...agreement.findings);
     for (const { record } of records) {
       if (record) findings.push(...verifyRecordEvidence(record.key, record.value, agreement.agreement));
@@ -154,7 +162,7 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
     ...read,
     findings,
   };
-  return { report, manifests, units: fillObjectSizes(units, sizes), signers: [...signers] };
+  return { report, manifests, units: fillObjectSizes(units, sizes), signers: [...signers], branch };
 }
 
 interface ReadRecord {

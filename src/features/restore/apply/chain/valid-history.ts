@@ -3,12 +3,12 @@ import { formatSetId } from '../../../../core/names.ts';
 import type { Finding } from '../../../../core/proof.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { toTesseraNodeName } from '../../../../protocols/ethereum/payloads.ts';
-import { getCanonicalRecords, readHistory } from '../../../../vault/chain/history.ts';
 import { readChainManifestsNewestFirst } from '../../../../vault/chain/newest-history.ts';
 import { verifyHistory } from '../../../../vault/chain/verify-history.ts';
 import { mapConcurrent } from '../../../../vault/concurrency.ts';
-import type { Document } from '../../../../vault/documents.ts';
+import { type Document, UnknownFormat } from '../../../../vault/documents.ts';
 import { readVaultFormat } from '../../../../vault/format.ts';
+import { parseKeyNumber } from '../../../../vault/layout.ts';
 import { listVaultSubfolderNames, NoSuchSet } from '../../../../vault/manifests.ts';
 import { loadPinnedAndEndorsedKeys } from '../../../../vault/trust.ts';
 import { assertKnownSigner, SetNotProven } from '../errors.ts';
@@ -37,11 +37,12 @@ export async function readValidHistory(
 ): Promise<ValidHistory> {
   const format = await readVaultFormat(vault);
   const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
-  const { report } = await verifyHistory(node, {
+  const { report, branch } = await verifyHistory(node, {
     vault,
     network: format?.network,
     trust,
     depth: 'structure',
+    branchSeq: lastSeq,
     ...(signal && { signal }),
   });
   assertKnownSigner(`the history of ${node}`, report.findings);
@@ -54,10 +55,14 @@ export async function readValidHistory(
     const remedy = 'Put back the changed files from another copy of the vault; `ledgerhold verify --all` lists them.';
     throw new HistoryDamaged(`the history of ${node} must not be restored: ${violations.join('; ')}`, remedy);
   }
-  const history = await readHistory(vault, node, lastSeq);
-  const records = getCanonicalRecords(history);
-  if (history.head === undefined || records.length === 0) throw new NoSuchSet(`of the chain ${node}`, []);
-  return { head: history.head, records, doubts };
+  // Accepting doubts must not lead to a restore that silently ends before a manifest of a newer release.
+  const unreadable = findings.find(
+    ({ code, about }) => code === 'FORMAT_UNKNOWN' && (parseKeyNumber(about) ?? 0) <= (lastSeq ?? Infinity),
+  );
+  if (unreadable !== undefined) throw new UnknownFormat(unreadable.text, 'Use a newer version of ledgerhold.');
+  const { head, records } = branch;
+  if (head === undefined || records.length === 0) throw new NoSuchSet(`of the chain ${node}`, []);
+  return { head, records, doubts };
 }
 
 /** The newest agreement covers all blocks before its own, so a lost earlier one is no reason to refuse a restore. */

@@ -1,0 +1,72 @@
+import { beforeAll, expect, jest, test } from '@jest/globals';
+import { toCanonicalBytes } from '../../../../src/core/canonical.ts';
+import { HistoryDamaged } from '../../../../src/core/chain/chain.ts';
+import { toSlot } from '../../../../src/core/time/schedule.ts';
+import { readValidHistory } from '../../../../src/features/restore/apply/chain/valid-history.ts';
+import { resolveChainManifestSelector } from '../../../../src/vault/chain/chain-set.ts';
+import { getCanonicalRecords, readHistory } from '../../../../src/vault/chain/history.ts';
+import { UnknownFormat } from '../../../../src/vault/documents.ts';
+import { getChainManifestKey } from '../../../../src/vault/layout.ts';
+import { CountingVault } from '../../../fakes/counting-vault.ts';
+import { createHistoryRunner, CHAIN_NODE as node } from '../../../support/chain/toy-history.ts';
+import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
+import { buildToyChain } from '../../../support/chain/writer.ts';
+import { listTimesUpTo, NETWORK, writeChainRuns } from '../../../support/growth/long-lives.ts';
+import { generateKeys } from '../../../support/sets/toy-sets.ts';
+
+const keys = generateKeys();
+const NOW = new Date('2026-11-01T00:00:00Z');
+const TIMES = listTimesUpTo(NOW, 11, 6);
+/** Ten runs with a block each. The eleventh replaces the blocks of the last two. */
+const original = new CountingVault();
+const read = (vault: CountingVault, seq?: number) =>
+  readValidHistory(node, { vault, publicKeys: [keys.publicKey] }, seq);
+
+beforeAll(async () => {
+  const chain = await buildToyChain(buildBranch(10, 1));
+  await writeChainRuns({ vault: original, keys, node }, chain, TIMES.slice(0, 10));
+  const runner = await createHistoryRunner({ vault: original, keys, network: NETWORK, now: () => NOW }, 1);
+  runner.node.chain = await extendChain(chain, 8, buildBranch(3, 2));
+  await runner.run(toSlot(NOW));
+});
+
+test('no object is requested twice, and the runs are read side by side', async () => {
+  const vault = original.copy();
+  const get = jest.spyOn(vault, 'get');
+  const stat = jest.spyOn(vault, 'stat');
+  await read(vault);
+  const requested = [...get.mock.calls, ...stat.mock.calls].map(([key]) => key);
+  expect(requested).toEqual([...new Set(requested)]);
+  expect(requested.indexOf(getChainManifestKey(node, 11))).toBeLessThan(
+    requested.findIndex((key) => key.endsWith('/agreement.json')),
+  );
+});
+
+test.each([
+  [8, false],
+  [9, true],
+  [10, true],
+  [11, false],
+])('the history up to run %i has the records of that time; earlier branch: %s', async (seq, isEarlierBranch) => {
+  const expected = await readHistory(original, node, seq);
+  expect(await read(original, seq)).toEqual({
+    head: expected.head,
+    records: getCanonicalRecords(expected),
+    doubts: [],
+  });
+  for (const selector of [`${seq}`, `${expected.head?.value.slot}`])
+    expect(await resolveChainManifestSelector(original, selector, node)).toEqual({ node, seq, isEarlierBranch });
+});
+
+test('damage in a later run refuses an earlier one too', async () => {
+  const vault = original.copy();
+  vault.overwrite(getChainManifestKey(node, 10), Buffer.from('{}'));
+  await expect(read(vault, 5)).rejects.toThrow(HistoryDamaged);
+});
+
+test('a manifest of a newer release is refused, and is only a doubt for the runs before it', async () => {
+  const vault = original.copy();
+  vault.overwrite(getChainManifestKey(node, 12), toCanonicalBytes({ format: 'ledgerhold/chain-manifest/2' }));
+  await expect(read(vault)).rejects.toThrow(UnknownFormat);
+  expect((await read(vault, 11)).doubts).toEqual([expect.stringContaining('chain-manifest/2')]);
+});
