@@ -25,6 +25,7 @@ const CHAIN_RUNS = 3000;
 const NODES = 30;
 const BACKUPS_PER_NODE = 12;
 const MAX_RATIO = 1.5;
+const LATENCY_MS = 20;
 
 /** Requests by command. */
 type Counts = Record<string, number>;
@@ -132,7 +133,9 @@ async function measureChain(bench: Bench, size: number): Promise<Counts> {
     'idle tick': await site.countIdleTick(),
     backup: await site.countCommand('backup'),
     status: await site.countCommand('status'),
-    'restore plan': await site.countCommand('restore', 'plan'),
+    'restore plan': await printTimeWithLatency(bench, `restore plan of ${size} runs`, () =>
+      site.countCommand('restore', 'plan'),
+    ),
     plan: await site.countCommand('plan'),
     doctor: await site.countCommand('doctor'),
     'idle tick, second vault': await countTickWithSecondBucket(bench, `chain-${size}`, vault, config),
@@ -168,6 +171,15 @@ function createSite({ root, s3 }: Bench, bucket: string, vault: CountingVault, c
     return requests;
   };
   return { address, count, countCommand, countIdleTick };
+}
+
+async function printTimeWithLatency<T>({ s3 }: Bench, what: string, work: () => Promise<T>): Promise<T> {
+  s3.latency.ms = LATENCY_MS;
+  const began = performance.now();
+  const result = await work();
+  console.log(`${what}, ${LATENCY_MS} ms a request: ${((performance.now() - began) / 1000).toFixed(1)} s`);
+  s3.latency.ms = 0;
+  return result;
 }
 
 async function printFolderStatusTime({ root }: Bench, what: string, vault: CountingVault, config: object) {

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type CountingVault, KEYS_PER_PAGE } from '../../test/fakes/counting-vault.ts';
 
 interface Answer {
@@ -14,9 +15,11 @@ interface Answer {
 export async function startBucketServer() {
   const buckets = new Map<string, CountingVault>();
   const counter = { requests: 0 };
+  const latency = { ms: 0 };
   const respond = async (request: IncomingMessage, response: ServerResponse) => {
     counter.requests += 1;
     const sent = await buffer(request);
+    if (latency.ms > 0) await sleep(latency.ms);
     const { status, body = '' } = await answerRequest(buckets, request, sent);
     const etag = createHash('md5')
       .update(sent.length > 0 ? sent : body)
@@ -26,7 +29,7 @@ export async function startBucketServer() {
   const server = createServer((request, response) => void respond(request, response));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return { endpoint, buckets, counter, stop: () => server.close().closeAllConnections() };
+  return { endpoint, buckets, counter, latency, stop: () => server.close().closeAllConnections() };
 }
 
 const refuse = (status: number, code: string): Answer => ({ status, body: `<Error><Code>${code}</Code></Error>` });
