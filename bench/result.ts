@@ -6,5 +6,6 @@ export interface BenchResult {
   readonly peer: { readonly name: string; readonly value: number };
   /** ours ÷ peer. */
   readonly ratio: number;
-  readonly limit: { readonly name: string; readonly value: number };
+  /** Absent if the benchmark has no goal. */
+  readonly limit?: { readonly name: string; readonly value: number };
 }

@@ -28,8 +28,8 @@ function printResult(result: BenchResult, json: boolean): void {
   if (!json) {
     printLine('ours', ours);
     printLine(peer.name, peer.value);
-    printLine(limit.name, limit.value);
-    console.log(`${'ours / peer'.padEnd(40)} ${ratio.toFixed(2)}`);
+    if (limit !== undefined) printLine(limit.name, limit.value);
+    console.log(`${'ours / peer'.padEnd(40)} ${ratio.toFixed(3)}`);
   }
   console.log(JSON.stringify(result));
 }

@@ -1,6 +1,5 @@
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseConnection } from '../../src/io/postgres/connection.ts';
@@ -12,7 +11,6 @@ import type { BenchResult } from '../result.ts';
 import { computeMedian, measureInterleaved } from '../support/rounds.ts';
 
 const ROUNDS = 5;
-const CHUNK_BYTES = 1 << 20;
 
 /** Random bytes by SQL: ledgers store signatures, hashes and encrypted views, which do not compress. */
 const buildRandomBytesSql = (hashes: number): string =>
@@ -30,7 +28,7 @@ const TABLES = [
   `CREATE TABLE payloads AS SELECT i AS id, ${buildRandomBytesSql(16)} AS bytes FROM generate_series(1, 190000) i`,
 ];
 
-/** Times how `verify --dumps` reads a participant's dump, against `pg_restore -l` plus one read of the file. */
+/** Times how `verify --dumps` reads a participant's dump, against `pg_restore`, which also decompresses it. Has no goal. */
 export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-bench-'));
   const server = await startThrowawayPostgres();
@@ -45,27 +43,21 @@ export async function run(): Promise<BenchResult> {
           environment: process.env,
           signal: AbortSignal.any([]),
         }),
-      peer: async () => {
-        pgRestore('-l');
-        await readFileToEnd(file);
-      },
-      limit: async () => void pgRestore('-f', '/dev/null'),
+      peer: async () => void pgRestore('-f', '/dev/null'),
     };
-    const seconds = await measureInterleaved(ROUNDS, ['ours', 'peer', 'limit'] as const, async (kind) => {
+    const seconds = await measureInterleaved(ROUNDS, ['ours', 'peer'] as const, async (kind) => {
       const started = performance.now();
       await work[kind]();
       return (performance.now() - started) / 1000;
     });
     const ours = computeMedian(seconds.ours);
     const peer = computeMedian(seconds.peer);
-    const limit = computeMedian(seconds.limit);
     return {
       name: 'verify-dumps',
       unit: 's',
       ours,
       ratio: ours / peer,
-      peer: { name: 'pg_restore -l, and a read of the file', value: peer },
-      limit: { name: 'pg_restore of all rows to nowhere', value: limit },
+      peer: { name: 'pg_restore of all rows to nowhere', value: peer },
     };
   } finally {
     await server.stop();
@@ -79,11 +71,4 @@ async function createDump(server: ThrowawayPostgres, file: string): Promise<void
   for (const table of TABLES) await session.run(table);
   await session.close();
   execFileSync(join(server.tools, 'pg_dump'), ['-Fc', '-Z1', '-f', file, url]);
-}
-
-async function readFileToEnd(path: string): Promise<void> {
-  const file = await open(path);
-  const chunk = Buffer.alloc(CHUNK_BYTES);
-  while ((await file.read(chunk, 0, CHUNK_BYTES, null)).bytesRead > 0);
-  await file.close();
 }
