@@ -53,7 +53,7 @@ export interface LedgerCommandPorts extends NodePorts {
   ): Promise<{ readonly facts: Facts } | { readonly unknown: string }>;
   /** Reads a file that the user named, and returns its absolute path too. */
   readUserFile(path: string, maxBytes: number): Promise<{ readonly path: string; readonly bytes: Buffer }>;
-  /** The absolute path for a new file. Rejects with `FileExists`. */
+  /** The absolute path for a new file. Rejects with `FileExists` or `FileNotWritten`. */
   resolveNewFilePath(path: string): Promise<string>;
   /** Writes a new file that only its owner can read. Atomic. */
   writeSecret(path: string, bytes: AsyncIterable<Uint8Array>): Promise<void>;

@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import { type FileHandle, link, lstat, mkdir, open, readdir, rename, rm } from 'node:fs/promises';
+import { access, constants, type FileHandle, link, lstat, mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { unpackTar } from '../../io/compression/unpack.ts';
+import { getWriteRemedy } from '../../io/file-errors.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { FileExists, FileNotWritten } from '../shared/new-file.ts';
 
@@ -80,9 +81,14 @@ const isEmptyFolder = (path: string): Promise<boolean> =>
     () => false,
   );
 
-/** Rejects with `FileExists` if anything exists at `path`. */
+/** Rejects with `FileExists` if anything exists at `path`, and with `FileNotWritten` if its folder takes no new file. */
 export async function assertPathFree(path: string): Promise<void> {
   if (await doesPathExist(path)) throw createFileExistsError(path);
+  // With the dot, a file in place of the folder fails too.
+  await access(`${dirname(path)}/.`, constants.W_OK).catch((cause: unknown) => {
+    const remedy = getWriteRemedy(cause, 'Create its folder, or name another file with --to.');
+    throw new FileNotWritten(`${path} cannot be written`, remedy, { cause });
+  });
 }
 
 /** An early check that avoids needless decryption. Any error counts as absent: the later write reports it. */

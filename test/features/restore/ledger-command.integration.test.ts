@@ -44,3 +44,28 @@ nodes:
     name: 'UnknownNode',
   });
 });
+
+test.each(['missing', 'ledgerhold.yaml'])(
+  '`splice recover` refuses a file in %s, which is no folder, before it gives out an id',
+  async (folder) => {
+    await writeFile(
+      join(cwd, 'ledgerhold.yaml'),
+      `network: acme
+vault: { folder: ./vault }
+encryption: none
+signing: { keyFile: ./signing-key.pem }
+nodes:
+  - name: validator-1
+    protocol: splice
+    components: { validator-app: { rds: app }, participant: { rds: participant } }
+    identities: { keptElsewhere: a safe }
+`,
+    );
+    const command = getSetLedger('splice').commands!.find(({ name }) => name === 'recover')!;
+    const request = { ledger: 'splice', command, options: { to: `${folder}/identities.json` } };
+    await expect(runLedgerCommand(await loadTestContext({ cwd }), request)).rejects.toMatchObject({
+      name: 'FileNotWritten',
+      remedy: expect.stringContaining('Create its folder'),
+    });
+  },
+);

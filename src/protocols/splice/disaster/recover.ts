@@ -118,7 +118,7 @@ async function loadIdentitiesFromFileOrSet({ name }: SpliceNode, ports: LedgerCo
     assertNoByteOrderMark(path, bytes);
     return { dump: bytes, from: path, chooseFile: async () => path, prepareFile: async () => path };
   }
-  // Fail early if the file exists, before anything is decrypted.
+  // Fail early if the file cannot be written, before anything is decrypted.
   if (to !== undefined) await ports.resolveNewFilePath(to);
   const newest = await ports.findNewestSet();
   const absence = newest && findIdentitiesAbsence(newest);
