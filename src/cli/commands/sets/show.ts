@@ -1,12 +1,18 @@
 import type { Command } from 'commander';
 import { assertSetBelongsToNode } from '../../../features/restore/plan/choose-set.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
+import { findChainBackupDetails } from '../../../features/status/sets/chain-details.ts';
 import { readSetDetails } from '../../../features/status/sets/details.ts';
-import { SetDetailsJson, toSetDetailsJson } from '../../../features/status/sets/json.ts';
+import {
+  ChainBackupJson,
+  SetDetailsJson,
+  toChainBackupJson,
+  toSetDetailsJson,
+} from '../../../features/status/sets/json.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadVaultContext } from '../../context.ts';
 import { PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
-import { formatSetDetails } from '../../render/sets/show.ts';
+import { formatChainBackup, formatSetDetails } from '../../render/sets/show.ts';
 import { getSignatureExitCode } from './signature-exit.ts';
 
 interface Options extends VaultAccess {
@@ -28,7 +34,15 @@ async function runShowSet(
   [set = 'latest']: readonly string[],
 ): Promise<CommandResult> {
   assertSetBelongsToNode(options.node, set);
-  const details = await readSetDetails(await loadVaultContext(cli, options), { set, node: options.node });
+  const ctx = await loadVaultContext(cli, options);
+  const request = { set, node: options.node };
+  const chain = await findChainBackupDetails(ctx, request);
+  if (chain !== undefined) {
+    const text = formatChainBackup(chain, cli.clock.now());
+    const exit = getSignatureExitCode(chain.signature);
+    return { exit, code: 'SET', data: toChainBackupJson(chain), schema: ChainBackupJson, text };
+  }
+  const details = await readSetDetails(ctx, request);
   return {
     exit: getSignatureExitCode(details.signature),
     code: 'SET',

@@ -11,15 +11,18 @@ export function formatHistory(history: ChainHistory): string[] {
   const head = history.head?.value.head;
   return [
     `${node}, in ${vault}`,
-    ...formatTable(
-      entries.map(({ record: { value }, canonical }) => [
-        `  ${value.file.name}`,
-        formatCount(value.end.number - value.start.number + 1, 'block'),
-        formatBytes(value.file.size),
-        canonical ? '' : 'no longer part of the chain',
-      ]),
-    ),
+    ...formatHistoryFiles(entries),
     `${formatCount(files.length, 'file')}, ${formatBytes(bytes)}${orphanedText}`,
     ...(head === null || head === undefined ? [] : [`ends with block ${head.number}, ${head.hash}`]),
   ];
 }
+
+export const formatHistoryFiles = (entries: ChainHistory['entries']): string[] =>
+  formatTable(
+    entries.map(({ record: { value }, canonical }) => [
+      `  ${value.file.name}`,
+      formatCount(value.end.number - value.start.number + 1, 'block'),
+      formatBytes(value.file.size),
+      canonical ? '' : 'no longer part of the chain',
+    ]),
+  );

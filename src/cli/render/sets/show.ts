@@ -1,4 +1,5 @@
 import { formatBytes } from '../../../core/format-bytes.ts';
+import { formatCount } from '../../../core/format-count.ts';
 import {
   findIdentitiesAbsence,
   isAbsentIdentitiesArtifact,
@@ -8,24 +9,24 @@ import { getComponentBytes, isChunked } from '../../../core/sets/chunks.ts';
 import type { Verdict } from '../../../core/sets/positions.ts';
 import type { Artifact, EndReceipt } from '../../../core/sets/receipts.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
+import type { ChainBackupDetails } from '../../../features/status/sets/chain-details.ts';
 import type { SetDetails } from '../../../features/status/sets/details.ts';
+import { formatHistoryFiles } from '../chain/history.ts';
 import { buildAbsentIdentitiesRows } from './identities.ts';
 
 export function formatSetDetails(set: SetDetails, now: Date): string[] {
-  const { receipts, signature } = set;
-  const { value, sha256 } = set.manifest;
+  const { receipts } = set;
+  const { value } = set.manifest;
   const areIdentitiesAbsent = findIdentitiesAbsence(value) !== undefined;
   return [
     ...formatTable([
-      ['set', `${set.id}, sealed ${value.sealedAt} (${formatTimeAgo(value.sealedAt, now)})`],
-      ['slot', `${value.slot}, attempt ${value.fence}, reason ${value.reason}`],
+      ...buildSealRows(set, now),
       ['state', set.tombstone === undefined ? 'kept' : `expired: ${set.tombstone.value.reasons.join('; ')}`],
       ['order', value.waves.map((wave) => wave.join(' + ')).join(' → ')],
       ['spread', `${formatSeconds(value.spreadSeconds)} from the first capture’s start to the last one’s`],
       ['verdict', value.verdict.status],
       ...buildAbsentIdentitiesRows(value),
-      ['manifest', sha256],
-      ['signer', `${value.signer}${signature === undefined ? '' : `, signature ${signature}`}`],
+      ...buildSignerRows(set),
       // The facts of a component, `component.name`, are shown with its receipt.
       ...listFactsWithoutAbsenceFields(value.facts, areIdentitiesAbsent).filter(
         ([name]) => receipts.get(name.split('.')[0] ?? '')?.end === undefined,
@@ -34,9 +35,38 @@ export function formatSetDetails(set: SetDetails, now: Date): string[] {
     ...value.components.flatMap(({ component, role }) => formatComponent(component, role, receipts)),
     ...formatComparisonsAndVerdictReasons(value.verdict),
     '',
-    'This comes from the backup itself, and is not verified: `ledgerhold verify` does that.',
+    NOT_VERIFIED,
   ];
 }
+
+export function formatChainBackup(backup: ChainBackupDetails, now: Date): string[] {
+  const { head, orphaned } = backup.manifest.value;
+  const replaced = `${formatCount(orphaned.length, 'earlier file')}, after a reorganisation`;
+  return [
+    ...formatTable([
+      ...buildSealRows(backup, now),
+      ['ends with', head === null ? 'no block yet' : `block ${head.number}, ${head.hash}`],
+      ...(orphaned.length === 0 ? [] : [['replaces', replaced]]),
+      ...buildSignerRows(backup),
+    ]),
+    '',
+    ...(backup.entries.length === 0 ? ['  no new blocks'] : formatHistoryFiles(backup.entries)),
+    '',
+    NOT_VERIFIED,
+  ];
+}
+
+const NOT_VERIFIED = 'This comes from the backup itself, and is not verified: `ledgerhold verify` does that.';
+
+const buildSealRows = ({ id, manifest: { value } }: SetDetails | ChainBackupDetails, now: Date): string[][] => [
+  ['set', `${id}, sealed ${value.sealedAt} (${formatTimeAgo(value.sealedAt, now)})`],
+  ['slot', `${value.slot}, attempt ${value.fence}, reason ${value.reason}`],
+];
+
+const buildSignerRows = ({ manifest, signature }: SetDetails | ChainBackupDetails): string[][] => [
+  ['manifest', manifest.sha256],
+  ['signer', `${manifest.value.signer}${signature === undefined ? '' : `, signature ${signature}`}`],
+];
 
 /** Leaves out the facts about absent identities, because those have their own rows. */
 const listFactsWithoutAbsenceFields = (

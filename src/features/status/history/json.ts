@@ -1,9 +1,10 @@
 import * as z from 'zod';
 import { ChainManifest, ChainRecord } from '../../../core/chain/chain.ts';
+import type { HistoryEntry } from '../../../vault/chain/history.ts';
 import type { Json } from '../../shared/json.ts';
 import type { ChainHistory } from './history.ts';
 
-const HistoryFileJson = z.object({
+export const HistoryFileJson = z.object({
   /** The number of the manifest that added the file. */
   seq: z.int(),
   /** False if a reorganisation has replaced the file. */
@@ -24,18 +25,10 @@ export const toHistoryJson = ({ vault, node, head, entries }: ChainHistory): Jso
   vault,
   node,
   head: head?.value.head ?? null,
-  files: entries.map(({ record, seq, canonical }) => {
-    const { slot, exportedAt, file, start, end, transactions } = record.value;
-    return {
-      seq,
-      canonical,
-      slot,
-      exportedAt,
-      ...file,
-      start,
-      end,
-      blocks: end.number - start.number + 1,
-      transactions,
-    };
-  }),
+  files: entries.map(toHistoryFileJson),
 });
+
+export function toHistoryFileJson({ record, seq, canonical }: HistoryEntry): Json<typeof HistoryFileJson> {
+  const { slot, exportedAt, file, start, end, transactions } = record.value;
+  return { seq, canonical, slot, exportedAt, ...file, start, end, blocks: end.number - start.number + 1, transactions };
+}

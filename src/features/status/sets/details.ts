@@ -34,7 +34,7 @@ export async function readSetDetails(ctx: VaultContext, request: SetDetailsReque
 }
 
 /** The config's only node, if the config's vault has it. That vault may also have the nodes of other configs. */
-function findOnlyConfiguredNodeInVault(ctx: VaultContext, vaultNodes: readonly string[]): string | undefined {
+export function findOnlyConfiguredNodeInVault(ctx: VaultContext, vaultNodes: readonly string[]): string | undefined {
   if (ctx.access.vault !== undefined) return undefined;
   const [only, another] = ctx.findConfig()?.config.nodes ?? [];
   return only !== undefined && another === undefined && vaultNodes.includes(only.name) ? only.name : undefined;

@@ -1,9 +1,12 @@
 import * as z from 'zod';
+import { ChainManifest } from '../../../core/chain/chain.ts';
 import { getIdentitiesState } from '../../../core/sets/absent-identities.ts';
 import { getSetBytes } from '../../../core/sets/chunks.ts';
 import { Manifest, Tombstone } from '../../../core/sets/manifest.ts';
 import { EndReceipt, StartReceipt } from '../../../core/sets/receipts.ts';
 import type { Json } from '../../shared/json.ts';
+import { HistoryFileJson, toHistoryFileJson } from '../history/json.ts';
+import type { ChainBackupDetails } from './chain-details.ts';
 import type { SetDetails } from './details.ts';
 import type { ListedSet, ReadableSet, SetList } from './list.ts';
 
@@ -67,6 +70,24 @@ export const toSetDetailsJson = (set: SetDetails): Json<typeof SetDetailsJson> =
   ),
   ...(set.tombstone && { tombstone: set.tombstone.value }),
 });
+
+export const ChainBackupJson = SetJson.omit({ verdict: true, state: true, components: true, identities: true }).extend({
+  signed: ChainManifest,
+  files: z.array(HistoryFileJson),
+});
+
+export function toChainBackupJson({
+  id,
+  manifest,
+  entries,
+  signature,
+}: ChainBackupDetails): Json<typeof ChainBackupJson> {
+  const { node, seq, slot, fence, reason, sealedAt } = manifest.value;
+  const files = entries.map(toHistoryFileJson);
+  const bytes = files.reduce((sum, { size }) => sum + size, 0);
+  const common = { set: id, node, seq, slot, fence, reason, sealedAt, bytes, manifest: manifest.sha256 };
+  return { ...common, ...(signature !== undefined && { signature }), signed: manifest.value, files };
+}
 
 function toListedSetJson(set: ListedSet): Json<typeof SetJson | typeof UnreadableSetJson> {
   if (!('fault' in set)) return toSetJson(set);

@@ -1,5 +1,5 @@
+import type { Document } from '../../../vault/documents.ts';
 import { getSignatureKey } from '../../../vault/layout.ts';
-import type { StoredSet } from '../../../vault/manifests.ts';
 import { checkTrustedSignature, loadPinnedAndEndorsedKeys } from '../../../vault/trust.ts';
 import type { VaultContext } from '../../shared/context.ts';
 
@@ -8,7 +8,7 @@ export type SignatureStatus = Awaited<ReturnType<typeof checkTrustedSignature>>;
 /** Checks the signature of each set's manifest, by set id. Undefined unless the caller gave public keys explicitly. */
 export async function checkSignaturesIfKeysGiven(
   ctx: VaultContext,
-  sets: readonly StoredSet[],
+  sets: readonly { readonly id: string; readonly manifest: Document<{ readonly signer: string }> }[],
 ): Promise<ReadonlyMap<string, SignatureStatus> | undefined> {
   if (ctx.access.publicKey === undefined) return undefined;
   const vault = await ctx.openVault();
