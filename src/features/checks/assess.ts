@@ -10,12 +10,13 @@ import {
 } from '../../core/checks/results.ts';
 import { getErrorMessage, LedgerholdError } from '../../core/errors.ts';
 import type { Assessment, Recovery } from '../../core/findings.ts';
+import { withTimeLimit } from '../../io/async/time-limit.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { createInspector, type Inspector, toRecovery } from '../../vault/checks/inspect.ts';
 import { KEYS_CHECK } from '../../vault/checks/keys.ts';
 import { createVaultCheckJobs } from '../../vault/checks/node-checks.ts';
 import type { CheckedNode } from '../../vault/checks/ports.ts';
-import { type CheckJob, runCheckJob, withTimeLimit } from '../../vault/checks/run.ts';
+import { type CheckJob, runCheckJob } from '../../vault/checks/run.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';

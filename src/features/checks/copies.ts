@@ -9,7 +9,7 @@ import {
 } from '../../core/checks/results.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { formatCount } from '../../core/format-count.ts';
-import { withTimeLimit } from '../../vault/checks/run.ts';
+import { withTimeLimit } from '../../io/async/time-limit.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
 import type { SecondVaultState } from '../../vault/copies/inspect-copy.ts';
 import { inspectSecondVault } from '../../vault/copies/inspect-copy.ts';

@@ -1,8 +1,8 @@
 import type { Clock } from '../../core/ports.ts';
+import { withTimeLimit } from '../../io/async/time-limit.ts';
 import { parseConnection } from '../../io/postgres/connection.ts';
 import type { SetNode } from '../../protocols/node-schema.ts';
 import type { LivePosition } from '../../vault/checks/ports.ts';
-import { withTimeLimit } from '../../vault/checks/run.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
 import {
   type ConfiguredPart,

@@ -1,5 +1,5 @@
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
-import { CheckTimedOut, withTimeLimit } from '../../vault/checks/run.ts';
+import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
 import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';

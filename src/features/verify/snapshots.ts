@@ -2,7 +2,7 @@ import { LedgerholdError } from '../../core/errors.ts';
 import type { Finding } from '../../core/proof.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
-import { memoize } from '../../vault/checks/run.ts';
+import { memoize } from '../../io/async/memoize.ts';
 import { readSnapshotCopyRecord } from '../../vault/copies/usable-copy.ts';
 import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
 import { findMissingRdsSnapshots } from '../../vault/sets/status.ts';

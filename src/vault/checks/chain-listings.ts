@@ -1,5 +1,5 @@
 import type { Vault } from '../../core/vault.ts';
-import { memoize } from './run.ts';
+import { memoize } from '../../io/async/memoize.ts';
 
 const CHAIN_DOCUMENTS = /^chain\/[^/]+\/(?:manifests|records)\/$/;
 

@@ -5,6 +5,7 @@ import type { DrillRecord } from '../../core/sets/drill.ts';
 import type { Invariant } from '../../core/sets/positions.ts';
 import { createSchedule, DAY_SECONDS, toSlot } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
+import { memoize } from '../../io/async/memoize.ts';
 import { readNewestStoredSettings } from '../chain/settings.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import { readNewestDrillIfTrusted } from '../sets/drills.ts';
@@ -23,7 +24,6 @@ import type {
   UsableBackup,
   VaultCheckPorts,
 } from './ports.ts';
-import { memoize } from './run.ts';
 import type { Candidate, Candidates } from './sets.ts';
 import { getOldestTime, openCandidates, toUsableBackup } from './sets.ts';
 

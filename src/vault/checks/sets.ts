@@ -7,6 +7,7 @@ import type { Manifest } from '../../core/sets/manifest.ts';
 import { StartReceipt } from '../../core/sets/receipts.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
+import { memoize } from '../../io/async/memoize.ts';
 import { readDocument } from '../documents.ts';
 import { findNewestSetSeq } from '../manifests.ts';
 import { readRestoreLog } from '../sets/backup-guard.ts';
@@ -15,7 +16,6 @@ import type { SetStatus } from '../sets/status.ts';
 import { verifySetWithoutReadingArtifacts } from '../sets/status.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import type { CheckedNode, Rejection, UsableBackup, VaultCheckPorts } from './ports.ts';
-import { memoize } from './run.ts';
 
 /** Limits the search for a usable backup, because each costs about ten requests. */
 const MAX_SETS_SEARCHED = 25;

@@ -1,6 +1,6 @@
 import { parseConfig } from '../../../src/config/parse.ts';
 import type { LoadedConfig } from '../../../src/features/shared/config.ts';
-import { memoize } from '../../../src/vault/checks/run.ts';
+import { memoize } from '../../../src/io/async/memoize.ts';
 import { CHAIN, HOUR, SEQUENCER, type Setup, VALIDATOR } from './world.ts';
 
 export const NETWORK = 'acme';

@@ -1,7 +1,7 @@
 import type { SetNode } from '../../../config/nodes.ts';
+import { CheckTimedOut, withTimeLimit } from '../../../io/async/time-limit.ts';
 import type { Holder } from '../../../protocols/fence.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
-import { CheckTimedOut, withTimeLimit } from '../../../vault/checks/run.ts';
 import type { StoredManifest } from '../../../vault/manifests.ts';
 import { queryLeftoverDatabases } from '../../restore/plan/leftover-databases.ts';
 import { measureLogLagSeconds } from '../../restore/plan/points.ts';

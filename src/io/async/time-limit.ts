@@ -1,0 +1,30 @@
+import { defineError } from '../../core/errors.ts';
+
+export const CheckTimedOut = defineError('CheckTimedOut', 'external', (seconds: number) => [
+  `no answer within ${seconds} s`,
+  'Check that the node and the vault answer. `ledgerhold doctor` waits longer.',
+]);
+
+/** Rejects with `CheckTimedOut` after `seconds`, or when `signal` aborts, even if `work` ignores its own signal. */
+export async function withTimeLimit<T>(
+  seconds: number,
+  signal: AbortSignal | undefined,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  signal?.throwIfAborted();
+  const limit = new AbortController();
+  const { promise: aborted, reject } = Promise.withResolvers<never>();
+  const abort = (reason: unknown) => {
+    reject(reason);
+    limit.abort(reason);
+  };
+  const forwardAbort = () => abort(signal?.reason);
+  const timer = setTimeout(() => abort(new CheckTimedOut(seconds)), seconds * 1000);
+  signal?.addEventListener('abort', forwardAbort);
+  try {
+    return await Promise.race([aborted, work(limit.signal)]);
+  } finally {
+    clearTimeout(timer);
+    signal?.removeEventListener('abort', forwardAbort);
+  }
+}
