@@ -10,6 +10,7 @@ import {
 } from '../../core/checks/results.ts';
 import { getErrorMessage, LedgerholdError } from '../../core/errors.ts';
 import type { Assessment, Recovery } from '../../core/findings.ts';
+import { createCache } from '../../io/async/cache.ts';
 import { withTimeLimit } from '../../io/async/time-limit.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { createInspector, type Inspector, toRecovery } from '../../vault/checks/inspect.ts';
@@ -26,7 +27,7 @@ import { createSnapshotExistenceVerifier } from '../verify/snapshots.ts';
 import { createKmsKeysCheck } from './aws/kms-keys.ts';
 import type { CheckContext } from './check.ts';
 import { listConfiguredCheckedNodes, listStoredCheckedNodes } from './checked-nodes.ts';
-import { createReuseCache, openLiveNodes } from './live-nodes.ts';
+import { openLiveNodes, REUSE } from './live-nodes.ts';
 import { checkMembers, MEMBERS_CHECK } from './members.ts';
 import { positionsCheck } from './positions.ts';
 import { ALL_CHECKS, createConfigCheckJobs } from './registry.ts';
@@ -140,7 +141,9 @@ function createJobRunner(
   { clock, signal }: VaultContext,
   { timeoutSeconds, deadlineSeconds, onCheck }: AssessOptions & { readonly timeoutSeconds: number },
 ): (jobs: readonly CheckJob[]) => Promise<CheckResult[]> {
-  const reuse = createReuseCache(clock);
+  const cache = createCache(clock);
+  const maxAgeMs = ({ findings }: CheckResult) =>
+    findings.some(({ level }) => level === 'fail') ? REUSE.failureMs : REUSE.maxAgeMs;
   const runJob = (job: CheckJob): Promise<CheckResult> => {
     const { id, needs } = job.check;
     onCheck?.(job.check);
@@ -149,7 +152,7 @@ function createJobRunner(
     const limit = deadlineSeconds ?? (isOfNode ? timeoutSeconds : Math.max(timeoutSeconds, VAULT_TIMEOUT_SECONDS));
     const run = () => runCheckJob(job, { clock, signal, timeoutSeconds: limit });
     if (needs !== 'node' && needs !== 'aws') return run();
-    return reuse(`${id} ${job.subject}`, run, ({ findings }) => findings.some(({ level }) => level === 'fail'));
+    return cache.read(`${id} ${job.subject}`, { ...REUSE, maxAgeMs }, run);
   };
   const concurrency = deadlineSeconds === undefined ? CHECK_CONCURRENCY : Number.POSITIVE_INFINITY;
   return (jobs) => mapConcurrent(jobs, runJob, onCheck ? 1 : concurrency);

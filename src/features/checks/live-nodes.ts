@@ -1,4 +1,4 @@
-import type { Clock } from '../../core/ports.ts';
+import { createCache } from '../../io/async/cache.ts';
 import { withTimeLimit } from '../../io/async/time-limit.ts';
 import { parseConnection } from '../../io/postgres/connection.ts';
 import type { SetNode } from '../../protocols/node-schema.ts';
@@ -23,13 +23,13 @@ export interface LiveNodes {
 }
 
 export function openLiveNodes(ctx: Context, timeoutSeconds: number): LiveNodes {
-  const reuse = createReuseCache(ctx.clock);
+  const cache = createCache(ctx.clock);
   const prepare = (node: SetNode) =>
-    reuse(`prepare ${node.name}`, () =>
+    cache.read(`prepare ${node.name}`, REUSE, () =>
       withTimeLimit(timeoutSeconds, ctx.signal, () => prepareNodeDatabasesAndOrder(ctx, node)),
     );
   const read = () => readLivePositions(ctx, prepare, timeoutSeconds);
-  return { prepare, readPositions: () => reuse('positions', read, () => true) };
+  return { prepare, readPositions: () => cache.read('positions', { ...REUSE, maxAgeMs: REUSE.failureMs }, read) };
 }
 
 /** Few, for servers with few connections. */
@@ -88,23 +88,4 @@ function* groupReadersBeforeSources(
 }
 
 /** How long a caller that polls reuses the answers of running nodes and of AWS. A failure is checked again sooner. */
-const REUSE_SECONDS = 55;
-const REUSE_FAILURE_SECONDS = 20;
-
-/** Creates a cache whose values expire, also when the clock steps back. */
-export function createReuseCache(clock: Clock) {
-  const entries = new Map<string, { at: number; seconds: number; value: Promise<unknown> }>();
-  return <T>(key: string, load: () => Promise<T>, isShortLived: (value: T) => boolean = () => false): Promise<T> => {
-    const now = clock.now().getTime();
-    const known = entries.get(key);
-    if (known !== undefined && Math.abs(now - known.at) < known.seconds * 1000) return known.value as Promise<T>;
-    const value = load();
-    const entry = { at: now, seconds: Number.POSITIVE_INFINITY, value };
-    entries.set(key, entry);
-    // Counted from the answer, so that the checks of one pass share a slow one.
-    const expire = (isShort: boolean) =>
-      Object.assign(entry, { at: clock.now().getTime(), seconds: isShort ? REUSE_FAILURE_SECONDS : REUSE_SECONDS });
-    void value.then(isShortLived, () => true).then(expire);
-    return value;
-  };
-}
+export const REUSE = { maxAgeMs: 55_000, failureMs: 20_000 };

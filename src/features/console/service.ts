@@ -1,9 +1,9 @@
 import type * as z from 'zod';
 import { defineError } from '../../core/errors.ts';
+import { type Cache, createCache } from '../../io/async/cache.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { describeError } from '../shared/describe-error.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { createReadCache, type ReadCache } from './cache.ts';
 import {
   Action,
   ConsoleState,
@@ -53,12 +53,19 @@ export interface ConsoleSource {
 
 export const ActionNotAllowed = defineError('ActionNotAllowed', 'refused');
 
+const MAX_CACHED_RESULTS = 200;
+/** For this long after its maximum age, a result is served while it is read again. */
+export const GRACE_MS = 10_000;
+/** The page turns a result grey this long after its maximum age. */
+const STALE_AFTER_MS = 30_000;
+
 export function createConsoleService(
   { clock }: BaseContext,
   { allowActions }: ConsoleOptions,
-  createSource: (cache: ReadCache) => ConsoleSource,
+  createSource: (cache: Cache) => ConsoleSource,
 ): ConsoleService {
-  const cache = createReadCache(clock);
+  // All polls and browsers share the results, so that the vault is read no more often with many of them.
+  const cache = createCache(clock, MAX_CACHED_RESULTS);
   const source = createSource(cache);
   const jobs = createJobRunner(cache.clear);
   const redact = <Value>(value: Value) => redactJson(value, source.secrets);
@@ -76,10 +83,13 @@ export function createConsoleService(
       const view = name as ViewName;
       const query = parseRequest(VIEWS[view].query, request);
       const read = source.views[view] as (query: unknown) => Promise<unknown>;
-      const options = { version: await source.readVersion(), maxAgeMs: source.maxAgeMs };
-      return cache.read(`${view} ${JSON.stringify(query)}`, options, async () =>
-        redact(VIEWS[view].data.parse(await read(query))),
-      );
+      const options = { version: await source.readVersion(), maxAgeMs: source.maxAgeMs, graceMs: GRACE_MS };
+      return cache.read(`${view} ${JSON.stringify(query)}`, options, async () => {
+        const readAt = clock.now().toISOString();
+        const data = redact(VIEWS[view].data.parse(await read(query)));
+        const staleAt = new Date(clock.now().getTime() + source.maxAgeMs + STALE_AFTER_MS).toISOString();
+        return { data, readAt, staleAt };
+      });
     },
     startAction(request) {
       if (!allowActions)

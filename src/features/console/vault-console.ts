@@ -1,13 +1,19 @@
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
+import type { Cache } from '../../io/async/cache.ts';
 import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
 import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';
 import { createOperatorActions, createVerifyTask } from './actions.ts';
 import { listKnownNodes, readNodeActivity, readVaultCondition, toVaultFault } from './activity.ts';
-import type { ReadCache } from './cache.ts';
 import { listKnownSecrets } from './redact.ts';
-import { type ConsoleOptions, type ConsoleService, type ConsoleSource, createConsoleService } from './service.ts';
+import {
+  type ConsoleOptions,
+  type ConsoleService,
+  type ConsoleSource,
+  createConsoleService,
+  GRACE_MS,
+} from './service.ts';
 import type { VaultReader, Verifications } from './vault-reader.ts';
 import { readBackup, readBackups, readRetention } from './views/backups.ts';
 import { readChain, readHistoryDownload } from './views/chain.ts';
@@ -43,7 +49,7 @@ interface VaultDeps {
   readonly secrets: readonly string[];
 }
 
-function createVaultSource({ ctx, configured, vault, secrets }: VaultDeps, cache: ReadCache): ConsoleSource {
+function createVaultSource({ ctx, configured, vault, secrets }: VaultDeps, cache: Cache): ConsoleSource {
   const maxAgeMs = vault.url.startsWith('file:') ? MAX_AGE_MS.folder : MAX_AGE_MS.bucket;
   const verifications: Verifications = new Map();
 
@@ -54,7 +60,7 @@ function createVaultSource({ ctx, configured, vault, secrets }: VaultDeps, cache
   const readActivity = async () => {
     const condition = await readVaultCondition(vault);
     const version = JSON.stringify(condition);
-    const { known, trust } = (await cache.read('inventory', { maxAgeMs, version }, readInventory)).data;
+    const { known, trust } = await cache.read('inventory', { maxAgeMs, graceMs: GRACE_MS, version }, readInventory);
     const nodes = await mapConcurrent(known, (node) => readNodeActivity(vault, configured, node, ctx.clock.now()));
     return { ...condition, nodes, trust };
   };
@@ -64,8 +70,7 @@ function createVaultSource({ ctx, configured, vault, secrets }: VaultDeps, cache
       const message = `${vault.url} has not answered within ${VAULT_TIMEOUT_SECONDS} s`;
       throw new VaultUnavailable(message, 'Check the network, or the disk. The console keeps trying.');
     });
-  const readSharedActivity = async () =>
-    (await cache.read('activity', { maxAgeMs: ACTIVITY_INTERVAL_MS, graceMs: 0 }, readActivityInTime)).data;
+  const readSharedActivity = () => cache.read('activity', { maxAgeMs: ACTIVITY_INTERVAL_MS }, readActivityInTime);
   const withReader =
     <Query, Data>(read: (reader: VaultReader, query: Query) => Promise<Data>) =>
     async (query: Query) => {

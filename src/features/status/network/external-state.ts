@@ -1,11 +1,11 @@
 import type { SetNode } from '../../../config/nodes.ts';
+import { createCache } from '../../../io/async/cache.ts';
 import { CheckTimedOut, withTimeLimit } from '../../../io/async/time-limit.ts';
 import type { Holder } from '../../../protocols/fence.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
 import type { StoredManifest } from '../../../vault/manifests.ts';
 import { queryLeftoverDatabases } from '../../restore/plan/leftover-databases.ts';
 import { measureLogLagSeconds } from '../../restore/plan/points.ts';
-import { withOneMinuteCache } from '../../shared/cache.ts';
 import type { Context } from '../../shared/context.ts';
 import { createNodePorts } from '../../shared/ledger-ports.ts';
 import { describeUpgradeSinceSet } from '../../shared/network-upgrade.ts';
@@ -27,10 +27,10 @@ export type ExternalStateReader = (node: SetNode, last: StoredManifest | undefin
 
 /** Creates a reader that reuses a node's state for a minute, or until the node has a new set. */
 export function createCachedExternalStateReader(ctx: Context): ExternalStateReader {
-  const readCached = withOneMinuteCache(ctx.clock, (_key, node: SetNode, last: StoredManifest | undefined) =>
-    readExternalState(ctx, node, last),
-  );
-  return (node, last) => readCached(`${node.name}/${last?.value.seq}`, node, last);
+  const cache = createCache(ctx.clock);
+  const options = { maxAgeMs: 60_000, failureMs: 60_000 };
+  return (node, last) =>
+    cache.read(`${node.name}/${last?.value.seq}`, options, () => readExternalState(ctx, node, last));
 }
 
 /** A server that hangs must not hold up the answer, which is complete without it. */

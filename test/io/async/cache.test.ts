@@ -1,17 +1,17 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
-import { createReadCache } from '../../../src/features/console/cache.ts';
+import { type CacheOptions, createCache } from '../../../src/io/async/cache.ts';
 
-function createFixture() {
+function createFixture(options: CacheOptions<number> = { maxAgeMs: 1000, graceMs: 1000 }) {
   const world = { now: 0, loads: 0, isFailing: false };
-  const cache = createReadCache({ now: () => new Date(world.now) });
+  const cache = createCache({ now: () => new Date(world.now) });
   const load = async () => {
     if (world.isFailing) throw new Error('unreachable');
     world.loads += 1;
     return world.loads;
   };
   const read = async (version = 'a') => {
-    const { data } = await cache.read('key', { version, maxAgeMs: 1000, graceMs: 1000 }, load);
+    const data = await cache.read('key', { ...options, version }, load);
     await setImmediate();
     return data;
   };
@@ -45,4 +45,21 @@ test('a clock that steps back does not keep a result', async () => {
   await read();
   world.now = -60_000;
   expect(await read()).toBe(2);
+});
+
+test('a result can decide how long it is reused', async () => {
+  const { world, read } = createFixture({ maxAgeMs: (loads) => 1000 * loads });
+  const answers: number[] = [];
+  for (world.now of [0, 999, 1000, 2999, 3000]) answers.push(await read());
+  expect(answers).toEqual([1, 1, 2, 2, 3]);
+});
+
+test.each([0, 500])('a rejection is reused for %i ms', async (failureMs) => {
+  const { world, read } = createFixture({ maxAgeMs: 1000, failureMs });
+  world.isFailing = true;
+  await expect(read()).rejects.toThrow('unreachable');
+  world.isFailing = false;
+  expect(await read().catch(() => 'failed')).toBe(failureMs === 0 ? 1 : 'failed');
+  world.now = 500;
+  expect(await read()).toBe(1);
 });
