@@ -4,6 +4,7 @@ import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import type { Finding } from '../../src/core/findings.ts';
 import type { Gauges } from '../../src/core/ports.ts';
 import { isLeaseValid } from '../../src/core/sets/slot.ts';
+import { getAgeSeconds } from '../../src/core/time/age.ts';
 import { isInFuture } from '../../src/core/time/future.ts';
 import { CHAIN_COMPONENT } from '../../src/vault/checks/chain.ts';
 import type { Inspector } from '../../src/vault/checks/inspect.ts';
@@ -51,8 +52,7 @@ interface GaugePorts {
   readonly network: string;
 }
 
-const getElapsedSeconds = (since: Date | string, now: Date): number =>
-  Math.max(0, (now.getTime() - new Date(since).getTime()) / 1000);
+const getElapsedSeconds = (since: Date | string, now: Date): number => Math.max(0, getAgeSeconds(since, now));
 
 /** Emits the age of the backup that a restore would use. Without one there is no value, which raises the alarm. */
 export async function emitBackupAge(watched: WatchedNode, node: CheckedNode, inspector: Inspector, gauges: Gauges) {

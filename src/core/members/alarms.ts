@@ -1,3 +1,4 @@
+import { getAgeSeconds } from '../time/age.ts';
 import { MANUAL_SUSPENSION_FAULT, type MemberFault } from './members.ts';
 
 /** What the alarms need to know about a member. Times are ISO 8601, UTC. */
@@ -37,13 +38,12 @@ export function evaluateMemberAlarms(
   if (!environmentBackupTarget || targetSince === null || state === 'suspended' || oldest === undefined)
     return messages;
   const why = fault === null ? '' : `; ${fault.name}: ${fault.message}`;
-  const getAgeSeconds = (instant: string) => (now.getTime() - Date.parse(instant)) / 1000;
   // Backfill: files from before the member became a backup target raise an alarm only if their delivery stalls.
   if (Date.parse(oldest) < Date.parse(targetSince)) {
     const lastProgressAt = lastReceiptAt !== null && lastReceiptAt > targetSince ? lastReceiptAt : targetSince;
-    if (getAgeSeconds(lastProgressAt) > STALL_SECONDS)
+    if (getAgeSeconds(lastProgressAt, now) > STALL_SECONDS)
       messages.BACKFILL_STALLED = `nothing was delivered since ${lastProgressAt}${why}`;
-  } else if (getAgeSeconds(oldest) > LAG_SECONDS) {
+  } else if (getAgeSeconds(oldest, now) > LAG_SECONDS) {
     messages.MEMBER_LAGS = `it is missing what was sealed at ${oldest}${why}`;
   }
   return messages;

@@ -3,6 +3,7 @@ import { LedgerholdError } from '../../core/errors.ts';
 import type { Recovery } from '../../core/findings.ts';
 import type { DrillRecord } from '../../core/sets/drill.ts';
 import type { Invariant } from '../../core/sets/positions.ts';
+import { getAgeSeconds } from '../../core/time/age.ts';
 import { createSchedule, DAY_SECONDS, toSlot } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
 import { memoize } from '../../io/async/memoize.ts';
@@ -150,7 +151,7 @@ async function chooseSets(
 
 export const getLossSeconds = (backup: UsableBackup | undefined, now: Date): number | undefined => {
   const oldest = backup && getOldestTime(backup.capturedAt);
-  return oldest && Math.max(0, Math.round((now.getTime() - oldest.getTime()) / 1000));
+  return oldest && Math.max(0, Math.round(getAgeSeconds(oldest, now)));
 };
 
 /** `waitSeconds`: how much longer a backup may have to wait for a backup of its source that it fits. */

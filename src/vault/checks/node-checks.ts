@@ -8,6 +8,7 @@ import { assertBackupAllowed, listPossiblyReplacedSources } from '../../core/res
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import { findFirstWorstOrLastStep } from '../../core/sets/drill.ts';
 import { describeRollback } from '../../core/sets/rollback.ts';
+import { getAgeSeconds } from '../../core/time/age.ts';
 import { findLastCronStart } from '../../core/time/cron.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { isInFuture } from '../../core/time/future.ts';
@@ -35,8 +36,6 @@ function formatRejectionRemedy({ name, kind }: CheckedNode, rejection: Rejection
   if (rejection?.cause !== 'conflict') return formatBackupRemedy(name);
   return `Check that this machine’s clock is right. If ${name} has forked, run \`ledgerhold restore plan --lost ${name}\`. Then run \`ledgerhold backup --node ${name}\`.`;
 }
-
-const getAgeSeconds = (instant: Date, now: Date): number => (now.getTime() - instant.getTime()) / 1000;
 
 export const restorableCheck: VaultCheck = {
   id: 'restorable',
