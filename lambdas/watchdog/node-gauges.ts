@@ -84,7 +84,7 @@ export async function emitRunTimes(node: CheckedNode, inspector: Inspector, gaug
 /** Emits the age and outcome of the newest drill. Emits nothing for a node without drills. */
 export async function emitDrillOutcome(node: CheckedNode, inspector: Inspector, gauges: Gauges): Promise<void> {
   const { network, now } = inspector;
-  const drill = await inspector.readDrill(node);
+  const drill = (await inspector.readDrill(node))?.record;
   if (drill === undefined) return;
   if (!isInFuture(new Date(drill.endedAt), now))
     gauges.set('DrillAge', getElapsedSeconds(drill.endedAt, now), { network, node: node.name });

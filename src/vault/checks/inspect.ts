@@ -1,7 +1,6 @@
 import { getMaxLossSeconds } from '../../core/alarms/alarms.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Recovery } from '../../core/findings.ts';
-import type { DrillRecord } from '../../core/sets/drill.ts';
 import type { Invariant } from '../../core/sets/positions.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { createSchedule, DAY_SECONDS, toSlot } from '../../core/time/schedule.ts';
@@ -9,7 +8,7 @@ import type { Vault } from '../../core/vault.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { readNewestStoredSettings } from '../chain/settings.ts';
 import { mapConcurrent } from '../concurrency.ts';
-import { readNewestDrillIfTrusted } from '../sets/drills.ts';
+import { readNewestDrill, type StoredDrill } from '../sets/drills.ts';
 import type { NewestAttempt } from '../sets/newest-attempt.ts';
 import { findNewestAttemptSinceSlot } from '../sets/newest-attempt.ts';
 import type { Trust } from '../trust.ts';
@@ -40,7 +39,7 @@ export interface Inspector extends VaultCheckPorts {
   readBackups(node: CheckedNode): Promise<NodeBackups>;
   /** The newest attempt at a scheduled run in the last two intervals. */
   readAttempt(node: CheckedNode): Promise<NewestAttempt | undefined>;
-  readDrill(node: CheckedNode): Promise<DrillRecord | undefined>;
+  readDrill(node: CheckedNode): Promise<StoredDrill | undefined>;
   /** Can the node be restored now, and how much would be lost? */
   readRecovery(node: CheckedNode): Promise<Recovery>;
 }
@@ -80,7 +79,7 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
       const since = new Date(now.getTime() - 2 * schedule.everySeconds * 1000);
       return findNewestAttemptSinceSlot(vault, node.name, toSlot(since), now);
     }),
-    readDrill: memoize(async ({ name }: CheckedNode) => readNewestDrillIfTrusted(vault, name, await readTrust())),
+    readDrill: memoize(async ({ name }: CheckedNode) => readNewestDrill(vault, name, await readTrust())),
     readRecovery: async (node) => {
       const backups = await readBackups(node);
       const sources = nodes.filter(({ name }) => backups.fitting?.sourceNodes.includes(name));

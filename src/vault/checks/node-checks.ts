@@ -275,8 +275,16 @@ const drillCheck: VaultCheck = {
   title: 'restore test',
   needs: 'vault',
   run: async (node, inspector) => {
-    const drill = await inspector.readDrill(node);
-    if (drill === undefined || drill.outcome === 'passed') return [];
+    const stored = await inspector.readDrill(node);
+    if (stored === undefined) return [];
+    const { key, record: drill } = stored;
+    if (drill === undefined) {
+      const text = `the result of the newest restore test is unknown: ${key} is unreadable, or not signed by a trusted key`;
+      return [
+        toWarnFinding(text, `Run \`ledgerhold drill --node ${node.name}\`. \`ledgerhold verify\` shows the cause.`),
+      ];
+    }
+    if (drill.outcome === 'passed') return [];
     const { name = 'no step', text = '' } = findFirstWorstOrLastStep(drill.steps) ?? {};
     const finding = toWarnFinding(
       `the restore test of ${drill.set} did not pass: ${name}: ${text}`,

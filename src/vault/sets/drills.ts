@@ -20,13 +20,25 @@ export async function recordDrill(vault: Vault, signer: Signer, drill: Omit<Dril
 const findNewestDrillNumber = (vault: Vault, node: string): Promise<number> =>
   findNewestNumber(vault, { prefix: getDrillsPrefix(node), keyOf: (n) => getDrillKey(node, n) });
 
+export interface StoredDrill {
+  readonly key: string;
+  /** Undefined if it is damaged or of a newer format, or if no trusted key has signed it. */
+  readonly record: DrillRecord | undefined;
+}
+
+/** Undefined if the node has no drill. */
+export async function readNewestDrill(vault: Vault, node: string, trust: Trust): Promise<StoredDrill | undefined> {
+  const n = await findNewestDrillNumber(vault, node);
+  const key = getDrillKey(node, n);
+  return n === 0 ? undefined : { key, record: await readDrillIfTrusted(vault, key, trust) };
+}
+
 /** The newest drill's record. Undefined if there is none, or no trusted key has signed it. */
 export const readNewestDrillIfTrusted = async (
   vault: Vault,
   node: string,
   trust: Trust,
-): Promise<DrillRecord | undefined> =>
-  readDrillIfTrusted(vault, getDrillKey(node, await findNewestDrillNumber(vault, node)), trust);
+): Promise<DrillRecord | undefined> => (await readNewestDrill(vault, node, trust))?.record;
 
 /** Limits the search for a passed drill. Nobody lets this many drills fail in a row. */
 const MAX_DRILLS_SEARCHED = 50;

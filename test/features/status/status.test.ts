@@ -1,8 +1,10 @@
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
+import type { DrillRecord } from '../../../src/core/sets/drill.ts';
 import { StatusJson, toStatusJson } from '../../../src/features/status/network/json.ts';
 import { readNetworkStatus } from '../../../src/features/status/network/status.ts';
-import { getManifestKey } from '../../../src/vault/layout.ts';
+import { getDrillKey, getManifestKey } from '../../../src/vault/layout.ts';
+import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { CHAIN_NODE_CONFIG, SEALED_AT, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
@@ -29,6 +31,30 @@ test('a damaged manifest is reported, with the set before it as the last one', a
   const result = await readNetworkStatus(await folder.load([SET_NODE]));
   expect(result).toMatchObject({ status: 'DAMAGED', nodes: [{ last: { value: { seq: 1 } } }] });
   assertMatchesSchema(StatusJson, toStatusJson(result));
+});
+
+test.each([
+  ['cut off', () => '{'],
+  ['changed to say that it passed', (text: string) => text.replace('"failed"', '"passed"')],
+])('a record of a restore test that is %s gives a finding', async (_, change) => {
+  await folder.sealSet('one');
+  const at = SEALED_AT.toISOString();
+  const about = {
+    format: 'ledgerhold/drill/1',
+    network: 'toy-net',
+    node: 'toy-1',
+    set: 'toy-1/1',
+    manifest: 'a'.repeat(64),
+  };
+  const result = { startedAt: at, endedAt: at, outcome: 'failed', steps: [], rtoMilliseconds: 0 };
+  await recordDrill(folder.openVault(), folder.keys.signer, { ...about, ...result } as unknown as DrillRecord);
+  const file = folder.resolve(`vault/${getDrillKey('toy-1', 1)}`);
+  await writeFile(file, change(await readFile(file, 'utf8')));
+  const { assessment } = await readNetworkStatus(await folder.load([SET_NODE]));
+  const message = expect.stringContaining('drills/toy-1/00000001.json is unreadable');
+  expect(assessment.findings).toContainEqual(
+    expect.objectContaining({ id: 'restore-test', severity: 'warn', message }),
+  );
 });
 
 test('a chain has its files and the age of its recovery point', async () => {
