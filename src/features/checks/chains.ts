@@ -21,6 +21,8 @@ import { checkGenesis } from './genesis.ts';
 export const chainsCheck: Check = {
   id: 'chains',
   title: 'chains',
+  // The running chain shows replaced blocks before a run records them.
+  otherAlarm: 'BLOCKS_REPLACED',
   run: async (ctx) => {
     const findings: CheckFinding[] = [];
     for (const node of ctx.chains) findings.push(...(await checkChain(ctx, node)));

@@ -1,5 +1,6 @@
 import type { AnyNode } from '../../config/nodes.ts';
 import type { Config } from '../../config/schema.ts';
+import type { AlarmName } from '../../core/alarms/alarms.ts';
 import type { CheckFinding, CheckInfo } from '../../core/checks/results.ts';
 import type { ByteFilter } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -13,6 +14,10 @@ import type { PreparedNode } from '../shared/nodes.ts';
 export interface Check {
   readonly id: string;
   readonly title: string;
+  /** An alarm that only some of its findings raise. */
+  readonly otherAlarm?: AlarmName;
+  /** It runs once for the network, but the subjects of its findings are nodes. */
+  readonly reportsOnNodes?: boolean;
   run(ctx: CheckContext): Promise<readonly CheckFinding[]>;
 }
 

@@ -14,6 +14,7 @@ import type { Check } from './check.ts';
 export const positionsCheck: Check = {
   id: 'positions',
   title: 'positions',
+  reportsOnNodes: true,
   run: async (ctx) => {
     const live = await ctx.readLivePositions();
     const configured = listConfiguredDatabasesWithInvariants(ctx);

@@ -2,6 +2,7 @@ import { isServeAlarm } from '../../core/alarms/alarms.ts';
 import { getErrorMessage } from '../../core/errors.ts';
 import type { Assessment, Finding } from '../../core/findings.ts';
 import { KEYS_CHECK } from '../../vault/checks/keys.ts';
+import type { ListedCheck } from '../checks/check.ts';
 import { CHECKS } from '../checks/registry.ts';
 import type { AlarmBoard, FoundAlarm, RaisedAlarm } from './alarm-board.ts';
 import type { FailureRecorder } from './failures.ts';
@@ -66,18 +67,18 @@ function toFoundAlarms(findings: readonly Finding[]): FoundAlarm[] {
   });
 }
 
+const ALARM_CHECKS: readonly Omit<ListedCheck, 'run'>[] = [...CHECKS, KEYS_CHECK];
+
 /** An alarm stays raised while the check that could end it cannot run. */
 function couldNotCheck({ findings, notChecked }: Assessment, { alarm, node, reason }: RaisedAlarm): boolean {
   if (alarm !== 'CHECK_FAILED' && findings.some((each) => each.subject === node && isUnreadable(each))) return true;
-  return notChecked.some(
-    ({ id, subject }) =>
-      (subject === node || id === 'positions') &&
-      subject !== undefined &&
-      (reason.split(', ').includes(id) ||
-        // The running chain shows replaced blocks before a run records them.
-        (id === 'chains' && alarm === 'BLOCKS_REPLACED') ||
-        [...CHECKS, KEYS_CHECK].some((check) => check.id === id && check.alarm === alarm)),
-  );
+  return notChecked.some(({ id, subject }) => {
+    if (subject === undefined) return false;
+    const checks = ALARM_CHECKS.filter((check) => check.id === id);
+    const isAboutNode = subject === node || checks.some(({ reportsOnNodes }) => reportsOnNodes);
+    const raisesAlarm = checks.some((check) => check.alarm === alarm || check.otherAlarm === alarm);
+    return isAboutNode && (raisesAlarm || reason.split(', ').includes(id));
+  });
 }
 
 /** Pings only if every node can be restored and no alarm is raised. A failed ping is only logged: its absence is the alarm. */
