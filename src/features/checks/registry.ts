@@ -67,7 +67,13 @@ export const CHECKS: readonly ListedCheck[] = [
   { ...networkCheck, needs: 'config' },
   { ...vaultCheck, needs: 'probe' },
   { ...bucketCheck, needs: 'aws', appliesTo: ({ vault }) => vault.s3 !== undefined },
-  { ...awsConfigCheck, needs: 'config', appliesTo: ({ aws }) => aws !== undefined },
+  {
+    ...awsConfigCheck,
+    needs: 'config',
+    appliesTo: ({ aws }) => aws !== undefined,
+    run: ({ config, setNodes, chains }) =>
+      awsConfigCheck.run({ config, names: [...setNodes, ...chains].map(({ name }) => name) }),
+  },
   { ...stateFolderCheck, needs: 'probe' },
   {
     ...secondVaultCheck,

@@ -1,20 +1,26 @@
 import { findAwsProblems } from '../../../config/aws/problems.ts';
-import type { Check } from '../check.ts';
+import type { Config } from '../../../config/schema.ts';
+import type { CheckFinding } from '../../../core/checks/results.ts';
+
+interface AwsConfigContext {
+  readonly config: Config;
+  /** The nodes to check. Default: all. */
+  readonly names: readonly string[] | undefined;
+  readonly isDeploying?: boolean;
+}
 
 /** Reports what the config alone shows about runs on AWS, such as a node whose every run must fail. */
-export const awsConfigCheck: Check = {
+export const awsConfigCheck = {
   id: 'aws-config',
   title: 'runs on AWS',
-  run: async ({ config, setNodes, chains }) => {
-    const subjects: string[] = [config.network, ...[...setNodes, ...chains].map(({ name }) => name)];
-    return findAwsProblems(config)
-      .filter(({ subject }) => subjects.includes(subject))
+  run: async ({ config, names, isDeploying = false }: AwsConfigContext): Promise<CheckFinding[]> =>
+    findAwsProblems(config, { isDeploying })
+      .filter(({ subject }) => names === undefined || [config.network, ...names].includes(subject))
       .map(({ subject, severity, message, remedy }) => ({
         level: severity,
         text: message,
         remedy,
         subject,
         kind: 'usage',
-      }));
-  },
+      })),
 };

@@ -1,8 +1,8 @@
+import { awsConfigCheck } from '../../checks/aws/aws-config.ts';
 import { drillsCheck } from '../../checks/aws/drills.ts';
 import { rdsCheck } from '../../checks/aws/rds.ts';
 import { snapshotQuotaCheck } from '../../checks/aws/snapshot-quota.ts';
 import type { DeployCheck } from './check.ts';
-import { awsConfigCheck } from './config.ts';
 import { createRetainedObjectLockCheck } from './lock.ts';
 import { createNameAvailabilityCheck } from './names.ts';
 import { retainedCheck } from './retained.ts';
@@ -24,7 +24,11 @@ const lockCheck = createRetainedObjectLockCheck(
 
 /** All checks before a network is deployed for the first time. */
 export const DEPLOY_CHECKS: readonly DeployCheck[] = [
-  awsConfigCheck,
+  {
+    ...awsConfigCheck,
+    run: ({ config, node }) =>
+      awsConfigCheck.run({ config, names: node === undefined ? undefined : [node], isDeploying: true }),
+  },
   retainedCheck,
   lockCheck,
   namesCheck,
