@@ -27,6 +27,7 @@ export interface BucketAddress {
   readonly region?: string | undefined;
   readonly account?: string | undefined;
   readonly endpoint?: string | undefined;
+  readonly pathStyle?: boolean | undefined;
   /** How new objects are locked. Default: not at all. */
   readonly lock?: LockPolicy | undefined;
 }
@@ -122,11 +123,13 @@ export function createS3ClientAndVaultOptions({
   region,
   account,
   endpoint,
+  pathStyle,
   lock,
 }: BucketAddress): S3VaultOptions {
   const client = createS3Client({
     ...(region === undefined ? {} : { region }),
     ...(endpoint === undefined ? {} : { endpoint }),
+    pathStyle,
   });
   return {
     client,

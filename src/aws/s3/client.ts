@@ -4,8 +4,10 @@ import { hasErrorName } from './errors.ts';
 
 export interface S3Connection {
   readonly region?: string;
-  /** An S3 server other than AWS, such as `https://s3.internal:7070`. Turns on path-style addressing. */
+  /** An S3 server other than AWS, such as `https://s3.internal:7070`. */
   readonly endpoint?: string;
+  /** Whether the bucket goes into the URL's path instead of its host name. Default: with `endpoint`. */
+  readonly pathStyle?: boolean | undefined;
   readonly credentials?: NonNullable<S3ClientConfig['credentials']>;
 }
 
@@ -42,11 +44,12 @@ export function createS3Client(connection: S3Connection): S3Client {
 /** Errors that the SDK does not retry by default: write conflicts on a key, and data corrupted in transit. */
 const EXTRA_RETRYABLE_ERRORS: readonly string[] = ['ConditionalRequestConflict', 'OperationAborted', 'BadDigest'];
 
-const buildClientConfig = ({ region, endpoint, credentials }: S3Connection) => ({
+const buildClientConfig = ({ region, endpoint, pathStyle = endpoint !== undefined, credentials }: S3Connection) => ({
   ...S3_LIMITS,
   requestHandler: createProxyAwareRequestHandler(S3_LIMITS.requestHandler),
   ...(region === undefined ? {} : { region }),
-  ...(endpoint === undefined ? {} : { endpoint, forcePathStyle: true }),
+  ...(endpoint === undefined ? {} : { endpoint }),
+  forcePathStyle: pathStyle,
   ...(credentials === undefined ? {} : { credentials }),
 });
 

@@ -106,14 +106,14 @@ export function parseVaultLocation(text: string, cwd: string): VaultLocation {
   if (url?.protocol !== 's3:' || url.hostname === '') {
     throw new UsageError(`"${text}" is not the address of a vault`, 'Give a path, file:///… or s3://bucket/prefix.');
   }
-  const { region, endpoint } = Object.fromEntries(url.searchParams);
+  const { region, endpoint, pathStyle } = Object.fromEntries(url.searchParams);
   const prefix = decodeURIComponent(url.pathname.replace(/^\//, ''));
   return {
     s3: {
       bucket: url.hostname,
       ...(prefix === '' ? {} : { prefix }),
       ...(region === undefined ? {} : { region }),
-      ...(endpoint === undefined ? {} : { endpoint, pathStyle: true }),
+      ...(endpoint === undefined ? {} : { endpoint, pathStyle: pathStyle !== 'false' }),
     },
   };
 }

@@ -1,7 +1,9 @@
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
 import { HeadObjectCommand } from '@aws-sdk/client-s3';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { createS3ClientAndVaultOptions } from '../../../src/aws/open.ts';
 import { createMemberS3Client, createS3Client } from '../../../src/aws/s3/client.ts';
 
 /** As many as sixteen passes of a delivery may ask for together. */
@@ -30,3 +32,16 @@ test.each([createS3Client, createMemberS3Client])(
     client.destroy();
   },
 );
+
+test.each([
+  [{ endpoint: 'http://localhost:7070' }, 'localhost/backups/key'],
+  [{ endpoint: 'http://localhost:7070', pathStyle: false }, 'backups.localhost/key'],
+  [{}, 'backups.s3.eu-central-1.amazonaws.com/key'],
+  [{ pathStyle: true }, 's3.eu-central-1.amazonaws.com/backups/key'],
+])('a bucket with %j is addressed as %s', async (settings, address) => {
+  const { client } = createS3ClientAndVaultOptions({ bucket: 'backups', region: 'eu-central-1', ...settings });
+  const { forcePathStyle, endpointProvider } = client.config;
+  const parameters = { Bucket: 'backups', Region: 'eu-central-1', ForcePathStyle: forcePathStyle === true };
+  const { url } = endpointProvider({ ...parameters, ...('endpoint' in settings && { Endpoint: settings.endpoint }) });
+  expect(join(url.hostname, url.pathname, 'key')).toBe(address);
+});
