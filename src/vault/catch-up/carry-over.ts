@@ -5,6 +5,7 @@ import { formatSetId } from '../../core/names.ts';
 import type { Clock, Signer } from '../../core/ports.ts';
 import { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { Takeover } from '../../core/restore/takeover.ts';
+import { Hold } from '../../core/sets/hold.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import { Rollback } from '../../core/sets/rollback.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -15,6 +16,7 @@ import { type Document, putDocumentIfAbsent, putSigned, readDocument } from '../
 import {
   FORKS_PREFIX,
   getChainManifestKey,
+  getHoldsPrefix,
   getLeasesPrefix,
   getManifestKey,
   getManifestsPrefix,
@@ -24,6 +26,7 @@ import {
 } from '../layout.ts';
 import { listFolderNames, toLog } from '../members/compare-logs.ts';
 import { recordRollbackIfPositionFell } from '../rollbacks.ts';
+import { listActiveHolds, placeRetentionHold } from '../sets/holds.ts';
 import { RetentionRefused } from '../sets/retain.ts';
 import { checkTrustedSignature, storeSignerPublicKey, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
@@ -62,6 +65,7 @@ export async function carryOverForks(ports: CarryOverPorts): Promise<CarriedBack
         await appendRecords(ports, fork, `${folder}/${node}/`, schema, moves);
     }
     for (const move of moves) carried.push(await sealAgain(ports, fork, move));
+    for (const node of await listFolderNames(vault, 'holds')) await renewHolds(ports, fork, node, moves);
     await vault.putOnce(getMarkerKey(fork), Buffer.from('{}'));
   }
   return carried;
@@ -157,6 +161,19 @@ async function sealAgain(ports: CarryOverPorts, fork: string, { was, now }: Move
   return { ...before, now: formatSetId(node, now.seq) };
 }
 
+/** A restore or restore test may still be running. Its hold was set aside, or names its backup by the old number. */
+async function renewHolds(ports: CarryOverPorts, fork: string, node: string, moves: readonly Move[]): Promise<void> {
+  const readHolds = async (prefix: string) => (await readLog(ports.vault, prefix, Hold)).map(({ value }) => value);
+  const setAside = await readHolds(`${fork}/${getHoldsPrefix(node)}`);
+  for (const hold of listActiveHolds([...(await readHolds(getHoldsPrefix(node))), ...setAside], ports.clock.now())) {
+    const move = moves.find(({ was }) => was.value.node === node && was.value.seq === hold.seq);
+    // Nothing expires in the fork.
+    const seq = move === undefined ? hold.seq : move.now?.seq;
+    if (seq !== undefined && (seq !== hold.seq || setAside.includes(hold)))
+      await placeRetentionHold({ ...hold, seq, until: new Date(hold.until) }, ports);
+  }
+}
+
 interface NodeRecord {
   readonly n: number;
   readonly signer?: string;
@@ -167,7 +184,7 @@ interface NodeRecord {
   readonly manifest?: string | undefined;
 }
 
-/** The records that decide what later backups and restores do. Holds and restore tests stay in `forks/`. */
+/** The records that decide what later backups and restores do. Restore tests stay in `forks/`. */
 const RECORDS: Readonly<Record<string, z.ZodType<NodeRecord>>> = {
   restores: RestoreEntry,
   takeovers: Takeover,

@@ -58,7 +58,7 @@ async function readHolds(vault: Vault, node: string, now: Date, summary: Retenti
   const known = summary !== undefined && Date.parse(summary.at) <= now.getTime() ? summary.holds : undefined;
   const keys = (known?.active ?? []).map((n) => getHoldKey(node, n));
   for await (const { key } of vault.list(getHoldsPrefix(node), known && getHoldKey(node, known.n))) keys.push(key);
-  const newest = new Map<string, Hold>();
+  const holds: Hold[] = [];
   let n = known?.n ?? 0;
   for (const found of await mapConcurrent(keys, (key) => readDocument(vault, key, Hold))) {
     if (found === undefined) continue;
@@ -66,10 +66,16 @@ async function readHolds(vault: Vault, node: string, now: Date, summary: Retenti
     if (getHoldKey(hold.node, hold.n) !== key) {
       throw new NotADocument(`${key} is hold ${hold.n} of ${hold.node}`, 'Compare it with another copy of the vault.');
     }
-    newest.set(`${hold.seq} ${hold.by}`, hold);
+    holds.push(hold);
     n = Math.max(n, hold.n);
   }
+  return { n, active: listActiveHolds(holds, now) };
+}
+
+/** `holds`: oldest first, because a holder's newest hold on a set counts. */
+export function listActiveHolds(holds: readonly Hold[], now: Date): Hold[] {
+  const newest = new Map(holds.map((hold) => [`${hold.seq} ${hold.by}`, hold]));
   // A hold that ends when it is placed releases an earlier one, whatever the time is.
   const isActive = ({ at, until }: Hold) => Date.parse(until) > Math.max(now.getTime(), Date.parse(at));
-  return { n, active: [...newest.values()].filter(isActive) };
+  return [...newest.values()].filter(isActive);
 }

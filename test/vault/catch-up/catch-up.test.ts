@@ -13,6 +13,7 @@ import { getManifestKey } from '../../../src/vault/layout.ts';
 import { readAllSetsOrThrow } from '../../../src/vault/manifests.ts';
 import { appendRestoreEntry, findNewestRestoreOrUndo } from '../../../src/vault/restores.ts';
 import { readOpenRollbacks } from '../../../src/vault/rollbacks.ts';
+import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
 import { applyRetention, planRetention } from '../../../src/vault/sets/retain.ts';
 import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
@@ -104,6 +105,24 @@ describe('an older vault', () => {
     expect(await listDays(vault)).toEqual([1, 2, 3, ...own]);
     await expectBothSound(vault, second);
     expect(await inspectSecondVault(vault, second, 'toy-1')).toEqual({ state: 'ok' });
+  });
+
+  test.each([false, true])('keeps the backups that restores are reading (the copy has holds: %s)', async (hasHolds) => {
+    const { vault, second } = await createOlderVault();
+    await backUp(vault, [4, 5, 6]);
+    const hold = (place: Vault, seq: number, until: number) =>
+      placeRetentionHold({ node: 'toy-1', seq, by: 'a restore', until: day(until) }, { vault: place, clock });
+    if (hasHolds) await hold(second, 3, 19);
+    // Those of days 1, 4 and 5. The last one is released again.
+    for (const seq of [1, 2, 3]) await hold(vault, seq, 21);
+    await hold(vault, 3, 19);
+    await catchUp(vault, second);
+    await keepLast(vault, 1);
+    const sets = await Array.fromAsync(readAllSetsOrThrow(vault, 'toy-1'));
+    const kept = sets.filter(({ tombstone }) => tombstone === undefined).map(({ manifest }) => manifest.value.seq);
+    // A hold that was not set aside also protects the copy's backup with its number, until it ends.
+    expect(kept).toEqual(hasHolds ? [1, 4, 6] : [1, 2, 4, 6]);
+    await expectBothSound(vault, second);
   });
 
   test('keeps its own backup of a slot that the copy has too, in a vault of its own', async () => {
