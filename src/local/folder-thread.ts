@@ -4,7 +4,7 @@ import type { FolderTree } from './folder-tree.ts';
 /** A folder's names (those of subfolders end in `/`), or a file's size and time of the last change. */
 export type PathInfo = string[] | { readonly size: number; readonly time: number };
 
-/** A call that takes longer has waited for a disk or a server. */
+/** A call that takes longer has waited for a disk or a server, or its thread was descheduled. */
 const MAX_CACHED_CALL_MS = 0.25;
 
 /** Text, so that the thread needs no file of its own in the bundles. */
@@ -18,11 +18,12 @@ function readInfo(path) {
 }
 parentPort.on('message', (keys) => {
   const found = [];
+  let slowCalls = 0;
   try {
     for (const key of keys) {
       const began = performance.now();
       found.push(key === undefined ? undefined : readInfo(root + '/' + key));
-      if (performance.now() - began > ${MAX_CACHED_CALL_MS}) break;
+      if (performance.now() - began > ${MAX_CACHED_CALL_MS} && ++slowCalls > 1) break;
     }
   } catch {}
   parentPort.postMessage(found);
@@ -42,7 +43,7 @@ const readers = new WeakMap<FolderTree, ReadInfos>();
 
 /**
  * Speeds up long listings: if the kernel has a file's metadata cached, handing the call to Node's thread pool takes
- * five times as long as the call. So one thread makes a batch of blocking calls. It stops at an error or a slow call,
+ * five times as long as the call. So one thread makes a batch of blocking calls. It stops at an error or a second slow call,
  * because slow calls must run side by side. The caller reads every key that has no answer.
  */
 export function readCachedPathInfos(tree: FolderTree, keys: readonly (string | undefined)[]): ReturnType<ReadInfos> {
