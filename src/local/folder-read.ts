@@ -96,7 +96,7 @@ export async function* listObjects(tree: FolderTree, prefix: string, startAfter 
   const isWanted = (key: string) =>
     (key > startAfter || (key.endsWith('/') && startAfter.startsWith(key))) && key.startsWith(prefix);
   const listFolder = async (folderKey: string) => (await listFolderKeys(tree, folderKey)).filter(isWanted);
-  const readEntry = (entry: Entry, info: PathInfo | undefined) => {
+  const readEntry = async (entry: Entry, info: PathInfo | undefined) => {
     if (typeof entry !== 'string') return entry;
     if (Array.isArray(info)) return toSortedKeys(entry, info).filter(isWanted);
     if (info !== undefined) return { key: entry, size: info.size, modifiedAt: new Date(info.time) };
