@@ -31,6 +31,7 @@ import { openLiveNodes, REUSE } from './live-nodes.ts';
 import { checkMembers, MEMBERS_CHECK } from './members.ts';
 import { positionsCheck } from './positions.ts';
 import { ALL_CHECKS, createConfigCheckJobs } from './registry.ts';
+import { createVaultReads, type VaultReads } from './vault-reads.ts';
 
 export interface AssessOptions {
   /** What the checks may use. Default: everything but probes. */
@@ -60,14 +61,20 @@ const CHECK_CONCURRENCY = 16;
 export const assessNetwork = (ctx: VaultContext, options: AssessOptions = {}): Promise<Assessment> =>
   createAssessor(ctx, options)();
 
-/** Like `assessNetwork`, for a caller that polls. Every call reads the vault again. */
-export function createAssessor(ctx: VaultContext, options: AssessOptions = {}): () => Promise<Assessment> {
+/** Like `assessNetwork`, for a caller that polls. Every call reads the vault again, or shares `reads`. */
+export function createAssessor(
+  ctx: VaultContext,
+  options: AssessOptions = {},
+): (reads?: VaultReads) => Promise<Assessment> {
   const runChecks = createCheckRunner(ctx, options);
-  return async () => toAssessment(await runChecks());
+  return async (reads) => toAssessment(await runChecks(reads));
 }
 
 /** Creates a function that runs the checks. A problem becomes a finding: it rejects only if the vault cannot be opened. */
-export function createCheckRunner(base: VaultContext, options: AssessOptions): () => Promise<CheckRun> {
+export function createCheckRunner(
+  base: VaultContext,
+  options: AssessOptions,
+): (reads?: VaultReads) => Promise<CheckRun> {
   const { clock, signal } = base;
   const { timeoutSeconds = NODE_TIMEOUT_SECONDS, includesDisabled = false } = options;
   const ctx = findContextOfVault(base);
@@ -78,9 +85,10 @@ export function createCheckRunner(base: VaultContext, options: AssessOptions): (
   // Every running check listens to it.
   setMaxListeners(0, signal);
 
-  return async () => {
-    const now = clock.now();
+  return async (shared) => {
+    const now = shared?.now ?? clock.now();
     const vault = await base.openVault();
+    const reads = shared ?? createVaultReads(vault, now);
     const network = ctx?.config.network ?? (await readVaultFormat(vault))?.network ?? '';
     const all = await (ctx
       ? listConfiguredCheckedNodes(ctx, live, options.watchedSince)
@@ -94,6 +102,7 @@ export function createCheckRunner(base: VaultContext, options: AssessOptions): (
       now,
       lookupProtocol: getProtocol,
       readTrust: async () => loadPinnedAndEndorsedKeys(vault, await readKeysIfAny(base, ctx, options)),
+      readChainState: reads.readChainState,
       verifySnapshots: createSnapshotExistenceVerifier(base),
       ...(live && { readLivePositions: live.readPositions }),
       inspectSecret: async (id) =>
@@ -102,14 +111,14 @@ export function createCheckRunner(base: VaultContext, options: AssessOptions): (
     const jobs: CheckJob[] = [
       ...(ctx
         ? createConfigCheckJobs(
-            { ...ctx, vault, isProbing: reach.includes('probe'), ...options.keys },
+            { ...ctx, vault, reads, isProbing: reach.includes('probe'), ...options.keys },
             await selectConfiguredNodes(ctx, selected, includesDisabled ? undefined : inspector),
             live,
           )
         : []),
       ...selected.flatMap((node) => createVaultCheckJobs(node, inspector)),
       { check: KEYS_CHECK, subject: network, run: () => checkKeys(selected, inspector) },
-      { check: MEMBERS_CHECK, subject: network, run: () => checkMembers(vault, ctx?.config, now) },
+      { check: MEMBERS_CHECK, subject: network, run: () => checkMembers(reads, ctx?.config) },
     ];
     if (ctx === undefined && all.length === 0) jobs.push(createEmptyVaultJob(vault.url));
     const results = await runJobs(jobs.filter(({ check }) => reach.includes(check.needs)));

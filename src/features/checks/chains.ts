@@ -61,7 +61,7 @@ async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<CheckF
   let found: FoundEnd | undefined;
   await collectAndAppendFindings(async () => {
     const source = await openConfiguredChain(ctx, node, { ...ctx, warn: () => {} });
-    found = await findAgreedEndAndOrphanedRecords(vault, name, source, signal);
+    found = await findAgreedEndAndOrphanedRecords(vault, name, source, signal, ctx.reads.readChainState(name));
     return evaluateValidatorAgreement(name, found, height);
   });
   await collectAndAppendFindings(async () => [

@@ -9,6 +9,7 @@ import type { SetNode } from '../../protocols/node-schema.ts';
 import type { LivePosition } from '../../vault/checks/ports.ts';
 import type { Context } from '../shared/context.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
+import type { VaultReads } from './vault-reads.ts';
 
 /** A check that needs the config. An error that it throws is reported as its finding. */
 export interface Check {
@@ -38,6 +39,7 @@ export interface ListedCheck extends Check, CheckInfo {
 
 export interface CheckContext extends Context {
   readonly vault: Vault;
+  readonly reads: VaultReads;
   /** The nodes to check that are backed up in sets. */
   readonly setNodes: readonly SetNode[];
   /** Those whose addresses were resolved, for a check of running nodes or a probe. The `config` check reports the others. */

@@ -13,7 +13,6 @@ import { withTimeLimit } from '../../io/async/time-limit.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
 import type { SecondVaultState } from '../../vault/copies/inspect-copy.ts';
 import { inspectSecondVault } from '../../vault/copies/inspect-copy.ts';
-import { readMembers } from '../../vault/members/members.ts';
 import { findRunsOnlyAtMember } from '../../vault/members/newer-copy.ts';
 import { isMemberDisabled } from '../members/disabled.ts';
 import { createDestinationOpener } from '../members/open-destination.ts';
@@ -84,7 +83,7 @@ export const memberCopiesCheck: Check = {
   title: 'members’ copies',
   run: async (ctx) => {
     const { vault, config, clock, signal, isProbing } = ctx;
-    const readable = (await readMembers(vault)).members
+    const readable = (await ctx.reads.readMembers()).members
       .map(({ value }) => value)
       .filter(
         (member) => member.environmentBackupTarget && member.check?.reads === true && !isMemberDisabled(config, member),

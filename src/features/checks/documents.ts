@@ -16,8 +16,6 @@ import type { SetNode } from '../../protocols/node-schema.ts';
 import { getManifestKey } from '../../vault/layout.ts';
 import { readHeadManifest, SETS } from '../../vault/manifest-log.ts';
 import { findNewestSetSeq } from '../../vault/manifests.ts';
-import { readChainBackupStatus } from '../backup/chain/status.ts';
-import { readNodeBackupStatus } from '../backup/node-status.ts';
 import type { Check, CheckContext } from './check.ts';
 
 /** Checks that the newest documents of a node can be read, and that the next set can follow them. */
@@ -33,7 +31,7 @@ export const documentsCheck: Check = {
     for (const { name } of listChainCompanionNodes({ nodes: ctx.chains }))
       findings.push(...(await checkDamagedDocuments(ctx, name)));
     for (const { name } of ctx.chains)
-      findings.push(...(await readChainBackupStatus(ctx.vault, name, ctx.clock.now())).damaged.map(toDamageFinding));
+      findings.push(...(await ctx.reads.readChainStatus(name)).damaged.map(toDamageFinding));
     return findings.map((each) => (getProblemKind(each) === 'violation' ? { ...each, alarm: 'SET_DAMAGED' } : each));
   },
 };
@@ -52,9 +50,9 @@ async function checkNewestSetManifestAndAge({ vault, clock }: CheckContext, node
   ];
 }
 
-async function checkDamagedDocuments({ vault, clock }: CheckContext, node: string): Promise<CheckFinding[]> {
+async function checkDamagedDocuments({ vault, reads }: CheckContext, node: string): Promise<CheckFinding[]> {
   const head = getManifestKey(node, await findNewestSetSeq(vault, node));
-  const { damaged } = await readNodeBackupStatus(vault, node, clock.now());
+  const { damaged } = await reads.readNodeStatus(node);
   // Skips damage to the newest manifest, which `checkNewestSetManifestAndAge` reports.
   return damaged.filter(({ about }) => about !== head).map(toDamageFinding);
 }

@@ -8,16 +8,18 @@ import {
   toWarnFinding,
 } from '../../core/checks/results.ts';
 import { evaluateMemberAlarms } from '../../core/members/alarms.ts';
-import type { Vault } from '../../core/vault.ts';
 import { isMemberDisabled } from '../members/disabled.ts';
-import { readMembersOverview } from '../members/overview.ts';
+import type { VaultReads } from './vault-reads.ts';
 
 /** On AWS, the delivery workflow measures the same. */
 export const MEMBERS_CHECK: CheckInfo = { id: 'members', title: 'members', needs: 'vault' };
 
 /** A member's fault is the member's to mend, so it raises an alarm, but is only a warning. */
-export async function checkMembers(vault: Vault, config: Config | undefined, now: Date): Promise<CheckFinding[]> {
-  const { statuses, unreadable, warnings } = await readMembersOverview(vault);
+export async function checkMembers(
+  { readMembersOverview, now }: VaultReads,
+  config: Config | undefined,
+): Promise<CheckFinding[]> {
+  const { statuses, unreadable, warnings } = await readMembersOverview();
   const damaged = unreadable.map(
     ({ id, fault }): CheckFinding => ({
       ...toFailFinding(`${id}: ${fault.message}`, fault.remedy),

@@ -12,8 +12,8 @@ export interface MembersOverview {
   readonly warnings: readonly string[];
 }
 
-export async function readMembersOverview(vault: Vault): Promise<MembersOverview> {
-  const { members, unreadable } = await readMembers(vault);
+export async function readMembersOverview(vault: Vault, registry = readMembers(vault)): Promise<MembersOverview> {
+  const { members, unreadable } = await registry;
   const warnings: string[] = [];
   const { statuses, damaged } = await readMemberStatuses(
     vault,

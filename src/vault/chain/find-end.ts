@@ -16,7 +16,7 @@ import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts
 import type { Document } from '../documents.ts';
 import { readHistory } from './history.ts';
 import { findReplacedFinalBlocks, findStoredBlockHash } from './replaced-blocks.ts';
-import { readChainState } from './state.ts';
+import { type ChainState, readChainState } from './state.ts';
 
 /** What a run needs to know before it exports blocks. */
 export interface FoundEnd extends Pick<ChainAgreement, 'after' | 'base' | 'orphaned' | 'evidence'> {
@@ -33,8 +33,9 @@ export async function findAgreedEndAndOrphanedRecords(
   node: string,
   source: ChainSource,
   signal?: AbortSignal,
+  pendingState: Promise<ChainState> = readChainState(vault, node),
 ): Promise<FoundEnd> {
-  const state = await readChainState(vault, node);
+  const state = await pendingState;
   const after = state.head?.value.seq ?? 0;
   const last = getEndBlock(state.last?.value);
   const readCanonicalRecords = async () =>

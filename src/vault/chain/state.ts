@@ -33,6 +33,11 @@ export interface ChainState {
   readonly reorganisations: readonly ChainManifest[];
 }
 
+export interface ListedChainState extends ChainState {
+  /** Of all stored records, also those that no manifest cites. */
+  readonly recordKeys: readonly string[];
+}
+
 /** A shorter history gets no summaries, and is always read whole. */
 export const FIRST_SUMMARIZED_RUN = 32;
 
@@ -43,8 +48,9 @@ const MAX_RUNS_SEARCHED = 8;
  * Reads a chain's state from its newest summary and the runs after it. Older manifests and records are only listed. If
  * one is missing or was written to since, or no summary fits, reads them all. Rejects like `readHistory`.
  */
-export async function readChainState(vault: Vault, node: string): Promise<ChainState> {
-  return readListedState(vault, node, await listHistoryDocuments(vault, node));
+export async function readChainState(vault: Vault, node: string): Promise<ListedChainState> {
+  const listing = await listHistoryDocuments(vault, node);
+  return { ...(await readListedState(vault, node, listing)), recordKeys: listing.records.map(({ key }) => key) };
 }
 
 /** Stores the summary of the history up to its newest manifest. May be repeated. Rejects like `readHistory`. */

@@ -7,7 +7,7 @@ import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
 import { findNewestTrustedChainManifest, readChainManifestsNewestFirst } from '../chain/newest-history.ts';
 import { readRecoveryPoint } from '../chain/observations.ts';
-import { readChainState } from '../chain/state.ts';
+import { type ChainState, readChainState } from '../chain/state.ts';
 import { verifyAgreement } from '../chain/verify-evidence.ts';
 import { readDocument } from '../documents.ts';
 import {
@@ -21,7 +21,6 @@ import { findNewestNumber } from '../numbered.ts';
 import { findNewestTrustedManifest } from '../sets/newest.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import { verifySize } from '../verify-size.ts';
-import { withChainListingCache } from './chain-listings.ts';
 import type { NodeBackups, VaultCheckPorts } from './ports.ts';
 
 /** The name of a chain's only component in metrics. */
@@ -45,7 +44,7 @@ export async function readChainBackups(node: string, ports: VaultCheckPorts): Pr
     const key = getChainManifestKey(node, newestSeq);
     findings.push(createViolation('SIGNATURE_WRONG', key, `${key} is damaged, or not signed by a trusted key`));
   }
-  const damage = signed === undefined ? findings : await findChainDamage(withChainListingCache(vault), signed.value);
+  const damage = signed === undefined ? findings : await findChainDamage(ports, signed.value);
   const id = formatSetId(node, signed?.value.seq ?? newestSeq);
   const newest = {
     id: formatSetId(node, newestSeq),
@@ -68,11 +67,12 @@ export async function readChainBackups(node: string, ports: VaultCheckPorts): Pr
 }
 
 /** Reads the documents of the newest run, and a summary of the older ones. Files are only listed: `verify` reads them. */
-async function findChainDamage(vault: Vault, manifest: ChainManifest): Promise<Finding[]> {
+async function findChainDamage(ports: VaultCheckPorts, manifest: ChainManifest): Promise<Finding[]> {
+  const { vault } = ports;
   const { node, records } = manifest;
   const findings = [...(await verifyAgreement(vault, manifest)).findings];
   // Before the files, because a run stores a file before its record.
-  const recordKeys = await Array.fromAsync(vault.list(getRecordsPrefix(node)), ({ key }) => key);
+  const state = await readStateOrDamage(ports, manifest);
   const sizes = await listChainFileSizes(vault, node);
   for (const { key, sha256 } of records) {
     const record = await readOrAddFinding(findings, key, () => readDocument(vault, key, ChainRecord));
@@ -83,34 +83,44 @@ async function findChainDamage(vault: Vault, manifest: ChainManifest): Promise<F
       findings.push(createViolation('RECORD_CHANGED', key, `${key} is missing or has changed since it was sealed`));
   }
   if (findings.length > 0) return findings;
-  const files = recordKeys
+  const toFindings = (damage: string | undefined) =>
+    damage === undefined ? [] : [createViolation('DOCUMENT_DAMAGED', getChainPrefix(node), damage)];
+  if (typeof state === 'string') return toFindings(state);
+  const files = state.recordKeys
     .map((key) => getChainFileKey(node, key.slice(getRecordsPrefix(node).length, -'.json'.length)))
     .filter((key) => CHAIN_FILE.test(key));
   const lost = files.find((key) => !sizes.has(key));
   if (lost !== undefined) return [createViolation('ARTIFACT_MISSING', lost, `${lost} is missing`)];
-  const damage = await describeEarlierRunDamage(
-    vault,
-    manifest,
-    files.map((key) => sizes.get(key) ?? 0),
+  return toFindings(
+    describeSizeMismatch(
+      node,
+      state,
+      files.map((key) => sizes.get(key) ?? 0),
+    ),
   );
-  return damage === undefined ? [] : [createViolation('DOCUMENT_DAMAGED', getChainPrefix(node), damage)];
 }
 
 const CHAIN_FILE = /-block-\d+-\d+(?:-\d+)?\.rlp(?:\.gz|\.zst)?$/;
 
-async function describeEarlierRunDamage(vault: Vault, { node, seq }: ChainManifest, fileSizes: readonly number[]) {
+/** Resolves to a state that includes the manifest, or to a description of the damage to the history. */
+async function readStateOrDamage(ports: VaultCheckPorts, { node, seq }: ChainManifest) {
   try {
-    const { head, files, bytes } = await readChainState(vault, node);
-    const lastSeq = head?.value.seq ?? 0;
-    if (lastSeq < seq) return `${getChainManifestKey(node, lastSeq + 1)} is missing`;
-    const stored = fileSizes.reduce((sum, size) => sum + size, 0);
-    // Files that the chain has left, or that no run has sealed yet, only add to the sum.
-    const isWrong = fileSizes.length === files ? stored !== bytes : fileSizes.length > files && stored < bytes;
-    return isWrong ? `the files of ${node} have ${stored} bytes, but ${bytes} were sealed` : undefined;
+    const shared = await ports.readChainState?.(node);
+    // The manifest may have been sealed after the shared state was read.
+    const state = shared?.head && shared.head.value.seq >= seq ? shared : await readChainState(ports.vault, node);
+    const lastSeq = state.head?.value.seq ?? 0;
+    return lastSeq < seq ? `${getChainManifestKey(node, lastSeq + 1)} is missing` : state;
   } catch (error) {
     if (error instanceof HistoryDamaged || error instanceof ChainDamaged) return error.message;
     throw error;
   }
+}
+
+function describeSizeMismatch(node: string, { files, bytes }: ChainState, fileSizes: readonly number[]) {
+  const stored = fileSizes.reduce((sum, size) => sum + size, 0);
+  // Files that the chain has left, or that no run has sealed yet, only add to the sum.
+  const isWrong = fileSizes.length === files ? stored !== bytes : fileSizes.length > files && stored < bytes;
+  return isWrong ? `the files of ${node} have ${stored} bytes, but ${bytes} were sealed` : undefined;
 }
 
 /** Lists the files directly in the chain's folder, and jumps over its subfolders, which have several objects a run. */

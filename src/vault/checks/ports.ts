@@ -4,6 +4,7 @@ import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
+import type { ListedChainState } from '../chain/state.ts';
 import type { SetStatus } from '../sets/status.ts';
 import type { Trust } from '../trust.ts';
 
@@ -49,6 +50,8 @@ export interface VaultCheckPorts {
   readonly verifySnapshots: (manifest: Manifest) => Promise<readonly Finding[]>;
   /** The positions of the running databases that answer, by `<node>/<component>`. */
   readonly readLivePositions?: () => Promise<ReadonlyMap<string, LivePosition>>;
+  /** For a caller that needs a chain's state too, and reads it only once. */
+  readonly readChainState?: (node: string) => Promise<ListedChainState>;
   readonly inspectSecret: (id: string) => Promise<{ readonly fault?: string; readonly current?: string }>;
 }
 

@@ -1,9 +1,11 @@
 import { readFile, writeFile } from 'node:fs/promises';
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
+import { MemberId } from '../../../src/core/members/members.ts';
 import type { DrillRecord } from '../../../src/core/sets/drill.ts';
 import { StatusJson, toStatusJson } from '../../../src/features/status/network/json.ts';
 import { readNetworkStatus } from '../../../src/features/status/network/status.ts';
 import { getDrillKey, getManifestKey } from '../../../src/vault/layout.ts';
+import { updateMember } from '../../../src/vault/members/members.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
@@ -63,6 +65,23 @@ test('a chain has its files and the age of its recovery point', async () => {
   const result = await readNetworkStatus(await folder.load([CHAIN_NODE_CONFIG]));
   expect(result).toMatchObject({ status: 'ON_TIME', chains: [{ files: 2, unfinished: false, rpoSeconds: 3600 }] });
   assertMatchesSchema(StatusJson, toStatusJson(result));
+});
+
+test('the checks and the rows share one read of a node, a chain and the members', async () => {
+  await folder.sealSet('one');
+  const place = { vault: folder.openVault(), keys: folder.keys, network: 'toy-net', now: () => SEALED_AT };
+  await (await createHistoryRunner(place, 5)).run('one');
+  const ctx = await folder.load([SET_NODE, CHAIN_NODE_CONFIG]);
+  const vault = await ctx.openVault();
+  await updateMember({ vault, clock: ctx.clock, network: ctx.config.network, by: 'a test' }, MemberId.parse('bank-a'), {
+    what: 'register',
+    destination: { kind: 'folder', path: folder.resolve('bank-a') },
+  });
+  const spies = [jest.spyOn(vault, 'get'), jest.spyOn(vault, 'list')];
+  expect(await readNetworkStatus(ctx)).toMatchObject({ nodes: [{ kept: 1 }], chains: [{ files: 2 }], members: [{}] });
+  const requested = spies.flatMap(({ mock }) => mock.calls.map(([key]) => key));
+  const once = ['takeovers/toy-1/', 'chain/consortium/records/', 'members/bank-a/00000001.json'];
+  expect(requested.filter((key) => once.includes(key)).sort()).toEqual(once.sort());
 });
 
 test('a node that is backed up every second may lose a minute', async () => {

@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { readValidHistory } from '../../../src/features/restore/apply/chain/valid-history.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
+import { readChainState } from '../../../src/vault/chain/state.ts';
 import { readChainBackups } from '../../../src/vault/checks/chain.ts';
 import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -9,13 +10,14 @@ import { buildToyChain } from '../../support/chain/writer.ts';
 import { listTimesUpTo, NETWORK, writeChainRuns } from '../../support/growth/long-lives.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 
-test('whichever object of a chain is lost or cut, it is called restorable only if a restore accepts it', async () => {
+const keys = generateKeys();
+const publicKeys = [keys.publicKey];
+
+async function buildPorts() {
   const vault = new MemoryVault();
-  const keys = generateKeys();
   const now = new Date('2026-11-01T00:00:00Z');
   await writeChainRuns({ vault, keys, node: 'one' }, await buildToyChain(buildBranch(3, 1)), listTimesUpTo(now, 3, 6));
-  const publicKeys = [keys.publicKey];
-  const ports = {
+  return {
     vault,
     now,
     network: NETWORK,
@@ -24,6 +26,18 @@ test('whichever object of a chain is lost or cut, it is called restorable only i
     verifySnapshots: async () => [],
     inspectSecret: async () => ({}),
   };
+}
+
+test('a run that was sealed after the shared state was read is no damage', async () => {
+  const ports = await buildPorts();
+  const earlier = await readChainState(new MemoryVault(), 'one');
+  const backups = await readChainBackups('one', { ...ports, readChainState: async () => earlier });
+  expect(backups).toMatchObject({ usable: { id: 'one/3' }, rejections: [] });
+});
+
+test('whichever object of a chain is lost or cut, it is called restorable only if a restore accepts it', async () => {
+  const ports = await buildPorts();
+  const { vault } = ports;
   const harmless: string[] = [];
   for (const [key, bytes] of [...vault.objects].filter(([each]) => each.startsWith('chain/'))) {
     vault.objects.delete(key);

@@ -36,9 +36,14 @@ export interface ChainBackupStatus extends Pick<NodeBackupStatus, 'drill' | 'lat
   readonly damaged: readonly Finding[];
 }
 
-export async function readChainBackupStatus(vault: Vault, node: string, now: Date): Promise<ChainBackupStatus> {
+export async function readChainBackupStatus(
+  vault: Vault,
+  node: string,
+  now: Date,
+  state = readChainState(vault, node),
+): Promise<ChainBackupStatus> {
   const damaged: Finding[] = [];
-  const { head, files, bytes, orphaned, reorganisations } = await readStateOrAddFinding(vault, node, damaged);
+  const { head, files, bytes, orphaned, reorganisations } = await awaitStateOrAddFinding(state, node, damaged);
   const readOrRecordDamage = <T>(read: () => Promise<T>) => readOrAddFinding(damaged, getChainPrefix(node), read);
   const backlog = head && (await readOrRecordDamage(() => readObservations(vault, head.value)))?.backlog;
   const replaced = await mapConcurrent(reorganisations, (each) =>
@@ -59,13 +64,13 @@ export async function readChainBackupStatus(vault: Vault, node: string, now: Dat
   };
 }
 
-async function readStateOrAddFinding(
-  vault: Vault,
+async function awaitStateOrAddFinding(
+  state: Promise<ChainState>,
   node: string,
   damaged: Finding[],
 ): Promise<Omit<ChainState, 'first' | 'last'>> {
   try {
-    return await readChainState(vault, node);
+    return await state;
   } catch (error) {
     if (!(error instanceof HistoryDamaged || error instanceof ChainDamaged)) throw error;
     damaged.push(createViolation('DOCUMENT_DAMAGED', getChainPrefix(node), error.message));

@@ -16,6 +16,3 @@ export function getNodeAnswer(
   const isLate = findings.some(({ subject, alarm }) => subject === node && alarm === 'RPO_EXCEEDED');
   return { recovery: own, overdue: isLate || hasFirstRunFailed };
 }
-
-export const getAgeSeconds = (instant: string, now: Date): number =>
-  Math.round((now.getTime() - Date.parse(instant)) / 1000);

@@ -3,10 +3,12 @@ import type { EthereumNode } from '../../../config/nodes.ts';
 import { hasReachedFilesPerRunLimit } from '../../../core/chain/chain.ts';
 import { getIntervalSeconds } from '../../../core/chain/settings.ts';
 import type { Assessment } from '../../../core/findings.ts';
+import { getAgeSeconds } from '../../../core/time/age.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { readStoredOrDefaultSettings } from '../../../vault/chain/settings.ts';
-import { type ChainBackupStatus, readChainBackupStatus } from '../../backup/chain/status.ts';
-import { getAgeSeconds, getNodeAnswer, type NodeAnswer } from './answer.ts';
+import type { ChainBackupStatus } from '../../backup/chain/status.ts';
+import type { VaultReads } from '../../checks/vault-reads.ts';
+import { getNodeAnswer, type NodeAnswer } from './answer.ts';
 
 export interface ChainStatus extends ChainBackupStatus, NodeAnswer {
   readonly everySeconds: number;
@@ -18,10 +20,15 @@ export interface ChainStatus extends ChainBackupStatus, NodeAnswer {
 }
 
 /** Reads a chain's status. A schedule stored in the vault overrides the schedule in the config. */
-export async function readChainStatus(vault: Vault, node: EthereumNode, assessment: Assessment): Promise<ChainStatus> {
-  const now = new Date(assessment.checkedAt);
+export async function readChainStatus(
+  vault: Vault,
+  node: EthereumNode,
+  assessment: Assessment,
+  reads: VaultReads,
+): Promise<ChainStatus> {
+  const { now } = reads;
   const settings = await readStoredOrDefaultSettings(vault, node.name, getInitialChainSettings(node));
-  const stored = await readChainBackupStatus(vault, node.name, now);
+  const stored = await reads.readChainStatus(node.name);
   const { last, recoveryPoint } = stored;
   const schedule = { enabled: settings.enabled, everySeconds: getIntervalSeconds(settings) };
   return {
@@ -29,6 +36,6 @@ export async function readChainStatus(vault: Vault, node: EthereumNode, assessme
     ...schedule,
     ...getNodeAnswer(assessment, stored),
     unfinished: last !== undefined && hasReachedFilesPerRunLimit(last.value),
-    rpoSeconds: recoveryPoint === undefined ? undefined : getAgeSeconds(recoveryPoint, now),
+    rpoSeconds: recoveryPoint === undefined ? undefined : Math.round(getAgeSeconds(recoveryPoint, now)),
   };
 }

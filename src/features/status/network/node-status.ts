@@ -9,6 +9,7 @@ import { getIntervalSeconds as getChainIntervalSeconds } from '../../../core/cha
 import type { Executions } from '../../../core/executions.ts';
 import type { Assessment } from '../../../core/findings.ts';
 import { classifySetAge, type SetAge } from '../../../core/restore/set-age.ts';
+import { getAgeSeconds } from '../../../core/time/age.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { readStoredOrDefaultSettings } from '../../../vault/chain/settings.ts';
 import { mapConcurrent } from '../../../vault/concurrency.ts';
@@ -22,8 +23,9 @@ import {
 } from '../../backup/in-progress.ts';
 import { type NodeBackupStatus, readNodeBackupStatus } from '../../backup/node-status.ts';
 import { openExecutionsClientsForNodes } from '../../backup/open-executions.ts';
+import type { VaultReads } from '../../checks/vault-reads.ts';
 import type { Context } from '../../shared/context.ts';
-import { getAgeSeconds, getNodeAnswer, type NodeAnswer } from './answer.ts';
+import { getNodeAnswer, type NodeAnswer } from './answer.ts';
 import type { ExternalState, ExternalStateReader } from './external-state.ts';
 
 /** The status of a node that is backed up in sets. */
@@ -43,17 +45,23 @@ export interface NodeStatus extends NodeBackupStatus, ExternalState, NodeAnswer 
 export async function readNodeStatuses(
   ctx: Context,
   assessment: Assessment,
+  reads: VaultReads,
   readExternalState: ExternalStateReader,
 ): Promise<NodeStatus[]> {
   const { config } = ctx;
-  const now = new Date(assessment.checkedAt);
+  const { now } = reads;
   const vault = await ctx.openVault();
   const executions = await queryRunningAwsExecutions(config);
   const readStatus = async (node: SetNode): Promise<NodeStatus> => {
-    const runs = await readBackupStatusWithAwsProgress(vault, node, executions, now);
+    const checked = await reads.readNodeStatus(node.name);
+    // A run that has ended since the checks began would look as if its execution had been stopped.
+    const stored = checked.running.length === 0 ? checked : await readNodeBackupStatus(vault, node.name, now);
+    const runs = await addAwsProgress(vault, stored, executions);
     const { last, capturedAt } = runs;
     const schedule = await readScheduleInForce(vault, node);
-    const ages = Object.entries(capturedAt).map(([component, at]) => [component, getAgeSeconds(at, now)] as const);
+    const ages = Object.entries(capturedAt).map(
+      ([component, at]) => [component, Math.round(getAgeSeconds(at, now))] as const,
+    );
     return {
       ...runs,
       ...schedule,
@@ -97,14 +105,12 @@ async function queryRunningAwsExecutions(config: Config): Promise<AwsExecutions>
   return { client, running: answer, error: unasked };
 }
 
-/** Reads a node's runs from the vault, and corrects them with what Step Functions knows. */
-async function readBackupStatusWithAwsProgress(
+/** Corrects a node's stored runs with what Step Functions knows. */
+async function addAwsProgress(
   vault: Vault,
-  node: SetNode,
+  stored: NodeBackupStatus,
   { client, running, error }: AwsExecutions,
-  now: Date,
 ): Promise<NodeBackupStatus & Pick<NodeStatus, 'inProgress' | 'executionsError'>> {
-  const stored = await readNodeBackupStatus(vault, node.name, now);
   const corrected =
     running === undefined || client === undefined
       ? stored

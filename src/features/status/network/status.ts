@@ -3,8 +3,8 @@ import type { Assessment } from '../../../core/findings.ts';
 import type { UnreadableMember } from '../../../vault/members/members.ts';
 import type { MemberStatus } from '../../../vault/members/status.ts';
 import { createAssessor } from '../../checks/assess.ts';
+import { createVaultReads } from '../../checks/vault-reads.ts';
 import { isMemberDisabled } from '../../members/disabled.ts';
-import { readMembersOverview } from '../../members/overview.ts';
 import type { Context } from '../../shared/context.ts';
 import { type ChainStatus, readChainStatus } from './chain-status.ts';
 import { createCachedExternalStateReader } from './external-state.ts';
@@ -42,13 +42,14 @@ export function createNetworkStatusReader(ctx: Context, { isThorough = false } =
   const assess = createAssessor(ctx, isThorough ? {} : { timeoutSeconds: QUICK_TIMEOUT_SECONDS });
   return async () => {
     const vault = await ctx.openVault();
-    const assessment = await assess();
-    const now = new Date(assessment.checkedAt);
-    const nodes = await readNodeStatuses(ctx, assessment, readExternalState);
+    const now = ctx.clock.now();
+    const reads = createVaultReads(vault, now);
+    const assessment = await assess(reads);
+    const nodes = await readNodeStatuses(ctx, assessment, reads, readExternalState);
     const chains = await Promise.all(
-      config.nodes.filter(isChainNode).map((node) => readChainStatus(vault, node, assessment)),
+      config.nodes.filter(isChainNode).map((node) => readChainStatus(vault, node, assessment, reads)),
     );
-    const { statuses, unreadable, warnings: unknownProgress } = await readMembersOverview(vault);
+    const { statuses, unreadable, warnings: unknownProgress } = await reads.readMembersOverview();
     const isDamaged =
       unreadable.length + unknownProgress.length > 0 ||
       assessment.findings.some(({ alarm }) => alarm === 'SET_DAMAGED');

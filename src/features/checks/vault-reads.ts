@@ -1,0 +1,25 @@
+import type { Vault } from '../../core/vault.ts';
+import { memoize } from '../../io/async/memoize.ts';
+import { readChainState } from '../../vault/chain/state.ts';
+import { readMembers } from '../../vault/members/members.ts';
+import { readChainBackupStatus } from '../backup/chain/status.ts';
+import { readNodeBackupStatus } from '../backup/node-status.ts';
+import { readMembersOverview } from '../members/overview.ts';
+
+export type VaultReads = ReturnType<typeof createVaultReads>;
+
+/** Reads what several checks and the rows of `status` need, each thing once. Make a new one for each pass. */
+export function createVaultReads(vault: Vault, now: Date) {
+  const readState = memoize((node: string) => readChainState(vault, node));
+  const readRegistry = memoize<void, ReturnType<typeof readMembers>>(() => readMembers(vault));
+  return {
+    now,
+    readNodeStatus: memoize((node: string) => readNodeBackupStatus(vault, node, now)),
+    readChainState: readState,
+    readChainStatus: memoize((node: string) => readChainBackupStatus(vault, node, now, readState(node))),
+    readMembers: readRegistry,
+    readMembersOverview: memoize<void, ReturnType<typeof readMembersOverview>>(() =>
+      readMembersOverview(vault, readRegistry()),
+    ),
+  };
+}
