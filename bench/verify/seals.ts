@@ -17,7 +17,7 @@ import { type Engine, generateSealedBlocks, QUORUM, VALIDATORS } from '../suppor
 const BLOCKS = Number(process.env['BLOCKS'] ?? 20_000);
 const ROUNDS = Number(process.env['ROUNDS'] ?? 1);
 /** Any of `qbft`, `clique`, `import` and `backup`. The first, which gives the result, always runs. */
-const PARTS = (process.env['PARTS'] ?? 'qbft,clique,import').split(',');
+const PARTS = (process.env['PARTS'] ?? 'qbft,clique').split(',');
 /** With `0`, one thread verifies as many blocks as all cores do. A long chain takes less time with a limit. */
 const ONE_THREAD_BLOCKS = Number(process.env['ONE_THREAD_BLOCKS'] ?? 0) || BLOCKS;
 /** A Clique block has one seal, so its chain is this many times as long. */

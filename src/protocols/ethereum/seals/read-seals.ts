@@ -177,8 +177,16 @@ function readStringList(bytes: Uint8Array, at: number, end: number): Uint8Array[
   });
 }
 
-const readAddressList = (bytes: Uint8Array, at: number, end: number): string[] =>
-  readStringList(bytes, at, end).map(toHex);
+/** Nearly every header lists the same validators as the one before. Threads send a shared array only once a batch. */
+let lastList = { encoded: EMPTY_BYTES, addresses: [] as readonly string[] };
+
+function readAddressList(bytes: Uint8Array, at: number, end: number): readonly string[] {
+  const encoded = bytes.subarray(at, end);
+  if (Buffer.compare(encoded, lastList.encoded) !== 0)
+    lastList = { encoded: new Uint8Array(encoded), addresses: readStringList(bytes, at, end).map(toHex) };
+  return lastList.addresses;
+}
+
 const readSealList = readStringList;
 
 const readHeaderFieldAsHex = (bytes: Uint8Array, layout: BlockLayout, field: number): string =>

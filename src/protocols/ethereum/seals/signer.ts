@@ -9,5 +9,6 @@ export const createSignerRecovery =
     // Ethereum clients accept only the recovery ids 0 and 1.
     if (seal.length !== SEAL_BYTES || (recovery !== 0 && recovery !== 1)) return undefined;
     const key = recoverKey(hash, seal.subarray(0, 64), recovery);
-    return key && toHex(keccak(key.subarray(1)).subarray(12));
+    // `subarray` would move the small hash out of V8's heap, which is slower than this copy.
+    return key && toHex(keccak(key.subarray(1)).slice(12));
   };
