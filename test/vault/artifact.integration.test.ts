@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { Worker } from 'node:worker_threads';
+import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import type { Artifact } from '../../src/core/sets/receipts.ts';
 import type { ReadOptions, Vault } from '../../src/core/vault.ts';
 import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../src/io/age.ts';
@@ -147,6 +148,38 @@ describe('an artifact', () => {
       await expect(storing).rejects.toThrow('given up');
       await closed.promise;
       expect(await vault.stat(`given-up-${compress}`)).toBeUndefined();
+    },
+  );
+
+  test('whose hashing thread ends is not stored, and leaves no file behind', async () => {
+    const post = jest.spyOn(Worker.prototype, 'postMessage').mockImplementationOnce(function (this: Worker) {
+      void this.terminate();
+    });
+    const own = join(folder, 'own');
+    const source = splitIntoChunks(randomBytes(9_000_000), 1_000_000);
+    await expect(storeArtifact(createFolderVault(own), 'dump', source, { ...plain, compress: 'zstd' })).rejects.toThrow(
+      'SHA-256 has ended',
+    );
+    post.mockRestore();
+    expect((await readdir(own, { recursive: true, withFileTypes: true })).filter((entry) => entry.isFile())).toEqual(
+      [],
+    );
+  });
+
+  test.each(['zstd', 'gzip'] as const)(
+    'keeps the order of large and small chunks in one buffer (%s)',
+    async (compress) => {
+      const sizes = [512, 1_048_576, 3, 524_287, 524_287, 524_288, 0, 2_097_152, 1];
+      const parts = sizes.map((size) => randomBytes(size));
+      const shared = Buffer.alloc(Math.max(...sizes));
+      const source = async function* () {
+        for (const part of parts) {
+          yield shared.subarray(0, part.copy(shared));
+          shared.fill(0);
+        }
+      };
+      const artifact = await storeArtifact(vault, `mixed-${compress}`, source(), { ...plain, compress });
+      expect((await collect(openDecodedArtifactStream(vault, artifact))).equals(Buffer.concat(parts))).toBe(true);
     },
   );
 

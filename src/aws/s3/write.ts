@@ -1,7 +1,7 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { CompleteMultipartUploadCommand, PutObjectCommand, UploadPartCommand } from '@aws-sdk/client-s3';
-import type { Sha256 } from '../../core/names.ts';
 import { KeyTaken, type WrittenObject } from '../../core/vault.ts';
+import { hashStream } from '../../io/hash-stream.ts';
 import type { S3Bucket } from './bucket.ts';
 import { getNewObjectParams, tryCommitConditionalWrite } from './commit.ts';
 import { awaitS3AndTranslateErrors } from './errors.ts';
@@ -40,12 +40,11 @@ export async function streamObjectOnce(
   aborted: AbortSignal = AbortSignal.any([]),
 ): Promise<WrittenObject> {
   const writeId = randomUUID();
-  const hash = createHash('sha256');
+  const hashed = hashStream(body);
   let small: Uint8Array = new Uint8Array();
   let upload: Promise<Upload> | undefined;
   let committed = false;
   const uploadPartOrBufferSmallBody = async (part: Part, signal: AbortSignal) => {
-    hash.update(part.Body);
     // Only the last part can be undersized, so an undersized first part is the whole body.
     if (part.PartNumber === 1 && part.Body.length < bucket.partSize(0)) {
       small = part.Body;
@@ -56,15 +55,15 @@ export async function streamObjectOnce(
     return awaitS3AndTranslateErrors(bucket, bucket.client.send(request, { abortSignal: signal }), signal);
   };
   try {
-    const sent = await splitAndUploadParts(body, bucket.partSize, aborted, uploadPartOrBufferSmallBody);
-    const digest = hash.digest();
-    if (upload === undefined) committed = await putObjectOnce(bucket, key, small, digest);
+    const sent = await splitAndUploadParts(hashed.bytes, bucket.partSize, aborted, uploadPartOrBufferSmallBody);
+    const sha256 = hashed.getDigest();
+    if (upload === undefined) committed = await putObjectOnce(bucket, key, small, Buffer.from(sha256, 'hex'));
     else {
       const complete = new CompleteMultipartUploadCommand(getCompleteUploadParams(await upload, sent));
       committed = await tryCommitConditionalWrite(bucket, key, writeId, () => bucket.client.send(complete));
     }
     if (!committed) throw new KeyTaken(key);
-    return { key, size: sent.size, sha256: digest.toString('hex') as Sha256 };
+    return { key, size: sent.size, sha256 };
   } finally {
     if (!committed) await upload?.then((begun) => abortUploadIgnoringErrors(bucket, begun)).catch(() => {});
   }

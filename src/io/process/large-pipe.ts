@@ -20,11 +20,10 @@ interface LargePipe {
   close(): void;
 }
 
-const CHUNK_BYTES = 1024 * 1024;
-/** Largest single read. */
-const MAX_READ_BYTES = 256 * 1024;
+/** The compressor's thread waits for the main thread after each chunk. With 1 MiB, a dump takes a sixth longer. */
+const CHUNK_BYTES = 2 * 1024 * 1024;
 /** Number of chunks that may wait for the reader. */
-const MAX_QUEUED_CHUNKS = 4;
+const MAX_QUEUED_CHUNKS = 2;
 
 const openFile = promisify(open);
 
@@ -60,24 +59,27 @@ function tryEnlargePipeBuffer(pipeFd: number): Promise<void> {
 
 /** Reuses its buffers. New ones would make garbage collection take as long as all other work. */
 function createChunkReader(readEndFd: number): Pick<LargePipe, 'chunks' | 'close'> {
-  const free = Array.from({ length: MAX_QUEUED_CHUNKS }, () => Buffer.allocUnsafeSlow(CHUNK_BYTES));
+  const allocateChunk = () => Buffer.allocUnsafeSlow(CHUNK_BYTES);
+  const free: Buffer<ArrayBuffer>[] = [];
   const ready: Buffer<ArrayBuffer>[] = [];
-  let filling: Buffer<ArrayBuffer> | undefined = free.pop();
+  let filling = allocateChunk();
   let used = 0;
   let chunkReady = Promise.withResolvers<void>();
   const queueCurrentChunkForReader = () => {
-    if (filling !== undefined && used > 0) ready.push(filling.subarray(0, used));
-    filling = free.pop();
+    if (used > 0) ready.push(filling.subarray(0, used));
+    filling = free.pop() ?? allocateChunk();
     used = 0;
     chunkReady.resolve();
   };
-  const appendToCurrentChunk = (size: number, readBuffer: Uint8Array) => {
-    filling?.set(size === readBuffer.length ? readBuffer : readBuffer.subarray(0, size), used);
-    used += size;
-    if (used > CHUNK_BYTES - MAX_READ_BYTES) queueCurrentChunkForReader();
-    return filling !== undefined;
+  const onread = {
+    // The system writes straight into the rest of the current chunk.
+    buffer: () => filling.subarray(used),
+    callback: (size: number) => {
+      used += size;
+      if (used === CHUNK_BYTES) queueCurrentChunkForReader();
+      return ready.length < MAX_QUEUED_CHUNKS;
+    },
   };
-  const onread = { buffer: Buffer.allocUnsafeSlow(MAX_READ_BYTES), callback: appendToCurrentChunk };
   const socket = new Socket({ fd: readEndFd, readable: true, writable: false, onread });
   let failure: Error | undefined;
   socket.once('error', (error) => {
@@ -97,10 +99,9 @@ function createChunkReader(readEndFd: number): Pick<LargePipe, 'chunks' | 'close
         await chunkReady.promise;
         continue;
       }
+      socket.resume();
       yield chunk;
       free.push(Buffer.from(chunk.buffer));
-      filling ??= free.pop();
-      socket.resume();
     }
     if (failure !== undefined) throw failure;
   }

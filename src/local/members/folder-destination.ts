@@ -17,7 +17,7 @@ import { getOrCreateStuckCallSet } from '../../io/stuck-calls.ts';
 import { InvalidKey, UNFINISHED } from '../../vault/keys.ts';
 import { systemTimer, type Timer, withIdleTimeout } from '../../vault/members/idle-timeout.ts';
 import { hasDiskFullCode, ignoreOrTranslateDiskErrors, translateDiskErrors } from '../disk-errors.ts';
-import { createHashingWriter } from '../folder-fill.ts';
+import { createDurableWriter } from '../folder-fill.ts';
 import { createFolderTree, type FolderTree, NOT_FOUND_CODES } from '../folder-tree.ts';
 import { createTreeVault, removeAbandonedTempFiles } from '../folder-vault.ts';
 import { type ContentWriter, probeWriteAccess, writeObjectIfAbsent } from '../folder-write.ts';
@@ -198,7 +198,7 @@ async function putDeliverable(
       item.key,
       files?.isSmallUncachedFile(item) === true
         ? copyFromVault
-        : createHashingWriter(tree, streamBodyRecordingErrors(), signal),
+        : createDurableWriter(tree, streamBodyRecordingErrors(), signal),
     );
     if (written !== undefined) return { outcome: 'written' };
   } catch (error) {

@@ -106,7 +106,7 @@ async function* streamTarEntry(folder: string, { path, stats }: FolderEntry): As
   yield createTarPadding(size);
 }
 
-const BLOCK = 256 * 1024;
+const BLOCK = 1024 * 1024;
 
 /** Streams a file, reading the next block while the caller consumes the current one. */
 async function* streamFileBytes(path: string, size: number): AsyncGenerator<Uint8Array, void> {
@@ -127,12 +127,17 @@ async function* streamFileBytes(path: string, size: number): AsyncGenerator<Uint
     for (let at = 0, next = readNextFileBlock(0); at < size; ) {
       const bytes = await next;
       at += bytes.length;
-      if (at < size) ahead = next = readNextFileBlock(at);
+      if (at < size) {
+        ahead = next = readNextFileBlock(at);
+        // Avoids an unhandled rejection. The next iteration awaits the read.
+        ahead.catch(() => {});
+      }
       yield bytes;
     }
+    // Not after an early end: the compressor's thread may still be reading a block then.
+    for (const buffer of spare) detachChunkBuffer(buffer);
   } finally {
     await ahead?.catch(() => undefined);
-    for (const buffer of spare) detachChunkBuffer(buffer);
     await file.close();
   }
 }
