@@ -1,100 +1,103 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { generateKeyPairSync } from 'node:crypto';
+import { globSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Artifact } from '../src/core/sets/receipts.ts';
-import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../src/io/age.ts';
-import { dumpDatabase } from '../src/io/postgres/dumps/dump.ts';
+import { generateAgeIdentity } from '../src/io/age.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../src/io/postgres/servers/server.ts';
-import { createFolderVault } from '../src/local/folder-vault.ts';
-import { openDecodedArtifactStream, storeArtifact } from '../src/vault/artifact.ts';
-import { restoreDump } from '../test/support/postgres/restore-dump.ts';
 import type { BenchResult } from './result.ts';
-import { fillDatabase } from './support/large-database.ts';
+import { fillCantonDatabase } from './support/canton-database.ts';
+import { preparePgBackRest } from './support/pgbackrest.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
+import { runCli } from './support/sites.ts';
 
 const ROUNDS = 3;
+const MAX_RATIO = 0.9;
 
-/** Times a 1 GB restore from a vault into a database, against a pipe of `age`, `zstd` and `pg_restore`. */
+/** A server that holds real data: it syncs, and writes a full log. */
+const SETTINGS = {
+  fsync: 'on',
+  synchronous_commit: 'on',
+  full_page_writes: 'on',
+  wal_level: 'replica',
+  max_wal_senders: '3',
+  max_wal_size: '4GB',
+  shared_buffers: '256MB',
+};
+
+const MANUAL_RESTORE = 'age -d -i identity.txt "$1" | zstd -d > FILE; "$2" -j 2 --exit-on-error -d "$3" FILE; rm FILE';
+
+/**
+ * Times the built CLI's `restore apply` of a Canton participant's database of a gigabyte, against `age`, `zstd` and
+ * `pg_restore -j 2`. Ours also checks the backup and collects statistics.
+ */
 export async function run(): Promise<BenchResult> {
-  const server = await startThrowawayPostgres({ settings: { max_wal_size: '4GB', shared_buffers: '256MB' } });
-  const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-bench-'));
+  const fixtures = process.env['LEDGERHOLD_FIXTURES'];
+  if (fixtures === undefined) throw new Error('LEDGERHOLD_FIXTURES is not set: it holds the dump of a participant');
+  const server = await startThrowawayPostgres({ settings: SETTINGS });
+  const cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-bench-'));
+  const runSql = (sql: string) =>
+    execFileSync(join(server.tools, 'psql'), ['-XAtq', '-c', sql, server.url('postgres')], { encoding: 'utf8' }).trim();
   try {
-    await fillDatabase(server);
-    const { identity, recipient } = await generateAgeIdentity();
-    writeFileSync(join(folder, 'identity.txt'), `${identity}\n`, { mode: 0o600 });
-    const artifact = await storeDump(server, folder, recipient);
-    const vault = createFolderVault(join(folder, 'vault'));
-    const ours = async (database: string) => {
-      const dump = openDecodedArtifactStream(vault, artifact, createAgeDecryption(identity));
-      await restoreDump({ url: server.url('postgres') }, database, artifact.content, dump, {
-        environment: process.env,
-      });
-    };
-    const restoreManually = async (database: string) =>
-      void execFileSync(
-        'sh',
-        [
-          '-ec',
-          'age -d -i "$1" "$2" | zstd -dc | "$3" --exit-on-error --no-owner -d "$4"',
-          'sh',
-          ...buildArgv(database),
-        ],
-        { stdio: ['ignore', 'ignore', 'inherit'] },
+    runSql('CREATE DATABASE participant');
+    fillCantonDatabase(server.tools, server.url('participant'), join(fixtures, 'canton', 'a-participant.dump'), 1);
+    console.error(`the database has ${runSql(`SELECT pg_size_pretty(pg_database_size('participant'))`)}`);
+    const dump = await backUp(server, cwd);
+    await printPgBackRestTime(server, cwd);
+    const seconds = await measureInterleaved(ROUNDS, ['peer', 'ours'], async (kind, round) => {
+      runSql('DROP DATABASE participant');
+      const plan = `plan-${round}.json`;
+      if (kind === 'peer') runSql('CREATE DATABASE participant');
+      else await runCli(cwd, ['restore', 'plan', '--out', plan, '--identity', 'identity.txt']);
+      runSql('CHECKPOINT');
+      const manual = ['-ec', MANUAL_RESTORE, 'sh', dump, join(server.tools, 'pg_restore'), server.url('participant')];
+      return measureSeconds(() =>
+        kind === 'peer'
+          ? execFileSync('sh', manual, { cwd })
+          : runCli(cwd, ['restore', 'apply', plan, '--fenced', '--identity', 'identity.txt']),
       );
-    const buildArgv = (database: string) => [
-      join(folder, 'identity.txt'),
-      join(folder, 'vault', artifact.key),
-      join(server.tools, 'pg_restore'),
-      server.url(database),
-    ];
-    const seconds = await measureInterleaved(ROUNDS, ['byHand', 'ours'], (kind, round) =>
-      measureInNewDatabase(server, `${kind.toLowerCase()}_${round}`, kind === 'ours' ? ours : restoreManually),
-    );
-    const oursMedian = computeMedian(seconds.ours);
-    const peer = computeMedian(seconds.byHand);
+    });
+    const [ours, peer] = [computeMedian(seconds.ours), computeMedian(seconds.peer)];
     return {
       name: 'restore',
       unit: 's',
-      ours: oursMedian,
-      ratio: oursMedian / peer,
-      peer: { name: 'age -d | zstd -d | pg_restore', value: peer },
-      limit: { name: '1.1 × by hand', value: 1.1 * peer },
+      ours,
+      ratio: ours / peer,
+      peer: { name: 'age -d | zstd -d > FILE; pg_restore -j 2', value: peer },
+      limit: { name: `${MAX_RATIO} times that`, value: MAX_RATIO * peer },
     };
   } finally {
     await server.stop();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(cwd, { recursive: true, force: true });
   }
 }
 
-async function storeDump(server: ThrowawayPostgres, folder: string, recipient: string): Promise<Artifact> {
-  const encryption = createAgeEncryption([recipient]);
-  const settings = { content: 'pg_dump-custom', compress: 'zstd', encryption, context: {} } as const;
-  const { artifacts } = await dumpDatabase(
-    { url: server.url('postgres') },
-    {
-      environment: process.env,
-      clock: { now: () => new Date() },
-      readPositions: async () => ({ status: 'unknown', reason: 'a benchmark asks for none' }),
-      store: (dump) => storeArtifact(createFolderVault(join(folder, 'vault')), 'dump', dump, settings),
-    },
-  );
-  const [artifact] = artifacts;
-  if (artifact === undefined) throw new TypeError('a dump without its artifact');
-  return artifact;
+/** Resolves to the path of the stored dump. */
+async function backUp(server: ThrowawayPostgres, cwd: string): Promise<string> {
+  const { identity, recipient } = await generateAgeIdentity();
+  writeFileSync(join(cwd, 'identity.txt'), `${identity}\n`, { mode: 0o600 });
+  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  writeFileSync(join(cwd, 'signing-key.pem'), privateKey.export({ type: 'pkcs8', format: 'pem' }), { mode: 0o600 });
+  const participant = { postgres: { url: server.url('participant') } };
+  const config = {
+    network: 'bench',
+    vault: { folder: './vault' },
+    encryption: { recipients: [recipient] },
+    signing: { keyFile: './signing-key.pem' },
+    nodes: [{ name: 'node', protocol: 'canton', every: '4 hours', components: { participant } }],
+  };
+  writeFileSync(join(cwd, 'ledgerhold.yaml'), JSON.stringify(config));
+  await runCli(cwd, ['backup']);
+  const [dump] = globSync('vault/**/*.age', { cwd });
+  if (dump === undefined) throw new Error('the backup has no dump');
+  return dump;
 }
 
-/** Resolves to the seconds that `work` took. */
-async function measureInNewDatabase(
-  server: ThrowawayPostgres,
-  name: string,
-  work: (database: string) => Promise<void>,
-): Promise<number> {
-  const runSql = (command: string) =>
-    execFileSync(join(server.tools, 'psql'), ['-Xq', '-c', command, server.url('postgres')]);
-  runSql(`CREATE DATABASE ${name} TEMPLATE template0`);
-  runSql('CHECKPOINT');
-  const seconds = await measureSeconds(() => work(name));
-  runSql(`DROP DATABASE ${name}`);
-  return seconds;
+async function printPgBackRestTime(server: ThrowawayPostgres, cwd: string): Promise<void> {
+  const pgBackRest = preparePgBackRest(server, cwd);
+  if (pgBackRest === undefined) return console.error('pgBackRest is not installed');
+  pgBackRest.backUp();
+  const seconds = await measureSeconds(() => pgBackRest.restore('files'));
+  rmSync(join(cwd, 'files'), { recursive: true });
+  console.error(`pgBackRest restores the server's files in ${seconds.toFixed(2)} s`);
 }

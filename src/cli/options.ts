@@ -1,3 +1,5 @@
+import { InvalidArgumentError } from 'commander';
+
 /** This option and the following ones are shared by the commands that read a vault. */
 export const VAULT_OPTION = [
   '--vault <url>',
@@ -13,3 +15,14 @@ export const IDENTITY_OPTION = [
   '--identity <file>',
   'age identity file to decrypt with, or `kms` for data encrypted by AWS KMS',
 ] as const;
+
+export const JOBS_OPTION = [
+  '--jobs <number>',
+  'how many tables and indexes to load at once on a PostgreSQL server; default: its cores',
+  parseJobs,
+] as const;
+
+function parseJobs(text: string): number {
+  if (!/^[1-9]\d{0,2}$/.test(text)) throw new InvalidArgumentError('it must be a whole number from 1 to 999.');
+  return Number(text);
+}

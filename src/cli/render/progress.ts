@@ -2,10 +2,15 @@ import { formatBytes } from '../../core/format-bytes.ts';
 import type { Progress } from '../../core/ports.ts';
 import { formatSeconds } from '../../features/shared/format.ts';
 
+export interface ShownProgress extends Progress {
+  /** Replaces the estimate from the bytes, if these are not all of the work. */
+  readonly secondsLeft?: number | undefined;
+}
+
 /** Live progress of several named tasks. */
 export interface ProgressView {
   begin(name: string): void;
-  update(name: string, progress: Progress, rate?: number): void;
+  update(name: string, progress: ShownProgress, rate?: number): void;
   end(name: string, result: string): void;
   fail(name: string, why: string): void;
   /** Ends the view. */
@@ -13,7 +18,7 @@ export interface ProgressView {
 }
 
 /** The shortest time between two lines of a task, to keep logs small. */
-const LINE_EVERY_MS = 10_000;
+export const LINE_EVERY_MS = 10_000;
 
 /** Progress as lines, if there is no terminal. */
 export function createLineBasedProgressView(
@@ -48,12 +53,10 @@ export const computeRate = (bytes: number, seconds: number): number | undefined 
   seconds >= RATE_AFTER_SECONDS && bytes > 0 ? bytes / seconds : undefined;
 
 /** `1.2 GB of 3.4 GB, 35 %, 120 MB/s, 18 s left`, without unknown parts. */
-export function formatProgress({ bytes, of, message }: Progress, bytesPerSecond?: number): string {
+export function formatProgress({ bytes, of, message, secondsLeft }: ShownProgress, bytesPerSecond?: number): string {
   const known = of !== undefined && of > 0;
-  const left =
-    known && bytesPerSecond !== undefined && bytesPerSecond > 0 && of > bytes
-      ? (of - bytes) / bytesPerSecond
-      : undefined;
+  const hasRate = bytesPerSecond !== undefined && bytesPerSecond > 0;
+  const left = hasRate ? (secondsLeft ?? (known && of > bytes ? (of - bytes) / bytesPerSecond : undefined)) : undefined;
   if (bytes === 0 && message !== undefined) return message;
   return [
     // The total is an estimate: the size of the database, not of its dump.

@@ -63,6 +63,7 @@ function assertRequestSuitsPlan(request: ApplyRequest): void {
   const { plan } = request;
   if (plan.format === 'ledgerhold/chain-restore-plan/1') {
     requireDatadir(request);
+    refuseOptions({ jobs: request.jobs }, 'is for PostgreSQL databases, and this plan restores a chain');
     if (request.undo === true) requireUndoFunction(chainTarget);
     return;
   }

@@ -11,8 +11,7 @@ import { parseCopyColumns, parseTableKey } from './dumps/table-shape.ts';
 import { queryServerVersion, requireCompatiblePgDump } from './dumps/tool.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from './errors.ts';
 import { createToolError } from './failures.ts';
-import { selectRestoreTools } from './start-restore.ts';
-import { listToolFolders } from './tool-folder.ts';
+import { formatInstallRemedy, listToolFolders, NoPostgresTools, type ToolFolder } from './tool-folder.ts';
 import { getEnvironmentWithoutPgVariables, startTool, type ToolOptions } from './tools.ts';
 
 export interface DumpedRow {
@@ -118,7 +117,7 @@ async function* readArchiveRows(
   { tables, options, minor = 0, from = [] }: ArchiveReadOptions,
 ): AsyncGenerator<DumpedRow, void> {
   const found = await listToolFolders(['pg_restore'], undefined, options.environment);
-  const { folder } = selectRestoreTools(found, { minor }, ANY_SERVER_MAJOR);
+  const { folder } = selectArchiveReader(found, minor);
   const wanted = tables.map((table) => `--table=${table}`);
   const argv = [join(folder, 'pg_restore'), '--data-only', '--file=-', ...wanted, ...from];
   const program = startProgram({ argv, environment: getEnvironmentWithoutPgVariables(options) });
@@ -141,8 +140,16 @@ async function* readArchiveRows(
   }
 }
 
-/** Server version for selecting a `pg_restore` that only prints SQL: it connects to no server, so any will do. */
-const ANY_SERVER_MAJOR = Number.POSITIVE_INFINITY;
+/** Chooses a `pg_restore` that can read archive version 1.`minor`. Source: `K_VERS_1_15` and `K_VERS_1_16` in its code. */
+export function selectArchiveReader(found: readonly ToolFolder[], minor: number): ToolFolder {
+  const oldest = minor >= 16 ? 17 : minor === 15 ? 16 : 12;
+  const capable = found.find(({ major }) => major >= oldest);
+  if (capable !== undefined) return capable;
+  throw new NoPostgresTools(
+    `no pg_restore on this machine can read this dump, which has archive version 1.${minor}`,
+    formatInstallRemedy(18),
+  );
+}
 
 /** Always reads the dump to its end, because only then can its source detect a changed file. */
 async function pipeArchiveToStdin({ stdin }: Program, archive: AsyncIterable<Uint8Array> | undefined): Promise<void> {

@@ -115,8 +115,20 @@ const FAILURES: readonly FailureRule[] = [
     pattern: /too many (?:clients|connections)|connection slots/,
     error: DatabaseUnavailable,
     remedy:
-      'A backup needs two connections to each database. Check `max_connections`, and the limits of this user ' +
+      'A backup needs two connections to each database, and a restore with `--jobs 1` three. Check `max_connections`, and the limits of this user ' +
       '(ALTER ROLE … CONNECTION LIMIT) and of the database.',
+  },
+  {
+    codes: /^53100$/,
+    pattern: /could not (?:extend|write to) file .*No space left on device/,
+    error: DatabaseUnavailable,
+    remedy: "Free some space on the server's disk, or give it a larger one, then run again.",
+  },
+  {
+    codes: /^53200$/,
+    pattern: /ERROR: +out of memory/,
+    error: DatabaseUnavailable,
+    remedy: 'Free some memory on the server, then run again. A restore needs less with fewer `--jobs`.',
   },
   {
     codes: /^$/,
@@ -162,4 +174,26 @@ export function createToolError(
     stderr === '' ? `${program} ${how}` : `${program} ${how}: ${stderr}`,
     connection,
   );
+}
+
+/** Remedies for refused rows, indexes or constraints. */
+const RESTORE_REMEDIES = [
+  {
+    pattern: /permission denied|must be (?:owner|superuser|member)/,
+    error: DatabaseNotReadable,
+    remedy: 'Restore as a superuser, or as the owner of the object in the message.',
+  },
+  {
+    pattern: /(?:function|relation|type|operator) .* does not exist/,
+    error: PostgresToolFailed,
+    remedy:
+      'A function uses a name without its schema, and search_path does not have that schema. In the original database, run ALTER FUNCTION … SET search_path = …, and back up again.',
+  },
+];
+
+/** Creates the error for a part of a dump that the server refuses. `message` names it. */
+export function createRestoreRejectedError(message: string, fallback?: CaptureFailed): CaptureFailed {
+  const known = RESTORE_REMEDIES.find(({ pattern }) => pattern.test(message));
+  if (known !== undefined) return new known.error(message, known.remedy);
+  return fallback ?? new PostgresToolFailed(message, 'Correct what the message says, or use another backup.');
 }

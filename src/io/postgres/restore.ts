@@ -1,32 +1,32 @@
-import type { Writable } from 'node:stream';
+import pLimit, { type LimitFunction } from 'p-limit';
 import type { LeftOut } from '../../core/restore/left-out.ts';
+import type { LoadProgress } from '../../core/restore/progress.ts';
 import type { FactQuery, Facts } from '../../core/sets/facts.ts';
 import { type Connection, type PostgresSource, parseConnection } from './connection.ts';
-import { type OpenedArchive, openCustomFormatArchive } from './dumps/archive-part.ts';
+import type { TocEntry } from './dumps/archive-toc.ts';
 import { CUSTOM_DUMP } from './dumps/dump.ts';
+import { type OpenedArchive, openCustomFormatArchive } from './dumps/open-archive.ts';
 import { PLAIN_DUMP } from './dumps/pglite-dump.ts';
-import { DatabaseNotReadable, PostgresToolFailed, UnsupportedDump } from './errors.ts';
-import { createToolError } from './failures.ts';
-import { quoteIdentifier } from './quote.ts';
+import { UnsupportedDump } from './errors.ts';
+import { analyzeTables } from './restores/analyze.ts';
 import { DatabaseFiller } from './restores/fill.ts';
+import { DatabaseLoader } from './restores/load.ts';
+import { restorePlainDump } from './restores/plain.ts';
 import { type DumpedDatabase, parseDumpedDatabase } from './servers/database-options.ts';
 import { queryDatabaseOwner, queryServerFacts } from './servers/facts.ts';
 import { beginReadOnlySnapshotTransaction, createFactsQuerier } from './sessions/query-facts.ts';
 import { openSession, queryRequiredValue } from './sessions/session.ts';
 import { createStatementRunner } from './sessions/statement-runner.ts';
-import { startPgRestoreFromStdin, stripTransactionTimeout } from './start-restore.ts';
 import { parseMajorVersion } from './tool-folder.ts';
-import { PSQL_WRITES, type RunningTool, startTool, type Tool, type ToolEnd, type ToolOptions } from './tools.ts';
+import type { ToolOptions } from './tools.ts';
 
-export interface RestoreOptions extends ToolOptions, OpenOptions {
+export interface RestoreOptions extends ToolOptions {
   readonly signal?: AbortSignal;
   /** The database's final name, for messages. Default: its current name. */
   readonly as?: string;
-}
-
-interface OpenOptions {
-  /** Called with the number of bytes read from the dump so far. */
-  readonly onBytes?: (bytes: number) => void;
+  /** Limits how many statements run at once. Restores into the same server share it. Default: one. */
+  readonly jobLimit?: LimitFunction;
+  readonly onProgress?: (progress: LoadProgress) => void;
 }
 
 /** A dump after its head was read. */
@@ -35,6 +35,8 @@ export interface OpenedDump {
   readonly database: DumpedDatabase | undefined;
   readonly archive: OpenedArchive | undefined;
   readonly bytes: AsyncIterable<Uint8Array>;
+  /** Reports the number of bytes that were read so far, now and after each chunk. */
+  watchBytes(onBytes: (bytes: number) => void): void;
   /** Always call it, even if nothing more is read. */
   close(): Promise<void>;
 }
@@ -43,32 +45,32 @@ export interface OpenedDump {
 export async function openDumpForRestore(
   dumpContentType: string,
   dump: AsyncIterable<Uint8Array>,
-  options: OpenOptions = {},
 ): Promise<OpenedDump> {
-  const bytes = streamWithByteProgress(dump, options);
-  if (dumpContentType === PLAIN_DUMP) return { database: undefined, archive: undefined, bytes, close: async () => {} };
+  let bytesRead = 0;
+  let onBytes: ((bytes: number) => void) | undefined;
+  const bytes = (async function* () {
+    for await (const chunk of dump) {
+      bytesRead += chunk.length;
+      onBytes?.(bytesRead);
+      yield chunk;
+    }
+  })();
+  const watchBytes: OpenedDump['watchBytes'] = (listener) => {
+    onBytes = listener;
+    listener(bytesRead);
+  };
+  if (dumpContentType === PLAIN_DUMP)
+    return { database: undefined, archive: undefined, bytes, watchBytes, close: async () => {} };
   if (dumpContentType !== CUSTOM_DUMP)
     throw new UnsupportedDump(`it is ${dumpContentType}, which this software cannot restore`);
   const archive = await openCustomFormatArchive(bytes);
-  return { database: parseDumpedDatabase(archive.head), archive, bytes, close: archive.close };
-}
-
-async function* streamWithByteProgress(
-  dump: AsyncIterable<Uint8Array>,
-  { onBytes }: OpenOptions,
-): AsyncGenerator<Uint8Array, void> {
-  let bytes = 0;
-  for await (const chunk of dump) {
-    bytes += chunk.length;
-    onBytes?.(bytes);
-    yield chunk;
-  }
+  return { database: parseDumpedDatabase(archive.head), archive, bytes, watchBytes, close: archive.close };
 }
 
 /**
- * Restores a dump into `database`, which must be empty. Objects retain their original owners, as far as the source's
- * user is allowed to assign them. Resolves to what was left out. Rejects with the error of the dump,
- * `ObjectRefused` or a subclass of `CaptureFailed`; the database is then incomplete.
+ * Restores a dump into `database`, which must be empty, and collects its statistics. Objects retain their original
+ * owners, as far as the source's user is allowed to assign them. Resolves to what was left out. Rejects with the error
+ * of the dump, `ObjectRefused` or a subclass of `CaptureFailed`; the database is then incomplete.
  */
 export async function restoreOpenedDump(
   source: PostgresSource,
@@ -77,42 +79,55 @@ export async function restoreOpenedDump(
   options: RestoreOptions,
 ): Promise<LeftOut[]> {
   options.signal?.throwIfAborted();
+  const { archive } = dump;
+  const { jobLimit = pLimit(1), as: finalName = database } = options;
   const connection = { ...parseConnection(source), database };
   const { facts, owner, tablespace } = await queryServerFactsOwnerAndTablespace(connection, options);
   const role = facts.superuser || owner === facts.user ? undefined : owner;
-  const { archive } = dump;
-  if (archive === undefined) {
-    // Plain SQL has no owners: the database's owner gets everything.
-    const as = owner === facts.user ? [] : [`--command=SET ROLE ${quoteIdentifier(owner)}`];
-    const args = ['--no-psqlrc', '--quiet', '--set=ON_ERROR_STOP=1', PSQL_WRITES, ...as, '--file=-'];
-    const startPsql = () => startTool('psql', connection, args, options);
-    await pipeIntoTool('psql', startPsql, connection, stripTransactionTimeout(dump.bytes), options);
-    return [];
-  }
-  const attempts = createStatementRunner(connection, role, options);
+  let progress: LoadProgress = { bytes: 0, indexes: 0, allIndexes: 0, unindexedBytes: 0 };
+  const onProgress = (change: Partial<LoadProgress>) => {
+    progress = { ...progress, ...change };
+    options.onProgress?.(progress);
+  };
+  dump.watchBytes((bytes) => onProgress({ bytes }));
+  const setup = buildSessionSetupSql(archive?.head.entries ?? [], jobLimit.concurrency);
+  const runner = createStatementRunner(connection, role, { ...options, setup });
   try {
-    const { entries } = archive.head;
+    if (archive === undefined) {
+      await restorePlainDump(connection, owner === facts.user ? undefined : owner, dump.bytes, options);
+      return await analyzeTables({ runner, jobLimit });
+    }
     const dumpedBy = parseMajorVersion(archive.head.dumpVersion ?? '');
     const context = { facts, creator: role ?? facts.user, owner, tablespace, dumped: dump.database, dumpedBy };
-    const filler = new DatabaseFiller(entries, attempts, context);
+    const filler = new DatabaseFiller(archive.head.entries, runner, context);
     await filler.createPreDataObjects();
-    await attempts.close();
-    const args = ['--no-owner', '--exit-on-error', ...(role === undefined ? [] : [`--role=${role}`])];
-    const startPgRestore = () => startPgRestoreFromStdin(connection, args, archive.head, options);
-    await pipeIntoTool(
-      'pg_restore',
-      startPgRestore,
-      connection,
-      archive.streamEntries(filler.selectEntriesForPgRestore()),
-      options,
-    );
+    await new DatabaseLoader(archive, filler.listLoadSteps(), { database, runner, jobLimit, onProgress }).load();
     await filler.createDeferredObjects();
-    await filler.applyDatabaseProperties(database, options.as ?? database);
+    // The database's properties may forbid further connections.
+    const unanalyzed = await analyzeTables({ runner, jobLimit });
+    await filler.applyDatabaseProperties(database, finalName);
     filler.appendRemainingOmissions();
-    return filler.leftOut;
+    return [...filler.leftOut, ...unanalyzed];
   } finally {
-    await attempts.close();
+    await runner.close();
   }
+}
+
+/**
+ * Settings that are safe while nobody uses the database. Commits need not wait for the disk: the commit that later marks
+ * the database as restored flushes them all. The jobs together may sort in as much memory as `shared_buffers`, which
+ * tells how large the server is. A server on Linux stops a statement whose client has gone.
+ */
+function buildSessionSetupSql(entries: readonly TocEntry[], jobs: number): string {
+  const readKibibytes = (name: string) => `pg_size_bytes(current_setting('${name}')) / 1024`;
+  const sortMemory = `greatest(${readKibibytes('maintenance_work_mem')}, least(${readKibibytes('shared_buffers')} / ${jobs}, 1048576))`;
+  return `${entries.find(({ kind }) => kind === 'STDSTRINGS')?.sql ?? ''}
+    SET synchronous_commit = off;
+    DO $$ BEGIN
+      PERFORM set_config('maintenance_work_mem', ${sortMemory}::text, false);
+      PERFORM set_config(name, '1s', false) FROM pg_settings
+      WHERE name = 'client_connection_check_interval' AND version() ~ 'linux';
+    END $$`;
 }
 
 async function queryServerFactsOwnerAndTablespace(connection: Connection, options: ToolOptions) {
@@ -128,76 +143,6 @@ async function queryServerFactsOwnerAndTablespace(connection: Connection, option
   } finally {
     await session.close();
   }
-}
-
-/** Pipes `bytes` into a program that restores them. */
-async function pipeIntoTool(
-  tool: Tool,
-  start: () => Promise<RunningTool>,
-  connection: Connection,
-  bytes: AsyncIterable<Uint8Array>,
-  options: RestoreOptions,
-): Promise<void> {
-  const { signal } = options;
-  signal?.throwIfAborted();
-  const running = await start();
-  const stopOnAbort = () => void running.stop();
-  signal?.addEventListener('abort', stopOnAbort, { once: true });
-  try {
-    running.stdout.resume();
-    const end = await writeDumpToStdin(running, bytes);
-    signal?.throwIfAborted();
-    if (end.status !== 0) throw createRestoreError(tool, end, connection);
-  } finally {
-    signal?.removeEventListener('abort', stopOnAbort);
-    await running.stop();
-  }
-}
-
-/** Writes with backpressure. Unless the program fails, reads the dump to its end, because only that shows damage. */
-async function writeDumpToStdin({ stdin, ended }: RunningTool, dump: AsyncIterable<Uint8Array>): Promise<ToolEnd> {
-  let failed = false;
-  void ended.then(({ status }) => {
-    failed = status !== 0;
-  });
-  for await (const chunk of dump) {
-    if (failed) return ended;
-    if (!stdin.destroyed && !stdin.write(chunk)) await waitForDrain(stdin);
-  }
-  stdin.end();
-  return ended;
-}
-
-/** Resolves when a stream accepts more data or has closed. */
-function waitForDrain(stream: Writable): Promise<void> {
-  const { promise, resolve } = Promise.withResolvers<void>();
-  const resolveAndRemoveListeners = () => {
-    stream.off('drain', resolveAndRemoveListeners).off('close', resolveAndRemoveListeners);
-    resolve();
-  };
-  stream.on('drain', resolveAndRemoveListeners).on('close', resolveAndRemoveListeners);
-  return promise;
-}
-
-/** Remedies for refused rows, indexes or constraints. The program's output names the object. */
-const REMEDIES = [
-  {
-    pattern: /permission denied|must be (?:owner|superuser|member)/,
-    error: DatabaseNotReadable,
-    remedy: 'Restore as a superuser, or as the owner of the object in the message.',
-  },
-  {
-    pattern: /(?:function|relation|type|operator) .* does not exist/,
-    error: PostgresToolFailed,
-    remedy:
-      'A function uses a name without its schema, and search_path does not have that schema. In the original database, run ALTER FUNCTION … SET search_path = …, and back up again.',
-  },
-];
-
-function createRestoreError(tool: Tool, end: ToolEnd, connection: Connection) {
-  const failure = createToolError(tool, end, connection);
-  const known = REMEDIES.find(({ pattern }) => pattern.test(end.stderr));
-  return known === undefined ? failure : new known.error(failure.message, known.remedy);
 }
 
 /** Whether a database on the source's server has no tables, views, sequences and indexes. */

@@ -20,7 +20,7 @@ export type RunningTool = Program;
 export type ToolEnd = ProgramEnd;
 
 /** The PostgreSQL programs that we use. */
-export type Tool = 'pg_dump' | 'pg_restore' | 'psql';
+export type Tool = 'pg_dump' | 'psql';
 
 export interface ToolOptions {
   /** Environment for the programs, without PostgreSQL's own variables: only the source decides where to connect. */
@@ -58,9 +58,7 @@ async function startConnectedTool<P extends Pick<Program, 'stdin'>>(
 ): Promise<P> {
   const { password, via } = connection;
   const environment = getEnvironmentWithoutPgVariables(options);
-  // Only pg_restore needs the read-only default turned off here: psql does it itself, and pg_dump only reads.
-  const writes = tool === 'pg_restore' ? ` options='-c default_transaction_read_only=off'` : '';
-  const withTarget = [`--dbname=${buildPasswordlessConnectionString(connection)}${writes}`, '--no-password', ...args];
+  const withTarget = [`--dbname=${buildPasswordlessConnectionString(connection)}`, '--no-password', ...args];
   const argv = [...(await resolveToolArgv(tool, connection, options)), ...withTarget];
   if (password === undefined) return start({ argv, environment });
   if (via.length > 0) {

@@ -131,8 +131,10 @@ describeWithPostgres('a restore test', () => {
 
   test('given up half way leaves no server', async () => {
     const abort = new AbortController();
-    const onBytes = () => abort.abort(new Error('enough'));
-    await expect(drillSet('validator-1', 1, { ...options(), signal: abort.signal, onBytes })).rejects.toThrow('enough');
+    const onProgress = () => abort.abort(new Error('enough'));
+    await expect(drillSet('validator-1', 1, { ...options(), signal: abort.signal, onProgress })).rejects.toThrow(
+      'enough',
+    );
     expect(running).toBe(0);
   });
 });

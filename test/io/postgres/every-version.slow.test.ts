@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import pLimit from 'p-limit';
 import { Sha256 } from '../../../src/core/names.ts';
 import type { PostgresSource } from '../../../src/io/postgres/connection.ts';
 import { dumpDatabase } from '../../../src/io/postgres/dumps/dump.ts';
@@ -14,6 +15,7 @@ import {
   runNodeWorkload,
 } from '../../support/postgres/features.ts';
 import { dumpAndConvert } from '../../support/postgres/imported.ts';
+import { dumpAsSortedSql } from '../../support/postgres/restore-dump.ts';
 import { describeWithEveryPostgres, getPostgresBin, MAJORS } from '../../support/postgres-versions.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
 
@@ -26,6 +28,14 @@ const ODD_TEXTS = `
   CREATE TABLE ledger.odd (text text);
   INSERT INTO ledger.odd VALUES ('SET transaction_timeout = 0;'), ('SET client_encoding = ''LATIN1''; ä 漢 🔑'),
     (E'\\\\restrict x\\n\\\\.\\n\\\\N\\tend'), (NULL), ('')`;
+
+/** Three batches of rows, with an owner and rights of its own. */
+const LARGE_TABLE = `
+  CREATE TABLE ledger.large (id int PRIMARY KEY, text text);
+  INSERT INTO ledger.large SELECT i, repeat(md5(i::text), 30) FROM generate_series(1, 10000) i;
+  CREATE INDEX ON ledger.large (left(text, 8));
+  ALTER TABLE ledger.large OWNER TO ${ROLES.node};
+  GRANT SELECT (id) ON ledger.large TO auditor`;
 
 describeWithEveryPostgres('a database', () => {
   const servers = new Map<number, FeatureServer & { readonly own: ThrowawayPostgres }>();
@@ -126,21 +136,31 @@ describeWithEveryPostgres('a database', () => {
     }
   });
 
-  test('is told apart from half of one where pg_restore works through psql', async () => {
-    const own = servers.get(15)?.own;
-    if (own === undefined) throw new Error('no server 15');
-    const whole = Buffer.concat(await dumped({ url: own.url('origin'), tools: getPostgresBin(NEWEST) }, NEWEST));
-    const half = [whole.subarray(0, whole.length - 20_000)];
-    await expect(restored({ url: own.url('postgres') }, 'half', half)).rejects.toMatchObject({
-      name: 'PostgresToolFailed',
-      message: expect.stringContaining('pg_restore exited with status 1'),
-    });
+  test.each(MAJORS)('has the same rows, owners and rights after one job and four on PostgreSQL %i', async (version) => {
+    const server = servers.get(version);
+    if (server === undefined) throw new Error(`no server ${version}`);
+    const { url, tools } = server.own;
+    await answers(url('postgres'), 'CREATE DATABASE large TEMPLATE origin');
+    await answers(url('large'), LARGE_TABLE);
+    const dump = await dumped({ url: url('large'), tools }, version);
+    const described = [];
+    for (const jobs of [1, 4]) {
+      expect(await restored({ url: url('postgres') }, `jobs_${jobs}`, dump, jobs)).toEqual([]);
+      described.push(await dumpAsSortedSql(tools, url(`jobs_${jobs}`)));
+    }
+    expect(described[1]).toEqual(described[0]);
+    const digest = `SELECT md5(string_agg(l::text, '' ORDER BY id)) FROM ledger.large l`;
+    expect(await answers(url('jobs_4'), digest)).toEqual(await answers(url('large'), digest));
   });
 });
 
-/** The tools are chosen as for any restore: nobody names them. */
-async function restored(source: PostgresSource, database: string, dump: readonly Buffer[]): Promise<string[]> {
-  const options = { environment: process.env };
+async function restored(
+  source: PostgresSource,
+  database: string,
+  dump: readonly Buffer[],
+  jobs = 2,
+): Promise<string[]> {
+  const options = { environment: process.env, jobLimit: pLimit(jobs) };
   const databases = await openDatabaseServer(source, options);
   const opened = await openDumpForRestore('pg_dump-custom', pieces(dump));
   try {

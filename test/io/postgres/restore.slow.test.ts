@@ -61,7 +61,10 @@ describeWithPostgres('a database restored from its dump', () => {
     const bytes = await dumped('origin', ...args);
     const from =
       content === 'pg_dump-plain' ? Buffer.from(bytes.toString().replace(/^ALTER TABLE.*OWNER.*$/gm, '')) : bytes;
-    await restoreDump(source(), name, content, pieces(from), { ...options, onBytes: (n) => (read = n) });
+    await restoreDump(source(), name, content, pieces(from), {
+      ...options,
+      onProgress: (progress) => (read = progress.bytes),
+    });
     expect(read).toBe(from.length);
     expect(await things(name)).toEqual([{ schema: 'public', status: 'rows', rows: [{ id: '2000' }] }]);
     const client = await connectPostgres(server.url(name));
@@ -93,9 +96,8 @@ describeWithPostgres('a database restored from its dump', () => {
     await databases.create('half', 'origin');
     const half = pieces(dump.subarray(0, dump.length / 2));
     await expect(restoreDump(source(), 'half', 'pg_dump-custom', half, options)).rejects.toMatchObject({
-      name: 'PostgresToolFailed',
-      kind: 'external',
-      message: expect.stringContaining('pg_restore exited with status 1'),
+      name: 'DumpDamaged',
+      message: expect.stringContaining('within thing'),
     });
   });
 
@@ -144,7 +146,7 @@ describeWithPostgres('a database restored from its dump', () => {
     expect(await behind.queryOwnership('absent')).toBeUndefined();
     await behind.close();
     const { stdout } = await run('cat', [join(folder, 'seen')]);
-    expect(stdout).toContain('pg_restore');
+    expect(stdout).toContain('psql');
     expect(stdout).not.toContain(server.password);
   });
 

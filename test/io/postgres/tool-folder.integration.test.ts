@@ -2,8 +2,8 @@ import { chmod, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { selectArchiveReader } from '../../../src/io/postgres/dumped-rows.ts';
 import { selectOldestCompatibleToolFolder } from '../../../src/io/postgres/dumps/tool.ts';
-import { selectRestoreTools } from '../../../src/io/postgres/start-restore.ts';
 import { listToolFolders, requireToolFolder, type ToolFolder } from '../../../src/io/postgres/tool-folder.ts';
 
 const named = (major: number, given = false): ToolFolder => ({
@@ -45,28 +45,19 @@ describe('the tools for a dump', () => {
   });
 });
 
-describe('the tools for a restore', () => {
+describe('the tools that read an archive', () => {
   // Archives: 1.14 of pg_dump up to 15, 1.15 of 16, 1.16 since 17.
   test.each([
-    [14, 14, [18, 15, 14], 14],
-    [14, 14, [18, 15], 15],
-    [15, 15, [17, 16, 15], 16],
-    [16, 15, [15, 17, 18], 18],
-    [16, 17, [18, 17, 15], 17],
-    [16, 18, [17, 15], 17],
-  ])('of an archive 1.%i into a server %i, out of %j, are those of %i', (minor, server, found, major) => {
+    [14, [14, 18], 14],
+    [15, [15, 16, 17], 16],
+    [16, [15, 16, 17, 18], 17],
+  ])('of version 1.%i, out of %j, are those of %i', (minor, found, major) => {
     const folders = found.map((each) => named(each));
-    expect(selectRestoreTools(folders, { minor }, server)).toEqual(named(major));
-  });
-
-  test('are those that the configuration names, if they read the archive', () => {
-    const found = [named(17, true), named(15)];
-    expect(selectRestoreTools(found, { minor: 14 }, 15).major).toBe(17);
-    expect(selectRestoreTools([named(15, true), named(18)], { minor: 16 }, 15).major).toBe(18);
+    expect(selectArchiveReader(folders, minor)).toEqual(named(major));
   });
 
   test('are missed by name, with what to install', () => {
-    expect(() => selectRestoreTools([named(15)], { minor: 16 }, 15)).toThrow(
+    expect(() => selectArchiveReader([named(15)], 16)).toThrow(
       expect.objectContaining({ name: 'NoPostgresTools', remedy: expect.stringContaining('postgres install 18') }),
     );
   });

@@ -1,3 +1,7 @@
+import { execFile } from 'node:child_process';
+import { hash } from 'node:crypto';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
 import type { LeftOut } from '../../../src/core/restore/left-out.ts';
 import { type PostgresSource } from '../../../src/io/postgres/connection.ts';
 import { openDumpForRestore, type RestoreOptions, restoreOpenedDump } from '../../../src/io/postgres/restore.ts';
@@ -10,10 +14,19 @@ export async function restoreDump(
   dump: AsyncIterable<Uint8Array>,
   options: RestoreOptions,
 ): Promise<LeftOut[]> {
-  const opened = await openDumpForRestore(content, dump, options);
+  const opened = await openDumpForRestore(content, dump);
   try {
     return await restoreOpenedDump(source, database, opened, options);
   } finally {
     await opened.close();
   }
+}
+
+/** What `pg_dump` says of a database, with the rows of each table sorted: its objects, owners, rights and contents. */
+export async function dumpAsSortedSql(tools: string, url: string): Promise<string> {
+  const settings = { encoding: 'latin1', maxBuffer: 2 ** 28 } as const;
+  const { stdout } = await promisify(execFile)(join(tools, 'pg_dump'), [url], settings);
+  // A digest keeps a failed comparison readable.
+  const digestRows = (rows: string) => hash('md5', rows.split('\n').sort().join('\n'));
+  return stdout.replace(/^\\(?:un)?restrict .*/gm, '').replace(/(?<=FROM stdin;\n)[^]*?(?=^\\\.$)/gm, digestRows);
 }

@@ -9,6 +9,7 @@ import { refuseOptions } from '../../../features/shared/usage-error.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
+import { JOBS_OPTION } from '../../options.ts';
 import { openRestoreProgress } from '../../render/restore/apply-progress.ts';
 import { renderApplyResult } from '../../render/restore/apply-result.ts';
 import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-options.ts';
@@ -20,6 +21,7 @@ interface ApplyFlags extends VaultAccess, FenceFlags {
   readonly only?: string;
   readonly set?: string;
   readonly node?: string;
+  readonly jobs?: number;
   readonly to?: string;
   readonly binary?: string;
   readonly genesis?: string;
@@ -35,6 +37,7 @@ export function defineApply(command: Command, act: HandlerFactory): void {
   )
     .option('--dry-run', 'check everything, show the steps, and change nothing')
     .option('--undo', 'undo the restore: the old databases get their names back')
+    .option(...JOBS_OPTION)
     .addOption(new Option('--accept <hazard...>', 'for a chain: restore despite these hazards').choices(CHAIN_HAZARDS))
     .action(act<ApplyFlags>(runApply));
 }
@@ -55,12 +58,13 @@ export async function runApply(
   flags: ApplyFlags,
   [planFile = '']: readonly string[],
 ): Promise<CommandResult> {
-  const { dryRun, undo, identity, to, binary, genesis, accept, only, set, node } = flags;
+  const { dryRun, undo, identity, jobs, to, binary, genesis, accept, only, set, node } = flags;
   const request = {
     planFile,
     dryRun,
     undo,
     identity,
+    jobs,
     fenced: toFenceConfirmation(flags),
     chain: { datadir: to, binary, genesis, accept },
     openProgress: (components: readonly string[]) => openRestoreProgress(cli, components),

@@ -9,12 +9,12 @@ import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadVaultContext } from '../../context.ts';
 import { type ExitCode, KIND_EXIT_CODES, pickWorstExitCode } from '../../exit-codes.ts';
-import { IDENTITY_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
+import { IDENTITY_OPTION, JOBS_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
 import { formatDrillReport } from '../../render/restore/drill.ts';
 import { createDrillProgress } from '../../render/restore/drill-progress.ts';
 import { BINARY_OPTION, CLIENT_OPTION, GENESIS_OPTION } from './client-options.ts';
 
-interface DrillFlags extends VaultAccess, Omit<DrillRequest, 'onStep' | 'onBytes'> {}
+interface DrillFlags extends VaultAccess, Omit<DrillRequest, 'onStep' | 'onProgress'> {}
 
 export function define(command: Command, act: HandlerFactory): void {
   command
@@ -30,6 +30,7 @@ export function define(command: Command, act: HandlerFactory): void {
     .option('--set <set>', 'node/number, a number, a slot, or latest (the default)')
     .option('--node <name>', 'the node to test, if there are several')
     .option('--dir <folder>', 'for the restored data; default: the system’s folder for temporary files')
+    .option(...JOBS_OPTION)
     .option(...IDENTITY_OPTION)
     .option(...VAULT_OPTION)
     .option(...PUBLIC_KEY_OPTION)

@@ -1,7 +1,9 @@
+import { formatCount } from '../../../core/format-count.ts';
+import { estimateSecondsLeft, type LoadProgress } from '../../../core/restore/progress.ts';
 import type { RestoreStep } from '../../../features/restore/apply/apply-plan.ts';
 import type { RestoreProgress } from '../../../features/restore/apply/targets/target.ts';
 import type { CliContext } from '../../command.ts';
-import { computeRate } from '../progress.ts';
+import { computeRate, type ShownProgress } from '../progress.ts';
 
 const STEP_TEXTS: Readonly<Record<Exclude<RestoreStep['kind'], 'restoring'>, string>> = {
   checked: 'restored under a temporary name, and matches the capture',
@@ -24,11 +26,17 @@ export async function openRestoreProgress(cli: CliContext, components: readonly 
       const { component } = step;
       beginComponentOnce(component);
       if (step.kind === 'in-place') return view.end(component, STEP_TEXTS[step.kind]);
+      if (step.kind !== 'restoring') return view.update(component, { bytes: 0, message: STEP_TEXTS[step.kind] });
       const seconds = (performance.now() - (startedAt.get(component) ?? 0)) / 1000;
-      const { bytes = 0, of = 0 } = 'bytes' in step ? step : {};
-      const message = step.kind === 'restoring' ? {} : { message: STEP_TEXTS[step.kind] };
-      view.update(component, { bytes, of, ...message }, computeRate(bytes, seconds));
+      view.update(component, describeLoad(step, step.of, seconds), computeRate(step.bytes, seconds));
     },
     close: () => view.close(),
   };
+}
+
+/** The bytes, the indexes and the time left of a dump of `of` bytes, after `seconds`. */
+export function describeLoad(progress: LoadProgress, of: number, seconds: number): ShownProgress {
+  const { bytes, indexes, allIndexes } = progress;
+  const message = allIndexes === 0 ? {} : { message: `${indexes} of ${formatCount(allIndexes, 'index', 'indexes')}` };
+  return { bytes, of, ...message, secondsLeft: estimateSecondsLeft(progress, of, seconds) };
 }

@@ -1,22 +1,23 @@
-import { formatBytes } from '../../../core/format-bytes.ts';
 import type { DrillOptions } from '../../../features/restore/drill/drill-set.ts';
 import { formatMilliseconds } from '../../../features/shared/format.ts';
 import type { CliContext } from '../../command.ts';
-
-const NOTE_EVERY_BYTES = 2 ** 28;
+import { computeRate, formatProgress, LINE_EVERY_MS } from '../progress.ts';
+import { describeLoad } from './apply-progress.ts';
 
 /** Prints a line after each step, and during long ones. */
-export function createDrillProgress({ note }: CliContext): Required<Pick<DrillOptions, 'onStep' | 'onBytes'>> {
-  let reported = 0;
+export function createDrillProgress({ note }: CliContext): Required<Pick<DrillOptions, 'onStep' | 'onProgress'>> {
+  let [startedAt, notedAt] = [0, 0];
   return {
     onStep: (step) => {
-      reported = 0;
+      startedAt = notedAt = performance.now();
       if ('outcome' in step) note(`${step.name}: ${step.outcome} in ${formatMilliseconds(step.milliseconds)}`);
     },
-    onBytes: (component, bytes, of) => {
-      if (bytes - reported < NOTE_EVERY_BYTES) return;
-      reported = bytes;
-      note(`restore ${component}: ${formatBytes(bytes)} of ${formatBytes(of)}`);
+    onProgress: (component, progress, of) => {
+      if (performance.now() - notedAt < LINE_EVERY_MS) return;
+      notedAt = performance.now();
+      const seconds = (notedAt - startedAt) / 1000;
+      const text = formatProgress(describeLoad(progress, of, seconds), computeRate(progress.bytes, seconds));
+      note(`restore ${component}: ${text}`);
     },
   };
 }

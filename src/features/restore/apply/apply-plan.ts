@@ -3,6 +3,7 @@ import { formatSetId } from '../../../core/names.ts';
 import type { ByteFilter, Clock } from '../../../core/ports.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
+import { type LoadProgress } from '../../../core/restore/progress.ts';
 import type { Reading } from '../../../core/sets/positions.ts';
 import type { Vault } from '../../../core/vault.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
@@ -35,6 +36,7 @@ import {
 import { type Destinations, openDestinations } from './destinations.ts';
 import { FenceMissing, PlanOutdated } from './errors.ts';
 import { type WatchOptions, type WriterWatch, watchWriters } from './fence/watch.ts';
+import { type JobOptions, runSideBySide } from './jobs.ts';
 import { assertTargetNotForeignDatabase } from './other-node.ts';
 import { listPendingRestores, requireRestoreReadiness } from './readiness.ts';
 import {
@@ -45,7 +47,7 @@ import {
 } from './reading.ts';
 import { requireValidSetAndGetProtocol } from './valid-set.ts';
 
-export interface ApplyOptions extends VerifySetOptions, ToolOptions {
+export interface ApplyOptions extends VerifySetOptions, ToolOptions, JobOptions {
   /** Decrypts the set's artifacts. Absent if none is encrypted. */
   readonly decrypt?: ByteFilter;
   /** The config's database for a component, with its password. */
@@ -66,9 +68,9 @@ export interface ApplyOptions extends VerifySetOptions, ToolOptions {
   readonly readings?: ReadonlyMap<string, Reading>;
 }
 
-/** The progress of a restore. `bytes` of the dump are done, `of` is its total size. */
+/** The progress of a restore. `of` is the size of the dump. */
 export type RestoreStep =
-  | { readonly kind: 'restoring'; readonly component: string; readonly bytes: number; readonly of: number }
+  | ({ readonly kind: 'restoring'; readonly component: string; readonly of: number } & LoadProgress)
   | { readonly kind: 'checked' | 'found-checked' | 'found-in-place' | 'in-place'; readonly component: string };
 
 /** A restored database. */
@@ -184,31 +186,15 @@ async function restoreAndCheckStagingDatabases(
   set: VerifiedSet & { meaning: RestoreProtocol },
   options: FencedOptions,
 ): Promise<void> {
-  const restored: RestoredReading[] = [];
-  for (const { component, role, artifact, target } of destinations.plan.components) {
-    options.signal?.throwIfAborted();
-    const captured = set.proof.receipts.get(component)?.end?.value.reading;
-    const destination = destinations.find(component);
-    if (target.kind !== 'database' || destination === undefined) {
-      restored.push({
-        component,
-        role,
-        attested: captured,
-        reading: options.readings?.get(component) ?? captured,
-      });
-      continue;
-    }
-    const absent = listUndumpedObjects(set.proof.receipts.get(component)?.end?.value.notes);
-    const dump = openDecodedArtifactStream(options.vault, artifact, options.decrypt);
-    const { next, names } = await restoreToStagingIfNeeded(destination, dump, { ...options, absent });
-    const where = next === 'nothing' ? names.database : names.beside;
-    const facts = await queryDatabaseFacts(destination.source, where, set.meaning.positions.queries, options);
-    const reading = parseReadingOrThrow(component, role, facts, set.meaning);
-    if (next === 'nothing' && !isDeepStrictEqual(reading, captured)) {
-      throw new PlanOutdated(`an earlier attempt put ${component} in place, and it was changed since`);
-    }
-    restored.push({ component, role, attested: captured, reading });
-  }
+  const readings = new Map(options.readings);
+  await runSideBySide(destinations.all, options, async (destination, jobLimit, signal) => {
+    const reading = await restoreAndReadPosition(destination, set, { ...options, jobLimit, signal });
+    readings.set(destination.component.component, reading);
+  });
+  const restored = destinations.plan.components.map(({ component, role }): RestoredReading => {
+    const attested = set.proof.receipts.get(component)?.end?.value.reading;
+    return { component, role, attested, reading: readings.get(component) ?? attested };
+  });
   assertReadingsMatchCaptureAndInvariants(
     destinations.plan.set,
     [...restored, ...listReadingsOfOmittedComponents(destinations.plan, set)],
@@ -236,27 +222,30 @@ const listReadingsOfOmittedComponents = (
       return { ...found, attested: found.reading };
     });
 
-type RestoreDatabaseOptions = FencedOptions & Pick<StagingOptions, 'absent'>;
-
-async function restoreToStagingIfNeeded(
+/** Restores a database into its staging database, unless an earlier attempt has, and reads its ledger position. */
+async function restoreAndReadPosition(
   destination: Destination,
-  dump: AsyncIterable<Uint8Array>,
-  options: RestoreDatabaseOptions,
-) {
+  { proof, meaning }: VerifiedSet & { meaning: RestoreProtocol },
+  options: FencedOptions & Pick<StagingOptions, 'jobLimit'>,
+): Promise<Reading> {
+  const { component, role, artifact } = destination.component;
+  const receipt = proof.receipts.get(component)?.end?.value;
+  const dump = openDecodedArtifactStream(options.vault, artifact, options.decrypt);
   const state = await queryNextStepOrThrow(destination);
-  const { component } = destination.component;
-  if (state.next === 'restore')
-    await restoreStagingDatabase(destination, state, dump, createStagingOptions(destination, options));
-  else options.onStep?.({ kind: state.next === 'switch' ? 'found-checked' : 'found-in-place', component });
-  return state;
-}
-
-function createStagingOptions(
-  { component: { component, artifact } }: Destination,
-  options: RestoreDatabaseOptions,
-): StagingOptions {
-  const onBytes = (bytes: number) => options.onStep?.({ kind: 'restoring', component, bytes, of: artifact.plain.size });
-  return { ...options, onBytes };
+  if (state.next === 'restore') {
+    await restoreStagingDatabase(destination, state, dump, {
+      ...options,
+      absent: listUndumpedObjects(receipt?.notes),
+      onProgress: (progress) =>
+        options.onStep?.({ kind: 'restoring', component, of: artifact.plain.size, ...progress }),
+    });
+  } else options.onStep?.({ kind: state.next === 'switch' ? 'found-checked' : 'found-in-place', component });
+  const where = state.next === 'nothing' ? state.names.database : state.names.beside;
+  const facts = await queryDatabaseFacts(destination.source, where, meaning.positions.queries, options);
+  const reading = parseReadingOrThrow(component, role, facts, meaning);
+  if (state.next === 'nothing' && !isDeepStrictEqual(reading, receipt?.reading))
+    throw new PlanOutdated(`an earlier attempt put ${component} in place, and it was changed since`);
+  return reading;
 }
 
 /** Puts the restored databases in place, with one transaction for all renames on a server. */

@@ -16,6 +16,7 @@ import {
   isDatabaseEmpty,
   type OpenedDump,
   openDumpForRestore,
+  type RestoreOptions,
   restoreOpenedDump,
 } from '../../../io/postgres/restore.ts';
 import { replaceDatabaseName } from '../../../io/postgres/servers/database-options.ts';
@@ -96,9 +97,7 @@ export interface MarkOptions {
   readonly fencedBy: string;
 }
 
-export interface StagingOptions extends ToolOptions, MarkOptions {
-  readonly signal?: AbortSignal;
-  readonly onBytes?: (bytes: number) => void;
+export interface StagingOptions extends RestoreOptions, MarkOptions {
   /** Parts of the database that are not in the dump. */
   readonly absent: readonly LeftOut[];
 }
@@ -112,7 +111,7 @@ export async function restoreStagingDatabase(
 ): Promise<void> {
   const { component, source, server } = destination;
   if (found !== 'free') await server.drop(beside);
-  const opened = await openDumpForRestore(component.artifact.content, dump, options);
+  const opened = await openDumpForRestore(component.artifact.content, dump);
   try {
     const changed = await server.create(beside, database, opened.database);
     await server.comment(beside, formatMark(destination, 'restoring', options));

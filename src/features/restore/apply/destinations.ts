@@ -2,7 +2,7 @@ import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
 import { type DatabaseServer, openDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
-import type { Destination } from './destination.ts';
+import { type Destination, queryNextRestoreStep } from './destination.ts';
 import { PlanOutdated, RestoreRunning } from './errors.ts';
 
 /** The databases of a plan, with a connection to each of their servers. */
@@ -10,9 +10,8 @@ export interface Destinations {
   readonly plan: RestorePlan;
   /** In the plan's order. */
   readonly all: readonly Destination[];
-  find(component: string): Destination | undefined;
   groupByServer(): ReadonlyMap<DatabaseServer, readonly Destination[]>;
-  /** Locks out other restores of the node. Rejects with `RestoreRunning`. */
+  /** Locks out other restores of the node, and ends the statements that a killed one has left. Rejects with `RestoreRunning`. */
   lock(): Promise<void>;
   close(): Promise<void>;
 }
@@ -40,7 +39,6 @@ export async function openDestinations(plan: RestorePlan, options: DestinationOp
     return {
       plan,
       all,
-      find: (name) => all.find(({ component }) => component.component === name),
       groupByServer: () => Map.groupBy(all, ({ server }) => server),
       lock: async () => {
         // Several users of one server have a connection each, but only one of them can take the lock.
@@ -48,6 +46,11 @@ export async function openDestinations(plan: RestorePlan, options: DestinationOp
           all.map((destination) => [destination.target.server, destination.server]),
         ).values()) {
           if (!(await server.tryLock(`restore ${plan.network}/${plan.node}`))) throw new RestoreRunning(plan.node);
+        }
+        for (const destination of all) {
+          const state = await queryNextRestoreStep(destination);
+          if (state.next === 'restore' && state.beside === 'leftover')
+            await destination.server.terminateOwnClients(state.names.beside);
         }
       },
       close,

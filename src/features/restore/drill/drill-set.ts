@@ -1,6 +1,7 @@
 import { formatBytes } from '../../../core/format-bytes.ts';
 import { toInstant } from '../../../core/names.ts';
 import type { ByteFilter, Clock } from '../../../core/ports.ts';
+import { type LoadProgress } from '../../../core/restore/progress.ts';
 import { isAbsentIdentitiesArtifact } from '../../../core/sets/absent-identities.ts';
 import type { DrillRecord } from '../../../core/sets/drill.ts';
 import type { Reading } from '../../../core/sets/positions.ts';
@@ -33,8 +34,10 @@ export interface DrillOptions extends VerifySetOptions, ToolOptions, StepOptions
   readonly clock: Clock;
   /** Starts the node's software on the restored databases at the end. */
   readonly start?: StartOptions;
-  /** Called with the restored bytes of a dump, and its total size. */
-  readonly onBytes?: (component: string, bytes: number, of: number) => void;
+  /** How many statements run at once. Default: by the number of cores. */
+  readonly jobs?: number | undefined;
+  /** Called while a dump of `of` bytes is restored. */
+  readonly onProgress?: (component: string, progress: LoadProgress, of: number) => void;
 }
 
 /** The server that a dump needs. */
@@ -190,10 +193,9 @@ async function restorePartAndReadPosition(
   }
   if (server === undefined) return undefined;
   return runStep(`restore ${component}`, async () => {
-    const reportRestoredBytes = (bytes: number) => options.onBytes?.(component, bytes, size);
     const beyond = await server.restore(component, artifact.content, openDecodedArtifact, {
       ...options,
-      onBytes: reportRestoredBytes,
+      onProgress: (progress) => options.onProgress?.(component, progress, size),
     });
     const facts = await server.queryFacts(component, restoreProtocol.positions.queries);
     const text = beyond === undefined ? formatBytes(size) : `${formatBytes(size)}, as a superuser: ${beyond}`;

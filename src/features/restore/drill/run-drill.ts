@@ -19,7 +19,7 @@ import { type DrillOptions, type DrillResult, drillSet } from './drill-set.ts';
 import { startDrillServer } from './servers.ts';
 import { resolveStartOptions, type StartRequest } from './start-options.ts';
 
-export interface DrillRequest extends StartRequest, Pick<DrillOptions, 'onStep' | 'onBytes'> {
+export interface DrillRequest extends StartRequest, Pick<DrillOptions, 'onStep' | 'onProgress' | 'jobs'> {
   /** An id, a number, a slot, or `latest`, which is the default. */
   readonly set?: string;
   readonly node?: string;
@@ -45,9 +45,9 @@ export interface DrillReport {
 
 /** Restores a set or a chain in isolation, checks and times it, and writes a signed record of the result. */
 export async function runDrill(ctx: VaultContext, request: DrillRequest): Promise<DrillReport> {
-  const { set, start, healthy, stay, identity, client, binary, genesis } = request;
+  const { set, start, healthy, stay, jobs, identity, client, binary, genesis } = request;
   assertSetBelongsToNode(request.node, set);
-  const localOptions = { start, healthy, stay, dir: request.dir, identity, client, binary, genesis };
+  const localOptions = { start, healthy, stay, jobs, dir: request.dir, identity, client, binary, genesis };
   const deployed = await drillOnAwsIfConfigured(ctx, request, localOptions);
   if (deployed !== undefined) return deployed;
   const dir = request.dir === undefined ? undefined : await resolveDrillFolder(ctx, request.dir);
@@ -104,7 +104,8 @@ async function runSetDrill(ctx: VaultContext, request: DrillRequest, options: Co
       ...options,
       lookupProtocol: getProtocol,
       startServer: (spec) => startDrillServer(ctx, node, spec, request.dir),
-      ...(request.onBytes && { onBytes: request.onBytes }),
+      jobs: request.jobs,
+      ...(request.onProgress && { onProgress: request.onProgress }),
       ...(start && { start }),
       ...(decrypt && { decrypt }),
     });
@@ -123,6 +124,7 @@ async function runChainDrill(
   const { node, seq, dir } = request;
   const { start, healthy, stay } = request;
   refuseOptions({ start, healthy, stay }, `has no effect: ${node} is a chain, whose drill starts its client anyway`);
+  refuseOptions({ jobs: request.jobs }, `is for PostgreSQL databases, and ${node} is a chain`);
   const readNewestChainRecord = async () => (await readChainState(options.vault, node)).last?.value;
   const { client, ...settings } = await resolveClientSettings(ctx, request, node, readNewestChainRecord);
   return drillChain(node, {

@@ -29,7 +29,7 @@ export interface ArchiveHead {
 }
 
 /** A byte range of the archive; `end` is exclusive. */
-export interface Span {
+interface Span {
   readonly start: number;
   readonly end: number;
 }
@@ -56,8 +56,8 @@ export interface TocEntry {
   readonly needs: readonly number[];
   /** The file with the entry's rows, without a compression suffix. Null in the custom format. */
   readonly file: string | null;
-  /** Byte ranges of the entry, and of its SQL and tablespace fields including their length prefixes. */
-  readonly at: Span & { readonly sql: Span; readonly tablespace: Span };
+  /** Byte range of the entry. */
+  readonly at: Span;
 }
 
 /** `pg_dump`'s pre-data, data and post-data sections. `none` is for entries that belong to another, such as ACLs. */
@@ -182,15 +182,11 @@ function parseTocEntry(fields: Fields, { minor, offsetBytes, format, decode }: E
   const tag = readNextText() ?? '';
   const kind = readNextText() ?? '';
   const section = SECTIONS[parseIntegerField(fields)] ?? 'none';
-  const sqlAt = getStreamOffset(fields);
   const sql = readNextText() ?? '';
-  const sqlEnd = getStreamOffset(fields);
   const drop = readNextText() ?? '';
   const copy = readNextText() ?? '';
   const schema = readNextText() ?? '';
-  const tablespaceAt = getStreamOffset(fields);
   const tablespace = readNextText();
-  const tablespaceEnd = getStreamOffset(fields);
   const accessMethod = minor >= 14 ? readNextText() : null;
   if (minor >= 16) parseIntegerField(fields); // kind of relation
   const owner = readNextText() ?? '';
@@ -200,12 +196,7 @@ function parseTocEntry(fields: Fields, { minor, offsetBytes, format, decode }: E
   const file = format === 'files' ? readNextText() : null;
   // Offset of the entry's data in a custom archive. Streams are read in order and do not need it.
   if (format === 'custom') trySkipBytes(fields, 1 + offsetBytes);
-  const at = {
-    start,
-    end: getStreamOffset(fields),
-    sql: { start: sqlAt, end: sqlEnd },
-    tablespace: { start: tablespaceAt, end: tablespaceEnd },
-  };
+  const at = { start, end: getStreamOffset(fields) };
   const texts = { tag, kind, schema, sql, drop, copy, tablespace, accessMethod, owner };
   return { id, hasData, section, ...texts, needs, file, at };
 }

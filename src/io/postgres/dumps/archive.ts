@@ -44,6 +44,22 @@ function* readArchive(
 ): Parser<DumpSummaryAndFacts> {
   const head = yield* readArchiveHeaderAndToc(input);
   const factCollector = createArchiveFactCollector(head, queries);
+  yield* readBlocks(input, head, (entry, largeObject) => {
+    if (largeObject !== undefined) return undefined;
+    // Wait for the last table's decompression, or the compressed bytes of all tables could pile up in memory.
+    if (verifiesAllRows) pending.beforeNextChunk.push(...pending.atEnd.splice(0));
+    const rows =
+      createRowReaderIfQueried(entry, head, factCollector) ?? (verifiesAllRows ? createRowSkipper(entry) : undefined);
+    return rows && createDecompressingRowSink(rows, entry, head, pending);
+  });
+  return buildArchiveSummaryAndFacts(head, factCollector, getBytesRead(input));
+}
+
+/** Returns the receiver for a table's rows or a large object's bytes. Undefined skips them. */
+type OpenSink = (entry: TocEntry, largeObject?: number) => Sink | undefined;
+
+/** Parses everything after the table of contents. */
+export function* readBlocks(input: Input, head: ArchiveHead, openSink: OpenSink): Parser<void> {
   const pendingEntries = new Map(head.entries.filter(({ hasData }) => hasData).map((entry) => [entry.id, entry]));
   // The input may end only here, between blocks.
   while (yield* waitForMoreInput(input)) {
@@ -52,19 +68,12 @@ function* readArchive(
       throw new DumpDamaged(`a block of type ${type} before byte ${getBytesRead(input)}`);
     }
     const entry = yield* readBlockIdAndRemovePendingEntry(input, pendingEntries);
-    if (type === BLOBS_BLOCK) yield* skipLargeObjects(input, entry.tag);
-    else {
-      const rows =
-        createRowReaderIfQueried(entry, head, factCollector) ?? (verifiesAllRows ? createRowSkipper(entry) : undefined);
-      yield* readBlockChunks(input, entry.tag, rows && createDecompressingRowSink(rows, entry, head, pending));
-      // Wait for this table's decompression, or the compressed bytes of all tables could pile up in memory.
-      if (verifiesAllRows) pending.beforeNextChunk.push(...pending.atEnd.splice(0));
-    }
+    if (type === BLOBS_BLOCK) yield* readLargeObjects(input, entry, openSink);
+    else yield* readBlockChunks(input, entry.tag, openSink(entry));
   }
   const [missing] = pendingEntries.values();
   if (missing !== undefined)
     throw new DumpDamaged(`it ends after ${getBytesRead(input)} bytes, before the data of ${missing.tag}`);
-  return buildArchiveSummaryAndFacts(head, factCollector, getBytesRead(input));
 }
 
 export function buildArchiveSummaryAndFacts(
@@ -85,13 +94,17 @@ function* readBlockIdAndRemovePendingEntry(input: Input, pendingEntries: Map<num
   return entry;
 }
 
-function* skipLargeObjects(input: Input, entryNameForErrors: string): Parser<void> {
-  while ((yield* parseFieldsWhenBuffered(input, entryNameForErrors, parseIntegerField)) !== 0)
-    yield* readBlockChunks(input, entryNameForErrors, undefined);
+function* readLargeObjects(input: Input, entry: TocEntry, openSink: OpenSink): Parser<void> {
+  for (;;) {
+    // `pg_dump` writes the unsigned OID as a signed number.
+    const oid = (yield* parseFieldsWhenBuffered(input, entry.tag, parseIntegerField)) >>> 0;
+    if (oid === 0) return;
+    yield* readBlockChunks(input, entry.tag, openSink(entry, oid));
+  }
 }
 
 /** Receives the bytes of one block. The buffer is valid only during the call. */
-interface Sink {
+export interface Sink {
   write(buffer: Buffer): void;
   end(): void;
 }

@@ -93,11 +93,7 @@ const createToolTooOldError = (toolVersion: string, serverVersion: string, toolL
   );
 
 /** Runs `tool --version` through the connection's `via` command. */
-export async function queryVersionViaCommand(
-  tool: Tool,
-  connection: Connection,
-  options: ToolOptions,
-): Promise<string> {
+async function queryVersionViaCommand(tool: Tool, connection: Connection, options: ToolOptions): Promise<string> {
   const program = await startVersionCommand(tool, connection, options);
   program.stdin.end();
   const answer = Promise.all([text(program.stdout), program.ended]);

@@ -1,5 +1,4 @@
 import type { LeftOut } from '../../../core/restore/left-out.ts';
-import type { SelectedEntry } from '../dumps/archive-part.ts';
 import type { TocEntry } from '../dumps/archive-toc.ts';
 import {
   buildOwnerStatements,
@@ -8,6 +7,7 @@ import {
   isPresentInEmptyDatabase,
   maskCredentialsInEntrySql,
   parseGrantee,
+  parseLargeObjectIds,
   parseRequiredRoles,
   splitStatements,
 } from '../dumps/entry-sql.ts';
@@ -37,6 +37,13 @@ interface FillContext {
   readonly tablespace: string;
   /** Major version of the `pg_dump` that made the dump. */
   readonly dumpedBy: number;
+}
+
+/** An entry that `DatabaseLoader` restores. */
+export interface LoadStep {
+  readonly entry: TocEntry;
+  /** The entry's SQL with its settings. For an entry with data, only the search_path that its rows need, if any. */
+  readonly sql: string;
 }
 
 /** Created last, one by one: no rows need these objects, so each can be refused without affecting others. */
@@ -121,25 +128,25 @@ export class DatabaseFiller {
     return this.attempts.run(`${path}\n${sql}${EMPTY_PATH}`);
   }
 
-  /** Selects the entries for `pg_restore`: the rows, and their indexes and constraints. */
-  selectEntriesForPgRestore(): SelectedEntry[] {
+  /** Lists the rows, and their indexes and constraints. */
+  listLoadSteps(): LoadStep[] {
     const path = this.buildSearchPathSql();
-    const wanted: SelectedEntry[] = [];
-    for (const entry of this.entries) {
-      const phase = getRestorePhase(entry);
-      if ((phase !== 'settings' && phase !== 'rows') || this.isCreatedAfterRows(entry)) continue;
+    return this.listPhaseEntries('rows').flatMap((entry) => {
+      if (this.isCreatedAfterRows(entry)) return [];
       const refusal = this.getRefusalIfDependencyOmitted(entry);
       if (refusal !== undefined) {
         this.recordOmissionOrThrowIfRequired(entry, refusal);
-        continue;
+        return [];
       }
-      const placement = this.canUseTablespaceElseRecordMove(entry) ? {} : { defaultTablespace: true };
-      if (path === undefined) wanted.push({ entry, ...placement });
-      else if (entry.kind === 'SEARCHPATH') wanted.push({ entry, sql: `${path}\n` });
-      else if (entry.section !== 'after') wanted.push({ entry });
-      else wanted.push({ entry, ...placement, sqlPrefix: `${this.dependsOnFunction(entry) ? path : EMPTY_PATH}\n` });
-    }
-    return wanted;
+      if (entry.hasData) return { entry, sql: path ?? '' };
+      if (entry.kind === 'BLOB METADATA')
+        return {
+          entry,
+          sql: `SELECT lo_create(id) FROM unnest('{${parseLargeObjectIds(entry.sql).join()}}'::oid[]) id`,
+        };
+      const sql = `${this.buildTablespaceAndAccessMethodSql(entry)}${entry.sql}`;
+      return { entry, sql: this.dependsOnFunction(entry) ? `${path}\n${sql}${EMPTY_PATH}` : sql };
+    });
   }
 
   /** Creates permissions, owners, comments, publications and the like. */
@@ -306,7 +313,7 @@ export class DatabaseFiller {
 
   private buildTablespaceAndAccessMethodSql(entry: TocEntry): string {
     const { tablespace, accessMethod, kind } = entry;
-    if (!['TABLE', 'MATERIALIZED VIEW', 'INDEX'].includes(kind)) return '';
+    if (!['TABLE', 'MATERIALIZED VIEW', 'INDEX', 'CONSTRAINT'].includes(kind)) return '';
     const placement = this.canUseTablespaceElseRecordMove(entry) ? (tablespace ?? '') : '';
     const method = accessMethod ? `SET default_table_access_method = ${quoteIdentifier(accessMethod)};\n` : '';
     return `SET default_tablespace = ${quoteLiteral(placement)};\n${method}`;
@@ -343,9 +350,9 @@ export class DatabaseFiller {
 const FUNCTION_CALLING_KINDS = ['MATERIALIZED VIEW DATA', 'INDEX'];
 /** Matches the SQLSTATE codes `undefined_function` and `undefined_table`. */
 const UNDEFINED_NAME_CODES = /^(?:42883|42P01)$/;
-const SET_PATH = '-- first backup the search_path of the function: ALTER FUNCTION … SET search_path = …;';
+const SET_PATH = '-- first set the search_path of the function: ALTER FUNCTION … SET search_path = …;';
 
-const EMPTY_PATH = "SET search_path TO '';";
+export const EMPTY_PATH = "SET search_path TO '';";
 
 /** Used in place of an SQLSTATE for an object that depends on an omitted one. */
 const MISSING_DEPENDENCY = 'needs';

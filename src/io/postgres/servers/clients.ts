@@ -12,7 +12,7 @@ export interface DatabaseClient {
   readonly ours: boolean;
 }
 
-/** Our own connections have this name, and only read. */
+/** Our own connections have this name. They write only to a staging database. */
 const OWN_APPLICATION_NAME = 'ledgerhold';
 
 /** More clients would not fit in a message. */
@@ -61,6 +61,20 @@ export async function listDatabaseClients(
   });
   // Writers come first, so that the limit never cuts one off in favour of a reader.
   return clients.toSorted((a, b) => Number(b.mayWrite) - Number(a.mayWrite)).slice(0, MAX_CLIENTS);
+}
+
+const TERMINATE_ATTEMPTS = 100;
+
+/** Waits up to ten seconds until they have gone. */
+export async function terminateOwnClients(session: Session, databaseName: string): Promise<void> {
+  for (let attempt = 0; attempt < TERMINATE_ATTEMPTS; attempt += 1) {
+    const found = await session.queryRows(
+      `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = ${quoteLiteral(databaseName)}
+         AND application_name = '${OWN_APPLICATION_NAME}' AND usename = session_user AND pid <> pg_backend_pid()`,
+    );
+    if (found.length === 0) return;
+    await session.run('SELECT pg_sleep(0.1)');
+  }
 }
 
 function formatWriteActivitySuffix(mayWrite: boolean, isWritingNow: boolean): string {

@@ -10,7 +10,8 @@ import { openSession, queryRequiredValue, quoteLiteral } from '../sessions/sessi
 import { type Session } from '../sessions/session-port.ts';
 import { createStatementRunner } from '../sessions/statement-runner.ts';
 import type { ToolOptions } from '../tools.ts';
-import { countChangedRows, type DatabaseClient, listDatabaseClients } from './clients.ts';
+import { queryServerCapacity, type ServerCapacity } from './capacity.ts';
+import { countChangedRows, type DatabaseClient, listDatabaseClients, terminateOwnClients } from './clients.ts';
 import {
   type CreateDatabaseOptions,
   type DumpedDatabase,
@@ -62,6 +63,7 @@ export interface DatabaseServer {
   /** Disk space of a database. Undefined if the user may not see it. */
   querySize(name: string): Promise<number | undefined>;
   queryFacts(): Promise<ServerFacts>;
+  queryCapacity(): Promise<ServerCapacity>;
   /** Free disk space for databases. Undefined if unknown. */
   queryFreeSpace(): Promise<number | undefined>;
   /** Undefined if there is no such database. */
@@ -81,6 +83,8 @@ export interface DatabaseServer {
   comment(name: string, text: string): Promise<void>;
   /** Connections to a database, at most ten: those that may write first, then the oldest. */
   listClients(name: string): Promise<DatabaseClient[]>;
+  /** Ends this user's connections from Ledgerhold to a database, such as an index build that a killed restore has left. */
+  terminateOwnClients(name: string): Promise<void>;
   /** Counts the rows changed in a database so far. Undefined if it refuses the connection, or does not exist. */
   countChangedRows(name: string): Promise<number | undefined>;
   /** Renames all databases in one transaction. Rejects with `TargetInUse`; the connection cannot be used afterwards. */
@@ -100,6 +104,7 @@ export async function openDatabaseServer(source: PostgresSource, options: ToolOp
     listDatabases: () => listDatabases(session),
     querySize: (name) => queryDatabaseSize(session, name),
     queryFacts: () => queryServerFacts(session),
+    queryCapacity: () => queryServerCapacity(session),
     queryFreeSpace: () => queryFreeSpace(session, parseConnection(source), options),
     queryOwnership: (name) => queryOwnership(session, name),
     create: (name, like, dumped) => createDatabase(session, { name, like, dumped }, parseConnection(source), options),
@@ -109,6 +114,7 @@ export async function openDatabaseServer(source: PostgresSource, options: ToolOp
     listLostSettings: (from, to) => listSettingsMissingInTarget(session, from, to),
     comment: (name, text) => session.run(buildCommentSql(name, text)),
     listClients: (name) => listDatabaseClients(session, name, createConnector(name)),
+    terminateOwnClients: (name) => terminateOwnClients(session, name),
     countChangedRows: (name) => countChangedRows(createConnector(name)),
     rename: (renamings) => renameDatabases(session, renamings),
     tryLock: async (name) => {

@@ -1,4 +1,5 @@
 import type { PGlite } from '@electric-sql/pglite';
+import pLimit from 'p-limit';
 import type { FactQuery, Facts } from '../../../core/sets/facts.ts';
 import { type PostgresSource, parseConnection } from '../connection.ts';
 import { decodeLatin1BytesAsUtf8, unescapeCopy } from '../dumps/copy-text.ts';
@@ -16,6 +17,7 @@ import { beginReadOnlySnapshotTransaction, createFactsQuerier } from '../session
 import { openSession, quoteLiteral } from '../sessions/session.ts';
 import { type Session } from '../sessions/session-port.ts';
 import type { ToolOptions } from '../tools.ts';
+import { chooseJobs } from './capacity.ts';
 import { withDatabaseServer } from './database-server.ts';
 import { startThrowawayPostgres, type ThrowawayOptions, type ThrowawayPostgres } from './server.ts';
 
@@ -27,6 +29,11 @@ export interface DatabaseLogin {
   readonly user: string;
   readonly password: string;
   readonly url: string;
+}
+
+interface IsolatedRestoreOptions extends Omit<RestoreOptions, 'jobLimit'> {
+  /** How many statements run at once. Default: by the number of cores. */
+  readonly jobs?: number | undefined;
 }
 
 /** A temporary server for restoring dumps and reading them. Everything is deleted when it stops. */
@@ -42,7 +49,7 @@ export interface IsolatedServer {
     database: string,
     content: string,
     open: () => AsyncIterable<Uint8Array>,
-    options: RestoreOptions,
+    options: IsolatedRestoreOptions,
   ): Promise<string | undefined>;
   queryFacts(database: string, queries: readonly FactQuery[]): Promise<Facts>;
   /** Returns the owner's login to a restored database. Undefined if other programs cannot connect to it. */
@@ -62,7 +69,7 @@ export async function startIsolatedPostgres(options: ThrowawayOptions & ToolOpti
   return {
     title: `PostgreSQL ${server.version}`,
     restore: async (database, content, open, restoreOptions) => {
-      const dump = await openDumpForRestore(content, open(), restoreOptions);
+      const dump = await openDumpForRestore(content, open());
       try {
         const owner = await ensureNonSuperuserOwnerRole(server, dump, options);
         await createDatabaseAndRestoreDump(
@@ -76,7 +83,7 @@ export async function startIsolatedPostgres(options: ThrowawayOptions & ToolOpti
       } catch (error) {
         if (!(error instanceof ObjectRefused)) throw error;
         await dropDatabase(database);
-        const again = await openDumpForRestore(content, open(), restoreOptions);
+        const again = await openDumpForRestore(content, open());
         try {
           await createDatabaseAndRestoreDump(source, database, again, restoreOptions);
           owners.set(database, 'postgres');
@@ -104,10 +111,14 @@ async function createDatabaseAndRestoreDump(
   source: PostgresSource,
   database: string,
   dump: OpenedDump,
-  options: RestoreOptions,
+  options: IsolatedRestoreOptions,
 ) {
-  await withDatabaseServer(source, options, (databases) => databases.create(database, database, dump.database));
-  await restoreOpenedDump(source, database, dump, options);
+  const capacity = await withDatabaseServer(source, options, async (databases) => {
+    await databases.create(database, database, dump.database);
+    return databases.queryCapacity();
+  });
+  const jobLimit = pLimit(chooseJobs(options.jobs, capacity));
+  await restoreOpenedDump(source, database, dump, { ...options, jobLimit });
 }
 
 /** Creates an ordinary role with the name of the database's owner. */
@@ -136,14 +147,14 @@ export async function startIsolatedPglite(): Promise<IsolatedServer> {
   const databases = new Map<string, PGlite>();
   return {
     title: 'PGlite, in this process',
-    restore: async (name, content, open, { onBytes, signal }) => {
+    restore: async (name, content, open, { onProgress, signal }) => {
       if (content !== PLAIN_DUMP) throw new UnsupportedDump(`${content} needs PostgreSQL, which is not installed`);
       const bytes = Buffer.concat(await Array.fromAsync(open()));
       signal?.throwIfAborted();
       const database = await Engine.create();
       databases.set(name, database);
       await database.exec(bytes.toString());
-      onBytes?.(bytes.length);
+      onProgress?.({ bytes: bytes.length, indexes: 0, allIndexes: 0, unindexedBytes: 0 });
       return undefined;
     },
     queryFacts: async (name, queries) => {
@@ -173,6 +184,7 @@ function createPgliteSession(database: PGlite): Session {
       const lines = text.split('\n').slice(0, -1);
       return lines.map((line) => line.split('\t').map((raw) => decodeNullableByteString(unescapeCopy(raw))));
     },
+    copyIn: () => Promise.reject(new TypeError('this session only reads')),
     close: async () => {},
   };
 }

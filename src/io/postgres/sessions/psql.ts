@@ -24,8 +24,9 @@ export async function openPsqlSession(connection: Connection, options: ToolOptio
   const psql = await startTool('psql', connection, ARGS, options);
   // Decode as latin1, because a chunk may end in the middle of a UTF-8 character.
   const lines = createInterface({ input: psql.stdout.setEncoding('latin1'), crlfDelay: 0 })[Symbol.asyncIterator]();
-  const sendAndRead = async (sql: string): Promise<string[]> => {
-    psql.stdin.write(`${sql}\n${SEND_MARK}\n`);
+  const sendAndRead = async (...input: (string | Buffer)[]): Promise<string[]> => {
+    for (const part of input) psql.stdin.write(part);
+    psql.stdin.write(`\n${SEND_MARK}\n`);
     const response: string[] = [];
     for (;;) {
       const line = await lines.next();
@@ -39,6 +40,7 @@ export async function openPsqlSession(connection: Connection, options: ToolOptio
   const session: Session = {
     run: async (command) => void (await enqueueQuery(`${command};`)),
     queryRows: async (query) => (await enqueueQuery(`COPY (${query}) TO STDOUT;`)).map(parseRow),
+    copyIn: async (statement, rows) => void (await oneAtATime(sendAndRead, `${statement};\n`, rows, '\\.')),
     close: () => psql.stop(),
   };
   try {

@@ -6,6 +6,8 @@ export interface Session {
   run(command: string): Promise<void>;
   /** `query` is a SELECT without a semicolon. Its rows must fit into memory. */
   queryRows(query: string): Promise<SqlRow[]>;
+  /** Runs a `COPY … FROM stdin` without a semicolon. `rows` are whole lines, and must not change until it resolves. */
+  copyIn(statement: string, rows: Buffer): Promise<void>;
   /** Never rejects. The server rolls back an open transaction. May be called again. */
   close(): Promise<void>;
 }

@@ -24,6 +24,7 @@ export async function openSession(
   return {
     run: (sql) => session.run(sql).catch(nameLockHolder(sql)),
     queryRows: (sql) => session.queryRows(sql).catch(nameLockHolder(sql)),
+    copyIn: session.copyIn,
     close: session.close,
   };
 }
@@ -48,6 +49,7 @@ async function connect(connection: Connection, options: ToolOptions, answerMinut
   return {
     run: (sql) => waitForAnswer(session.run(sql), answerMinutes, connection),
     queryRows: (sql) => waitForAnswer(session.queryRows(sql), answerMinutes, connection),
+    copyIn: (sql, rows) => waitForAnswer(session.copyIn(sql, rows), answerMinutes, connection),
     close: session.close,
   };
 }

@@ -13,12 +13,21 @@ export interface SqlRejection {
   readonly why: string;
 }
 
-/** Runs statements that the server may refuse, one by one. */
+/** Runs statements that the server may refuse. Calls that overlap get a connection each. */
 export interface StatementRunner {
   /** Resolves to the refusal, if any. Rejects if the server does not answer. */
   run(sql: string): Promise<SqlRejection | undefined>;
-  /** Never rejects. */
+  /** Like `run`, for several statements on one connection. */
+  runInSession(work: (session: Session) => Promise<void>): Promise<SqlRejection | undefined>;
+  /** Also interrupts the statements that are running. Never rejects. */
   close(): Promise<void>;
+}
+
+interface RunnerOptions extends ToolOptions {
+  /** Aborting closes the runner. */
+  readonly signal?: AbortSignal;
+  /** SQL for the start of each connection. */
+  readonly setup?: string;
 }
 
 /** The settings of `pg_restore`. `search_path` is empty, so that names in a dump keep their meaning. */
@@ -39,27 +48,38 @@ const SETTINGS = {
 export function createStatementRunner(
   connection: Connection,
   role: string | undefined,
-  options: ToolOptions & { readonly signal?: AbortSignal },
+  options: RunnerOptions,
 ): StatementRunner {
-  let session: Session | undefined;
-  const close = async () => {
-    await session?.close();
-    session = undefined;
+  const sessions = new Set<Session>();
+  const idle: Session[] = [];
+  const closed = new AbortController();
+  const signal = AbortSignal.any([closed.signal, ...(options.signal === undefined ? [] : [options.signal])]);
+  const closeSessions = async () => void (await Promise.all([...sessions].map((session) => session.close())));
+  signal.addEventListener('abort', () => void closeSessions(), { once: true });
+  const runInSession: StatementRunner['runInSession'] = async (work) => {
+    signal.throwIfAborted();
+    const session = idle.pop() ?? (await openRestoreSession(connection, role, options));
+    sessions.add(session);
+    try {
+      signal.throwIfAborted();
+      await work(session);
+      idle.push(session);
+      return undefined;
+    } catch (error) {
+      await session.close();
+      sessions.delete(session);
+      signal.throwIfAborted();
+      const refusal = extractSqlRejection(error);
+      if (refusal === undefined) throw error;
+      return refusal;
+    }
   };
   return {
-    close,
-    run: async (sql) => {
-      options.signal?.throwIfAborted();
-      session ??= await openRestoreSession(connection, role, options);
-      try {
-        await session.run(sql.replace(/;\s*$/, ''));
-        return undefined;
-      } catch (error) {
-        await close();
-        const refusal = extractSqlRejection(error);
-        if (refusal === undefined) throw error;
-        return refusal;
-      }
+    runInSession,
+    run: (sql) => runInSession((session) => session.run(sql.replace(/;\s*$/, ''))),
+    close: () => {
+      closed.abort();
+      return closeSessions();
     },
   };
 }
@@ -67,12 +87,13 @@ export function createStatementRunner(
 async function openRestoreSession(
   connection: Connection,
   role: string | undefined,
-  options: ToolOptions,
+  options: RunnerOptions,
 ): Promise<Session> {
   // Building an index may take hours, and only our own sessions hold locks in a database that is being restored.
   const session = await openSession(connection, options, Infinity);
   try {
     await applySupportedSettings(session, SETTINGS, 'end of session');
+    if (options.setup !== undefined) await session.run(options.setup);
     if (role !== undefined) await session.run(`SET ROLE ${quoteIdentifier(role)}`);
     return session;
   } catch (error) {

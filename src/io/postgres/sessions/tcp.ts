@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
 import { isNativeError } from 'node:util/types';
+import pLimit from 'p-limit';
 import pg from 'pg';
 import { getErrorCode } from '../../../core/errors.ts';
 import { CONNECT_TIMEOUT_SECONDS, type Connection, KEEPALIVE_SECONDS } from '../connection.ts';
@@ -18,9 +19,10 @@ const AS_TEXT: pg.CustomTypesConfig = { getTypeParser: () => (value: string) => 
 
 export async function openTcpSession(connection: Connection): Promise<Session> {
   const client = await connectWithTlsFallback(connection);
+  const oneAtATime = pLimit(1);
   const withClassifiedErrors = async <T>(work: () => Promise<T>): Promise<T> => {
     try {
-      return await work();
+      return await oneAtATime(work);
     } catch (cause) {
       throw toCaptureFailure(cause, connection);
     }
@@ -33,6 +35,7 @@ export async function openTcpSession(connection: Connection): Promise<Session> {
       );
       return rows as SqlRow[];
     },
+    copyIn: (statement, rows) => withClassifiedErrors(() => copyIn(client, statement, rows)),
     // The timeout is for an unreachable server, which would never confirm the close.
     close: () =>
       Promise.race([client.end().catch(() => undefined), sleep(CLOSE_TIMEOUT_MS, undefined, { ref: false })]),
@@ -50,6 +53,29 @@ export async function openTcpSession(connection: Connection): Promise<Session> {
     await session.close();
     throw error;
   }
+}
+
+/** The server holds each message in memory, and refuses one of a gigabyte. */
+const COPY_MESSAGE_BYTES = 256 * 1024;
+
+/** `pg` leaves COPY's data to a handler of the query. Source: PostgreSQL's protocol, CopyData (`d`) and CopyDone (`c`). */
+function copyIn(client: pg.Client, statement: string, rows: Buffer): Promise<void> {
+  const { promise, resolve, reject } = Promise.withResolvers<void>();
+  const handleCopyInResponse = ({ stream }: pg.Connection) => {
+    const send = (type: 'd' | 'c', body: Buffer) => {
+      const header = Buffer.alloc(5, type);
+      header.writeUInt32BE(4 + body.length, 1);
+      stream.write(header);
+      stream.write(body);
+    };
+    stream.cork();
+    for (let at = 0; at < rows.length; at += COPY_MESSAGE_BYTES) send('d', rows.subarray(at, at + COPY_MESSAGE_BYTES));
+    send('c', Buffer.alloc(0));
+    stream.uncork();
+  };
+  const query = new pg.Query(statement).on('error', reject).on('end', () => resolve());
+  client.query(Object.assign(query, { handleCopyInResponse }));
+  return promise;
 }
 
 /** The attempts that libpq makes for each `sslmode`, in order. Undefined: without TLS. */

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { openCustomFormatArchive } from '../../../../src/io/postgres/dumps/archive-part.ts';
+import { openCustomFormatArchive } from '../../../../src/io/postgres/dumps/open-archive.ts';
 import { readAndVerifyDumpFile } from '../../../../src/io/postgres/imports/given-dump.ts';
 import { splitPlainDumpIntoParts } from '../../../../src/io/postgres/imports/scan-sql.ts';
 import { convertFile } from '../../../support/postgres/imported.ts';

@@ -21,7 +21,7 @@ const entry = (id: number, kind: string, tag: string, rest: Partial<TocEntry> = 
   needs: [],
   file: null,
   ...rest,
-  at: { ...nowhere, sql: nowhere, tablespace: nowhere },
+  at: nowhere,
 });
 
 const facts = (superuser: boolean, roles = ['node', 'postgres']): ServerFacts => ({

@@ -12,6 +12,7 @@ jest.unstable_mockModule('../../../../src/io/postgres/sessions/session.ts', () =
     return {
       queryRows: async () => [['orders']],
       run: () => Promise.reject(new Error('must be owner of subscription orders')),
+      copyIn: () => Promise.reject(new Error('not expected')),
       close: async () => void open.delete(database),
     };
   },

@@ -13,11 +13,15 @@ import type { SetJob } from './set-job.ts';
 export const listDumpComponents = ({ components }: RestorePlan): string[] =>
   components.filter(({ target }) => target.kind === 'database').map(({ component }) => component);
 
-export const createWarningCallbacks = ({ report }: BaseContext): Pick<ApplyOptions, 'onWarning' | 'onWriter'> => ({
+export const createWarningCallbacks = ({
+  report,
+}: BaseContext): Pick<ApplyOptions, 'onWarning' | 'onWriter' | 'onFewerJobs'> => ({
   onWarning: (component, { what, why }) =>
     report({ type: 'warning', message: `the restore of ${component} could fail: ${what}: ${why}` }),
   onWriter: (database, client) =>
     report({ type: 'warning', message: `the node is not stopped: ${database} is in use by ${client}` }),
+  onFewerJobs: (server, jobs) =>
+    report({ type: 'warning', message: `${server} has free connections for only --jobs ${jobs}` }),
 });
 
 /** A dry run's status. Connected clients make it `blocked` only if the operator confirmed that the node is stopped. */

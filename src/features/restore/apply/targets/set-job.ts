@@ -54,6 +54,7 @@ export async function prepareSetJob(ctx: Context, plan: RestorePlan, request: Ap
     source: (component) => requireSource(component, sources),
     environment: ctx.childEnv,
     clock: ctx.clock,
+    jobs: request.jobs,
     signal: ctx.signal,
     assertNoFork: () => assertNoFork(ctx, plan, { vault, publicKeys }),
     onBegin: () => blockBackupsForNetworkRestore(guard, plan, request.planFile),

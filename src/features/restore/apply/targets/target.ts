@@ -15,6 +15,8 @@ export interface ApplyRequest {
   readonly fenced?: FenceConfirmation | undefined;
   /** An age identity file, or `kms`. */
   readonly identity?: string | undefined;
+  /** How many statements run at once on each PostgreSQL server. Default: by the number of cores. */
+  readonly jobs?: number | undefined;
   /** Only used for a chain's plan. */
   readonly chain?: ChainRequest;
   /** Called before dumps are restored, with their components. */

@@ -1,0 +1,118 @@
+import { Readable } from 'node:stream';
+import { createInflate, createZstdDecompress } from 'node:zlib';
+import { getErrorCode } from '../../../core/errors.ts';
+import { decompressLz4 } from '../../compression/lz4.ts';
+import { DumpDamaged } from '../errors.ts';
+import { readBlocks, type Sink } from './archive.ts';
+import { type ArchiveHead, readArchiveHeaderAndToc, type TocEntry } from './archive-toc.ts';
+import type { Input, Parser } from './parser.ts';
+
+/** The rows of a table, or the bytes of one large object. */
+export interface DataBlock {
+  readonly entry: TocEntry;
+  readonly largeObject: number | undefined;
+  /** Decompressed. Read it to its end before the next block. A chunk is valid until the next one is requested. */
+  readonly bytes: AsyncIterable<Buffer>;
+}
+
+/** A custom-format archive after its table of contents was read. */
+export interface OpenedArchive {
+  readonly head: ArchiveHead;
+  /** Reads the rest of the archive. Rejects with `DumpDamaged` or the error of the source. Call it once. */
+  readBlocks(): AsyncIterable<DataBlock>;
+  /** Closes the source. Always call it, even if nothing more is read. */
+  close(): Promise<void>;
+}
+
+/** The bytes of a block that one chunk of the source has. */
+interface Piece extends Omit<DataBlock, 'bytes'> {
+  readonly bytes: Buffer;
+  readonly isLast: boolean;
+}
+
+/** Reads only the head. Rejects with `DumpDamaged`, `UnsupportedDump`, or the error of the source. */
+export async function openCustomFormatArchive(source: AsyncIterable<Uint8Array>): Promise<OpenedArchive> {
+  const chunks = source[Symbol.asyncIterator]();
+  const close = async () => void (await chunks.return?.());
+  const readChunk = async () => {
+    const { done, value } = await chunks.next();
+    return done === true ? undefined : Buffer.from(value.buffer, value.byteOffset, value.byteLength);
+  };
+  try {
+    const input: Input = { bytes: Buffer.alloc(0), at: 0, before: 0 };
+    const parser = readArchiveHeaderAndToc(input);
+    let step = parser.next();
+    while (step.done !== true) step = parser.next(await readChunk());
+    const head = step.value;
+    return { head, close, readBlocks: () => joinPieces(readPieces(input, head, readChunk), head) };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}
+
+/** `pg_dump` puts a length before each row. This copies the rows together, so that they can be sent in bulk. */
+async function* readPieces(
+  input: Input,
+  head: ArchiveHead,
+  readChunk: () => Promise<Buffer | undefined>,
+): AsyncGenerator<Piece, void> {
+  const pieces: Piece[] = [];
+  let buffer = Buffer.alloc(0);
+  let [start, end] = [0, 0];
+  let block: Omit<DataBlock, 'bytes'> | undefined;
+  const endPiece = (isLast: boolean) => {
+    if (block !== undefined) pieces.push({ ...block, bytes: buffer.subarray(start, end), isLast });
+    if (isLast) block = undefined;
+    start = end;
+  };
+  const sink: Sink = {
+    write(bytes) {
+      if (end + bytes.length > buffer.length) buffer = Buffer.concat([buffer], 2 * (end + bytes.length));
+      buffer.set(bytes, end);
+      end += bytes.length;
+    },
+    end: () => endPiece(true),
+  };
+  const parser: Parser<void> = readBlocks(input, head, (entry, largeObject) => {
+    block = { entry, largeObject };
+    return sink;
+  });
+  for (let step = parser.next(); ; step = parser.next(await readChunk())) {
+    endPiece(false);
+    yield* pieces.splice(0);
+    if (step.done === true) return;
+    [start, end] = [0, 0];
+  }
+}
+
+async function* joinPieces(pieces: AsyncGenerator<Piece, void>, head: ArchiveHead): AsyncGenerator<DataBlock, void> {
+  for await (const first of pieces) {
+    let hasEnded = false;
+    const readBytes = async function* (): AsyncGenerator<Buffer, void> {
+      for (let piece: Piece | void = first; piece !== undefined; piece = (await pieces.next()).value) {
+        hasEnded = piece.isLast;
+        yield piece.bytes;
+        if (hasEnded) return;
+      }
+    };
+    yield { entry: first.entry, largeObject: first.largeObject, bytes: decompress(readBytes(), head) };
+    if (!hasEnded) throw new DumpDamaged(`more bytes follow the data of ${first.entry.tag}`);
+  }
+}
+
+/** Only imported dumps are compressed inside. */
+async function* decompress(source: AsyncIterable<Buffer>, { compression }: ArchiveHead): AsyncGenerator<Buffer, void> {
+  if (compression === 'none') return yield* source;
+  const copies = async function* () {
+    for await (const bytes of source) yield Buffer.from(bytes);
+  };
+  if (compression === 'lz4') return yield decompressLz4(Buffer.concat(await Array.fromAsync(copies())));
+  const decoder = (compression === 'gzip' ? createInflate : createZstdDecompress)({ chunkSize: 256 * 1024 });
+  try {
+    yield* Readable.from(copies(), { objectMode: false }).compose<Readable>(decoder);
+  } catch (cause) {
+    if (!/^(?:Z|ZSTD)_/.test(getErrorCode(cause) ?? '')) throw cause;
+    throw new DumpDamaged('a compressed block cannot be read', { cause });
+  }
+}

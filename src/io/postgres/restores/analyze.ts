@@ -1,0 +1,32 @@
+import type { LeftOut } from '../../../core/restore/left-out.ts';
+import type { SqlRow } from '../sessions/session-port.ts';
+import type { LoadOptions } from './load.ts';
+
+/**
+ * Largest first. A partitioned table's ANALYZE includes its partitions. Empty tables are skipped: without statistics
+ * the planner expects them to grow, and with them it would cache plans for no rows.
+ */
+const TABLES_SQL = `
+  SELECT oid::regclass FROM (
+    SELECT c.oid, coalesce((SELECT sum(pg_relation_size(relid)) FROM pg_partition_tree(c.oid)), pg_relation_size(c.oid)) size
+    FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+    WHERE relkind IN ('r', 'p', 'm') AND NOT relispartition AND nspname !~ '^pg_' AND nspname <> 'information_schema'
+  ) tables WHERE size > 0 ORDER BY size DESC`;
+
+/** Collects the planner's statistics, which dumps lack. Resolves to the tables for which the server refused that. */
+export async function analyzeTables({
+  runner,
+  jobLimit,
+}: Pick<LoadOptions, 'runner' | 'jobLimit'>): Promise<LeftOut[]> {
+  let tables: SqlRow[] = [];
+  const unlisted = await runner.runInSession(async (session) => {
+    tables = await session.queryRows(TABLES_SQL);
+  });
+  if (unlisted !== undefined) return [{ what: 'the statistics', why: unlisted.why, make: 'ANALYZE;' }];
+  const refused = await jobLimit.map(tables, async ([table]) => {
+    const make = `ANALYZE ${table};`;
+    const rejection = await runner.run(make);
+    return rejection === undefined ? [] : [{ what: `the statistics of ${table}`, why: rejection.why, make }];
+  });
+  return refused.flat();
+}

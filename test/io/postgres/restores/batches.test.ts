@@ -1,0 +1,54 @@
+import { describe, expect, test } from '@jest/globals';
+import fc from 'fast-check';
+import {
+  findLastRowEnd,
+  findLastStatementEnd,
+  removeEndMarker,
+  splitIntoBatches,
+} from '../../../../src/io/postgres/restores/batches.ts';
+
+async function split(text: string, chunkBytes: number, batchBytes: number, findEnd: typeof findLastRowEnd) {
+  const whole = Buffer.from(text);
+  const chunks = async function* () {
+    for (let at = 0; at < whole.length; at += chunkBytes) yield whole.subarray(at, at + chunkBytes);
+  };
+  return (await Array.fromAsync(splitIntoBatches(chunks(), batchBytes, findEnd))).map(({ bytes }) => bytes);
+}
+
+const sizes = [fc.integer({ min: 1, max: 200 }), fc.integer({ min: 1, max: 200 })] as const;
+
+describe('batches', () => {
+  test('of COPY have whole rows, all of them, and no end marker', async () => {
+    const row = fc.array(fc.constantFrom('a', '\t', '\\\\', '\\\\.', '.', 'ä'), { maxLength: 80 });
+    await fc.assert(
+      fc.asyncProperty(fc.array(row), ...sizes, async (rows, chunkBytes, batchBytes) => {
+        const text = rows.map((parts) => `${parts.join('')}\n`).join('');
+        const batches = await split(`${text}\\.\n\n\n`, chunkBytes, batchBytes, findLastRowEnd);
+        batches.push(removeEndMarker(batches.pop() ?? Buffer.alloc(0), 'box'));
+        expect(batches.join('')).toBe(text);
+        for (const batch of batches) expect(batch.toString()).toMatch(/^$|\n$/);
+      }),
+    );
+  });
+
+  test.each(['', '7\n', '7\n\\', '7\\.\n\n\n'])('of COPY are damaged if they end with %j', (end) => {
+    expect(() => removeEndMarker(Buffer.from(end), 'box')).toThrow('the rows of box are incomplete');
+  });
+
+  test('of INSERT have whole statements, whatever their values and names contain', async () => {
+    const text = fc.array(fc.constantFrom('a', ';', ';\n', "'", '"', '\\'), { maxLength: 30 }).map((t) => t.join(''));
+    const statement = fc
+      .tuple(text, text)
+      .map(
+        ([name, value]) => `\nINSERT INTO "${name.replaceAll('"', '""')}" VALUES ('${value.replaceAll("'", "''")}');`,
+      );
+    await fc.assert(
+      fc.asyncProperty(fc.array(statement), ...sizes, async (statements, chunkBytes, batchBytes) => {
+        const batches = await split(statements.join(''), chunkBytes, batchBytes, findLastStatementEnd);
+        expect(batches.join('')).toBe(statements.join(''));
+        const prefixes = ['', ...statements.map((_, at) => statements.slice(0, at + 1).join(''))];
+        for (const at of batches.keys()) expect(prefixes).toContain(batches.slice(0, at + 1).join(''));
+      }),
+    );
+  });
+});

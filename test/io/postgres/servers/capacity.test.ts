@@ -1,0 +1,28 @@
+import { expect, test } from '@jest/globals';
+import { chooseJobs, parseCores } from '../../../../src/io/postgres/servers/capacity.ts';
+
+test.each([
+  ['the cores of the server', undefined, 6, 90, 1, 2, 6],
+  ['those of a small server', undefined, 2, 90, 1, 64, 2],
+  ['those of this machine, if the server does not tell', undefined, undefined, 90, 1, 8, 8],
+  ['what this machine can feed', undefined, 32, 90, 1, 1, 4],
+  ['at most 16 by default', undefined, 96, 90, 1, 96, 16],
+  ['what was asked for', 24, 2, 90, 1, 2, 24],
+  ['what the free connections allow', 24, 2, 10, 3, 2, 3],
+  ['one on a full server', 24, 2, 0, 1, 2, 1],
+])('jobs are %s', (_, requested, cores, freeConnections, databases, localCores, jobs) => {
+  expect(chooseJobs(requested, { cores, freeConnections }, databases, localCores)).toBe(jobs);
+});
+
+test.each([
+  ['0-7', '', 8],
+  ['0,2-3,8-11', 'max 100000\n', 7],
+  ['0-63', '250000 100000\n', 3],
+  ['0-1', '800000 100000\n', 2],
+])('a server with the processors %s and the quota %j has %i cores', (list, quota, cores) => {
+  expect(parseCores(`Name:\tpostgres\nCpus_allowed:\tff\nCpus_allowed_list:\t${list}\n`, quota)).toBe(cores);
+});
+
+test('a server without these files has no known cores', () => {
+  expect(parseCores('', '')).toBeUndefined();
+});
