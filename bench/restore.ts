@@ -57,7 +57,8 @@ export async function run(): Promise<BenchResult> {
           : runCli(cwd, ['restore', 'apply', plan, '--fenced', '--identity', 'identity.txt']),
       );
     });
-    const [ours, peer] = [computeMedian(seconds.ours), computeMedian(seconds.peer)];
+    const ours = computeMedian(seconds.ours);
+    const peer = computeMedian(seconds.peer);
     return {
       name: 'restore',
       unit: 's',

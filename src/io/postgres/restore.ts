@@ -104,7 +104,7 @@ export async function restoreOpenedDump(
     await new DatabaseLoader(archive, filler.listLoadSteps(), { database, runner, jobLimit, onProgress }).load();
     await filler.createDeferredObjects();
     // The database's properties may forbid further connections.
-    const unanalyzed = await analyzeTables({ runner, jobLimit });
+    const unanalyzed = await analyzeTables({ runner, jobLimit }, filler.buildSearchPathSql());
     await filler.applyDatabaseProperties(database, finalName);
     filler.appendRemainingOmissions();
     return [...filler.leftOut, ...unanalyzed];

@@ -202,6 +202,58 @@ describeWithPostgres('restore apply', () => {
     return { ...options, source: (component) => ({ url: Object.assign(url(component), { username: role }).href }) };
   };
 
+  test('restores its databases side by side, unless there is only one job', async () => {
+    for (const [jobs, isSideBySide] of [
+      [1, false],
+      [2, true],
+    ] as const) {
+      const { plan, options } = await world.target(`jobs_${jobs}`);
+      const seen: RestoreStep[] = [];
+      await restoreAndSwapDatabases(plan, { ...options, jobs, onStep: steps(seen) });
+      const components = seen.filter(({ kind }) => kind === 'restoring').map(({ component }) => component);
+      expect(components.indexOf('participant') < components.lastIndexOf('validator-app')).toBe(isSideBySide);
+    }
+  });
+
+  test('a server with few connections gets fewer jobs; with too few, the same plan goes on later', async () => {
+    const { plan, options } = await world.target('few');
+    const { server } = world.network;
+    const admin = await connectPostgres(server.url('postgres'));
+    await admin.query(`CREATE ROLE few LOGIN CREATEDB CONNECTION LIMIT 2 PASSWORD '${server.password}'`);
+    for (const name of ['few_app', 'few_participant']) await admin.query(`ALTER DATABASE ${name} OWNER TO few`);
+    const granted: number[] = [];
+    const asFew: ApplyOptions = {
+      ...options,
+      source: (component) => ({ url: options.source(component).url.replace('//postgres:', '//few:') }),
+      jobs: 50,
+      onFewerJobs: (_, jobs) => granted.push(jobs),
+    };
+    await expect(restoreAndSwapDatabases(plan, asFew)).rejects.toMatchObject({
+      name: 'DatabaseUnavailable',
+      remedy: expect.stringContaining('CONNECTION LIMIT'),
+    });
+    expect([await rowsIn('few_app'), await rowsIn('few_participant')]).toEqual([0, 0]);
+    await admin.query('ALTER ROLE few CONNECTION LIMIT 8');
+    await admin.end();
+    expect(await restoreAndSwapDatabases(plan, asFew)).toHaveLength(2);
+    expect(granted.at(-1)).toBe(2);
+  });
+
+  test('ends the statement that a killed attempt has left in its staging database', async () => {
+    const { plan, options } = await world.target('orphan');
+    const abort = new AbortController();
+    const onStep = () => abort.abort(new Error('enough'));
+    await expect(restoreAndSwapDatabases(plan, { ...options, jobs: 1, signal: abort.signal, onStep })).rejects.toThrow(
+      'enough',
+    );
+    const staging = world.network.server.url('orphan_app_validator-1-1');
+    const orphan = await connectPostgres(`${staging}?application_name=ledgerhold`);
+    orphan.on('error', () => undefined);
+    const ended = orphan.query('SELECT pg_sleep(600)').catch((error: unknown) => error);
+    expect(await restoreAndSwapDatabases(plan, options)).toHaveLength(2);
+    expect(await ended).toMatchObject({ code: '57P01' });
+  });
+
   test('owner, rights and settings of the old database are those of the restored one', async () => {
     const { plan, options, admin } = await ownedBy('app', 'owned');
     await admin.query('CREATE ROLE auditor');

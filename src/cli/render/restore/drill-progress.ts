@@ -6,7 +6,8 @@ import { describeLoad } from './apply-progress.ts';
 
 /** Prints a line after each step, and during long ones. */
 export function createDrillProgress({ note }: CliContext): Required<Pick<DrillOptions, 'onStep' | 'onProgress'>> {
-  let [startedAt, notedAt] = [0, 0];
+  let startedAt = 0;
+  let notedAt = 0;
   return {
     onStep: (step) => {
       startedAt = notedAt = performance.now();

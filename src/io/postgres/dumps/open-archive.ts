@@ -59,7 +59,8 @@ async function* readPieces(
 ): AsyncGenerator<Piece, void> {
   const pieces: Piece[] = [];
   let buffer = Buffer.alloc(0);
-  let [start, end] = [0, 0];
+  let start = 0;
+  let end = 0;
   let block: Omit<DataBlock, 'bytes'> | undefined;
   const endPiece = (isLast: boolean) => {
     if (block !== undefined) pieces.push({ ...block, bytes: buffer.subarray(start, end), isLast });
@@ -82,7 +83,7 @@ async function* readPieces(
     endPiece(false);
     yield* pieces.splice(0);
     if (step.done === true) return;
-    [start, end] = [0, 0];
+    start = end = 0;
   }
 }
 

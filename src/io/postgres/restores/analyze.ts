@@ -1,5 +1,6 @@
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { SqlRow } from '../sessions/session-port.ts';
+import { EMPTY_PATH } from './fill.ts';
 import type { LoadOptions } from './load.ts';
 
 /**
@@ -13,11 +14,14 @@ const TABLES_SQL = `
     WHERE relkind IN ('r', 'p', 'm') AND NOT relispartition AND nspname !~ '^pg_' AND nspname <> 'information_schema'
   ) tables WHERE size > 0 ORDER BY size DESC`;
 
-/** Collects the planner's statistics, which dumps lack. Resolves to the tables for which the server refused that. */
-export async function analyzeTables({
-  runner,
-  jobLimit,
-}: Pick<LoadOptions, 'runner' | 'jobLimit'>): Promise<LeftOut[]> {
+/**
+ * Collects the planner's statistics, which dumps lack. `setPath` is for the functions of indexes. Resolves to the tables
+ * for which the server refused that.
+ */
+export async function analyzeTables(
+  { runner, jobLimit }: Pick<LoadOptions, 'runner' | 'jobLimit'>,
+  setPath = '',
+): Promise<LeftOut[]> {
   let tables: SqlRow[] = [];
   const unlisted = await runner.runInSession(async (session) => {
     tables = await session.queryRows(TABLES_SQL);
@@ -25,7 +29,7 @@ export async function analyzeTables({
   if (unlisted !== undefined) return [{ what: 'the statistics', why: unlisted.why, make: 'ANALYZE;' }];
   const refused = await jobLimit.map(tables, async ([table]) => {
     const make = `ANALYZE ${table};`;
-    const rejection = await runner.run(make);
+    const rejection = await runner.run(`${setPath}${make}${EMPTY_PATH}`);
     return rejection === undefined ? [] : [{ what: `the statistics of ${table}`, why: rejection.why, make }];
   });
   return refused.flat();

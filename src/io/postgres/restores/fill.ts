@@ -336,7 +336,7 @@ export class DatabaseFiller {
   }
 
   /** The search_path for functions that use names without a schema. Undefined if the dump has no function. */
-  private buildSearchPathSql(): string | undefined {
+  buildSearchPathSql(): string | undefined {
     if (!this.entries.some(({ kind }) => kind === 'FUNCTION')) return undefined;
     const own = /^ALTER DATABASE .* SET search_path TO (.*);$/s;
     const configuredPaths =

@@ -64,7 +64,7 @@ describeHere('restore and drill, as one types them', () => {
   });
 
   test('a drill is recorded, and verify and status know of it', async () => {
-    const drilled = await cli(['drill', '--identity', 'identity.txt']);
+    const drilled = await cli(['drill', '--identity', 'identity.txt', '--jobs', '3']);
     expect(drilled).toMatchObject({
       status: 0,
       json: { code: 'DRILL_PASSED', record: 'drills/validator-1/00000001.json' },
@@ -138,6 +138,7 @@ describeHere('restore and drill, as one types them', () => {
     expect(await cli([...apply, '--fenced'])).toMatchObject({ status: 5, json: { code: 'TARGET_IN_USE' } });
     expect(await cli([...apply, '--dry-run'])).toMatchObject({ status: 0, json: { code: 'PREVIEWED' } });
     expect(await cli([...apply, '--dry-run', '--fenced'])).toMatchObject({ status: 5, json: { code: 'PREVIEWED' } });
+    for (const jobs of ['0', '1.5', 'all']) expect(await cli([...apply, '--jobs', jobs])).toMatchObject({ status: 2 });
     await world.network.halt();
     const ahead = await ledgerEnd();
     expect(await cli([...apply, '--dry-run'])).toMatchObject({ status: 0, json: { code: 'PREVIEWED' } });

@@ -49,8 +49,7 @@ export function addUndoAndRemoveCommands(job: SetJob, databases: readonly Restor
 }
 
 export function formatUndoCommand({ ctx, request }: SetJob): string {
-  const { publicKey = [] } = ctx.access;
-  return ctx.formatCommand(['restore', 'apply', quoteShellPath(request.planFile), '--fenced', '--undo'], { publicKey });
+  return ctx.formatCommand(['restore', 'apply', quoteShellPath(request.planFile), '--fenced', '--undo'], ctx.access);
 }
 
 /** The databases for the vault's record of a restore. */
