@@ -1,7 +1,7 @@
 import { ConfigMissing } from '../../config/missing.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
 import { type BaseContext, type Context, createContext, type VaultContext } from '../shared/context.ts';
-import { refuseOptions, UsageError } from '../shared/usage-error.ts';
+import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../shared/usage-error.ts';
 import { ApprovalMissing, assertApproved } from './apply/fence/approval.ts';
 import { listRdsTargets } from './apply/snapshots.ts';
 import { chainTarget, requireDatadir } from './apply/targets/chain.ts';
@@ -23,7 +23,11 @@ import { type AnyPlan, readPlan } from './plan-file.ts';
 export async function applyRestore(ctx: VaultContext, request: ApplyRequest): Promise<ApplyResult> {
   const { plan } = request;
   assertRequestSuitsPlan(request);
-  if (plan.format === 'ledgerhold/chain-restore-plan/1') return previewOrApply(chainTarget, { ctx, plan, request });
+  if (plan.format === 'ledgerhold/chain-restore-plan/1') {
+    warnOfIgnoredOptions(ctx, { jobs: request.jobs }, 'this plan restores a chain');
+    return previewOrApply(chainTarget, { ctx, plan, request });
+  }
+  warnOfIgnoredOptions(ctx, request.chain ?? {}, 'this plan does not restore a chain');
   const job = await prepareSetJob(requireConfig(ctx), plan, request);
   const target = selectRestoreTarget(plan);
   if (request.undo === true) {
@@ -39,6 +43,25 @@ export async function readPlanToApply(ctx: BaseContext, request: Omit<ApplyReque
   const plan = await readPlan(ctx, request.planFile);
   assertRequestSuitsPlan({ ...request, plan });
   return plan;
+}
+
+/** Refuses options of `restore plan` that choose something else: the user would not get what they have named. */
+export function assertChoiceMatchesPlan(
+  plan: AnyPlan,
+  { only, set, node }: Readonly<Record<'only' | 'set' | 'node', string | undefined>>,
+): void {
+  const isChain = plan.format === 'ledgerhold/chain-restore-plan/1';
+  const sets = ['latest', ...(isChain ? [] : [plan.set, String(plan.seq)])];
+  const replaced = isChain ? [] : plan.components.filter(({ target }) => target.kind !== 'file');
+  refuseOptions(
+    {
+      only: replaced.length === 1 && replaced[0]?.component === only ? undefined : only,
+      set: sets.includes(set ?? '') ? undefined : set,
+      node: node === plan.node ? undefined : node,
+    },
+    'does not change what a plan restores',
+    'Leave it out, or give it to `ledgerhold restore plan` for a new plan.',
+  );
 }
 
 /** Picks a plan's restore target: the first match wins. The volume and RDS targets also restore the plan's dumps. */
@@ -63,13 +86,11 @@ function assertRequestSuitsPlan(request: ApplyRequest): void {
   const { plan } = request;
   if (plan.format === 'ledgerhold/chain-restore-plan/1') {
     requireDatadir(request);
-    refuseOptions({ jobs: request.jobs }, 'is for PostgreSQL databases, and this plan restores a chain');
     if (request.undo === true) requireUndoFunction(chainTarget);
     return;
   }
-  const { datadir: to, ...client } = request.chain ?? {};
   refuseOptions(
-    { to, ...client },
+    { to: request.chain?.datadir },
     'is for the plan of a chain',
     'Leave it out: this plan says what is restored, and where.',
   );

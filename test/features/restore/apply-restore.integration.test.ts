@@ -89,16 +89,16 @@ describe('a plan for RDS', () => {
   test('is not applied with options that seem to choose something else', async () => {
     await using network = await planBank();
     const command = ['restore', 'apply', planFile, '--fenced'];
-    for (const option of ['--only', '--set', '--node', '--to', '--binary']) {
+    for (const option of ['--only', '--set', '--node', '--to']) {
       const refused = { exit: 2, stderr: expect.stringContaining(`${option} `) };
       expect(await network.cli(...command, option, '7')).toMatchObject(refused);
     }
     expect([...network.rds.world.instances.keys()]).toEqual(['ledger']);
-    expect(await network.cli(...command, '--node', 'bank', '--dry-run')).toMatchObject({ exit: 0 });
-    for (const other of [['resume'], ['remove', 'old']]) {
-      const refused = { exit: 2, stderr: expect.stringContaining('--vault has no effect') };
-      expect(await network.cli('restore', ...other, '--vault', 'copy')).toMatchObject(refused);
-    }
+    const harmless = ['--node', 'bank', '--set', '1', '--binary', 'geth', '--dry-run'];
+    const warned = { exit: 0, stderr: expect.stringContaining('--binary has no effect') };
+    expect(await network.cli(...command, ...harmless)).toMatchObject(warned);
+    for (const other of [['resume'], ['remove', 'old']])
+      expect((await network.cli('restore', ...other, '--vault', 'copy')).stderr).toContain('--vault has no effect');
   });
 
   test('needs the config, and the approvals that the config requires; a dry run only warns of those', async () => {

@@ -557,17 +557,12 @@ describeWithPostgres('restore apply', () => {
 
   test('changes no name if somebody connects meanwhile', async () => {
     const { plan, options } = await world.target('late');
-    let client: Awaited<ReturnType<typeof connectPostgres>> | undefined;
-    const connecting = async () => {
-      client ??= await connectPostgres(world.network.server.url('late_app'));
-    };
-    let connected = Promise.resolve();
+    let client: ReturnType<typeof connectPostgres> | undefined;
     const onStep = ({ kind }: RestoreStep) => {
-      if (kind === 'restoring') connected = connecting();
+      if (kind === 'restoring') client ??= connectPostgres(world.network.server.url('late_app'));
     };
     await expect(restoreAndSwapDatabases(plan, { ...options, onStep })).rejects.toMatchObject({ name: 'TargetInUse' });
-    await connected;
-    await client?.end();
+    await (await client)?.end();
     expect(await world.databases('late_app')).toEqual(['late_app', 'late_app_validator-1-1']);
     expect(await restoreAndSwapDatabases(plan, options)).toHaveLength(2);
   });

@@ -97,23 +97,26 @@ test.each([
   expect(json()).toMatchObject({ code: `DRILL_${outcome.toUpperCase()}`, set: 'toy-1/1', outcome });
 });
 
-test.each(['--start', '--healthy', '--stay', '--dir', '--identity', '--binary', '--genesis', '--public-key'])(
-  '%s is refused, because AWS would ignore it',
-  async (option) => {
-    const stderr = expect.stringContaining(`${option} has no effect`);
-    fake.onStart = (execution) => execution.end('ABORTED');
-    expect(await runCli(['drill', option, '.'], { cwd: folder })).toMatchObject({ exit: 2, stderr });
-    expect(fake.executions.size).toBe(0);
-  },
-);
+test('--start is refused, because the test would pass without it', async () => {
+  fake.onStart = (execution) => execution.end('ABORTED');
+  const stderr = expect.stringContaining('--start has no effect');
+  expect(await runCli(['drill', '--start', 'true'], { cwd: folder })).toMatchObject({ exit: 2, stderr });
+  expect(fake.executions.size).toBe(0);
+});
 
-test('the options for a chain are refused for another node', async () => {
+test.each(['--dir', '--identity', '--jobs', '--binary'])('%s gets a warning, and the test runs', async (option) => {
+  fake.onStart = (execution) => execution.end('ABORTED');
+  expect((await runCli(['drill', option, '2'], { cwd: folder })).stderr).toContain(`${option} has no effect`);
+  expect(fake.executions.size).toBe(1);
+});
+
+test('the options for a chain get a warning for another node', async () => {
   const vault = createFolderVault(join(folder, 'vault'));
   const keys = generateKeys();
   await writeFile(join(folder, 'key.pem'), keys.privateKey, { mode: 0o600 });
   await runToyBackup({ vault, keys }, '2026-11-01T00:00:00Z');
-  const refused = { exit: 2, stderr: expect.stringContaining('--binary is for a chain') };
-  expect(await runCli(['drill', '--vault', 'vault', '--binary', 'geth'], { cwd: folder })).toMatchObject(refused);
+  const { stderr } = await runCli(['drill', '--vault', 'vault', '--binary', 'geth'], { cwd: folder });
+  expect(stderr).toContain('--binary has no effect');
 });
 
 test('a drill that has only opened files names no recovery time', async () => {

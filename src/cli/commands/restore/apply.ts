@@ -2,10 +2,9 @@ import { type Command, Option } from 'commander';
 import { ConfigMissing } from '../../../config/missing.ts';
 import { CHAIN_HAZARDS, type ChainHazard } from '../../../core/restore/chain-plan.ts';
 import type { ApplyResult } from '../../../features/restore/apply/targets/results.ts';
-import { applyRestore, readPlanToApply } from '../../../features/restore/apply.ts';
+import { applyRestore, assertChoiceMatchesPlan, readPlanToApply } from '../../../features/restore/apply.ts';
 import { ApplyJson, toApplyJson } from '../../../features/restore/apply-json.ts';
 import { createVaultContext, type VaultAccess, type VaultContext } from '../../../features/shared/context.ts';
-import { refuseOptions } from '../../../features/shared/usage-error.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
@@ -70,12 +69,7 @@ export async function runApply(
     openProgress: (components: readonly string[]) => openRestoreProgress(cli, components),
   };
   const plan = await readPlanToApply(createBaseContext(cli), request);
-  // These are options of the parent command. Ignoring them would replace other databases than the user has named.
-  refuseOptions(
-    { only, set, node: node === plan.node ? undefined : node },
-    'does not change what a plan restores',
-    'Leave it out, or give it to `ledgerhold restore plan` for a new plan.',
-  );
+  assertChoiceMatchesPlan(plan, { only, set, node });
   const isChain = plan.format === 'ledgerhold/chain-restore-plan/1';
   const ctx = isChain ? await loadContextWithOptionalConfig(cli, flags) : await loadContext(cli, flags);
   const result = await applyRestore(ctx, { ...request, plan });

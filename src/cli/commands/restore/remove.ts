@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { dropNamedLeftoverDatabases, RemoveJson } from '../../../features/restore/remove.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
-import { refuseOptions } from '../../../features/shared/usage-error.ts';
+import { warnOfIgnoredOptions } from '../../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { formatRemovedDatabases } from '../../render/restore/leftover-databases.ts';
@@ -19,7 +19,8 @@ async function runRemoveLeftoverDatabases(
   { vault }: VaultAccess,
   databases: readonly string[],
 ): Promise<CommandResult> {
-  refuseOptions({ vault }, 'has no effect: the config’s vault says what restores have left');
-  const result = await dropNamedLeftoverDatabases(await loadContext(cli), { databases });
+  const ctx = await loadContext(cli);
+  warnOfIgnoredOptions(ctx, { vault }, 'the config’s vault says what restores have left');
+  const result = await dropNamedLeftoverDatabases(ctx, { databases });
   return { exit: 0, code: 'REMOVED', data: result, schema: RemoveJson, text: formatRemovedDatabases(result) };
 }

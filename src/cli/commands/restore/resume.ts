@@ -6,7 +6,7 @@ import {
   unblockBackupsAfterRestore,
 } from '../../../features/restore/resume.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
-import { refuseOptions } from '../../../features/shared/usage-error.ts';
+import { warnOfIgnoredOptions } from '../../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { formatResumedBackups } from '../../render/restore/resume.ts';
@@ -23,8 +23,9 @@ async function runResumeBackups(
   cli: CliContext,
   { vault, ...request }: ResumeBackupsRequest & VaultAccess,
 ): Promise<CommandResult> {
-  refuseOptions({ vault }, 'has no effect: backups go to the config’s vault');
-  const result = await unblockBackupsAfterRestore(await loadContext(cli), request);
+  const ctx = await loadContext(cli);
+  warnOfIgnoredOptions(ctx, { vault }, 'backups go to the config’s vault');
+  const result = await unblockBackupsAfterRestore(ctx, request);
   const exit = result.status === 'RESUMED' ? 0 : 5;
   const text = formatResumedBackups(result);
   return { exit, code: result.status, data: toResumedBackupsJson(result), schema: ResumedBackupsJson, text };

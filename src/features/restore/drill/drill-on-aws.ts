@@ -10,7 +10,7 @@ import { readDocument } from '../../../vault/documents.ts';
 import { NoSuchSet, requireSetBySelector } from '../../../vault/manifests.ts';
 import { type ExecutionMessages, waitForExecutionOutput } from '../../backup/run-execution.ts';
 import type { VaultContext } from '../../shared/context.ts';
-import { refuseOptions, UsageError } from '../../shared/usage-error.ts';
+import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../../shared/usage-error.ts';
 
 export interface AwsDrill {
   readonly result: DrillRecord;
@@ -29,12 +29,12 @@ export const isDrilledOnAws = (ctx: VaultContext, node: string | undefined): boo
 /**
  * Drills the newest set on AWS if the config says that this node is drilled there. Undefined if the drill must run on
  * this machine, as for a named set or another vault. Rejects with `UsageError` if only AWS could restore that set,
- * or if AWS would ignore one of `localOptions`.
+ * or if the software should be started here.
  */
 export async function drillOnAwsIfConfigured(
   ctx: VaultContext,
   { node, set }: { readonly node?: string; readonly set?: string },
-  localOptions: object = {},
+  { start, ...localOptions }: { readonly start?: string | undefined } = {},
 ): Promise<AwsDrill | undefined> {
   const config = ctx.access.vault === undefined ? ctx.findConfig()?.config : undefined;
   const name = node ?? (config?.nodes.length === 1 ? config.nodes[0]?.name : undefined);
@@ -43,10 +43,9 @@ export async function drillOnAwsIfConfigured(
     await assertNoRdsSnapshots(await ctx.openVault(), set ?? 'latest', name, isDeployed);
     return undefined;
   }
-  refuseOptions(
-    { ...localOptions, publicKey: ctx.access.publicKey },
-    `has no effect: the restore test of ${name} runs on AWS, with the settings of \`aws.drills\``,
-  );
+  const why = `the restore test of ${name} runs on AWS, with the settings of \`aws.drills\``;
+  refuseOptions({ start }, `has no effect: ${why}`);
+  warnOfIgnoredOptions(ctx, { ...localOptions, publicKey: ctx.access.publicKey }, why);
   const { createDeploymentExecutionsClient } = await import('../../../aws/executions.ts');
   return drillOnAws(ctx, name, createDeploymentExecutionsClient(config.aws, getDrillMachineName(config.network)));
 }

@@ -10,7 +10,7 @@ import { withSetProtectedFromRetention } from '../../backup/hold-set.ts';
 import { openSigner } from '../../shared/config.ts';
 import type { BaseContext, VaultContext } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
-import { refuseOptions, UsageError } from '../../shared/usage-error.ts';
+import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../../shared/usage-error.ts';
 import { findNamedOrOnlyChain, requireGenesis, resolveClientSettings } from '../chain-settings.ts';
 import { applyDefaultNode, assertSetBelongsToNode, listRestorableNodes } from '../plan/choose-set.ts';
 import { drillChain } from './drill-chain.ts';
@@ -90,11 +90,7 @@ async function runSetDrill(ctx: VaultContext, request: DrillRequest, options: Co
   const start = resolveStartOptions(ctx, request);
   const { node, seq } = (await requireSetBySelector(vault, request.set ?? 'latest', request.node)).manifest.value;
   const { client, binary, genesis } = request;
-  refuseOptions(
-    { client, binary, genesis },
-    `is for a chain, and ${node} is not one`,
-    'Leave it out, or name a chain with --node.',
-  );
+  warnOfIgnoredOptions(ctx, { client, binary, genesis }, `${node} is not a chain`);
   if (start !== undefined) {
     const message = `--start starts software with the identity of ${node}: it must not reach the live network`;
     ctx.report({ type: 'warning', message });
@@ -122,9 +118,9 @@ async function runChainDrill(
   options: CommonOptions,
 ): Promise<DrillResult> {
   const { node, seq, dir } = request;
-  const { start, healthy, stay } = request;
-  refuseOptions({ start, healthy, stay }, `has no effect: ${node} is a chain, whose drill starts its client anyway`);
-  refuseOptions({ jobs: request.jobs }, `is for PostgreSQL databases, and ${node} is a chain`);
+  const { start, healthy, stay, jobs } = request;
+  refuseOptions({ start }, `has no effect: ${node} is a chain, whose drill starts its client anyway`);
+  warnOfIgnoredOptions(ctx, { healthy, stay, jobs }, `${node} is a chain`);
   const readNewestChainRecord = async () => (await readChainState(options.vault, node)).last?.value;
   const { client, ...settings } = await resolveClientSettings(ctx, request, node, readNewestChainRecord);
   return drillChain(node, {

@@ -153,7 +153,8 @@ describeWithPostgres('a restore with several jobs', () => {
     await query('postgres', 'ALTER DATABASE escaped SET standard_conforming_strings = off');
     await restore('escaped_copy', await dumpDatabase('escaped'));
     expect(await dumpAsSortedSql(server.tools, server.url('escaped_copy'))).toBe(
- await dumpAsSortedSql(server.tools, server.url('escaped')));
+      await dumpAsSortedSql(server.tools, server.url('escaped')),
+    );
   });
 
   test.each([
