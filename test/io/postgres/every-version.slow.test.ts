@@ -37,6 +37,13 @@ const LARGE_TABLE = `
   ALTER TABLE ledger.large OWNER TO ${ROLES.node};
   GRANT SELECT (id) ON ledger.large TO auditor`;
 
+/** The parent is dumped long before the child, whose row breaks the constraint. */
+const UNCHECKED_NOT_NULL = `
+  CREATE TABLE ledger.a_parent (id int);
+  CREATE TABLE ledger.z_child () INHERITS (ledger.a_parent);
+  INSERT INTO ledger.z_child VALUES (NULL);
+  ALTER TABLE ledger.a_parent ADD CONSTRAINT has_id NOT NULL id NOT VALID`;
+
 describeWithEveryPostgres('a database', () => {
   const servers = new Map<number, FeatureServer & { readonly own: ThrowawayPostgres }>();
   beforeAll(async () => {
@@ -142,6 +149,7 @@ describeWithEveryPostgres('a database', () => {
     const { url, tools } = server.own;
     await answers(url('postgres'), 'CREATE DATABASE large TEMPLATE origin');
     await answers(url('large'), LARGE_TABLE);
+    if (version >= 18) await answers(url('large'), UNCHECKED_NOT_NULL);
     const dump = await dumped({ url: url('large'), tools }, version);
     const described = [];
     for (const jobs of [1, 4]) {

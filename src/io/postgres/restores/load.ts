@@ -22,7 +22,9 @@ const COPY_BATCH_BYTES = 4 * 1024 * 1024;
 /** The server needs many times this size to parse a batch. */
 const SQL_BATCH_BYTES = 256 * 1024;
 
-const isIndex = ({ entry }: LoadStep): boolean => entry.kind === 'INDEX' || entry.kind === 'CONSTRAINT';
+/** A constraint without ONLY has no index. It is a NOT NULL that may be false for rows of the table's children. */
+const isIndex = ({ entry: { kind, sql } }: LoadStep): boolean =>
+  kind === 'INDEX' || (kind === 'CONSTRAINT' && sql.startsWith('ALTER TABLE ONLY '));
 
 /**
  * Loads the rows of an archive, and creates their indexes and constraints. The archive is read once, in order. A
