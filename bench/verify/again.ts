@@ -20,7 +20,9 @@ const RUNS = 3000;
 const MEMBERS = 50;
 /** Four runs a day, and a delivery a week. */
 const RUNS_PER_DELIVERY = 28;
-const ROUNDS = 5;
+/** Each round verifies everything once, and then a few times behind the checkpoint. */
+const ROUNDS = 3;
+const REPEATS = 3;
 const MAX_RATIO = 0.1;
 
 const NOW = new Date();
@@ -37,14 +39,18 @@ export async function run(): Promise<BenchResult> {
     writeFolderSite(cwd, vault, { nodes: [describeChainNode('http://127.0.0.1:9')] });
     const measureVerify = (hasCheckpoint: boolean) =>
       measureSeconds(async () => {
-        const { members, checkpoint } = JSON.parse(await runCli(cwd, ['verify', '--json']));
+        const flags = hasCheckpoint ? [] : ['--no-checkpoint'];
+        const { members, checkpoint } = JSON.parse(await runCli(cwd, ['verify', '--json', ...flags]));
         if (members.length !== MEMBERS) throw new Error(`${members.length} members were verified`);
         if ((checkpoint !== null) !== hasCheckpoint) throw new Error(`the checkpoint is ${JSON.stringify(checkpoint)}`);
       });
-    const full = await measureVerify(false);
-    const seconds: number[] = [];
-    for (let round = 0; round < ROUNDS; round += 1) seconds.push(await measureVerify(true));
-    const again = computeMedian(seconds);
+    const seconds = { full: [] as number[], again: [] as number[] };
+    for (let round = 0; round < ROUNDS; round += 1) {
+      seconds.full.push(await measureVerify(false));
+      for (let n = 0; n < REPEATS; n += 1) seconds.again.push(await measureVerify(true));
+    }
+    const full = computeMedian(seconds.full);
+    const again = computeMedian(seconds.again);
     return {
       name: 'verify-again',
       unit: 's',

@@ -84,7 +84,7 @@ async function statFile(tree: FolderTree, path: string, key: string): Promise<St
 /** An object, or the key of a file or folder (ending in `/`) that has not been read yet. */
 type Entry = StoredObject | string;
 
-const MAX_BATCH = 128;
+const MAX_BATCH = 256;
 /** Smaller batches are not worth a message to a thread. */
 const MIN_THREAD_BATCH = 8;
 

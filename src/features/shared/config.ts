@@ -10,7 +10,6 @@ import { defineError } from '../../core/errors.ts';
 import { MAX_CONFIG_BYTES } from '../../core/input/limits.ts';
 import { formatSuggestion } from '../../core/nearest.ts';
 import type { Encryption, Signer } from '../../core/ports.ts';
-import { createAgeEncryption } from '../../io/age.ts';
 import { FileTooLarge } from '../../io/file-errors.ts';
 import { noEncryption } from '../../io/no-encryption.ts';
 import { readTextFile } from '../../io/text-file.ts';
@@ -79,7 +78,9 @@ export function selectNamedOrEnabledNodes(config: Config, name: string | undefin
 /** Opens the encryption for the config's age recipients or KMS key. The result cannot decrypt. */
 export async function openEncryption({ config: { encryption } }: LoadedConfig): Promise<Encryption> {
   if (encryption === 'none') return noEncryption;
-  if (encryption.recipients !== undefined) return createAgeEncryption(encryption.recipients);
+  // Imported here, because loading the age library takes a tenth of a second.
+  if (encryption.recipients !== undefined)
+    return (await import('../../io/age.ts')).createAgeEncryption(encryption.recipients);
   const { openKmsEncryption } = await import('../../aws/open.ts');
   return openKmsEncryption(encryption.kms);
 }

@@ -1,5 +1,4 @@
 import type { ByteFilter } from '../../core/ports.ts';
-import { createAgeDecryption } from '../../io/age.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import type { BaseContext } from './context.ts';
 import { UsageError } from './usage-error.ts';
@@ -15,5 +14,5 @@ export async function openDecryption(
     const remedy = 'Give the path of a file that exists and that you may read.';
     throw new UsageError(`${identity} cannot be read`, remedy, { cause });
   });
-  return createAgeDecryption(text);
+  return (await import('../../io/age.ts')).createAgeDecryption(text);
 }
