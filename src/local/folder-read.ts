@@ -84,9 +84,11 @@ async function statFile(tree: FolderTree, path: string, key: string): Promise<St
 /** An object, or the key of a file or folder (ending in `/`) that has not been read yet. */
 type Entry = StoredObject | string;
 
-const MAX_BATCH = 256;
-/** Smaller batches are not worth a message to a thread. */
-const MIN_THREAD_BATCH = 8;
+const MAX_BATCH = 1024;
+/** A batch goes to the thread in parts, so that it reads one while the answer to another is processed. */
+const PART = 128;
+/** Smaller parts are not worth a message to a thread. */
+const MIN_THREAD_PART = 8;
 
 /** Lists objects in key order, depth first. Ignores names that are not valid keys. Rejects at links and devices. */
 export async function* listObjects(tree: FolderTree, prefix: string, startAfter = ''): AsyncGenerator<StoredObject> {
@@ -102,14 +104,20 @@ export async function* listObjects(tree: FolderTree, prefix: string, startAfter 
     if (info !== undefined) return { key: entry, size: info.size, modifiedAt: new Date(info.time) };
     return entry.endsWith('/') ? listFolder(entry) : statFile(tree, join(tree.root, entry), entry);
   };
+  const readPart = async (part: readonly Entry[]) => {
+    const keys = part.map((entry) => (typeof entry === 'string' ? entry : undefined));
+    const infos = part.length < MIN_THREAD_PART ? [] : await readCachedPathInfos(tree, keys);
+    return (await Promise.all(part.map((entry, n) => readEntry(entry, infos[n])))).flat();
+  };
   // The next entry is on top. A batch spans folders, because most of them hold only a file or two.
   const stack: Entry[] = (await listFolder(prefix.slice(0, prefix.lastIndexOf('/') + 1))).reverse();
   // Batches start with one entry and grow once an object is reached, because many callers need only the first.
   for (let size = 1; stack.length > 0; ) {
     const batch = stack.splice(-size).reverse();
-    const keys = batch.map((entry) => (typeof entry === 'string' ? entry : undefined));
-    const infos = batch.length < MIN_THREAD_BATCH ? [] : await readCachedPathInfos(tree, keys);
-    const found = (await Promise.all(batch.map((entry, n) => readEntry(entry, infos[n])))).flat();
+    const parts = Array.from({ length: Math.ceil(batch.length / PART) }, (_, n) =>
+      batch.slice(n * PART, (n + 1) * PART),
+    );
+    const found = (await Promise.all(parts.map(readPart))).flat();
     if (typeof found[0] !== 'string') size = Math.min(2 * size, MAX_BATCH);
     for (const entry of found.reverse()) if (entry !== undefined) stack.push(entry);
     for (let top = stack.at(-1); typeof top === 'object'; top = stack.at(-1)) {

@@ -4,6 +4,7 @@ import type { Clock } from '../../core/ports.ts';
 import { loadPinnedAndEndorsedKeys } from '../trust.ts';
 import { computeListingDigest, createCachedDocumentListing, type Listing } from './listing.ts';
 import { buildMemberCheckpoints } from './members-since.ts';
+import { withReadCache } from './read-cache.ts';
 import { type VerifyOptions, type VerifyReport, verifyVault } from './verify.ts';
 
 /** The verifier's own storage for its newest checkpoint. */
@@ -36,13 +37,12 @@ export async function verifyVaultUsingCheckpoints(
   { fewest, alwaysProved }: CheckpointThresholds = DEFAULT_BOUNDS,
 ): Promise<VerifyReport> {
   const at = checkpoints.clock.now();
-  const previous = await checkpoints.read();
-  const listing = await createCachedDocumentListing(options.vault);
+  const [listing, previous] = await Promise.all([createCachedDocumentListing(options.vault), checkpoints.read()]);
   if (previous !== undefined && (await isCheckpointUsable(previous, listing, options, checkpoints))) {
     const upTo = Date.parse(previous.listed.upTo);
     const isNew = new Set(listing.objects.filter((each) => each.modifiedAt.getTime() > upTo).map(({ key }) => key));
     const known = { log: previous, isNew: (key: string) => isNew.has(key) };
-    const report = await verifyVault({ ...options, vault: listing.vault, known });
+    const report = await verifyVault({ ...options, vault: withReadCache(listing.vault), known });
     if (report.status === 'proven' && report.network === previous.network)
       return addCheckpointNoteToReport(report, previous);
   }

@@ -94,12 +94,10 @@ export async function verifyLeases(
   sealedSlots: ReadonlySet<string>,
   isNew: (key: string) => boolean,
 ): Promise<Finding[]> {
-  const found: Finding[] = [];
   let before: { slot: string; n: number } | undefined;
   const keys = (await Array.fromAsync(vault.list('leases/'))).map(({ key }) => key);
-  const read = await mapConcurrent(keys, async (key) => {
+  const read = await mapConcurrent(keys.filter(isNew), async (key) => {
     const leaseFindings: Finding[] = [];
-    if (!isNew(key)) return leaseFindings;
     if (PROGRESS_RECORD_KEY_PATTERN.test(key))
       await readOrAddFinding(leaseFindings, key, () => readDocument(vault, key, SeenProgress));
     if (parseKeyNumber(key) === undefined) return leaseFindings;
@@ -108,8 +106,8 @@ export async function verifyLeases(
       leaseFindings.push(...(await verifySealedLeaseHasManifest(vault, key, lease.value.head, sealedSlots)));
     return leaseFindings;
   });
-  for (const [index, key] of keys.entries()) {
-    found.push(...(read[index] ?? []));
+  const found = read.flat();
+  for (const key of keys) {
     const n = parseKeyNumber(key);
     const slot = key.slice(0, key.lastIndexOf('/'));
     if (n === undefined) continue;
