@@ -5,7 +5,7 @@ import { KeyTaken, type Vault, type VaultJanitor } from '../core/vault.ts';
 import { readSmallObject } from '../vault/get-small.ts';
 import { UNFINISHED } from '../vault/keys.ts';
 import { ignoreOrTranslateDiskErrors } from './disk-errors.ts';
-import { createHashingWriter } from './folder-fill.ts';
+import { createDurableWriter, createHashingWriter } from './folder-fill.ts';
 import { listObjects, readObject, statObject } from './folder-read.ts';
 import {
   createFolderTree,
@@ -27,7 +27,7 @@ export function createTreeVault(tree: FolderTree): Vault {
   return {
     url: pathToFileURL(tree.root).href,
     putOnce: async (key, body) =>
-      (await writeObjectIfAbsent(tree, key, createHashingWriter(tree, toByteStream(body)))) !== undefined,
+      (await writeObjectIfAbsent(tree, key, createDurableWriter(tree, toByteStream(body)))) !== undefined,
     writeOnce: async (key, body, signal) => {
       const written = await writeObjectIfAbsent(tree, key, createHashingWriter(tree, body, signal));
       if (written === undefined) throw new KeyTaken(key);

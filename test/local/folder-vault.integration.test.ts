@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -51,6 +51,6 @@ describe('a listing that is long enough for a thread', () => {
   test('rejects at a link', async () => {
     symlinkSync('0-x', join(folder, 'a/999'));
     const listing = Array.fromAsync(createFolderVault(folder).list(''));
-    await expect(listing.finally(() => rm(join(folder, 'a/999')))).rejects.toThrow(/a\/999 is a symbolic link/);
+    await expect(listing.finally(() => rmSync(join(folder, 'a/999')))).rejects.toThrow(/a\/999 is a symbolic link/);
   });
 });
