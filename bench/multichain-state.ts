@@ -1,38 +1,51 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { randomFillSync } from 'node:crypto';
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
 import { ComponentName, Fence, NetworkName, NodeName, Slot } from '../src/core/names.ts';
+import type { Artifact } from '../src/core/sets/receipts.ts';
 import { storeChunks } from '../src/features/backup/capture/chunks.ts';
-import { createAgeEncryption, generateAgeIdentity } from '../src/io/age.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../src/io/age.ts';
 import { sha256 } from '../src/io/digest.ts';
+import { enlargeDiskThreadPool } from '../src/io/disk-threads.ts';
 import { createFolderVault } from '../src/local/folder-vault.ts';
 import { REQUIRED_ENTRIES, splitDataFolderIntoTarChunks } from '../src/protocols/multichain/state/files.ts';
 import { RECORD_PATH, STATE_CONTENT } from '../src/protocols/multichain/state/reading.ts';
+import { openDecodedArtifactStream } from '../src/vault/artifact.ts';
 import type { BenchResult } from './result.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
 
-/** To use another size: MEGABYTES=10240 node --run bench -- multichain-state. */
+/** To use another size: MEGABYTES=10240 ROUNDS=1 npm run bench -- multichain-state. */
 const MEGABYTES = Number(process.env['MEGABYTES'] ?? 512);
 /** The size at which a node starts a new block file. */
 const FILE_MEGABYTES = 128;
-const ROUNDS = 3;
+/** An odd count, so that the median is a measured value. */
+const ROUNDS = Number(process.env['ROUNDS'] ?? 7);
 const MIN_RATIO = 0.6;
 
 /** Measures storing a stopped node's data folder in a vault, encrypted and hashed, against `tar | zstd -1`. */
 export async function run(): Promise<BenchResult> {
+  enlargeDiskThreadPool(process.env);
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-bench-'));
   try {
     const data = join(folder, 'data');
     fillDataFolder(data);
-    const encryption = createAgeEncryption([(await generateAgeIdentity()).recipient]);
+    // Flush now, so that no measurement pays for these writes.
+    execFileSync('sync');
+    const { identity, recipient } = await generateAgeIdentity();
+    const encryption = createAgeEncryption([recipient]);
+    const openVault = () => createFolderVault(join(folder, 'vault'));
+    let artifact: Artifact | undefined;
+    let memory = 0;
     const kinds = {
       ours: async () => {
-        const vault = createFolderVault(join(folder, 'vault'));
         const pieces = await splitDataFolderIntoTarChunks(data, { path: RECORD_PATH, bytes: Buffer.from('{}') });
         const form = { name: '.tar', content: STATE_CONTENT, earlier: new Map(), recipients: sha256(Buffer.from('')) };
-        await storeChunks({ vault, encryption, clock: { now: () => new Date() }, env: {} }, order, pieces, form);
+        const ports = { vault: openVault(), encryption, clock: { now: () => new Date() }, env: {} };
+        artifact = await storeChunks(ports, order, pieces, form);
       },
       peer: async () => {
         const command = 'tar -cf - -C "$1" . | zstd -q -1 -o "$2"';
@@ -41,13 +54,16 @@ export async function run(): Promise<BenchResult> {
         });
       },
     };
-    const seconds = await measureInterleaved(ROUNDS, ['ours', 'peer'], async (kind) => {
+    const seconds = await measureInterleaved(ROUNDS, ['ours', 'peer'], async (kind, round) => {
       const elapsed = await measureSeconds(kinds[kind]);
+      if (kind === 'ours' && round === ROUNDS - 1 && artifact !== undefined) {
+        // Read first, so that neither reading back nor the mock replica is counted.
+        memory = Math.round(process.resourceUsage().maxRSS / 1024);
+        await assertSameAsFolder(openDecodedArtifactStream(openVault(), artifact, createAgeDecryption(identity)), data);
+      }
       rmSync(join(folder, kind === 'ours' ? 'vault' : 'peer'), { recursive: true });
       return elapsed;
     });
-    // Read peak memory before the mock replica is loaded, so that its memory is not counted.
-    const memory = Math.round(process.resourceUsage().maxRSS / 1024);
     console.error(`this process was ${memory} MB at most; ${await measureReplicaDowntime()}`);
     const ours = MEGABYTES / computeMedian(seconds.ours);
     const peer = MEGABYTES / computeMedian(seconds.peer);
@@ -62,6 +78,13 @@ export async function run(): Promise<BenchResult> {
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
+}
+
+/** Lets `tar` compare the archive's block files with those in the folder. */
+async function assertSameAsFolder(archive: AsyncIterable<Uint8Array>, data: string): Promise<void> {
+  const tar = spawn('tar', ['--compare', '-f', '-', '-C', data, 'blocks'], { stdio: ['pipe', 'inherit', 'inherit'] });
+  const [[status]] = await Promise.all([once(tar, 'close'), pipeline(archive, tar.stdin)]);
+  if (status !== 0) throw new Error('the stored state differs from the folder');
 }
 
 /** Backs up a mock replica that stops and starts as a real process, and describes how long it was down. */

@@ -23,7 +23,7 @@ interface LargePipe {
 /** The compressor's thread waits for the main thread after each chunk. With 1 MiB, a dump takes a sixth longer. */
 const CHUNK_BYTES = 2 * 1024 * 1024;
 /** Number of chunks that may wait for the reader. */
-const MAX_QUEUED_CHUNKS = 2;
+const MAX_QUEUED_CHUNKS = 4;
 
 const openFile = promisify(open);
 
@@ -56,6 +56,12 @@ function tryEnlargePipeBuffer(pipeFd: number): Promise<void> {
   child.once('error', () => resolve()).once('close', () => resolve());
   return promise;
 }
+
+/** Tries `stdbuf` first, because it may be missing, or its library may not suit the program. */
+const BUFFER_OUTPUT = 'stdbuf -o256K "$1" --version </dev/null >/dev/null 2>&1 && exec stdbuf -o256K "$@"; exec "$@"';
+
+/** Makes a C program that knows `--version` write 256 KiB at a time instead of 4 KiB, where `stdbuf` can do that. */
+export const withLargeWrites = (argv: readonly string[]): string[] => ['/bin/sh', '-c', BUFFER_OUTPUT, 'sh', ...argv];
 
 /** Reuses its buffers. New ones would make garbage collection take as long as all other work. */
 function createChunkReader(readEndFd: number): Pick<LargePipe, 'chunks' | 'close'> {
