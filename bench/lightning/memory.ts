@@ -1,0 +1,119 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { CreateBucketCommand } from '@aws-sdk/client-s3';
+import { createS3Client } from '../../src/aws/s3/client.ts';
+import { generateAgeIdentity } from '../../src/io/age.ts';
+import {
+  LARGE_CHANGES,
+  MeasuredNode,
+  type MeasuredNodeOptions,
+  readMemory,
+} from '../../test/fakes/lightning/measured-node.ts';
+import { findVersitygw, startVersitygw } from '../../test/support/emulators/versitygw.ts';
+import type { BenchResult } from '../result.ts';
+import { computePercentile } from '../support/lightning.ts';
+
+const WRITES = 10_000;
+/** A vault takes milliseconds for each write. */
+const VAULT_WRITES = 500;
+const KILOBYTE_STATEMENT = `INSERT INTO invoices (text) VALUES ('${'5a'.repeat(440)}')`;
+
+const formatMegabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(0)} MB`;
+
+/**
+ * Measures the resident memory of the built plugin with its worker, and of their replica. Run `npm run build` first.
+ * The sum of two processes counts Node's own program twice, so the figure that counts each page once is beside it.
+ */
+export async function run(): Promise<BenchResult> {
+  const binary = findVersitygw();
+  if (binary === undefined) throw new Error('run scripts/install-versitygw.sh');
+  const s3 = await startVersitygw(binary);
+  const client = createS3Client(s3);
+  try {
+    await client.send(new CreateBucketCommand({ Bucket: 'nodes' }));
+    const { recipient } = await generateAgeIdentity();
+    const env = {
+      AWS_ACCESS_KEY_ID: s3.credentials.accessKeyId,
+      AWS_SECRET_ACCESS_KEY: s3.credentials.secretAccessKey,
+    };
+    const toVault = (url: string) => ({ replicaArgs: ['--vault', url, '--recipient', recipient], env });
+    const toBucket = (prefix: string) => toVault(`s3://nodes/${prefix}?region=${s3.region}&endpoint=${s3.endpoint}`);
+    const peaks = [
+      await measureSmallWrites('replica', WRITES, { replicaArgs: ['--compact-at', '3'] }),
+      await measureSmallWrites('folder vault', VAULT_WRITES, toVault('vault')),
+      await measureSmallWrites('S3 vault', VAULT_WRITES, toBucket('small')),
+    ];
+    for (const shape of ['one statement', 'small statements'] as const) {
+      for (const bytes of [20e6, 64e6]) await measureLargeChange('replica', shape, bytes, {});
+      await measureLargeChange('compacting replica', shape, 64e6, { replicaArgs: ['--compact-at', '3'] });
+    }
+    await measureLargeChange('folder vault', 'one statement', 64e6, toVault('vault'));
+    await measureLargeChange('S3 vault', 'one statement', 64e6, toBucket('large'));
+    const ours = Math.max(...peaks) / 1e6;
+    const empty = (await measureEmptyProcess()) / 1e6;
+    return {
+      name: 'lightning-memory',
+      unit: 'MB',
+      ours,
+      ratio: ours / (2 * empty),
+      peer: { name: 'two empty Node processes', value: 2 * empty },
+      limit: { name: 'one empty Node process', value: empty },
+    };
+  } finally {
+    client.destroy();
+    await s3.stop();
+  }
+}
+
+/** Resolves to the sum of the peaks of plugin and worker. */
+async function measureSmallWrites(name: string, writes: number, options: MeasuredNodeOptions): Promise<number> {
+  await using node = await MeasuredNode.start(options);
+  const idle = node.readPluginMemory();
+  const times: number[] = [];
+  for (let n = 0; n < writes; n += 1) {
+    const start = performance.now();
+    await node.change([KILOBYTE_STATEMENT]);
+    times.push(performance.now() - start);
+  }
+  const { resident, peak, distinct } = node.readPluginMemory();
+  console.log(
+    `${name}: plugin and worker ${formatMegabytes(idle.resident)} idle, ${formatMegabytes(resident)} after ${writes} writes`,
+    `(${formatMegabytes(distinct)} with each page counted once), peak ${formatMegabytes(peak)};`,
+    `replica's peak ${formatMegabytes(node.readReplicaMemory().peak)}; median write ${computePercentile(times, 0.5).toFixed(2)} ms`,
+  );
+  return peak;
+}
+
+async function measureLargeChange(
+  name: string,
+  shape: keyof typeof LARGE_CHANGES,
+  bytes: number,
+  options: MeasuredNodeOptions,
+): Promise<void> {
+  await using node = await MeasuredNode.start(options);
+  const plugin = node.readPluginMemory();
+  const replica = node.readReplicaMemory();
+  const statements = LARGE_CHANGES[shape](bytes);
+  const start = performance.now();
+  await node.change(statements);
+  const seconds = (performance.now() - start) / 1000;
+
+  if (options.replicaArgs?.includes('--compact-at') === true) await node.waitForSnapshot();
+  const formatGrowth = (growth: number) => `${(growth / bytes).toFixed(1)} ×`;
+  const { peak, resident } = node.readPluginMemory();
+  console.log(
+    `${name}, ${formatMegabytes(bytes)} in ${shape}: plugin and worker grow by ${formatGrowth(peak - plugin.resident)}`,
+    `(${formatMegabytes(resident)} afterwards), the replica by ${formatGrowth(node.readReplicaMemory().peak - replica.resident)};`,
+    `${seconds.toFixed(1)} s`,
+  );
+}
+
+async function measureEmptyProcess(): Promise<number> {
+  const child = spawn(process.execPath, ['--eval', 'setTimeout(() => {}, 60_000)']);
+  await sleep(1000);
+  const { resident } = readMemory([child.pid ?? 0]);
+  child.kill();
+  await once(child, 'exit');
+  return resident;
+}
