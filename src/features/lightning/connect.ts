@@ -3,10 +3,10 @@ import { open, rm } from 'node:fs/promises';
 import { connect } from 'node:tls';
 import { OtherReplica, TargetAway } from './errors.ts';
 import { createSelfSignedTlsCredentials, getPeerPin } from './identity.ts';
-import type { NewestState, NodeReport, ReplicaStatus, Target, Write } from './ports.ts';
+import type { AnyWrite, NewestState, NodeReport, ReplicaStatus, Target } from './ports.ts';
 import { RequestChannel } from './request-channel.ts';
-import { packStatements } from './statements.ts';
-import { encodeFrame, encodeUint32, KIND, PROTOCOL } from './wire.ts';
+import { packWrite } from './statements.ts';
+import { encodeFrame, encodeFrameInSlices, encodeUint32, KIND, PROTOCOL } from './wire.ts';
 
 export interface ReplicaAddress {
   readonly host: string;
@@ -73,8 +73,8 @@ export async function connectReplica(options: ReplicaOptions): Promise<Replica> 
   return {
     ended: channel.ended,
     newest: async () => parseOptionalUint32(await channel.request(encodeFrame(KIND.newest), KIND.number)),
-    append: async ({ version, statements }: Write) => {
-      await channel.request(encodeFrame(KIND.append, encodeUint32(version), packStatements(statements)), KIND.done);
+    append: async (write: AnyWrite) => {
+      await channel.request(encodeFrameInSlices(KIND.append, encodeUint32(write.version), packWrite(write)), KIND.done);
     },
     status: async () => parseJsonBody(await channel.request(encodeFrame(KIND.status), KIND.document)),
     report: (report) => sendNodeReportIfSupported(channel, report),

@@ -28,7 +28,9 @@ const INSERTS_NODE_ID = /^\s*INSERT INTO vars\b[^']*'node_id'[^']*x'([0-9a-f]+)'
 /** Returns the node id that these packed statements insert into a new database, or undefined for any other write. */
 export function findInsertedNodeId(packedStatements: Buffer): string | undefined {
   if (!packedStatements.includes("'node_id'")) return undefined;
-  return unpackStatements(packedStatements)
-    .map((statement) => INSERTS_NODE_ID.exec(statement)?.[1]?.toLowerCase())
-    .find((id) => id !== undefined);
+  for (const statement of unpackStatements(packedStatements)) {
+    const id = INSERTS_NODE_ID.exec(statement)?.[1];
+    if (id !== undefined) return id.toLowerCase();
+  }
+  return undefined;
 }

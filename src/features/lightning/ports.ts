@@ -8,6 +8,15 @@ export interface Write {
   readonly statements: readonly string[];
 }
 
+/** A write as it is sent and stored. A large one exists only in this form, because strings take more memory. */
+export interface PackedWrite {
+  readonly version: number;
+  /** As `packStatements` encodes them. Valid only until the write is stored. */
+  readonly packed: Buffer;
+}
+
+export type AnyWrite = Write | PackedWrite;
+
 /** Where writes are stored: a replica, a local journal, a vault. */
 export interface Target {
   /** The version of the newest write that it holds. Undefined if it holds none. */
@@ -16,7 +25,7 @@ export interface Target {
    * Resolves when the write is on stable storage. Repeating a write changes nothing. Rejects with `WriteRefused` if it
    * must never be accepted, such as an older version, and with `TargetAway` if it may be accepted later.
    */
-  append(write: Write): Promise<void>;
+  append(write: AnyWrite): Promise<void>;
   close(): Promise<void>;
 }
 

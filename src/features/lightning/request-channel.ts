@@ -18,6 +18,8 @@ export class RequestChannel {
   readonly #name: string;
   readonly #frames = new FrameDecoder();
   readonly #pending: PendingRequest[] = [];
+  /** What the socket has not been given yet: TLS would keep an encrypted copy of all of it. */
+  readonly #unsent: Buffer[] = [];
   #closeError: TargetAway | undefined;
 
   /** `name` is used in messages. A replica that is silent for `timeoutMs` counts as unreachable. */
@@ -34,6 +36,7 @@ export class RequestChannel {
     this.ended = new Promise((resolve) => socket.once('close', () => resolve()));
     socket
       .on('data', (chunk: Buffer) => this.#onData(chunk))
+      .on('drain', () => this.#send([]))
       .on('error', (error) => this.destroyAndRejectPending(`cannot be reached: ${getErrorMessage(error)}`))
       .on('timeout', () => {
         if (this.#pending.length > 0 || socket.connecting)
@@ -43,11 +46,11 @@ export class RequestChannel {
   }
 
   /** Sends a request and resolves to the body of the response, which must be of the given `kind`. */
-  request(request: Buffer, expectedResponseKind: number): Promise<Buffer> {
+  request(request: Buffer | readonly Buffer[], expectedResponseKind: number): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       if (this.#closeError !== undefined) return reject(this.#closeError);
       this.#pending.push({ kind: expectedResponseKind, resolve, reject });
-      this.#socket.write(request);
+      this.#send(Buffer.isBuffer(request) ? [request] : request);
     });
   }
 
@@ -65,6 +68,12 @@ export class RequestChannel {
     await this.ended;
   }
 
+  #send(slices: readonly Buffer[]): void {
+    this.#unsent.push(...slices);
+    while (this.#unsent.length > 0 && this.#socket.writable && !this.#socket.writableNeedDrain)
+      this.#socket.write(this.#unsent.shift() as Buffer);
+  }
+
   #onData(chunk: Buffer): void {
     try {
       for (const frame of this.#frames.decode(chunk)) this.#onFrame(frame);
@@ -76,7 +85,7 @@ export class RequestChannel {
   #onFrame({ kind, body }: Frame): void {
     if (kind === KIND.wait) return;
     if (kind === KIND.ping) {
-      this.#socket.write(encodeFrame(KIND.pong));
+      this.#send([encodeFrame(KIND.pong)]);
       return;
     }
     const request = this.#pending.shift();

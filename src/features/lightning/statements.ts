@@ -1,3 +1,5 @@
+import type { AnyWrite } from './ports.ts';
+
 /**
  * Encodes a write's statements with a length prefix each, so that no SQL text can be mistaken for a separator. They are
  * sent, stored and hashed in this form.
@@ -14,20 +16,24 @@ export function packStatements(statements: readonly string[]): Buffer {
   return packed;
 }
 
-/** Throws a `RangeError` if the bytes end too early. */
-export function unpackStatements(packed: Buffer): string[] {
-  const statements: string[] = [];
+export const packWrite = (write: AnyWrite): Buffer =>
+  'packed' in write ? write.packed : packStatements(write.statements);
+
+/** Yields one statement at a time, as there can be millions. Throws a `RangeError` if the bytes end too early. */
+export function* unpackStatements(packed: Buffer): Generator<string> {
   for (let at = 0; at < packed.length; ) {
     const start = at + 4;
     at = start + packed.readUInt32BE(at);
     if (at > packed.length) throw new RangeError('the last statement is cut off');
-    statements.push(packed.toString('utf8', start, at));
+    yield packed.toString('utf8', start, at);
   }
-  return statements;
 }
 
 /** Whether all statements are PRAGMAs, which change a connection's settings but not the database. */
 export function areAllStatementsPragmas(packed: Buffer): boolean {
   const isPragma = (statement: string) => /^\s*PRAGMA\b/i.test(statement);
-  return isPragma(packed.toString('latin1', 4, 64)) && unpackStatements(packed).every(isPragma);
+  if (!isPragma(packed.toString('latin1', 4, 64))) return false;
+  let areAll = true;
+  for (const statement of unpackStatements(packed)) areAll &&= isPragma(statement);
+  return areAll;
 }

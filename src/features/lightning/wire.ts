@@ -1,3 +1,5 @@
+import { detachChunkBuffer } from '../../io/chunks.ts';
+
 /**
  * Version of the protocol between plugin and replica: frames of a length, a kind and a body, over TLS. The replica
  * answers each of the plugin's frames in order. Numbers are big-endian.
@@ -8,6 +10,7 @@ export const PROTOCOL = 1;
 const FRAME_HEADER_BYTES = 5;
 /** The largest write seen from a real node was 2 MB. */
 export const MAX_FRAME_BYTES = 256 * 1024 * 1024;
+const SLICE_BYTES = 64 * 1024;
 
 /** The kinds of frames. The comments describe their bodies. */
 export const KIND = {
@@ -55,13 +58,25 @@ export interface Frame {
   readonly body: Buffer;
 }
 
-export function encodeFrame(kind: number, ...parts: readonly Buffer[]): Buffer {
+export const encodeFrame = (kind: number, ...parts: readonly Buffer[]): Buffer =>
+  Buffer.concat([encodeFrameHeader(kind, parts), ...parts]);
+
+/** Encodes a frame without copying a large body, in slices that are each worth one write to a socket. */
+export function encodeFrameInSlices(kind: number, ...parts: readonly Buffer[]): Buffer[] {
+  if (parts.every(({ length }) => length <= SLICE_BYTES)) return [encodeFrame(kind, ...parts)];
+  const slices = [encodeFrameHeader(kind, parts)];
+  for (const part of parts)
+    for (let at = 0; at < part.length; at += SLICE_BYTES) slices.push(part.subarray(at, at + SLICE_BYTES));
+  return slices;
+}
+
+function encodeFrameHeader(kind: number, parts: readonly Buffer[]): Buffer {
   const header = Buffer.allocUnsafe(FRAME_HEADER_BYTES);
   let length = 1;
   for (const part of parts) length += part.length;
   header.writeUInt32BE(length);
   header[4] = kind;
-  return parts.length === 0 ? header : Buffer.concat([header, ...parts]);
+  return header;
 }
 
 export function encodeUint32(value: number): Buffer {
@@ -73,34 +88,44 @@ export function encodeUint32(value: number): Buffer {
 /** Reassembles frames from the chunks that a socket delivers. */
 export class FrameDecoder {
   readonly #getMaxBytes: () => number;
-  #chunks: Buffer[] = [];
-  #size = 0;
+  /** The first bytes of a header. */
+  #rest: Buffer = Buffer.alloc(0);
+  /** The kind and body of a frame that has not arrived completely, and how much of them has. */
+  #partial: { readonly bytes: Buffer; size: number } | undefined;
 
   /** `getMaxBytes` gives the current frame size limit, which is lower before the client has authenticated. */
   constructor(getMaxBytes: () => number = () => MAX_FRAME_BYTES) {
     this.#getMaxBytes = getMaxBytes;
   }
 
-  /** Throws a `RangeError` if a frame is too large or empty, which means that the peer speaks another protocol. */
+  /**
+   * Throws a `RangeError` if a frame is too large or empty, which means that the peer speaks another protocol. Frees
+   * each chunk from the middle of a frame.
+   */
   *decode(chunk: Buffer): Generator<Frame> {
-    this.#chunks.push(chunk);
-    this.#size += chunk.length;
-    while (this.#size >= FRAME_HEADER_BYTES) {
-      if ((this.#chunks[0]?.length ?? 0) < FRAME_HEADER_BYTES) this.#mergeBufferedChunks();
-      const length = this.#chunks[0]?.readUInt32BE() ?? 0;
-      if (length === 0 || length > this.#getMaxBytes()) throw new RangeError(`a frame of ${length} bytes`);
-      if (this.#size < 4 + length) return;
-      const all = this.#mergeBufferedChunks();
-      this.#chunks = all.length === 4 + length ? [] : [all.subarray(4 + length)];
-      this.#size -= 4 + length;
-      yield { kind: all[4] ?? 0, body: all.subarray(FRAME_HEADER_BYTES, 4 + length) };
+    let rest = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
+    const partial = this.#partial;
+    if (partial !== undefined) {
+      const copied = chunk.copy(partial.bytes, partial.size);
+      partial.size += copied;
+      if (partial.size < partial.bytes.length) return detachChunkBuffer(chunk);
+      this.#partial = undefined;
+      rest = chunk.subarray(copied);
+      yield toFrame(partial.bytes);
     }
-  }
-
-  #mergeBufferedChunks(): Buffer {
-    const all =
-      this.#chunks.length === 1 && this.#chunks[0] !== undefined ? this.#chunks[0] : Buffer.concat(this.#chunks);
-    this.#chunks = [all];
-    return all;
+    while (rest.length >= FRAME_HEADER_BYTES) {
+      const length = rest.readUInt32BE();
+      if (length === 0 || length > this.#getMaxBytes()) throw new RangeError(`a frame of ${length} bytes`);
+      const arrived = rest.subarray(4, 4 + length);
+      rest = rest.subarray(4 + length);
+      if (arrived.length === length) yield toFrame(arrived);
+      else {
+        const bytes = Buffer.allocUnsafe(length);
+        this.#partial = { bytes, size: arrived.copy(bytes) };
+      }
+    }
+    this.#rest = rest;
   }
 }
+
+const toFrame = (kindAndBody: Buffer): Frame => ({ kind: kindAndBody[0] ?? 0, body: kindAndBody.subarray(1) });

@@ -28,7 +28,7 @@ import type { Connection } from '../../../src/features/lightning/plugin/persiste
 import { getSpoolFolder, readSpoolSummary } from '../../../src/features/lightning/plugin/spool.ts';
 import { Spooling, type SpoolReplica } from '../../../src/features/lightning/plugin/spooling.ts';
 import type { Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
-import type { NodeReport, Write } from '../../../src/features/lightning/ports.ts';
+import type { AnyWrite, NodeReport } from '../../../src/features/lightning/ports.ts';
 import type { ReplicaServer } from '../../../src/features/lightning/replica/server.ts';
 import type { RestoreSourceName } from '../../../src/features/lightning/restore/decide.ts';
 import { takeOverAndRestoreNewestDatabase } from '../../../src/features/lightning/restore/restore.ts';
@@ -437,7 +437,7 @@ export class FaultSimulation {
   ): Promise<Connection> {
     const replica = await this.#connect(lease);
     onKill(() => replica.close());
-    const append = async (write: Write): Promise<void> => {
+    const append = async (write: AnyWrite): Promise<void> => {
       if (this.#isCareless) return void replica.append(write).catch(() => {});
       await replica.append(write);
       if (this.#isSentTwice) await replica.append(write);
@@ -503,11 +503,11 @@ export class FaultSimulation {
     const [newest] = journals.sort((a, b) => (b.batches[0]?.epoch ?? 0) - (a.batches[0]?.epoch ?? 0));
     const epoch = newest?.batches[0]?.epoch;
     if (newest === undefined || epoch === undefined) return;
-    const position = newest.batches.reduce((sum, batch) => sum + encodeBatch(batch).length, 0);
+    const position = Buffer.concat(newest.batches.flatMap(encodeBatch)).length;
     const statements = packStatements(["INSERT INTO invoices (text) VALUES ('never answered')"]);
     const { bytes } = encodeRecord(RECORD.write, this.#alice.node.version + 1, statements);
     const entries = [{ file: relative(this.#replicaFolder, this.#newestLog()), position: 0, bytes }];
-    const torn = encodeBatch({ epoch, number: newest.batches.length, entries });
+    const torn = Buffer.concat(encodeBatch({ epoch, number: newest.batches.length, entries }));
     const fd = openSync(newest.file, 'r+');
     writeSync(fd, torn, 0, this.#random.below(bytes.length), position);
     closeSync(fd);

@@ -1,6 +1,7 @@
 import { TargetAway, WriteRefused } from '../../../src/features/lightning/errors.ts';
 import { classifyWrite, type LogHead } from '../../../src/features/lightning/log/decide.ts';
-import type { NodeReport, Target, Write } from '../../../src/features/lightning/ports.ts';
+import type { AnyWrite, NodeReport, Target, Write } from '../../../src/features/lightning/ports.ts';
+import { packWrite, unpackStatements } from '../../../src/features/lightning/statements.ts';
 
 /** Keeps writes in memory, by the rules of a replica. */
 export class MemoryTarget implements Target {
@@ -16,7 +17,8 @@ export class MemoryTarget implements Target {
     return this.writes.at(-1)?.version;
   }
 
-  async append(write: Write): Promise<void> {
+  async append(sent: AnyWrite): Promise<void> {
+    const write = { version: sent.version, statements: [...unpackStatements(packWrite(sent))] };
     const newest = await this.newest();
     const decision = classifyWrite(this.#state(), {
       version: write.version,

@@ -1,4 +1,5 @@
-import { hash } from 'node:crypto';
+import { createHash, hash } from 'node:crypto';
+import { sumLengths } from './write-all.ts';
 
 /** Bytes to write at a position in a log file. */
 export interface JournalEntry {
@@ -19,6 +20,7 @@ export interface Batch {
 
 /** Batches start at page boundaries, so a torn write cannot damage the previous batch. */
 const PAGE_BYTES = 4096;
+const EMPTY_PAGE = Buffer.alloc(PAGE_BYTES);
 
 /** Starts a batch. Next: SHA-256 of the rest (32 bytes); epoch, number, entries' length (4 bytes each); entries. */
 const MAGIC = Buffer.from('LHjn');
@@ -27,24 +29,25 @@ const HEADER_BYTES = DIGEST_END + 12;
 /** Entry header: length of the file name (2 bytes), position (6), length (4). The name and the bytes follow. */
 const ENTRY_HEADER_BYTES = 12;
 
-export function encodeBatch({ epoch, number, entries }: Batch): Buffer {
-  let end = HEADER_BYTES;
-  for (const { file, bytes } of entries) end += ENTRY_HEADER_BYTES + Buffer.byteLength(file) + bytes.length;
-  const batch = Buffer.allocUnsafe(Math.ceil(end / PAGE_BYTES) * PAGE_BYTES).fill(0, end);
-  MAGIC.copy(batch);
-  batch.writeUInt32BE(epoch, DIGEST_END);
-  batch.writeUInt32BE(number, DIGEST_END + 4);
-  batch.writeUInt32BE(end - HEADER_BYTES, DIGEST_END + 8);
-  let at = HEADER_BYTES;
-  for (const { file, position, bytes } of entries) {
-    const name = batch.write(file, at + ENTRY_HEADER_BYTES);
-    batch.writeUInt16BE(name, at);
-    batch.writeUIntBE(position, at + 2, 6);
-    batch.writeUInt32BE(bytes.length, at + 8);
-    at += ENTRY_HEADER_BYTES + name + bytes.copy(batch, at + ENTRY_HEADER_BYTES + name);
-  }
-  batch.write(hash('sha256', batch.subarray(DIGEST_END, end), 'hex'), MAGIC.length, 'hex');
-  return batch;
+/** Returns the batch in parts, among them the entries' own bytes, which can be too large to copy. */
+export function encodeBatch({ epoch, number, entries }: Batch): Buffer[] {
+  const parts = entries.flatMap(({ file, position, bytes }) => {
+    const head = Buffer.allocUnsafe(ENTRY_HEADER_BYTES + Buffer.byteLength(file));
+    head.writeUInt16BE(head.write(file, ENTRY_HEADER_BYTES));
+    head.writeUIntBE(position, 2, 6);
+    head.writeUInt32BE(bytes.length, 8);
+    return [head, bytes];
+  });
+  const length = sumLengths(parts);
+  const header = Buffer.allocUnsafe(HEADER_BYTES);
+  MAGIC.copy(header);
+  header.writeUInt32BE(epoch, DIGEST_END);
+  header.writeUInt32BE(number, DIGEST_END + 4);
+  header.writeUInt32BE(length, DIGEST_END + 8);
+  const digest = createHash('sha256').update(header.subarray(DIGEST_END));
+  for (const part of parts) digest.update(part);
+  header.write(digest.digest('hex'), MAGIC.length, 'hex');
+  return [header, ...parts, EMPTY_PAGE.subarray((HEADER_BYTES + length) % PAGE_BYTES || PAGE_BYTES)];
 }
 
 export interface BatchesOfFile {

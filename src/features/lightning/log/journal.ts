@@ -8,7 +8,6 @@ import {
   openSync,
   readFileSync,
   renameSync,
-  write,
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
@@ -18,8 +17,8 @@ import { syncFolderSync } from '../../../io/system/replace-file.ts';
 import { TargetAway } from '../errors.ts';
 import { decodeConsecutiveBatches, encodeBatch, type JournalEntry } from './batch.ts';
 import { markAllNodeLogsDistrusted } from './distrust.ts';
+import { sumLengths, writeAllAt } from './write-all.ts';
 
-const writeAsync = promisify(write);
 const syncData = promisify(fdatasync);
 
 /** Size of each of the two journal files. */
@@ -116,17 +115,16 @@ export class Journal {
 
   async #writeAndSyncBatch(entries: readonly PendingEntry[]): Promise<void> {
     let batch = encodeBatch({ epoch: this.#epoch, number: this.#number, entries });
-    if (this.#position > 0 && this.#position + batch.length > this.#size && !this.#hasFailed) {
+    const size = sumLengths(batch);
+    if (this.#position > 0 && this.#position + size > this.#size && !this.#hasFailed) {
       await this.#switchFile();
       batch = encodeBatch({ epoch: this.#epoch, number: this.#number, entries });
     }
     const file = this.#files[this.#epoch % 2] ?? -1;
-    for (let written = 0; written < batch.length; )
-      written += (await writeAsync(file, batch, written, batch.length - written, this.#position + written))
-        .bytesWritten;
+    await writeAllAt(file, batch, this.#position);
     await syncData(file);
     this.#number += 1;
-    this.#position += batch.length;
+    this.#position += size;
     for (const { log } of entries) this.#touched.add(log);
   }
 

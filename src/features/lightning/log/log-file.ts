@@ -1,8 +1,8 @@
-import { close, fdatasync, write } from 'node:fs';
+import { close, fdatasync } from 'node:fs';
 import { promisify } from 'node:util';
 import type { JournaledLog } from './journal.ts';
+import { sumLengths, writeAllAt } from './write-all.ts';
 
-const writeAsync = promisify(write);
 const syncData = promisify(fdatasync);
 const closeFile = promisify(close);
 
@@ -18,7 +18,7 @@ export class LogFile implements JournaledLog {
   /** Called when everything up to this position is in the file. */
   readonly #onWritten: (position: number) => void;
   #written: number;
-  #chunks: Buffer[] = [];
+  readonly #chunks: Buffer[] = [];
   #size = 0;
   #timer: NodeJS.Timeout | undefined;
   #queue: Promise<void> = Promise.resolve();
@@ -73,15 +73,13 @@ export class LogFile implements JournaledLog {
   async #writeBufferedChunks(): Promise<void> {
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    const bytes = Buffer.concat(this.#chunks);
-    if (bytes.length === 0) return;
-    this.#chunks = [bytes];
-    for (let written = 0; written < bytes.length; )
-      written += (await writeAsync(this.#fd, bytes, written, bytes.length - written, this.#written + written))
-        .bytesWritten;
-    this.#chunks.shift();
-    this.#size -= bytes.length;
-    this.#written += bytes.length;
+    const chunks = [...this.#chunks];
+    if (chunks.length === 0) return;
+    await writeAllAt(this.#fd, chunks, this.#written);
+    const size = sumLengths(chunks);
+    this.#chunks.splice(0, chunks.length);
+    this.#size -= size;
+    this.#written += size;
     this.#onWritten(this.#written);
   }
 

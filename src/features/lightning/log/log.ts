@@ -14,7 +14,7 @@ import { getLogPath, listFilesBeforeNewestSnapshot, listNewestSnapshotAndLogs } 
 import type { Journal } from './journal.ts';
 import { LogFile } from './log-file.ts';
 import { type LogEnd, readRecordsUntilIncomplete } from './read.ts';
-import { encodeRecord, RECORD } from './record.ts';
+import { encodeRecord, type LogRecord, RECORD } from './record.ts';
 import { LogState } from './state.ts';
 
 const openAsync = promisify(open);
@@ -83,17 +83,18 @@ export class WriteLog {
     return this.#file.end;
   }
 
-  /** Resolves when the write is on stable storage. Rejects as `Target.append` does. */
-  append(version: number, packedStatements: Buffer): Promise<void> {
+  /** Resolves to the write's record when it is on stable storage. Rejects as `Target.append` does. */
+  append(version: number, packedStatements: Buffer): Promise<LogRecord> {
     return this.#enqueue(async () => {
       const isPragmaOnly = areAllStatementsPragmas(packedStatements);
       const record = encodeRecord(isPragmaOnly ? RECORD.pragmas : RECORD.write, version, packedStatements);
       const decision = classifyWrite(this.#state.newest, { version, digest: record.digest, isPragmaOnly });
-      if (decision === 'repeat') return;
+      if (decision === 'repeat') return record;
       if (decision === 'older') throw createOlderDatabaseError(version, this.newest);
       if (decision === 'gap') throw createMissingVersionsError(version, this.newest);
       await this.#appendThroughJournal(record.bytes);
       this.#state.tryAddRecord(record);
+      return record;
     });
   }
 

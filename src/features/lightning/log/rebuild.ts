@@ -1,12 +1,13 @@
 import { closeSync, fsyncSync, openSync, rmSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { getErrorMessage } from '../../../core/errors.ts';
+import { unpackStatements } from '../statements.ts';
 import { dropReplacedWrites } from './current.ts';
 import { LogDamaged } from './errors.ts';
 import { getLogPath, getSnapshotPath, type LogFiles } from './files.ts';
 import { copyFileWithPeriodicSync, withPeriodicSync } from './in-steps.ts';
 import { readRecordsUntilIncomplete } from './read.ts';
-import { decodeStatements, type LogRecord, RECORD } from './record.ts';
+import { getPackedStatements, type LogRecord, RECORD } from './record.ts';
 
 export interface RebuildRequest {
   readonly folder: string;
@@ -71,7 +72,7 @@ export function replayRecords(databaseFile: string, records: Iterable<LogRecord>
     const applyRecord = (record: LogRecord) => {
       const isWrite = record.kind === RECORD.write;
       beginOrCommitTransaction(isWrite);
-      for (const statement of decodeStatements(record)) database.exec(statement);
+      for (const statement of unpackStatements(getPackedStatements(record))) database.exec(statement);
       if (isWrite) assertOneRowChanged(changes.get()?.['count']);
     };
     const withErrorsAsLogDamaged = (task: () => void) => {

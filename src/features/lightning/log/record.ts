@@ -50,5 +50,6 @@ export function decodeRecord(bytes: Buffer): LogRecord | undefined {
   return { kind: bytes[DIGEST_END + 8] ?? 0, version: bytes.readUInt32BE(DIGEST_END + 4), digest, bytes };
 }
 
-export const decodeStatements = ({ bytes }: LogRecord): string[] =>
-  unpackStatements(bytes.subarray(RECORD_HEADER_BYTES));
+export const getPackedStatements = ({ bytes }: LogRecord): Buffer => bytes.subarray(RECORD_HEADER_BYTES);
+
+export const decodeStatements = (record: LogRecord): string[] => [...unpackStatements(getPackedStatements(record))];

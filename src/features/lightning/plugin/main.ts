@@ -7,10 +7,10 @@ import { superviseWorker, type Worker } from './supervisor.ts';
 const WORKER = 'worker';
 /** Second argument for a restarted worker whose predecessor already had a write acknowledged. */
 const WRITE_ACCEPTED_ARG = 'compared';
-
 /**
  * The plugin's entry point. lightningd starts it in its network folder and talks to it over stdin and stdout. The work
- * is done in a child process, which can fail without stopping lightningd. Resolves to the exit code.
+ * is done in a child process, which can fail without stopping lightningd. A thread would be smaller, but a native crash
+ * or a kill for lack of memory would end the plugin with it. Resolves to the exit code.
  */
 export async function main([role, state]: readonly string[]): Promise<number> {
   if (role === WORKER) {

@@ -1,5 +1,5 @@
 import { LedgerholdError } from '../../../core/errors.ts';
-import type { NodeReport, Target, Write } from '../ports.ts';
+import type { AnyWrite, NodeReport, Target } from '../ports.ts';
 
 export interface Connection extends Target {
   /** Resolves when either side has closed the connection. */
@@ -34,7 +34,7 @@ export class PersistentConnection {
   }
 
   /** Rejects as `Target.append` does. After a failure the next call uses a new connection. */
-  async append(write: Write): Promise<void> {
+  async append(write: AnyWrite): Promise<void> {
     const connection = this.#connection ?? (await this.#connectWithAutoReconnect());
     try {
       await connection.append(write);

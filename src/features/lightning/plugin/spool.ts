@@ -30,8 +30,8 @@ import {
   readRecordLength,
 } from '../log/record.ts';
 import { LogState } from '../log/state.ts';
-import type { Write } from '../ports.ts';
-import { areAllStatementsPragmas, packStatements } from '../statements.ts';
+import type { AnyWrite } from '../ports.ts';
+import { areAllStatementsPragmas, packWrite } from '../statements.ts';
 
 /** In lightningd's network folder; may be a symlink to another disk. Has one subfolder per node, like a replica. */
 export const SPOOLS_FOLDER = 'ledgerhold-spool';
@@ -145,8 +145,9 @@ export class Spool {
    * Stores a change if the spool then has at most `maxBytes`. Throws `TargetAway` if there is no room, and
    * `WriteRefused` if the change does not follow the newest one.
    */
-  add({ version, statements }: Write, maxBytes: number): void {
-    const packed = packStatements(statements);
+  add(write: AnyWrite, maxBytes: number): void {
+    const { version } = write;
+    const packed = packWrite(write);
     const isPragmaOnly = areAllStatementsPragmas(packed);
     const record = encodeRecord(isPragmaOnly ? RECORD.pragmas : RECORD.write, version, packed);
     const state = this.#state ?? createStateBeforeRecord(record);

@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import type { Replica } from '../connect.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
 import { getVersionDelta } from '../log/decide.ts';
-import { decodeStatements, type LogRecord, RECORD } from '../log/record.ts';
-import type { Write } from '../ports.ts';
+import { getPackedStatements, type LogRecord, RECORD } from '../log/record.ts';
+import type { AnyWrite } from '../ports.ts';
 import type { Connection } from './persistent-connection.ts';
 import { Spool, type SpoolInfo } from './spool.ts';
 
@@ -70,7 +70,7 @@ export class Spooling {
   }
 
   /** Adds a write to the spool, and throws the spool's errors. Call only while `spoolAfterMs` is finite. */
-  add(write: Write): void {
+  add(write: AnyWrite): void {
     const { policy } = this.#currentConfig ?? {};
     if (this.#spool === undefined || policy === undefined) throw new TypeError('this node has no spool');
     this.#spool.add(write, policy.maxBytes);
@@ -140,7 +140,7 @@ export async function sendRecordsMissingFromReplica(
       throw new TargetAway(failure ?? 'the replica is older than this plugin', 'Look at its log, and update it.');
     // PRAGMAs at the committed version are resent, because they apply to the writes after them.
     const isKnown = getVersionDelta(committed, record.version) < (record.kind === RECORD.write ? 1 : 0);
-    if (!isKnown) await replica.append({ version: record.version, statements: decodeStatements(record) });
+    if (!isKnown) await replica.append({ version: record.version, packed: getPackedStatements(record) });
   }
   await replica.report({ isDraining: false });
 }

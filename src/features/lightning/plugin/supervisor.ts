@@ -2,13 +2,16 @@ import type { Readable, Writable } from 'node:stream';
 import { getErrorMessage } from '../../../core/errors.ts';
 import { formatBytes } from '../../../core/format-bytes.ts';
 import { MAX_FRAME_BYTES } from '../wire.ts';
+import { freeGrownBytes } from './growing-buffer.ts';
 import {
   createMessageSplitter,
   type Message,
+  MessageTooLarge,
   parseMessage,
   serializeLogMessage,
   serializeMessage,
 } from './messages.ts';
+import { parseRequestWithoutStatements } from './parse-request.ts';
 
 /** A process that answers `db_write`. */
 export interface Worker {
@@ -127,7 +130,7 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
     if (id !== undefined) {
       const at = pending.findIndex((each) => each.id === id);
       if (at === -1) return;
-      pending.splice(at, 1);
+      for (const { request } of pending.splice(at, 1)) freeGrownBytes(request);
       failures = 0;
       isCompared = true;
     }
@@ -159,12 +162,7 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
   };
 
   const onLightningdRequest = (request: Buffer): void => {
-    // Checked before parsing: the request may exceed the maximum string length.
-    if (request.length > maxRequestBytes) {
-      sendToLightningd(serializeLogMessage('error', describeOversizedChange(request.length)));
-      return killWorkerAndFinish();
-    }
-    const { id, method, params } = parseMessage(request);
+    const { id, method, params } = parseRequestWithoutStatements(request);
     if (method === 'db_write') {
       version = (params as { readonly data_version?: unknown } | undefined)?.data_version;
       pending.push({ id, request });
@@ -183,14 +181,16 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
     }
   };
 
-  const splitMessages = createMessageSplitter();
+  const splitMessages = createMessageSplitter(maxRequestBytes);
   input.on('data', (chunk: Buffer) => {
     try {
       for (const message of splitMessages(chunk)) onLightningdRequest(message);
     } catch (error) {
-      sendToLightningd(
-        serializeLogMessage('error', `lightningd sent what this plugin cannot read: ${getErrorMessage(error)}`),
-      );
+      const problem =
+        error instanceof MessageTooLarge
+          ? describeOversizedChange(error.sizeBytes)
+          : `lightningd sent what this plugin cannot read: ${getErrorMessage(error)}`;
+      sendToLightningd(serializeLogMessage('error', problem));
       killWorkerAndFinish();
     }
   });

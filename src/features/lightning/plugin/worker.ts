@@ -1,13 +1,10 @@
+import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
 import { WriteRefused } from '../errors.ts';
-import type { Write } from '../ports.ts';
-import {
-  createMessageSplitter,
-  type Message,
-  parseMessage,
-  serializeLogMessage,
-  serializeMessage,
-} from './messages.ts';
+import type { AnyWrite } from '../ports.ts';
+import { freeGrownBytes } from './growing-buffer.ts';
+import { createMessageSplitter, serializeLogMessage, serializeMessage } from './messages.ts';
+import { parseRequestAndPackStatements } from './parse-request.ts';
 import { REPORT_STOP } from './supervisor.ts';
 import { formatErrorLine, WriteForwarder, type WriteForwarderPorts } from './write-forwarder.ts';
 
@@ -24,7 +21,9 @@ export async function serveDbWriteRequests({ input, output, ...ports }: WorkerOp
     log: (level, text) => void output.write(serializeLogMessage(level, text)),
   });
 
-  const handleRequest = async ({ id, method, params }: Message): Promise<void> => {
+  const handleRequest = async (request: Buffer): Promise<void> => {
+    const { id, method, params } = parseRequestAndPackStatements(request);
+    freeGrownBytes(request);
     if (method === REPORT_STOP) {
       // Not awaited: the next write must not wait for the stop report.
       void forwarder
@@ -33,7 +32,9 @@ export async function serveDbWriteRequests({ input, output, ...ports }: WorkerOp
       return;
     }
     try {
-      await forwarder.storeOnReplicaOrSpool(parseDbWriteParams(params));
+      const write = parseDbWriteParams(params);
+      await forwarder.storeOnReplicaOrSpool(write);
+      if ('packed' in write) freeGrownBytes(write.packed);
       output.write(serializeMessage({ id, result: { result: 'continue' } }));
     } catch (error) {
       output.write(serializeLogMessage('error', formatErrorLine(error)));
@@ -44,17 +45,19 @@ export async function serveDbWriteRequests({ input, output, ...ports }: WorkerOp
 
   const splitMessages = createMessageSplitter();
   let last = Promise.resolve();
-  for await (const chunk of input) {
-    for (const message of splitMessages(chunk as Buffer)) last = last.then(() => handleRequest(parseMessage(message)));
-  }
+  // `for await` would join the chunks that are waiting, and leave the originals to the garbage collector.
+  input.on('data', (chunk: Buffer) => {
+    for (const message of splitMessages(chunk)) last = last.then(() => handleRequest(message));
+  });
+  await once(input, 'end');
   // Not awaited: an unresponsive replica must not keep this process alive.
   void forwarder.close();
 }
 
 /** Throws `WriteRefused` for parameters that a lightningd with SQLite would not send. */
-function parseDbWriteParams(params: unknown): Write {
+function parseDbWriteParams(params: unknown): AnyWrite {
   const { data_version: version, writes } = (params ?? {}) as { data_version?: unknown; writes?: unknown };
-  if (typeof version !== 'number' || version !== version >>> 0 || !isStringArray(writes)) {
+  if (typeof version !== 'number' || version !== version >>> 0 || !(Buffer.isBuffer(writes) || isStringArray(writes))) {
     throw new WriteRefused('lightningd sends changes in a form that is not known here', 'Install a newer Ledgerhold.');
   }
   if (writes.length === 0) {
@@ -63,7 +66,7 @@ function parseDbWriteParams(params: unknown): Write {
       'Remove this plugin, and replicate that database synchronously.',
     );
   }
-  return { version, statements: writes };
+  return Buffer.isBuffer(writes) ? { version, packed: writes } : { version, statements: writes };
 }
 
 const isStringArray = (value: unknown): value is string[] =>

@@ -1,6 +1,6 @@
 import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
 import { formatBytes } from '../../../core/format-bytes.ts';
-import type { NodeReport, Write } from '../ports.ts';
+import type { AnyWrite, NodeReport } from '../ports.ts';
 import {
   type Connection,
   type ConnectionPorts,
@@ -49,7 +49,7 @@ export class WriteForwarder {
   }
 
   /** Resolves when the write is on stable storage, however long that takes. Rejects if it never can be. */
-  async storeOnReplicaOrSpool(write: Write): Promise<void> {
+  async storeOnReplicaOrSpool(write: AnyWrite): Promise<void> {
     const { spooling } = this.#ports;
     if (!this.#hasBegun) {
       this.#hasBegun = true;
@@ -82,7 +82,7 @@ export class WriteForwarder {
     return spooling === undefined || this.#refusal !== undefined ? Number.POSITIVE_INFINITY : spooling.spoolAfterMs;
   }
 
-  async #retryReplicaUntilStoredOrSpooled(write: Write): Promise<void> {
+  async #retryReplicaUntilStoredOrSpooled(write: AnyWrite): Promise<void> {
     const { log, pause, spooling } = this.#ports;
     let waited = 0;
     let reminded: number | undefined;
@@ -114,7 +114,7 @@ export class WriteForwarder {
   }
 
   /** Adds the write to the spool. Returns the error if the spool cannot accept it; the node then waits. */
-  #trySpoolWrite(write: Write): unknown {
+  #trySpoolWrite(write: AnyWrite): unknown {
     const { spooling, log } = this.#ports;
     if (spooling === undefined) return new TypeError('this node has no spool');
     try {

@@ -10,6 +10,7 @@ import { getLogPath, getSnapshotPath, listNewestSnapshotAndLogs, removeUnfinishe
 import { unlinkAndTruncateGradually } from '../log/in-steps.ts';
 import type { Journal } from '../log/journal.ts';
 import { WriteLog } from '../log/log.ts';
+import type { LogRecord } from '../log/record.ts';
 import { startNewLogFromDatabase } from '../log/reset.ts';
 import type { NewestState, NodeReport, ReplicaStatus } from '../ports.ts';
 import { areAllStatementsPragmas } from '../statements.ts';
@@ -90,7 +91,7 @@ export class ReplicatedNode {
   }
 
   /** Stores a change. `isSpooled`: the change comes from the node's spool, so its database is not outdated. */
-  async append(lease: number, version: number, packedStatements: Buffer, isSpooled = false): Promise<void> {
+  async append(lease: number, version: number, packedStatements: Buffer, isSpooled = false): Promise<LogRecord> {
     const start = performance.now();
     this.validateAndAdoptLease(lease);
     this.#stopMark.remove();
@@ -98,11 +99,12 @@ export class ReplicatedNode {
     const committed = areAllStatementsPragmas(packedStatements) ? version : (version - 1) >>> 0;
     await this.recordReachedVersion(committed);
     if (!isSpooled) this.#assertNotOlderThanReachedVersion(committed);
-    await this.#requireLog().append(version, packedStatements);
+    const record = await this.#requireLog().append(version, packedStatements);
     this.#owner = findInsertedNodeId(packedStatements) ?? this.#owner;
     this.#changed.touch();
     this.#timings.add(performance.now() - start);
     this.maintenance.compactIfLarge();
+    return record;
   }
 
   /** Rejects with `WriteRefused` for another node, or one that was restored elsewhere. `lease` is 0 for a reader. */

@@ -1,5 +1,6 @@
 import type { TLSSocket } from 'node:tls';
 import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
+import { detachChunkBuffer } from '../../../io/chunks.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
 import { getPeerPin } from '../identity.ts';
 import type { NodeReport } from '../ports.ts';
@@ -16,6 +17,7 @@ const HEARTBEAT_INTERVAL_MS = 2_000;
 const HANDSHAKE_TIMEOUT_MS = 20_000;
 /** How long the current writer has to answer a ping when another writer connects. */
 const PING_TIMEOUT_MS = 3_000;
+const LARGE_WRITE_BYTES = 1024 * 1024;
 
 export interface SessionPorts {
   /** Returns the named node if the key with this pin is authorized for it. Throws `WriteRefused` otherwise. */
@@ -100,6 +102,8 @@ export class Session implements Writer {
     switch (kind) {
       case KIND.append:
         await this.#node.append(this.#lease, body.readUInt32BE(), body.subarray(4), this.#isDraining);
+        // The log has its own copy, and a large write starts a compaction, which needs the room.
+        if (body.length > LARGE_WRITE_BYTES) detachChunkBuffer(body);
         return DONE;
       case KIND.newest: {
         const { newest } = this.#node;

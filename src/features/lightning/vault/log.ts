@@ -1,4 +1,3 @@
-import { buffer } from 'node:stream/consumers';
 import { toInstant } from '../../../core/names.ts';
 import type { ByteFilter, Clock, Encryption, Signer } from '../../../core/ports.ts';
 import type { Vault } from '../../../core/vault.ts';
@@ -75,7 +74,7 @@ export async function buildNextEncryptedEntry(
     payload.length > SMALL_PAYLOAD_BYTES
       ? createCompressor('zstd')(toByteStream(payload))
       : toByteStream(compressZstdSync(payload));
-  const sealed = await buffer(encryption.filter({ node })(compressed));
+  const sealed = await joinChunks(encryption.filter({ node })(compressed));
   return encodeAndSignEntry(header, sealed, signer);
 }
 
@@ -90,8 +89,12 @@ export const putEntryIfAbsent = ({ vault }: Pick<LogLocation, 'vault'>, { header
 export async function decryptAndDecompressPayload({ header, payload }: Entry, decrypt: ByteFilter): Promise<Buffer> {
   const key = getLightningKey(header.node, header.n);
   const toDamageError = (cause: unknown) => new EntryDamaged(key, String(cause));
-  return await buffer(createDecompressor('zstd', toDamageError)(decrypt(toByteStream(payload))));
+  return await joinChunks(createDecompressor('zstd', toDamageError)(decrypt(toByteStream(payload))));
 }
+
+/** `buffer` of `node:stream/consumers` makes one more copy. */
+const joinChunks = async (chunks: AsyncIterable<Uint8Array>): Promise<Buffer> =>
+  Buffer.concat(await Array.fromAsync(chunks));
 
 async function* toByteStream(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   if (bytes.length > 0) yield bytes;

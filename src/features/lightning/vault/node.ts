@@ -6,12 +6,11 @@ import { WriteRefused } from '../errors.ts';
 import { getVersionDelta } from '../log/decide.ts';
 import { unlinkAndTruncateGradually } from '../log/in-steps.ts';
 import type { Journal } from '../log/journal.ts';
-import { encodeRecord, RECORD } from '../log/record.ts';
+import type { LogRecord } from '../log/record.ts';
 import type { ReplicaStatus } from '../ports.ts';
 import type { MaintenanceOptions } from '../replica/maintenance.ts';
 import { ReplicatedNode } from '../replica/node.ts';
 import { Timings } from '../replica/timings.ts';
-import { areAllStatementsPragmas } from '../statements.ts';
 import type { Link } from './entry.ts';
 import type { LogWriter } from './log.ts';
 import { shipWritesAndVerifyVault, type VaultMaintenanceOptions } from './maintain.ts';
@@ -55,19 +54,14 @@ export class VaultNode extends ReplicatedNode {
       .catch((error: unknown) => this.#options.warn(getErrorMessage(error)));
   }
 
-  override async append(lease: number, version: number, packedStatements: Buffer): Promise<void> {
+  override async append(lease: number, version: number, packedStatements: Buffer): Promise<LogRecord> {
     const start = performance.now();
     this.validateAndAdoptLease(lease);
     const writes = await this.openVaultWriteStream();
-    await super.append(lease, version, packedStatements);
-    await writes.store(
-      encodeRecord(
-        areAllStatementsPragmas(packedStatements) ? RECORD.pragmas : RECORD.write,
-        version,
-        packedStatements,
-      ),
-    );
+    const record = await super.append(lease, version, packedStatements);
+    await writes.store(record);
     this.#timings.add(performance.now() - start);
+    return record;
   }
 
   /** Also records the version in the vault: this machine may be lost before the next snapshot. */

@@ -10,7 +10,7 @@ const batch = (epoch: number, number: number, text = `${epoch}/${number}`) => {
   const entries = [{ file: 'node/1.log', position: 7, bytes: Buffer.from(text) }];
   return { epoch, number, entries };
 };
-const encoded = (...batches: readonly ReturnType<typeof batch>[]) => Buffer.concat(batches.map(encodeBatch));
+const encoded = (...batches: readonly ReturnType<typeof batch>[]) => Buffer.concat(batches.flatMap(encodeBatch));
 
 describe('the batches of a journal', () => {
   test('are read as they were written, and a torn one is none, at whichever byte', () => {

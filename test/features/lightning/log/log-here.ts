@@ -60,5 +60,6 @@ export class LogHere implements Disposable {
   }
 }
 
-export const add = (log: WriteLog, { version, statements }: Write): Promise<void> =>
-  log.append(version, packStatements(statements));
+export async function add(log: WriteLog, { version, statements }: Write): Promise<void> {
+  await log.append(version, packStatements(statements));
+}

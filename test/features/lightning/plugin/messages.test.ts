@@ -22,6 +22,13 @@ describe('messages', () => {
     );
   });
 
+  test('that are too large are an error at their end, which has their size', () => {
+    const split = createMessageSplitter(10);
+    expect(split(Buffer.from('{"a":"12"} {"a":"')).map(String)).toEqual(['{"a":"12"}']);
+    expect(split(Buffer.from('0123456789'))).toEqual([]);
+    expect(() => split(Buffer.from('"} '))).toThrow(expect.objectContaining({ sizeBytes: 18 }));
+  });
+
   test('with anything else between them are an error', () => {
     expect(() => createMessageSplitter()(Buffer.from('{} hello {}'))).toThrow('not JSON: hello {}');
   });

@@ -39,6 +39,8 @@ describe('the plugin, its worker and a replica', () => {
     await changed;
     expect(node.version).toBe(3);
     expect(node.strays).toBe(0);
+    using restored = new DatabaseSync(await guarded.restore());
+    expect(dumpDatabaseContents(restored)).toEqual(dumpDatabaseContents(node.database));
   });
 
   test('SIGKILL to the plugin within a change ends the node, too, without a commit', async () => {
@@ -97,7 +99,8 @@ describe('the plugin, its worker and a replica', () => {
     await using guarded = await GuardedNode.create({ afterSeconds: 1, megabytes: 1 });
     const { node } = await started(guarded);
     await guarded.killReplica();
-    await node.change([INVOICE]);
+    // Large enough to be parsed and sent in slices.
+    await node.change(Array.from({ length: 3000 }, () => INVOICE));
     process.kill(await pollUntilDefined(() => guarded.plugin.workerId(), 'a worker'), 'SIGKILL');
     await node.change([INVOICE]);
     const { plugin } = guarded;

@@ -1,0 +1,35 @@
+import { describe, expect, test } from '@jest/globals';
+import { LARGE_CHANGES, MeasuredNode } from '../../../fakes/lightning/measured-node.ts';
+import { INVOICE } from '../../../fakes/lightning/statements.ts';
+
+const CHANGE_BYTES = 30e6;
+
+describe('the memory of the built plugin and its worker', () => {
+  test('hardly grows with small changes', async () => {
+    await using node = await MeasuredNode.start();
+    const idle = node.readPluginMemory();
+    for (let n = 0; n < 500; n += 1) await node.change(Array.from({ length: 20 }, () => INVOICE));
+    const { peak, distinct } = node.readPluginMemory();
+    expect(peak - idle.resident).toBeLessThan(15e6);
+    expect(distinct).toBeLessThan(110e6);
+  });
+
+  test('grows by at most four times a large change, as the replica’s does, and shrinks again', async () => {
+    await using node = await MeasuredNode.start();
+    const plugin = node.readPluginMemory();
+    const replica = node.readReplicaMemory();
+    for (const buildStatements of Object.values(LARGE_CHANGES)) await node.change(buildStatements(CHANGE_BYTES));
+    const { peak, resident } = node.readPluginMemory();
+    expect((peak - plugin.resident) / CHANGE_BYTES).toBeLessThan(4);
+    expect((resident - plugin.resident) / CHANGE_BYTES).toBeLessThan(1);
+    expect((node.readReplicaMemory().peak - replica.resident) / CHANGE_BYTES).toBeLessThan(4);
+  });
+
+  test('grows by at most four times a large change that is spooled', async () => {
+    await using node = await MeasuredNode.start({ maySpool: true });
+    await node.killReplica();
+    const { resident } = node.readPluginMemory();
+    await node.change(LARGE_CHANGES['one statement'](CHANGE_BYTES));
+    expect((node.readPluginMemory().peak - resident) / CHANGE_BYTES).toBeLessThan(4);
+  });
+});

@@ -1,0 +1,63 @@
+import { describe, expect, test } from '@jest/globals';
+import fc from 'fast-check';
+import { parseMessage } from '../../../../src/features/lightning/plugin/messages.ts';
+import {
+  parseRequestAndPackStatements,
+  parseRequestWithoutStatements,
+} from '../../../../src/features/lightning/plugin/parse-request.ts';
+import { packStatements } from '../../../../src/features/lightning/statements.ts';
+
+/** What a JSON string can contain, as bytes in Latin-1: escapes, UTF-8, halves of surrogate pairs, and invalid UTF-8. */
+const CHARACTERS = ['a', ']', ',', '\\"', '\\\\', '\\n', '\\u00e9', '\\ud83c\\udf0a', '\\uD83C', '\\uDF0A'].concat(
+  ['é', '€', '\u{1f30a}'].map((each) => Buffer.from(each).toString('latin1')),
+  ['\xff', '\xe2\x82', '\x80'],
+);
+const LONG = `"${'x'.repeat(100_000)}"`;
+
+const buildRequest = (params: string): Buffer =>
+  Buffer.from(`{"id":7,"method":"db_write","params":{${params}}}`, 'latin1');
+const getWrites = ({ params }: { readonly params?: unknown }) => (params as { readonly writes: unknown }).writes;
+
+describe('a large request', () => {
+  test('gives the same bytes as when it is parsed whole, wherever its slices end', () => {
+    const pattern = fc.array(fc.constantFrom(...CHARACTERS), { maxLength: 5 }).map((each) => each.join(''));
+    const statements = fc.oneof(
+      fc.tuple(pattern, fc.nat(20_000)).map(([text, times]) => [`"${text.repeat(times)}"`]),
+      fc.tuple(pattern, fc.nat(5000)).map(([text, times]) => Array.from({ length: times }, () => `"${text}"`)),
+    );
+    fc.assert(
+      fc.property(fc.array(statements, { maxLength: 3 }), fc.constantFrom(',', ' ,\n'), (groups, comma) => {
+        const request = buildRequest(
+          `"writes": [${groups.flat().join(comma)}], "data_version": 5${' '.repeat(40_000)}`,
+        );
+        const parsed = parseRequestAndPackStatements(request);
+        const expected = packStatements(getWrites(parseMessage(request)) as string[]);
+        expect(expected.equals(getWrites(parsed) as Buffer)).toBe(true);
+        for (const each of [parsed, parseRequestWithoutStatements(request)])
+          expect(each).toMatchObject({ id: 7, method: 'db_write', params: { data_version: 5 } });
+      }),
+    );
+  });
+
+  test.each([
+    ['a comma too many', `"writes":[${LONG},]`],
+    ['a comma too few', `"writes":[${LONG} ${LONG}]`],
+    ['an unknown escape', `"writes":[${LONG},"\\x",${LONG}]`],
+    ['a control character', `"writes":[${LONG},"\n",${LONG}]`],
+    ['a string without an end', `"writes":[${LONG},"a]`],
+    ['a list without an end', `"writes":[${LONG}`],
+    ['an error after the list', `"writes":[${LONG}],"data_version":`],
+  ])('with %s is an error', (_what, params) => {
+    expect(() => parseRequestAndPackStatements(buildRequest(params))).toThrow(/JSON/);
+    expect(() => parseRequestWithoutStatements(buildRequest(params))).toThrow(/JSON/);
+  });
+
+  test.each([
+    ['a number among the statements', `"writes":[${LONG},1]`],
+    ['a list among them', `"writes":[${LONG},["a"]]`],
+    ['other `writes` before them', `"other":{"writes":[${LONG}]},"writes":["a"]`],
+    ['`writes` twice', `"writes":[${LONG}],"writes":["a"]`],
+  ])('with %s is parsed whole', (_what, params) => {
+    expect(parseRequestAndPackStatements(buildRequest(params))).toEqual(parseMessage(buildRequest(params)));
+  });
+});
