@@ -11,7 +11,6 @@ import { queryDatabaseFacts } from '../../../io/postgres/restore.ts';
 import { listUndumpedObjects } from '../../../io/postgres/restores/preflight.ts';
 import type { Renaming } from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
-import { openDecodedArtifactStream } from '../../../vault/artifact.ts';
 import { NotADocument } from '../../../vault/documents.ts';
 import { listManifestSeqsNewestFirst, readManifest, toRecordedPosition } from '../../../vault/manifests.ts';
 import {
@@ -19,6 +18,7 @@ import {
   type VerifySetOptions,
   verifySetStructureAndLoad,
 } from '../../../vault/verify/verified-set.ts';
+import { openArtifactForRestore } from '../open-artifact.ts';
 import { assertNotTooOld } from './age.ts';
 import {
   assertNoClients,
@@ -230,7 +230,7 @@ async function restoreAndReadPosition(
 ): Promise<Reading> {
   const { component, role, artifact } = destination.component;
   const receipt = proof.receipts.get(component)?.end?.value;
-  const dump = openDecodedArtifactStream(options.vault, artifact, options.decrypt);
+  const dump = openArtifactForRestore(options, artifact);
   const state = await queryNextStepOrThrow(destination);
   if (state.next === 'restore') {
     await restoreStagingDatabase(destination, state, dump, {

@@ -10,7 +10,6 @@ import type { DatabaseLogin, IsolatedServer } from '../../../io/postgres/servers
 import { parseMajorVersion } from '../../../io/postgres/tool-folder.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { VOLUME_CONTENTS } from '../../../protocols/volumes.ts';
-import { openDecodedArtifactStream } from '../../../vault/artifact.ts';
 import {
   type VerifiedSet,
   type VerifySetOptions,
@@ -24,6 +23,7 @@ import {
   type RestoreProtocol,
 } from '../apply/reading.ts';
 import { requireValidSetAndGetProtocol } from '../apply/valid-set.ts';
+import { openArtifactForRestore } from '../open-artifact.ts';
 import { STAY_HEALTHY_STEP, type StartOptions, startAndWatchNode } from './start-node.ts';
 import { createTimedStepRunner, type DrillStep, getOverallOutcome, type RunStep, type StepOptions } from './steps.ts';
 
@@ -178,7 +178,7 @@ async function restorePartAndReadPosition(
   options: DrillOptions,
 ): Promise<Reading | undefined> {
   const { size } = artifact.plain;
-  const openDecodedArtifact = () => openDecodedArtifactStream(options.vault, artifact, options.decrypt);
+  const openDecodedArtifact = () => openArtifactForRestore(options, artifact);
   const reader = restoreProtocol.contents?.[artifact.content];
   if (reader !== undefined) {
     return runStep(`open ${component}`, async () => {

@@ -4,14 +4,18 @@ import { EMPTY_PATH } from './fill.ts';
 import type { LoadOptions } from './load.ts';
 
 /**
- * Largest first. A partitioned table's ANALYZE includes its partitions. Empty tables are skipped: without statistics
- * the planner expects them to grow, and with them it would cache plans for no rows.
+ * Largest first. A table's ANALYZE includes its partitions, and would connect to the server of a foreign one, so there
+ * the local partitions stand in. Empty tables are skipped: with their statistics, the planner would plan for no rows.
  */
 const TABLES_SQL = `
+  WITH RECURSIVE remote (id) AS (
+    SELECT oid FROM pg_class WHERE relkind = 'f' UNION SELECT inhparent FROM pg_inherits JOIN remote ON id = inhrelid)
   SELECT oid::regclass FROM (
     SELECT c.oid, coalesce((SELECT sum(pg_relation_size(relid)) FROM pg_partition_tree(c.oid)), pg_relation_size(c.oid)) size
     FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-    WHERE relkind IN ('r', 'p', 'm') AND NOT relispartition AND nspname !~ '^pg_' AND nspname <> 'information_schema'
+    WHERE relkind IN ('r', 'p', 'm') AND nspname !~ '^pg_' AND nspname <> 'information_schema'
+      AND c.oid NOT IN (TABLE remote)
+      AND (NOT relispartition OR c.oid IN (SELECT inhrelid FROM pg_inherits JOIN remote ON id = inhparent))
   ) tables WHERE size > 0 ORDER BY size DESC`;
 
 /**

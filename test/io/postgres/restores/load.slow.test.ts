@@ -39,6 +39,12 @@ const SCHEMA = `
   CREATE TABLE no_columns ();
   INSERT INTO no_columns SELECT FROM generate_series(1, 3);
   CREATE TABLE no_rows (id int);
+  CREATE FOREIGN DATA WRAPPER unusable;
+  CREATE SERVER archive FOREIGN DATA WRAPPER unusable;
+  CREATE TABLE years (year int) PARTITION BY LIST (year);
+  CREATE TABLE this_year PARTITION OF years FOR VALUES IN (2);
+  CREATE FOREIGN TABLE last_year PARTITION OF years FOR VALUES IN (1) SERVER archive;
+  INSERT INTO this_year VALUES (2);
   SELECT lo_from_bytea(4000000000, repeat('large', 200000)::bytea), lo_from_bytea(20, '')`;
 
 describeWithPostgres('a restore with several jobs', () => {
@@ -122,7 +128,7 @@ describeWithPostgres('a restore with several jobs', () => {
     expect(seen.some(({ bytes, unindexedBytes }) => bytes < dump.length && unindexedBytes > 0)).toBe(true);
     expect(seen.at(-1)).toEqual({ bytes: dump.length, indexes: 7, allIndexes: 7, unindexedBytes: expect.closeTo(0) });
     const tables = await query('analyzed', `SELECT DISTINCT tablename FROM pg_stats WHERE schemaname = 'public'`);
-    expect(tables).toEqual(expect.arrayContaining(['events', 'events_left_idx', 'parts', 'lookups']));
+    expect(tables).toEqual(expect.arrayContaining(['events', 'events_left_idx', 'parts', 'lookups', 'this_year']));
     expect(await query('analyzed', 'SELECT setconfig FROM pg_db_role_setting')).not.toContainEqual(
       expect.stringMatching(/synchronous_commit|maintenance_work_mem/),
     );
