@@ -115,7 +115,7 @@ const FAILURES: readonly FailureRule[] = [
     pattern: /too many (?:clients|connections)|connection slots/,
     error: DatabaseUnavailable,
     remedy:
-      'A backup needs two connections to each database, and a restore with `--jobs 1` three. Check `max_connections`, and the limits of this user ' +
+      'A backup needs two connections to each database, and a restore at least four. Check `max_connections`, and the limits of this user ' +
       '(ALTER ROLE … CONNECTION LIMIT) and of the database.',
   },
   {

@@ -23,8 +23,8 @@ export function chooseJobs(
   localCores = availableParallelism(),
 ): number {
   const wanted = requested ?? Math.min(cores ?? localCores, JOBS_PER_LOCAL_CORE * localCores, MAX_DEFAULT_JOBS);
-  // One connection is left for the checks that run meanwhile.
-  return Math.max(1, Math.min(wanted, Math.floor((freeConnections - 1) / databases)));
+  // Each database keeps one in reserve, for connecting and for the checks that run meanwhile.
+  return Math.max(1, Math.min(wanted, Math.floor(freeConnections / databases) - 1));
 }
 
 const FREE_CONNECTIONS_SQL = `

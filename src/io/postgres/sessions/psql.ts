@@ -17,7 +17,7 @@ const ARGS = ['-X', '-q', '-A', '-t', '-v', 'ON_ERROR_STOP=1', '-v', 'VERBOSITY=
  * data. The marker is sent with a COPY in CSV format, because psql flushes only COPY's output immediately.
  */
 const MARK = '"\\."';
-const SEND_MARK = "COPY (SELECT '\\.') TO STDOUT (FORMAT csv);";
+const SEND_MARK = "COPY (SELECT E'\\\\.') TO STDOUT (FORMAT csv);";
 
 /** A session over a `psql` command. Reads each answer up to the mark. Output that ends earlier means a failure. */
 export async function openPsqlSession(connection: Connection, options: ToolOptions): Promise<Session> {

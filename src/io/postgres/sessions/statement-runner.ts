@@ -1,4 +1,5 @@
 import { isNativeError } from 'node:util/types';
+import pLimit from 'p-limit';
 import { getErrorCode } from '../../../core/errors.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import type { Connection } from '../connection.ts';
@@ -56,12 +57,29 @@ export function createStatementRunner(
   const signal = AbortSignal.any([closed.signal, ...(options.signal === undefined ? [] : [options.signal])]);
   const closeSessions = async () => void (await Promise.all([...sessions].map((session) => session.close())));
   signal.addEventListener('abort', () => void closeSessions(), { once: true });
-  const runInSession: StatementRunner['runInSession'] = async (work) => {
+  // Behind a command, connecting takes two connections for a moment.
+  const oneAtATime = pLimit(1);
+  const connect = async () => {
     signal.throwIfAborted();
-    const session = idle.pop() ?? (await openRestoreSession(connection, role, options));
+    // Building an index may take hours, and only our own sessions hold locks in a database that is being restored.
+    const session = await openSession(connection, options, Infinity);
     sessions.add(session);
     try {
       signal.throwIfAborted();
+      await applySupportedSettings(session, SETTINGS, 'end of session');
+      if (options.setup !== undefined) await session.run(options.setup);
+      if (role !== undefined) await session.run(`SET ROLE ${quoteIdentifier(role)}`);
+      return session;
+    } catch (error) {
+      await session.close();
+      signal.throwIfAborted();
+      throw error;
+    }
+  };
+  const runInSession: StatementRunner['runInSession'] = async (work) => {
+    signal.throwIfAborted();
+    const session = idle.pop() ?? (await oneAtATime(connect));
+    try {
       await work(session);
       idle.push(session);
       return undefined;
@@ -82,24 +100,6 @@ export function createStatementRunner(
       return closeSessions();
     },
   };
-}
-
-async function openRestoreSession(
-  connection: Connection,
-  role: string | undefined,
-  options: RunnerOptions,
-): Promise<Session> {
-  // Building an index may take hours, and only our own sessions hold locks in a database that is being restored.
-  const session = await openSession(connection, options, Infinity);
-  try {
-    await applySupportedSettings(session, SETTINGS, 'end of session');
-    if (options.setup !== undefined) await session.run(options.setup);
-    if (role !== undefined) await session.run(`SET ROLE ${quoteIdentifier(role)}`);
-    return session;
-  } catch (error) {
-    await session.close();
-    throw error;
-  }
 }
 
 /** SQLSTATEs of failures, not refusals: a broken connection (08), or a stopping or full server (53, 57P, 58030). */

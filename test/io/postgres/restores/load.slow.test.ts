@@ -89,6 +89,7 @@ describeWithPostgres('a restore with several jobs', () => {
     return restoreDump(source, database, 'pg_dump-custom', splitIntoChunks(bytes, 300_000), all);
   }
 
+  const getVia = () => `env "PATH=${server.tools}:/usr/bin:/bin"`;
   const listSessions = (database: string) =>
     query('postgres', `SELECT wait_event FROM pg_stat_activity WHERE datname = '${database}'`);
   const waitUntilUnused = (database: string) =>
@@ -100,7 +101,7 @@ describeWithPostgres('a restore with several jobs', () => {
     ['inserted', ['-Z0', '--rows-per-insert=20'], false],
     ['behind_a_command', ['-Z0'], true],
   ])('equals the original (%s)', async (name, args, isBehind) => {
-    const via = isBehind ? { via: `env "PATH=${server.tools}:/usr/bin:/bin"` } : {};
+    const via = isBehind ? { via: getVia() } : {};
     expect(await restore(name, await dumpDatabase('origin', ...args), via)).toEqual([]);
     expect(await dumpAsSortedSql(server.tools, server.url(name))).toBe(original);
   });
@@ -157,7 +158,7 @@ describeWithPostgres('a restore with several jobs', () => {
       String.raw`CREATE TABLE box (text text DEFAULT 'a\b'); CREATE INDEX ON box (text) WHERE text = 'c\d'`,
     );
     await query('postgres', 'ALTER DATABASE escaped SET standard_conforming_strings = off');
-    await restore('escaped_copy', await dumpDatabase('escaped'));
+    await restore('escaped_copy', await dumpDatabase('escaped'), { via: getVia() });
     expect(await dumpAsSortedSql(server.tools, server.url('escaped_copy'))).toBe(
       await dumpAsSortedSql(server.tools, server.url('escaped')),
     );

@@ -8,7 +8,7 @@ test.each([
   ['what this machine can feed', undefined, 32, 90, 1, 1, 4],
   ['at most 16 by default', undefined, 96, 90, 1, 96, 16],
   ['what was asked for', 24, 2, 90, 1, 2, 24],
-  ['what the free connections allow', 24, 2, 10, 3, 2, 3],
+  ['what the free connections allow', 24, 2, 13, 3, 2, 3],
   ['one on a full server', 24, 2, 0, 1, 2, 1],
 ])('jobs are %s', (_, requested, cores, freeConnections, databases, localCores, jobs) => {
   expect(chooseJobs(requested, { cores, freeConnections }, databases, localCores)).toBe(jobs);
