@@ -1,6 +1,7 @@
 import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { withLargeWrites } from '../process/large-pipe.ts';
 import {
   type Command,
   INHERITED_FILE,
@@ -45,7 +46,14 @@ export const startToolWithLargeOutput = (
   connection: Connection,
   args: readonly string[],
   options: ToolOptions,
-): Promise<LargeOutputProgram> => startConnectedTool(startProgramWithLargeOutput, tool, connection, args, options);
+): Promise<LargeOutputProgram> => {
+  // A `via` command is the user's own, and is run as it is.
+  const start = (command: Command) =>
+    startProgramWithLargeOutput(
+      connection.via.length > 0 ? command : { ...command, argv: withLargeWrites(command.argv) },
+    );
+  return startConnectedTool(start, tool, connection, args, options);
+};
 
 type Starter<P> = (command: Command) => P | Promise<P>;
 
