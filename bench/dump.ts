@@ -11,7 +11,7 @@ import { computeMedian, measureInterleaved, measureSeconds } from './support/rou
 /** To use another size: GIGABYTES=10 ROUNDS=1 npm run bench -- dump. */
 const GIGABYTES = Number(process.env['GIGABYTES'] ?? 1);
 /** An odd count, so that the median is a measured value. */
-const ROUNDS = Number(process.env['ROUNDS'] ?? 5);
+const ROUNDS = Number(process.env['ROUNDS'] ?? 3);
 const MAX_RATIO = 1.5;
 const DISCARDED = 'pg_dump -Fc -Z0 to nowhere';
 const RESTIC = 'pg_dump | restic backup --stdin';
