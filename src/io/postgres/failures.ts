@@ -23,6 +23,8 @@ interface FailureRule {
   readonly remedy: string | ((connection: Connection) => string);
 }
 
+export const NO_FREE_CONNECTION = /too many (?:clients|connections)|connection slots/;
+
 /** Rules that classify failures; the first match wins. Codes are SQLSTATEs, or Node's codes for socket errors. */
 const FAILURES: readonly FailureRule[] = [
   // Failures of the command that runs PostgreSQL's programs.
@@ -112,7 +114,7 @@ const FAILURES: readonly FailureRule[] = [
   },
   {
     codes: /^53300$/,
-    pattern: /too many (?:clients|connections)|connection slots/,
+    pattern: NO_FREE_CONNECTION,
     error: DatabaseUnavailable,
     remedy:
       'A backup needs two connections to each database, and a restore at least four. Check `max_connections`, and the limits of this user ' +

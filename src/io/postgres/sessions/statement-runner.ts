@@ -1,11 +1,11 @@
 import { isNativeError } from 'node:util/types';
-import pLimit from 'p-limit';
 import { getErrorCode } from '../../../core/errors.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import type { Connection } from '../connection.ts';
 import { quoteIdentifier } from '../quote.ts';
 import type { ToolOptions } from '../tools.ts';
-import { applySupportedSettings, openSession } from './session.ts';
+import { SessionPool } from './pool.ts';
+import { applySupportedSettings } from './session.ts';
 import { type Session } from './session-port.ts';
 
 /** The server's rejection of a statement: its SQLSTATE (PostgreSQL, appendix A) and its message. */
@@ -51,42 +51,19 @@ export function createStatementRunner(
   role: string | undefined,
   options: RunnerOptions,
 ): StatementRunner {
-  const sessions = new Set<Session>();
-  const idle: Session[] = [];
-  const closed = new AbortController();
-  const signal = AbortSignal.any([closed.signal, ...(options.signal === undefined ? [] : [options.signal])]);
-  const closeSessions = async () => void (await Promise.all([...sessions].map((session) => session.close())));
-  signal.addEventListener('abort', () => void closeSessions(), { once: true });
-  // Behind a command, connecting takes two connections for a moment.
-  const oneAtATime = pLimit(1);
-  const connect = async () => {
-    signal.throwIfAborted();
-    // Building an index may take hours, and only our own sessions hold locks in a database that is being restored.
-    const session = await openSession(connection, options, Infinity);
-    sessions.add(session);
-    try {
-      signal.throwIfAborted();
-      await applySupportedSettings(session, SETTINGS, 'end of session');
-      if (options.setup !== undefined) await session.run(options.setup);
-      if (role !== undefined) await session.run(`SET ROLE ${quoteIdentifier(role)}`);
-      return session;
-    } catch (error) {
-      await session.close();
-      signal.throwIfAborted();
-      throw error;
-    }
-  };
+  const pool = new SessionPool(connection, options, async (session) => {
+    await applySupportedSettings(session, SETTINGS, 'end of session');
+    if (options.setup !== undefined) await session.run(options.setup);
+    if (role !== undefined) await session.run(`SET ROLE ${quoteIdentifier(role)}`);
+  });
   const runInSession: StatementRunner['runInSession'] = async (work) => {
-    signal.throwIfAborted();
-    const session = idle.pop() ?? (await oneAtATime(connect));
+    const session = await pool.take();
     try {
       await work(session);
-      idle.push(session);
+      pool.giveBack(session);
       return undefined;
     } catch (error) {
-      await session.close();
-      sessions.delete(session);
-      signal.throwIfAborted();
+      await pool.discard(session);
       const refusal = extractSqlRejection(error);
       if (refusal === undefined) throw error;
       return refusal;
@@ -95,10 +72,7 @@ export function createStatementRunner(
   return {
     runInSession,
     run: (sql) => runInSession((session) => session.run(sql.replace(/;\s*$/, ''))),
-    close: () => {
-      closed.abort();
-      return closeSessions();
-    },
+    close: () => pool.close(),
   };
 }
 

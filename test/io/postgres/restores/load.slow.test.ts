@@ -79,12 +79,13 @@ describeWithPostgres('a restore with several jobs', () => {
     readonly create?: string;
     readonly hook?: readonly [name: string, sql: string];
     readonly via?: string;
+    readonly user?: string;
   }
 
-  async function restore(database: string, bytes: Buffer, { create = '', hook, via, ...options }: Request = {}) {
+  async function restore(database: string, bytes: Buffer, { create = '', hook, via, user, ...options }: Request = {}) {
     await query('postgres', `CREATE DATABASE ${database} TEMPLATE template0 ${create}`);
     if (hook) await query('postgres', `ALTER DATABASE ${database} SET test.${hook[0]} = $$BEGIN ${hook[1]}; END$$`);
-    const source = { url: server.url('postgres'), ...(via !== undefined && { via }) };
+    const source = { url: server.url('postgres', user), ...(via !== undefined && { via }) };
     const all = { environment: process.env, jobLimit: pLimit(3), ...options };
     return restoreDump(source, database, 'pg_dump-custom', splitIntoChunks(bytes, 300_000), all);
   }
@@ -106,7 +107,7 @@ describeWithPostgres('a restore with several jobs', () => {
     expect(await dumpAsSortedSql(server.tools, server.url(name))).toBe(original);
   });
 
-  test('loads one table on all its connections, and on no more', async () => {
+  test('loads one table on as many connections as it has jobs, or as the server gives it', async () => {
     await query('postgres', 'CREATE DATABASE sessions');
     await query(
       'sessions',
@@ -116,10 +117,15 @@ describeWithPostgres('a restore with several jobs', () => {
        INSERT INTO box SELECT repeat('x', 1000) FROM generate_series(1, 20000)`,
     );
     const bytes = await dumpDatabase('sessions', '-Z0');
-    for (const jobs of [1, 3]) {
-      await restore(`sessions_${jobs}`, bytes, { jobLimit: pLimit(jobs) });
+    await query('postgres', `CREATE ROLE limited LOGIN CONNECTION LIMIT 2 PASSWORD '${server.password}'`);
+    for (const [jobs, user, connections] of [
+      [1, 'postgres', 1],
+      [3, 'postgres', 3],
+      [4, 'limited', 2],
+    ] as const) {
+      await restore(`sessions_${jobs}`, bytes, { jobLimit: pLimit(jobs), user, create: `OWNER ${user}` });
       const loaders = await query(`sessions_${jobs}`, 'SELECT DISTINCT loader FROM box');
-      expect(loaders).toEqual(Array.from({ length: jobs }, () => expect.stringMatching(/ off$/)));
+      expect(loaders).toEqual(Array.from({ length: connections }, () => expect.stringMatching(/ off$/)));
     }
   });
 
