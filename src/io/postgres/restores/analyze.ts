@@ -11,12 +11,13 @@ const TABLES_SQL = `
   WITH RECURSIVE remote (id) AS (
     SELECT oid FROM pg_class WHERE relkind = 'f' UNION SELECT inhparent FROM pg_inherits JOIN remote ON id = inhrelid)
   SELECT oid::regclass FROM (
-    SELECT c.oid, coalesce((SELECT sum(pg_relation_size(relid)) FROM pg_partition_tree(c.oid)), pg_relation_size(c.oid)) size
+    SELECT c.oid, relkind = 'r' AND relhassubclass AS has_children,
+      coalesce((SELECT sum(pg_relation_size(relid)) FROM pg_partition_tree(c.oid)), pg_relation_size(c.oid)) size
     FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
     WHERE relkind IN ('r', 'p', 'm') AND nspname !~ '^pg_' AND nspname <> 'information_schema'
       AND c.oid NOT IN (TABLE remote)
       AND (NOT relispartition OR c.oid IN (SELECT inhrelid FROM pg_inherits JOIN remote ON id = inhparent))
-  ) tables WHERE size > 0 ORDER BY size DESC`;
+  ) tables WHERE size > 0 OR has_children ORDER BY size DESC`;
 
 /**
  * Collects the planner's statistics, which dumps lack. `setPath` is for the functions of indexes. Resolves to the tables

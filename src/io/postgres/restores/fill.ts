@@ -85,6 +85,7 @@ export class DatabaseFiller {
   /** Maps the id of each dump entry that was not restored to its title, such as `TABLE app.box`. */
   private readonly omitted = new Map<number, string>();
   private readonly entries: readonly TocEntry[];
+  private readonly functionIds: ReadonlySet<number>;
   private readonly attempts: StatementRunner;
   private readonly context: FillContext;
   /** By role name: SQL to run later, to transfer the objects that could not be given to that role. */
@@ -96,6 +97,7 @@ export class DatabaseFiller {
 
   constructor(entries: readonly TocEntry[], attempts: StatementRunner, context: FillContext) {
     this.entries = entries;
+    this.functionIds = new Set(entries.filter(({ kind }) => kind === 'FUNCTION').map(({ id }) => id));
     this.attempts = attempts;
     this.context = context;
   }
@@ -332,12 +334,12 @@ export class DatabaseFiller {
   }
 
   private dependsOnFunction({ needs }: TocEntry): boolean {
-    return this.entries.some(({ id, kind }) => kind === 'FUNCTION' && needs.includes(id));
+    return needs.some((id) => this.functionIds.has(id));
   }
 
   /** The search_path for functions that use names without a schema. Undefined if the dump has no function. */
   buildSearchPathSql(): string | undefined {
-    if (!this.entries.some(({ kind }) => kind === 'FUNCTION')) return undefined;
+    if (this.functionIds.size === 0) return undefined;
     const own = /^ALTER DATABASE .* SET search_path TO (.*);$/s;
     const configuredPaths =
       this.context.dumped?.statements.flatMap((statement) => own.exec(statement)?.[1] ?? []) ?? [];

@@ -23,7 +23,10 @@ const SEND_MARK = "COPY (SELECT E'\\\\.') TO STDOUT (FORMAT csv);";
 export async function openPsqlSession(connection: Connection, options: ToolOptions): Promise<Session> {
   const psql = await startTool('psql', connection, ARGS, options);
   // Decode as latin1, because a chunk may end in the middle of a UTF-8 character.
-  const lines = createInterface({ input: psql.stdout.setEncoding('latin1'), crlfDelay: 0 })[Symbol.asyncIterator]();
+  const reader = createInterface({ input: psql.stdout.setEncoding('latin1'), crlfDelay: 0 });
+  // Stopping psql destroys its output without ending it, and a query would wait for ever.
+  psql.stdout.once('close', () => reader.close());
+  const lines = reader[Symbol.asyncIterator]();
   const sendAndRead = async (...input: (string | Buffer)[]): Promise<string[]> => {
     for (const part of input) psql.stdin.write(part);
     psql.stdin.write(`\n${SEND_MARK}\n`);

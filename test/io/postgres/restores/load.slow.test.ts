@@ -39,6 +39,9 @@ const SCHEMA = `
   CREATE TABLE no_columns ();
   INSERT INTO no_columns SELECT FROM generate_series(1, 3);
   CREATE TABLE no_rows (id int);
+  CREATE TABLE parent (id int);
+  CREATE TABLE child () INHERITS (parent);
+  INSERT INTO child VALUES (1);
   CREATE FOREIGN DATA WRAPPER unusable;
   CREATE SERVER archive FOREIGN DATA WRAPPER unusable;
   CREATE TABLE years (year int) PARTITION BY LIST (year);
@@ -135,7 +138,9 @@ describeWithPostgres('a restore with several jobs', () => {
     expect(seen.some(({ bytes, unindexedBytes }) => bytes < dump.length && unindexedBytes > 0)).toBe(true);
     expect(seen.at(-1)).toEqual({ bytes: dump.length, indexes: 7, allIndexes: 7, unindexedBytes: expect.closeTo(0) });
     const tables = await query('analyzed', `SELECT DISTINCT tablename FROM pg_stats WHERE schemaname = 'public'`);
-    expect(tables).toEqual(expect.arrayContaining(['events', 'events_left_idx', 'parts', 'lookups', 'this_year']));
+    expect(tables).toEqual(
+      expect.arrayContaining(['events', 'events_left_idx', 'parts', 'lookups', 'this_year', 'parent']),
+    );
     expect(await query('analyzed', 'SELECT setconfig FROM pg_db_role_setting')).not.toContainEqual(
       expect.stringMatching(/synchronous_commit|maintenance_work_mem/),
     );
@@ -183,12 +188,20 @@ describeWithPostgres('a restore with several jobs', () => {
     expect(await waitUntilUnused(database)).toBe(true);
   });
 
-  test('does not wait for an index when it is aborted, and the server stops building it', async () => {
-    const abort = new AbortController();
-    const restored = restore('aborted', dump, { hook: ['index', 'PERFORM pg_sleep(600)'], signal: abort.signal });
-    await pollUntilDefined(async () => (await listSessions('aborted')).find((wait) => wait === 'PgSleep'), 'the index');
-    abort.abort(new Error('enough'));
-    await expect(restored).rejects.toThrow('enough');
-    expect(await waitUntilUnused('aborted')).toBe(true);
-  });
+  test.each(['directly', 'behind_a_command'])(
+    'does not wait for an index when it is aborted, and the server stops building it (%s)',
+    async (how) => {
+      const database = `aborted_${how}`;
+      const abort = new AbortController();
+      const request = { signal: abort.signal, ...(how !== 'directly' && { via: getVia() }) };
+      const restored = restore(database, dump, { ...request, hook: ['index', 'PERFORM pg_sleep(600)'] });
+      await pollUntilDefined(
+        async () => (await listSessions(database)).find((wait) => wait === 'PgSleep'),
+        'the index',
+      );
+      abort.abort(new Error('enough'));
+      await expect(restored).rejects.toThrow('enough');
+      expect(await waitUntilUnused(database)).toBe(true);
+    },
+  );
 });
