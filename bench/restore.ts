@@ -79,7 +79,8 @@ async function backUp(server: ThrowawayPostgres, cwd: string): Promise<string> {
   writeFileSync(join(cwd, 'identity.txt'), `${identity}\n`, { mode: 0o600 });
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   writeFileSync(join(cwd, 'signing-key.pem'), privateKey.export({ type: 'pkcs8', format: 'pem' }), { mode: 0o600 });
-  const participant = { postgres: { url: server.url('participant') } };
+  writeFileSync(join(cwd, 'url.txt'), server.url('participant'), { mode: 0o600 });
+  const participant = { postgres: { url: { file: './url.txt' } } };
   const config = {
     network: 'bench',
     vault: { folder: './vault' },
