@@ -18,7 +18,7 @@ export const IDENTITY_OPTION = [
 
 export const JOBS_OPTION = [
   '--jobs <number>',
-  'how many tables and indexes to load at once on a PostgreSQL server; default: its cores',
+  'how many tables and indexes to load at once on a PostgreSQL server; default: its cores plus one',
   parseJobs,
 ] as const;
 

@@ -22,7 +22,8 @@ export function chooseJobs(
   databases = 1,
   localCores = availableParallelism(),
 ): number {
-  const wanted = requested ?? Math.min(cores ?? localCores, JOBS_PER_LOCAL_CORE * localCores, MAX_DEFAULT_JOBS);
+  // One job more than cores keeps them busy while another waits for the disk.
+  const wanted = requested ?? Math.min((cores ?? localCores) + 1, JOBS_PER_LOCAL_CORE * localCores, MAX_DEFAULT_JOBS);
   // Each database keeps one in reserve, for connecting and for the checks that run meanwhile.
   return Math.max(1, Math.min(wanted, Math.floor(freeConnections / databases) - 1));
 }

@@ -2,9 +2,9 @@ import { expect, test } from '@jest/globals';
 import { chooseJobs, parseCores } from '../../../../src/io/postgres/servers/capacity.ts';
 
 test.each([
-  ['the cores of the server', undefined, 6, 90, 1, 2, 6],
-  ['those of a small server', undefined, 2, 90, 1, 64, 2],
-  ['those of this machine, if the server does not tell', undefined, undefined, 90, 1, 8, 8],
+  ['one more than the cores of the server', undefined, 6, 90, 1, 2, 7],
+  ['few on a small server', undefined, 2, 90, 1, 64, 3],
+  ['by this machine, if the server does not tell', undefined, undefined, 90, 1, 8, 9],
   ['what this machine can feed', undefined, 32, 90, 1, 1, 4],
   ['at most 16 by default', undefined, 96, 90, 1, 96, 16],
   ['what was asked for', 24, 2, 90, 1, 2, 24],
