@@ -25,6 +25,14 @@ describe('the memory of the built plugin and its worker', () => {
     expect((node.readReplicaMemory().peak - replica.resident) / CHANGE_BYTES).toBeLessThan(4);
   });
 
+  // Repeated, because the peak depends on when the garbage collector runs.
+  test.each([10e6, 20e6, 20e6, 20e6])('grows by at most four times a first change of %d bytes', async (bytes) => {
+    await using node = await MeasuredNode.start();
+    const { resident } = node.readPluginMemory();
+    await node.change(LARGE_CHANGES['one statement'](bytes));
+    expect((node.readPluginMemory().peak - resident) / bytes).toBeLessThan(4);
+  });
+
   test('grows by at most four times a large change that is spooled', async () => {
     await using node = await MeasuredNode.start({ maySpool: true });
     await node.killReplica();
