@@ -11,7 +11,7 @@ import { preparePgBackRest } from './support/pgbackrest.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
 import { runCli } from './support/sites.ts';
 
-const ROUNDS = 3;
+const ROUNDS = 5;
 const MAX_RATIO = 0.9;
 
 /** A server that holds real data: it syncs, and writes a full log. */
@@ -57,6 +57,7 @@ export async function run(): Promise<BenchResult> {
           : runCli(cwd, ['restore', 'apply', plan, '--fenced', '--identity', 'identity.txt']),
       );
     });
+    console.error(`ours ${formatSeconds(seconds.ours)}; peer ${formatSeconds(seconds.peer)}`);
     const ours = computeMedian(seconds.ours);
     const peer = computeMedian(seconds.peer);
     return {
@@ -72,6 +73,8 @@ export async function run(): Promise<BenchResult> {
     rmSync(cwd, { recursive: true, force: true });
   }
 }
+
+const formatSeconds = (values: readonly number[]): string => `${values.map((each) => each.toFixed(1)).join(', ')} s`;
 
 /** Resolves to the path of the stored dump. */
 async function backUp(server: ThrowawayPostgres, cwd: string): Promise<string> {

@@ -116,13 +116,15 @@ export async function restoreOpenedDump(
 /**
  * Settings that are safe while nobody uses the database. Commits need not wait for the disk: the commit that later marks
  * the database as restored flushes them all. The jobs together may sort in as much memory as `shared_buffers`, which
- * tells how large the server is. A server on Linux stops a statement whose client has gone.
+ * tells how large the server is. Only a large index is worth the server's own parallel workers, because the jobs already
+ * use the cores. A server on Linux stops a statement whose client has gone.
  */
 function buildSessionSetupSql(entries: readonly TocEntry[], jobs: number): string {
   const readKibibytes = (name: string) => `pg_size_bytes(current_setting('${name}')) / 1024`;
   const sortMemory = `greatest(${readKibibytes('maintenance_work_mem')}, least(${readKibibytes('shared_buffers')} / ${jobs}, 1048576))`;
   return `${entries.find(({ kind }) => kind === 'STDSTRINGS')?.sql ?? ''}
     SET synchronous_commit = off;
+    SET min_parallel_table_scan_size = '512MB';
     DO $$ BEGIN
       PERFORM set_config('maintenance_work_mem', ${sortMemory}::text, false);
       PERFORM set_config(name, '1s', false) FROM pg_settings
