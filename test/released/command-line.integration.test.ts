@@ -4,13 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { RestorePlan } from '../../src/core/restore/plan.ts';
 import { connectReplica } from '../../src/features/lightning/connect.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../../src/features/lightning/identity.ts';
 import { startReplica } from '../fakes/lightning/replica.ts';
 import { runCli } from '../support/cli/cli.ts';
 
 const RELEASED = join(import.meta.dirname, '../fixtures/released');
-const RELEASES = ['first', 'second'];
+const RELEASES = ['first', 'second', 'third'];
 
 describe('commands and options of the releases', () => {
   const lines = RELEASES.flatMap((release) =>
@@ -60,22 +61,48 @@ describe('what the releases stored', () => {
     expect(result.json()).toMatchObject({ code: 'PROVEN', heads: [{ node: 'master' }, { node: 'replica' }] });
   });
 
-  test('a Lightning replica returns every change', async () => {
+  test('the second vault of the third is verified', async () => {
+    expect((await verify('third', 'second')).json()).toMatchObject({ code: 'PROVEN' });
+  });
+
+  test('the signed report of the third is verified', async () => {
+    const report = 'reports/report-20261226T165500Z-94c096e0.html';
+    const cwd = join(folder, 'third');
+    expect((await runCli(['verify', '--report', report, '--public-key', 'public-key.pem'], { cwd })).exit).toBe(0);
+  });
+
+  test('the restore plan of the third is read', () => {
+    const plan: unknown = JSON.parse(readFileSync(join(folder, 'third/restore.json'), 'utf8'));
+    expect(RestorePlan.parse(plan)).toMatchObject({ set: 'validator-1/3' });
+  });
+
+  /** Downloads a node's database from the release's Lightning replica, and queries it. */
+  async function queryReplica(release: string, node: string, sql: string) {
     const key = generatePrivateKey();
     const nodeKey = generatePrivateKey();
-    const file = join(folder, 'lightningd.sqlite3');
-    const replica = await startReplica({ folder: join(folder, 'second/lightning-replica'), key, nodeKey });
+    const file = join(folder, release, 'lightningd.sqlite3');
+    const replica = await startReplica({ folder: join(folder, release, 'lightning-replica'), key, node, nodeKey });
     try {
       const address = { host: '127.0.0.1', port: replica.port, pin: computePublicKeyPin(key) };
-      const connection = await connectReplica({ ...address, node: 'alice', key: nodeKey, lease: 0 });
+      const connection = await connectReplica({ ...address, node, key: nodeKey, lease: 0 });
       await connection.download(file);
       await connection.close();
     } finally {
       await replica.close();
     }
     const database = new DatabaseSync(file);
-    const invoices = database.prepare('SELECT text FROM invoices ORDER BY id').all();
+    const rows = database.prepare(sql).all();
     database.close();
+    return rows;
+  }
+
+  test('the Lightning replica of the second returns every change', async () => {
+    const invoices = await queryReplica('second', 'alice', 'SELECT text FROM invoices ORDER BY id');
     expect(invoices.map((row) => row['text'])).toEqual(['invoice 1', 'invoice 2', 'invoice 3']);
+  });
+
+  test('the Lightning replica of the third returns the last version', async () => {
+    const [row] = await queryReplica('third', 'shop', "SELECT intval FROM vars WHERE name = 'data_version'");
+    expect(row?.['intval']).toBe(2452);
   });
 });

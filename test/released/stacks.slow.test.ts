@@ -33,7 +33,7 @@ function resourcesOf(app: App): Set<string> {
   return found;
 }
 
-const examples = ['first', 'second'].flatMap((release) => {
+const examples = ['first', 'second', 'third'].flatMap((release) => {
   const resources = readFileSync(join(RELEASED, release, 'resources.txt'), 'utf8')
     .trim()
     .split('\n');

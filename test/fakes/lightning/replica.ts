@@ -4,7 +4,9 @@ import { type ReplicaServer, serveReplica } from '../../../src/features/lightnin
 export interface SingleNodeReplicaOptions {
   readonly folder: string;
   readonly key: string;
-  /** The private key of the node `alice`. */
+  /** Default: `alice`. */
+  readonly node?: string;
+  /** The node's private key. */
   readonly nodeKey: string;
   /** Bytes of writes after which a snapshot replaces them. */
   readonly compactAt?: number;
@@ -13,13 +15,14 @@ export interface SingleNodeReplicaOptions {
 
 /** A replica for one node, at any free port of this machine. */
 export const startReplica = ({
+  node = 'alice',
   nodeKey,
   compactAt = 2 ** 30,
   ...options
 }: SingleNodeReplicaOptions): Promise<ReplicaServer> =>
   serveReplica({
     ...options,
-    nodes: new Map([['alice', [computePublicKeyPin(nodeKey)]]]),
+    nodes: new Map([[node, [computePublicKeyPin(nodeKey)]]]),
     host: '127.0.0.1',
     port: 0,
     compactAt,
