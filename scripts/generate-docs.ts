@@ -1,7 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
+import { OLD_COMMANDS } from '../src/cli/commands.ts';
 import { EXIT_CODES, WORST_FIRST } from '../src/cli/exit-codes.ts';
-import { getCommandPath } from '../src/cli/help/help.ts';
+import { getCommandPath, listVisibleCommands } from '../src/cli/help/help.ts';
 import { createProgram, loadAndDefineCommand } from '../src/cli/program.ts';
 
 const nullStream = { write: () => {} };
@@ -20,10 +21,11 @@ export async function renderCliReference(): Promise<string> {
     '`{ "ok": …, "code": "…", … }`; after a failure it has `error: { name, message, remedy }`.',
     '',
     'On a terminal, text is wrapped to its width, and has color unless `NO_COLOR` is set. Every `--help` has examples.',
+    OLD_COMMANDS.map(({ name, summary }) => `\`${name}\` is ${summary}.`).join(' '),
     '',
     ...renderTable(['every command', ''], buildOptionRows(cli)),
     '',
-    ...cli.commands.flatMap((command) => renderCommandSection(command, '##')),
+    ...listVisibleCommands(cli).flatMap((command) => renderCommandSection(command, '##')),
     '## Exit codes',
     '',
     `If several apply, the first of ${WORST_FIRST.join(', ')}.`,

@@ -8,7 +8,7 @@ import {
   type GlobalFlags,
   type HandlerFactory,
 } from './command.ts';
-import { COMMANDS } from './commands.ts';
+import { COMMAND_GROUPS, COMMANDS, OLD_COMMANDS } from './commands.ts';
 import { configureHelp } from './help/help.ts';
 import type { Streams } from './render/screen.ts';
 
@@ -47,7 +47,9 @@ export function createProgram({ version, streams, json }: ProgramOptions, runHan
       for (const command of needed) await loadAndDefineCommand(command, runHandler);
     });
   configureHelp(cli, streams);
-  for (const { name, summary } of COMMANDS) cli.command(name).description(summary);
+  for (const [heading, commands] of Object.entries(COMMAND_GROUPS))
+    for (const { name, summary } of commands) cli.command(name).description(summary).helpGroup(`${heading}:`);
+  for (const { name, summary } of OLD_COMMANDS) cli.command(name, { hidden: true }).description(summary);
   return cli;
 }
 

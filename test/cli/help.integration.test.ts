@@ -49,6 +49,29 @@ describe.each(paths)('ledgerhold %s -h', (path) => {
   });
 });
 
+test('help has at most six groups, starts with everyday commands, and leaves out old names', async () => {
+  const { stdout } = await runCli(['--help'], { cwd, env: {} });
+  const commands = stdout.slice(stdout.indexOf('Everyday:'), stdout.indexOf('Examples:'));
+  expect(commands).toMatch(/^Everyday:\n {2}status /);
+  expect(commands.match(/^\S.*:$/gm)).toHaveLength(6);
+  expect(stdout).not.toMatch(/^(Commands:| {2}(sets|drill) )/m);
+});
+
+test.each([
+  ['sets', 'list'],
+  ['drill', 'restore test'],
+])('`%s` has the options of `%s`', (old, current) => {
+  const listFlags = (path: string) => listCommands(program)[paths.indexOf(path)]?.options.map(({ flags }) => flags);
+  expect(listFlags(old)).toContain('--node <name>');
+  expect(listFlags(current)).toEqual(listFlags(old));
+});
+
+test('a restore test refuses the options that choose a part of a backup', async () => {
+  const { exit, stderr } = await runCli(['restore', 'test', '--only', 'participant'], { cwd });
+  expect(exit).toBe(2);
+  expect(stderr).toContain('neither --only nor --to');
+});
+
 test('every example belongs to a command', () => {
   expect(paths).toEqual(expect.arrayContaining(Object.keys(EXAMPLES)));
 });

@@ -1,5 +1,5 @@
 import type { Command, Option } from 'commander';
-import { getCommandPath, listOwnOptions } from './help.ts';
+import { getCommandPath, listOwnOptions, listVisibleCommands } from './help.ts';
 
 export const SHELLS = ['bash', 'zsh', 'fish'] as const;
 export type Shell = (typeof SHELLS)[number];
@@ -46,7 +46,7 @@ function renderCandidatesFunction(all: readonly Completion[]): string[] {
         options.flatMap(({ long }) => long ?? []),
       ),
       ...renderCase(afterFlags(valued.filter(({ argChoices }) => argChoices === undefined)), []),
-      ...renderCase([`'${path}:'*`], [...command.commands.map((each) => each.name()), ...choices]),
+      ...renderCase([`'${path}:'*`], [...listVisibleCommands(command).map((each) => each.name()), ...choices]),
     ];
   });
   return [
@@ -96,7 +96,7 @@ const renderFish = (all: readonly Completion[]): string[] => [
   'end',
   ...all.flatMap(({ path, command, options, choices }) =>
     [
-      ...command.commands.map((each) => `-f -a ${each.name()} -d ${quoteForFish(each.description())}`),
+      ...listVisibleCommands(command).map((each) => `-f -a ${each.name()} -d ${quoteForFish(each.description())}`),
       ...choices.map((choice) => `-f -a ${choice}`),
       ...options.map(renderFishOption),
     ].map((rule) => `complete -c ledgerhold -n '__ledgerhold_at ${path}' ${rule}`),

@@ -8,9 +8,9 @@ const LIGHTNINGD = '-- --lightning-dir=/srv/lightning';
 export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   '': [
     ['Write a config and keys, then edit the config', 'init'],
-    ['Check it', 'doctor'],
-    ['Take the first backup', 'backup'],
-    ['Verify it', 'verify'],
+    ['Take backups on schedule', 'serve'],
+    ['See whether each node can be restored', 'status'],
+    ['Plan a restore', `restore plan ${IDENTITY} --out plan.json`],
   ],
   init: [
     ['For a Splice validator', 'init'],
@@ -27,6 +27,7 @@ export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['Before an upgrade, as a backup that never expires', 'backup --node validator-1 --reason pre-upgrade'],
   ],
   import: [['Import the dumps of a validator', 'import validator-app=app.dump participant=participant.dump']],
+  list: [['List the backups of one node', 'list --node validator-1']],
   sets: [['List the backups of one node', 'sets --node validator-1']],
   show: [
     ['Show the newest backup', 'show latest'],
@@ -55,6 +56,7 @@ export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['Check the plan, and change nothing', `restore apply plan.json --dry-run ${IDENTITY}`],
     ['Restore, after stopping the node', `restore apply plan.json --fenced ${IDENTITY}`],
   ],
+  'restore test': [['Test a restore of the newest backup', `restore test ${IDENTITY}`]],
   'restore approve': [['Approve the plan of another person', 'restore approve plan.json']],
   'restore check': [['Wait until commands can be submitted again', 'restore check restore/network.json --wait']],
   'restore resume': [['Let backups of a node go on', 'restore resume --node validator-1']],

@@ -29,6 +29,8 @@ export function configureHelp(program: Command, { stdout, stderr }: Streams): vo
 export const getCommandPath = (command: Command): string =>
   command.parent === null ? '' : `${getCommandPath(command.parent)} ${command.name()}`.trim();
 
+export const listVisibleCommands = (command: Command): Command[] => command.createHelp().visibleCommands(command);
+
 /** The options of a command and of the group that it is in, each once, without the global ones. */
 export function listOwnOptions(command: Command): Option[] {
   const inherited = command.parent?.parent ? listOwnOptions(command.parent) : [];

@@ -5,6 +5,7 @@ import { DrillJson, toDrillJson } from '../../../features/restore/drill/json.ts'
 import { type DrillRequest, resolveDrillFolder, runDrill } from '../../../features/restore/drill/run-drill.ts';
 import { assertSetBelongsToNode } from '../../../features/restore/plan/choose-set.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
+import { UsageError } from '../../../features/shared/usage-error.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadVaultContext } from '../../context.ts';
@@ -14,7 +15,11 @@ import { formatDrillReport } from '../../render/restore/drill.ts';
 import { createDrillProgress } from '../../render/restore/drill-progress.ts';
 import { BINARY_OPTION, CLIENT_OPTION, GENESIS_OPTION } from './client-options.ts';
 
-interface DrillFlags extends VaultAccess, Omit<DrillRequest, 'onStep' | 'onProgress'> {}
+interface DrillFlags extends VaultAccess, Omit<DrillRequest, 'onStep' | 'onProgress'> {
+  /** Options of `restore`, which `restore test` inherits. */
+  readonly only?: string;
+  readonly to?: string;
+}
 
 export function define(command: Command, act: HandlerFactory): void {
   command
@@ -44,6 +49,11 @@ const EXIT_CODES: Readonly<Record<DrillResult['outcome'], ExitCode>> = { passed:
 
 export async function runDrillCommand(cli: CliContext, flags: DrillFlags): Promise<CommandResult> {
   // Wrong flags are reported before a missing config.
+  if (flags.only !== undefined || flags.to !== undefined)
+    throw new UsageError(
+      'a restore test takes neither --only nor --to',
+      'It tests a whole backup: name one with --set.',
+    );
   assertSetBelongsToNode(flags.node, flags.set);
   const ctx = await loadVaultContext(cli, flags).catch(async (error: unknown) => {
     if (error instanceof ConfigMissing && flags.dir !== undefined)

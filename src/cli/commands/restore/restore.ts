@@ -4,6 +4,7 @@ import { defineApply } from './apply.ts';
 import { defineApprove } from './approve.ts';
 import { defineAwaitDedup } from './await-dedup.ts';
 import { defineCheck } from './check.ts';
+import { define as defineTest } from './drill.ts';
 import { defineFailover } from './failover.ts';
 import { defineExtractComponentCommand } from './only.ts';
 import { definePlan } from './plan.ts';
@@ -15,6 +16,7 @@ export function define(command: Command, act: HandlerFactory): void {
   defineExtractComponentCommand(command, act);
   definePlan(command, act);
   defineApply(command, act);
+  defineTest(command.command('test').description('test a restore in a temporary server, and time it'), act);
   defineApprove(command, act);
   defineCheck(command, act);
   defineResumeBackupsCommand(command, act);
