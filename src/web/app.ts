@@ -53,6 +53,18 @@ const requireOwnOrigin: MiddlewareHandler = async (c, next) => {
   return next();
 };
 
+const refuseLargeBody = bodyLimit({
+  maxSize: MAX_BODY_BYTES,
+  onError: (c) => refuse(c, 413, 'the request is too large', 'Shorten it.'),
+});
+
+/** Without `Content-Length`, `bodyLimit` copies the request, which fails for the Node adapter's imitation of one. */
+const limitBody: MiddlewareHandler = (c, next) => {
+  const { url, method, headers, body } = c.req.raw;
+  if (body !== null) c.req.raw = new Request(url, { method, headers, body, duplex: 'half' });
+  return refuseLargeBody(c, next);
+};
+
 /** The token is sent in a header, not as a cookie, so a browser never adds it to another site's request. */
 const getToken = (c: Context): string => /^Bearer (\S+)$/.exec(c.req.header('authorization') ?? '')?.[1] ?? '';
 
@@ -64,15 +76,15 @@ const readJsonBody = (c: Context): Promise<unknown> =>
 export function createConsoleApp(service: ConsoleService, sessions: Sessions, assets: Assets): Hono {
   const app = new Hono();
   app.use(SECURE_HEADERS, requireOwnOrigin);
-  app.use(
-    bodyLimit({ maxSize: MAX_BODY_BYTES, onError: (c) => refuse(c, 413, 'the request is too large', 'Shorten it.') }),
-  );
+  app.use(limitBody);
   for (const [path, { type, text }] of assets)
     app.get(path, (c) => c.body(text, 200, { 'content-type': `${type}; charset=utf-8` }));
 
   app.post('/api/session', async (c) => {
     const token = sessions.signIn(SignIn.safeParse(await readJsonBody(c)).data?.code ?? '');
-    return token === undefined ? refuse(c, 401, 'this link was used or has expired', OPEN_LINK) : c.json({ token });
+    return token === undefined
+      ? refuse(c, 401, 'this link was used, or is of an earlier start', OPEN_LINK)
+      : c.json({ token });
   });
   app.use('/api/*', async (c, next) =>
     sessions.isValid(getToken(c)) ? next() : refuse(c, 401, 'you are not signed in', OPEN_LINK),

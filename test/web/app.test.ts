@@ -41,11 +41,10 @@ describe('sign-in', () => {
     expect((await signIn(codes[1])).status).toBe(200);
   });
 
-  test('a link expires, and is replaced', async () => {
+  test('an unused link still works the next day', async () => {
     const { signIn, codes, wait } = await startApp();
-    wait(16 * 60);
-    expect((await signIn(codes[1])).status).toBe(401);
-    expect((await signIn(codes[2])).status).toBe(200);
+    wait(24 * 3600);
+    expect((await signIn(codes[1])).status).toBe(200);
   });
 
   test('a session ends after 12 hours, or by signing out', async () => {

@@ -136,7 +136,7 @@ describeWithChromium('the page', (getBrowser) => {
 
     await using stranger = await getBrowser().newPage();
     await stranger.goto(link);
-    await stranger.getByText('This link was used or has expired').waitFor();
+    await stranger.getByText('This link was used').waitFor();
     expect(await findAccessibilityViolations(stranger)).toEqual([]);
     await stranger.goto(await program.takeLink());
     await stranger.getByText('2 of 2 nodes restorable').waitFor();

@@ -61,8 +61,9 @@ export async function signInIfLinked(): Promise<void> {
   }
 }
 
+/** Rejects if the server has not ended the session. */
 export async function signOut(): Promise<void> {
-  await callApi('DELETE', 'session').catch(() => {});
+  await callApi('DELETE', 'session');
   localStorage.removeItem(TOKEN_KEY);
   location.reload();
 }

@@ -8,7 +8,7 @@ import { Jobs } from './components/jobs.tsx';
 import { Empty, Loading, Notice, Page, ProblemNotice } from './components/layout.tsx';
 import { Sentence } from './components/text.tsx';
 import { linkTo, route } from './route.ts';
-import { isOutOfTouch, prefetchView, refresh, state } from './store.ts';
+import { isOutOfTouch, prefetchView, refresh, showFailure, state } from './store.ts';
 import { BackupView } from './views/backup.tsx';
 import { BackupsView } from './views/backups.tsx';
 import { ChainView } from './views/chain.tsx';
@@ -108,7 +108,11 @@ function Shell({ current }: { current: ConsoleStateJson }) {
           <span>{actions.length === 0 ? 'Read-only' : 'Actions allowed'}</span>
           <Tool icon="refresh" label="Read again" onClick={() => void refresh()} />
           <Tool icon="theme" label="Switch between light and dark" onClick={toggleTheme} />
-          <Tool icon="exit" label="Sign out" onClick={() => void signOut()} />
+          <Tool
+            icon="exit"
+            label="Sign out"
+            onClick={() => void signOut().catch((error) => showFailure('Sign out', error))}
+          />
         </div>
       </header>
       <main tabIndex={-1}>

@@ -23,6 +23,8 @@ export interface Resource<Data> {
   readonly problem?: ProblemJson | undefined;
 }
 
+type ShownJob = Partial<JobJson> & Pick<JobJson, 'id' | 'title' | 'progress' | 'outcome'>;
+
 export const state = signal<Resource<ConsoleStateJson>>({});
 /** The server's time, so that a wrong clock in the browser does not change any age. */
 export const now = signal(Date.now());
@@ -35,7 +37,7 @@ export const isOutOfTouch = computed(() => {
   );
 });
 /** The jobs that this page has started or seen running, until the user dismisses them. */
-export const shownJobs = signal<readonly JobJson[]>([]);
+export const shownJobs = signal<readonly ShownJob[]>([]);
 
 let clockOffset = 0;
 let timer: number | undefined;
@@ -128,20 +130,20 @@ export async function refresh(): Promise<void> {
   await poll();
 }
 
-export async function startAction(action: ActionJson, title: string): Promise<void> {
-  const job = await callApi<JobJson>('POST', 'actions', action).catch((error: unknown): JobJson => {
-    const { message, remedy } = toProblem(error);
-    lastLocalId -= 1;
-    return {
-      id: lastLocalId,
-      action,
-      title,
-      progress: null,
-      outcome: { severity: 'fail', message, details: [remedy] },
-    };
-  });
+function showJob(job: ShownJob): void {
   // A success needs no attention once the user has moved on.
   shownJobs.value = [...shownJobs.value.filter(({ id, outcome }) => id !== job.id && outcome?.severity !== 'ok'), job];
+}
+
+/** Shows a failed request among the results of actions. */
+export function showFailure(title: string, error: unknown): void {
+  const { message, remedy } = toProblem(error);
+  lastLocalId -= 1;
+  showJob({ id: lastLocalId, title, progress: null, outcome: { severity: 'fail', message, details: [remedy] } });
+}
+
+export async function startAction(action: ActionJson, title: string): Promise<void> {
+  await callApi<JobJson>('POST', 'actions', action).then(showJob, (error: unknown) => showFailure(title, error));
   await poll();
 }
 

@@ -1,0 +1,31 @@
+import { once } from 'node:events';
+import { type IncomingMessage, request } from 'node:http';
+import { getRequestListener } from '@hono/node-server';
+import { expect, test } from '@jest/globals';
+import { createConsoleApp } from '../../src/web/app.ts';
+import { createSessions } from '../../src/web/sessions.ts';
+import { openToyConsole } from '../support/console/service.ts';
+import { buildToyVault } from '../support/console/toy-vault.ts';
+import { serve } from '../support/loopback.ts';
+
+test('requests without Content-Length work over a socket: signing out, and a body in chunks', async () => {
+  const now = new Date();
+  const toy = await buildToyVault({ backups: 1, chainBackups: 1, members: 0, now });
+  const { service, clock } = await openToyConsole(toy, now, true);
+  const codes: string[] = [];
+  const sessions = createSessions(clock, (code) => codes.push(code));
+  const app = createConsoleApp(service, sessions, new Map());
+  await using server = await serve(getRequestListener(app.fetch, { overrideGlobalObjects: false }));
+  const headers = { authorization: `Bearer ${sessions.signIn(codes[0] ?? '')}` };
+  const send = async (method: string, path: string, ...chunks: string[]) => {
+    const call = request(`${server.origin}/api/${path}`, { method, headers });
+    for (const chunk of chunks) call.write(chunk);
+    const [response] = (await once(call.end(), 'response')) as [IncomingMessage];
+    return response.resume().statusCode;
+  };
+  expect(await send('POST', 'actions', '{"kind":', '"verify"}')).toBe(202);
+  expect(await send('POST', 'actions', ' '.repeat(9000))).toBe(413);
+  expect(await send('DELETE', 'session')).toBe(200);
+  expect(await send('GET', 'state')).toBe(401);
+  await service.waitUntilIdle();
+});
