@@ -23,6 +23,17 @@ export const Finding = z.object({
 });
 export type Finding = z.infer<typeof Finding>;
 
+/** One thing that a node's answer rests on. `stale`: it was good, but long ago. */
+export const Confirmation = z.object({
+  state: z.enum(['good', 'stale', 'bad', 'never']),
+  /** For people, such as `read 38 min ago` or `key never confirmed`. */
+  text: z.string(),
+  at: z.string().optional(),
+  /** The id of the backup that was used. */
+  backup: z.string().optional(),
+});
+export type Confirmation = z.infer<typeof Confirmation>;
+
 /** Whether a node can be restored now, and how much would be lost. */
 export const Recovery = z.object({
   node: z.string(),
@@ -36,6 +47,12 @@ export const Recovery = z.object({
   /** Why the node cannot be restored, or why not from its newest backup. */
   reason: z.string().optional(),
   nextRunAt: z.string().optional(),
+  /** When every byte of that backup came back from the vault; for a chain, its least recently read file. */
+  read: Confirmation.optional(),
+  /** The newest restore of the node. It may be of an older backup. */
+  restoreTested: Confirmation.optional(),
+  /** When an operator's key opened a backup with that one's recipients. Absent if no age key is needed. */
+  keyConfirmed: Confirmation.optional(),
 });
 export type Recovery = z.infer<typeof Recovery>;
 

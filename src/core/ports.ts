@@ -48,6 +48,8 @@ export interface Encryption {
   filter(context: Readonly<Record<string, string>>): ByteFilter;
   /** The KMS key that encrypts. After the first artifact, its ARN. */
   readonly kmsKey?: () => string;
+  /** The age recipients whose keys the operator keeps. Receipts name them. */
+  readonly recipients?: readonly string[];
 }
 
 /** Everything that a capture needs to know about its run. */

@@ -22,7 +22,7 @@ const MAX_HEADER_BYTES = 65_536;
 export function createAgeEncryption(recipients: readonly string[]): Encryption {
   if (recipients.length === 0) throw new InvalidRecipient('there is no recipient to encrypt for');
   for (const recipient of recipients) addRecipient(new Encrypter(), recipient);
-  return { encoding: 'age', filter: () => (source) => encrypt(source, recipients) };
+  return { encoding: 'age', recipients, filter: () => (source) => encrypt(source, recipients) };
 }
 
 /**

@@ -1,5 +1,7 @@
 /** The keys of all objects in a vault, version 1. `spec/formats/vault-v1.md` specifies them. */
 
+import { MAX_SEQ } from '../core/names.ts';
+
 const padToEightDigits = (n: number): string => String(n).padStart(8, '0');
 
 export const FORMAT_KEY = 'format.json';
@@ -79,6 +81,16 @@ export const getLeaseKey = (node: string, slot: string, version: number): string
 export const getDrillsPrefix = (node: string): string => `drills/${node}/`;
 export const getDrillKey = (node: string, drillNumber: number): string =>
   `${getDrillsPrefix(node)}${padToEightDigits(drillNumber)}.json`;
+
+export const getEvidencePrefix = (node: string): string => `evidence/${node}/`;
+/** The numbers count down, so that a listing starts with the newest record. A folder has at most 1,000 of them. */
+export const getEvidenceKey = (node: string, n: number): string =>
+  `${getEvidencePrefix(node)}${padToEightDigits(MAX_SEQ - n).replace(/\d{3}$/, '/$&')}.json`;
+/** Undefined for any other key. */
+export function parseEvidenceNumber(node: string, key: string): number | undefined {
+  const n = MAX_SEQ - Number(key.slice(getEvidencePrefix(node).length).replaceAll(/\D/g, ''));
+  return n > 0 && key === getEvidenceKey(node, n) ? n : undefined;
+}
 
 export const REPORTS_PREFIX = 'reports/';
 

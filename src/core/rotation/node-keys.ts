@@ -1,3 +1,4 @@
+import { buildRecipientsNote } from '../evidence/recipients.ts';
 import type { Encryption } from '../ports.ts';
 
 /** Identifiers of a component's private keys. Never contains key material. */
@@ -24,9 +25,14 @@ export const buildKeyNotes = ({ keys, kmsKeys }: NodeKeys): Record<string, strin
     ),
   );
 
-/** A note for the receipt: the KMS key without which the artifact cannot be decrypted. */
-export const buildEncryptionNote = ({ kmsKey }: Pick<Encryption, 'kmsKey'>): Record<string, string> =>
-  kmsKey === undefined ? {} : { [SEALED_WITH]: kmsKey() };
+/** Notes for the receipt: the KMS key or the age recipients without which the artifact cannot be decrypted. */
+export const buildEncryptionNote = ({
+  kmsKey,
+  recipients = [],
+}: Pick<Encryption, 'kmsKey' | 'recipients'>): Record<string, string> => ({
+  ...(kmsKey !== undefined && { [SEALED_WITH]: kmsKey() }),
+  ...buildRecipientsNote(recipients),
+});
 
 type Facts = Readonly<Record<string, string>>;
 

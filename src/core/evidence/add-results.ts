@@ -1,0 +1,104 @@
+import type { Instant } from '../names.ts';
+import { DAY_SECONDS } from '../time/schedule.ts';
+import type { Evidence, ReadRange, Result } from './record.ts';
+
+/** These limits keep a record small, however long the history is. */
+const MAX_RANGES = 256;
+const MAX_DAMAGE_PER_BACKUP = 20;
+const MAX_DAMAGE = 2000;
+const MAX_TESTS = 16;
+const MAX_TEXT_LENGTH = 400;
+/** Twice the time after which any read is stale. */
+const FORGET_READS_MS = 60 * DAY_SECONDS * 1000;
+
+/** The evidence after these results. A later result about the same thing replaces an earlier one, good or bad. */
+export function addResults(before: Evidence, results: readonly Result[], at: Instant): Evidence {
+  const { read, damage, keys, restores, failures } = results.reduce((each, result) => add(each, result, at), before);
+  const byBackup = Map.groupBy(damage, ({ vault, seq, file }) => `${vault} ${seq ?? file}`);
+  const keepNewestOfEachOutcome = <T>(tests: readonly T[], isGood: (test: T) => boolean) =>
+    tests.filter((test, n) => tests.slice(n).filter((later) => isGood(later) === isGood(test)).length <= MAX_TESTS);
+  return {
+    read: { first: compactRanges(read.first, at), second: compactRanges(read.second, at) },
+    damage: [...byBackup.values()].flatMap((files) => files.slice(0, MAX_DAMAGE_PER_BACKUP)).slice(-MAX_DAMAGE),
+    keys: keepNewestOfEachOutcome(keys, ({ opened }) => opened),
+    restores: keepNewestOfEachOutcome(restores, ({ failure }) => failure === undefined),
+    failures,
+  };
+}
+
+function add(evidence: Evidence, result: Result, at: Instant): Evidence {
+  const { read, damage, keys, restores, failures } = evidence;
+  switch (result.kind) {
+    case 'read':
+    case 'deleted': {
+      const { vault = 'first' } = result;
+      const [from, to] = 'seq' in result ? [result.seq, result.seq] : result.blocks;
+      const files = new Set(result.kind === 'read' ? result.files : []);
+      const ranges = [...cutOut(read[vault], from, to), ...(result.kind === 'read' ? [{ from, to, at }] : [])];
+      return {
+        ...evidence,
+        read: { ...read, [vault]: ranges },
+        damage: damage.filter(
+          (each) => each.vault !== vault || !(files.has(each.file) || ('seq' in result && each.seq === result.seq)),
+        ),
+      };
+    }
+    case 'damaged': {
+      const { vault = 'first', seq, file, text } = result;
+      if (damage.some((each) => each.vault === vault && each.seq === seq && each.file === file)) return evidence;
+      return {
+        ...evidence,
+        read: seq === undefined ? read : { ...read, [vault]: cutOut(read[vault], seq, seq) },
+        damage: [...damage, { vault, ...(seq !== undefined && { seq }), file, text: shorten(text), at }],
+      };
+    }
+    case 'key': {
+      const { seq, recipients, opened } = result;
+      const others = keys.filter((each) => (each.recipients ?? each.seq) !== (recipients ?? seq));
+      return { ...evidence, keys: [...others, { seq, ...(recipients && { recipients }), opened, at }] };
+    }
+    case 'restore': {
+      const { seq, failure } = result;
+      const test = { seq, ...(failure !== undefined && { failure: shorten(failure) }), at };
+      return { ...evidence, restores: [...restores.filter((each) => each.seq !== seq), test] };
+    }
+    case 'task': {
+      const { task, failure } = result;
+      const others = failures.filter((each) => each.task !== task);
+      if (failure === undefined) return { ...evidence, failures: others };
+      const { name, message, remedy } = failure;
+      // The same failure again is no news.
+      if (failures.some((each) => each.task === task && each.message === shorten(message))) return evidence;
+      const added = { task, name, message: shorten(message), ...(remedy !== undefined && { remedy }), at };
+      return { ...evidence, failures: [...others, added] };
+    }
+  }
+}
+
+const shorten = (text: string): string => text.slice(0, MAX_TEXT_LENGTH).toWellFormed();
+
+const cutOut = (ranges: readonly ReadRange[], from: number, to: number): ReadRange[] =>
+  ranges.flatMap((range) =>
+    [
+      { ...range, to: Math.min(range.to, from - 1) },
+      { ...range, from: Math.max(range.from, to + 1) },
+    ].filter((part) => part.from <= part.to),
+  );
+
+/** Joins neighbours that were read on the same day, and forgets the oldest reads. The last range keeps its exact time. */
+function compactRanges(ranges: readonly ReadRange[], now: Instant): ReadRange[] {
+  const sorted = ranges.toSorted((a, b) => a.from - b.from);
+  const last = sorted.at(-1);
+  const joined: ReadRange[] = [];
+  for (const range of sorted) {
+    if (range !== last && Date.parse(now) - Date.parse(range.at) > FORGET_READS_MS) continue;
+    const before = joined.at(-1);
+    const digits = range === last ? undefined : 'YYYY-MM-DD'.length;
+    if (before?.to === range.from - 1 && before.at.slice(0, digits) === range.at.slice(0, digits))
+      joined[joined.length - 1] = { from: before.from, to: range.to, at: before.at < range.at ? before.at : range.at };
+    else joined.push(range);
+  }
+  const oldestFirst = joined.slice(0, -1).toSorted((a, b) => a.at.localeCompare(b.at));
+  const forgotten = new Set(oldestFirst.slice(0, Math.max(0, joined.length - MAX_RANGES)));
+  return joined.filter((range) => !forgotten.has(range));
+}

@@ -1,0 +1,46 @@
+import { isInFuture } from '../time/future.ts';
+import { DAY_SECONDS } from '../time/schedule.ts';
+import type { Damage, Evidence, Extent, KeyTest, RestoreTest, VaultRole } from './record.ts';
+
+/** After these times, a result should be renewed. */
+export const STALE_SECONDS = { read: 7 * DAY_SECONDS, chainRead: 30 * DAY_SECONDS, key: 90 * DAY_SECONDS } as const;
+
+/** Leaves out good results that are dated in the future. Bad ones count whatever their date. */
+export function omitFutureResults(evidence: Evidence, now: Date): Evidence {
+  const { read, keys, restores } = evidence;
+  const isPast = ({ at }: { readonly at: string }) => !isInFuture(new Date(at), now);
+  return {
+    ...evidence,
+    read: { first: read.first.filter(isPast), second: read.second.filter(isPast) },
+    keys: keys.filter((test) => !test.opened || isPast(test)),
+    restores: restores.filter((test) => test.failure !== undefined || isPast(test)),
+  };
+}
+
+/** When a backup was read, or the least recently read of these blocks. Undefined if any part was not read. */
+export function getReadAt({ read }: Evidence, extent: Extent, vault: VaultRole = 'first'): Date | undefined {
+  const [from, to] = 'seq' in extent ? [extent.seq, extent.seq] : extent.blocks;
+  const ranges = read[vault].filter((range) => range.from <= to && range.to >= from);
+  const covered = ranges.reduce((sum, range) => sum + Math.min(range.to, to) - Math.max(range.from, from) + 1, 0);
+  return covered > to - from ? new Date(Math.min(...ranges.map(({ at }) => Date.parse(at)))) : undefined;
+}
+
+/** The damage of a backup. `files` finds that of the chunks which it shares with other backups. */
+export const listDamage = (
+  { damage }: Evidence,
+  { seq, files = [] }: { readonly seq: number; readonly files?: readonly string[] },
+  vault: VaultRole = 'first',
+): Damage[] => damage.filter((each) => each.vault === vault && (each.seq === seq || files.includes(each.file)));
+
+/** The newest try of an operator's key on this backup, or on another with the same recipients. */
+export const findKeyTest = (
+  { keys }: Evidence,
+  { seq, recipients }: Pick<KeyTest, 'seq' | 'recipients'>,
+): KeyTest | undefined => keys.find((each) => (each.recipients ?? each.seq) === (recipients ?? seq));
+
+export const findRestoreTest = ({ restores }: Evidence, seq: number): RestoreTest | undefined =>
+  restores.find((each) => each.seq === seq);
+
+/** The most recent restore that has loaded its backup. */
+export const findLastGoodRestore = ({ restores }: Evidence): RestoreTest | undefined =>
+  restores.findLast(({ failure }) => failure === undefined);

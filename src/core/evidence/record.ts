@@ -1,0 +1,96 @@
+import * as z from 'zod';
+import { Instant, NetworkName, NodeName, Seq, Sha256 } from '../names.ts';
+
+/** `first`: the vault that holds the record. `second`: its second vault. */
+export const VaultRole = z.enum(['first', 'second']);
+export type VaultRole = z.infer<typeof VaultRole>;
+
+/** The backups, or a chain's blocks, `from` to `to` came back whole, at `at` or later. */
+export const ReadRange = z.strictObject({ from: z.int().min(0), to: z.int().min(0), at: Instant });
+export type ReadRange = z.infer<typeof ReadRange>;
+
+/** A file that was missing or had changed. `seq` is its backup; a chain's file has none. */
+export const Damage = z.strictObject({
+  vault: VaultRole,
+  seq: z.int().min(1).optional(),
+  file: z.string(),
+  text: z.string(),
+  at: Instant,
+});
+export type Damage = z.infer<typeof Damage>;
+
+/** An operator's key was tried on a backup. Without `recipients` it says nothing about other backups. */
+export const KeyTest = z.strictObject({
+  seq: z.int().min(1),
+  recipients: z.string().optional(),
+  opened: z.boolean(),
+  at: Instant,
+});
+export type KeyTest = z.infer<typeof KeyTest>;
+
+/** A backup was loaded into a server. `failure` says why it did not load. */
+export const RestoreTest = z.strictObject({ seq: z.int().min(1), failure: z.string().optional(), at: Instant });
+export type RestoreTest = z.infer<typeof RestoreTest>;
+
+export const Task = z.enum(['retention', 'read-back', 'restore-test']);
+export type Task = z.infer<typeof Task>;
+
+/** Why the newest attempt at a scheduled task did not finish. */
+export const TaskFailure = z.strictObject({
+  task: Task,
+  name: z.string(),
+  message: z.string(),
+  remedy: z.string().optional(),
+  at: Instant,
+});
+export type TaskFailure = z.infer<typeof TaskFailure>;
+
+/** All that is known about a node's backups from reading, decrypting and restoring them. */
+export const Evidence = z.strictObject({
+  /** Ascending, without overlap. */
+  read: z.strictObject({ first: z.array(ReadRange), second: z.array(ReadRange) }),
+  damage: z.array(Damage),
+  /** These three have the newest result for each subject, oldest first. */
+  keys: z.array(KeyTest),
+  restores: z.array(RestoreTest),
+  failures: z.array(TaskFailure),
+});
+export type Evidence = z.infer<typeof Evidence>;
+
+export const NO_EVIDENCE: Evidence = {
+  read: { first: [], second: [] },
+  damage: [],
+  keys: [],
+  restores: [],
+  failures: [],
+};
+
+/** Each record repeats what still holds of the one before, so that a reader needs only the newest. */
+export const EvidenceRecord = z.strictObject({
+  format: z.literal('ledgerhold/evidence/1'),
+  network: NetworkName,
+  node: NodeName,
+  n: Seq,
+  at: Instant,
+  /** The command or task that learned the news. */
+  by: z.string(),
+  evidence: Evidence,
+  signer: Sha256,
+});
+export type EvidenceRecord = z.infer<typeof EvidenceRecord>;
+
+/** A backup's number, or the first and last block of a chain's files. */
+export type Extent = { readonly seq: number } | { readonly blocks: readonly [from: number, to: number] };
+
+/** One thing that a command has learned. `vault` defaults to `first`. An unreachable vault is no result. */
+export type Result =
+  /** Every byte of the backup, or of these blocks, had its digest. Ends the damage of the backup and of `files`. */
+  | ({ readonly kind: 'read'; readonly vault?: VaultRole; readonly files: readonly string[] } & Extent)
+  | ({ readonly kind: 'damaged'; readonly vault?: VaultRole } & Pick<Damage, 'seq' | 'file' | 'text'>)
+  /** The backup was deleted from this vault. A tombstone says the same for the first. */
+  | { readonly kind: 'deleted'; readonly vault: VaultRole; readonly seq: number }
+  | ({ readonly kind: 'key' } & Omit<KeyTest, 'at'>)
+  /** `failure` only if the backup is to blame: no restore chooses it afterwards. */
+  | ({ readonly kind: 'restore' } & Omit<RestoreTest, 'at'>)
+  /** Without `failure`, the task has finished. */
+  | { readonly kind: 'task'; readonly task: Task; readonly failure?: Omit<TaskFailure, 'task' | 'at'> };
