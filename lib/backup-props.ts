@@ -66,6 +66,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
       listeners,
       copiedElsewhere,
       members,
+      recipients: config.encryption === 'none' ? undefined : config.encryption.recipients,
       snapshotTags: config.aws?.tags,
     };
     const remarks = [...(problemsByGroup.get(index) ?? []).map(toRemark), ...(index === 0 ? networkRemarks : [])];

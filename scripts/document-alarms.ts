@@ -41,8 +41,7 @@ lost event hides nothing.
 
 - What it cannot measure gets no value. With \`breaching\`, missing values raise the alarm, so a dead watchdog is noticed. With
   \`ignore\`, the alarm keeps its state, and RPO_EXCEEDED reports the gap.
-- Every alarm goes to the SNS topic of \`notify.emails\`. Those that page are combined in one composite alarm, which goes to
-  \`notify.pager\`. With the CDK context \`ledgerhold:no-composite\`, each pages by itself.
+- Every alarm goes to the SNS topic of \`notify.emails\`. Each one that pages also goes to \`notify.pager\`, whatever else is raised.
 - A node has an alarm for each of its components, and ${countNodeAlarms({ components: [] })} more.
 - Restore tests have alarms only with [\`aws.drills\`](drills.md).
 

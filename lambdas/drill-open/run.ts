@@ -5,6 +5,7 @@ import type { ByteFilter, Clock } from '../../src/core/ports.ts';
 import type { Finding } from '../../src/core/proof.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
+import { WrongIdentity } from '../../src/io/age.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
 import { NoSuchSet, readManifest } from '../../src/vault/manifests.ts';
 import { type SetVerification, verifySetReceiptsOrderAndPositions } from '../../src/vault/sets/verify-set.ts';
@@ -68,6 +69,8 @@ async function verifyArtifactWithinTimeLimit(
   try {
     return await verifyArtifactDecryptingIfAllowed(componentArtifact, verification, { ...ports, onBytes });
   } catch (error) {
+    if (error instanceof WrongIdentity)
+      return { outcome: 'unopened', text: 'only an age identity opens it, which is not on AWS' };
     if (!(error instanceof OutOfTime)) return toStepResultOrRethrow(error);
     const text = `only ${formatBytes(read)} could be read in ${MAX_MINUTES} minutes, the longest that a restore test on AWS reads a file`;
     return { outcome: 'unopened', text };
@@ -112,7 +115,7 @@ function explainWhyUndecryptable(
   decrypt: ByteFilter | undefined,
 ): string | undefined {
   const encodings = files.flatMap(({ artifact }) => artifact.encodings);
-  if (encodings.includes('age')) return 'it is encrypted with age, whose identity is not on AWS';
-  if (!encodings.includes('kms-envelope-v1') || decrypt !== undefined) return undefined;
+  if (!encodings.some((each) => each === 'age' || each === 'kms-envelope-v1') || decrypt !== undefined)
+    return undefined;
   return 'drills may not decrypt it without `open: true` in `aws.drills`';
 }

@@ -1,11 +1,8 @@
 import { Duration, Stack } from 'aws-cdk-lib';
 import {
   Alarm,
-  AlarmRule,
   ComparisonOperator,
-  CompositeAlarm,
   type IAlarm,
-  type IAlarmRule,
   type IMetric,
   Metric,
   Stats,
@@ -59,9 +56,6 @@ export interface AlarmsProps {
   readonly part?: readonly string[];
 }
 
-/** Context key for environments without composite alarms. Each paging alarm then notifies the pager directly. */
-export const NO_COMPOSITE = 'ledgerhold:no-composite';
-
 /** What one alarm watches, such as a node or a component, with the metric dimensions that select it. */
 interface AlarmSubject {
   /** Parts of the alarm's name, such as node and component. */
@@ -76,19 +70,12 @@ export class Alarms extends Construct {
 
   constructor(scope: Construct, id: string, props: AlarmsProps) {
     super(scope, id);
-    const created = awsAlarms.flatMap((name) =>
+    this.all = awsAlarms.flatMap((name) =>
       listAlarmSubjects(name, props).flatMap((each) => this.#createAlarms(name, each, props)),
-    );
-    for (const { alarm } of created) alarm.addAlarmAction(props.topics.tell);
-    for (const { alarm } of created) alarm.addOkAction(props.topics.tell);
-    this.all = created.map(({ alarm }) => alarm);
-    this.#createPagingAlarms(
-      created.filter(({ pages }) => pages).map(({ alarm }) => alarm),
-      props,
     );
   }
 
-  #createAlarms(name: AwsAlarm, subject: AlarmSubject, { network }: AlarmsProps) {
+  #createAlarms(name: AwsAlarm, subject: AlarmSubject, { network, topics }: AlarmsProps): Alarm[] {
     const rule = getCloudWatchAlarmRule(name);
     return buildMetrics(rule, subject).map(({ metric, suffix }) => {
       const alarmName = getAlarmName(network, ...subject.about, name, ...suffix);
@@ -104,7 +91,12 @@ export class Alarms extends Construct {
         evaluationPeriods: rule.periods,
         treatMissingData: MISSING_DATA_TREATMENT[rule.missing],
       });
-      return { alarm, pages: rule.pages };
+      // No composite alarm: it notifies only when its own state changes, so one lasting alarm would hide all later ones.
+      const actions = rule.pages ? [topics.tell, topics.wake] : [topics.tell];
+      alarm.addAlarmAction(...actions);
+      // The pager resolves its incident when the alarm ends.
+      alarm.addOkAction(...actions);
+      return alarm;
     });
   }
 
@@ -114,35 +106,6 @@ export class Alarms extends Construct {
     const console = `https://${region}.console.aws.amazon.com/cloudwatch/home?region=${region}#alarmsV2:alarm/${alarmName}`;
     return `${ALARMS[name].means}. Runbook: ${getRunbookPath(name)}. Console: ${console}`;
   }
-
-  /** Combines all paging alarms into one composite alarm, so that several simultaneous alarms page only once. */
-  #createPagingAlarms(paging: readonly IAlarm[], { topics, network, part = [] }: AlarmsProps): void {
-    // Context values from a command line are strings.
-    if ([true, 'true'].includes(this.node.tryGetContext(NO_COMPOSITE))) {
-      for (const alarm of paging) addPagerActions(alarm as Alarm, topics);
-      return;
-    }
-    const buildPagingAlarmName = (...nameSegments: string[]) => getAlarmName(network, ...part, 'PAGE', ...nameSegments);
-    const groups = chunkAlarms(paging).map((group, index) => {
-      const compositeAlarmName = buildPagingAlarmName(String(index + 1));
-      return new CompositeAlarm(this, `Page${index + 1}`, { compositeAlarmName, alarmRule: buildAnyAlarmRule(group) });
-    });
-    if (groups.length === 0) return;
-    const means =
-      'somebody must look now: an alarm that pages is raised. The description of that alarm names its runbook';
-    const page = new CompositeAlarm(this, 'Page', {
-      compositeAlarmName: buildPagingAlarmName(),
-      alarmDescription: means,
-      alarmRule: buildAnyAlarmRule(groups),
-    });
-    addPagerActions(page, topics);
-  }
-}
-
-/** The pager also hears that the alarm has ended, so that it resolves the incident. */
-function addPagerActions(alarm: Alarm | CompositeAlarm, { wake }: AlarmTopics): void {
-  alarm.addAlarmAction(wake);
-  alarm.addOkAction(wake);
 }
 
 const MISSING_DATA_TREATMENT: Readonly<Record<AwsRule['missing'], TreatMissingData>> = {
@@ -150,16 +113,6 @@ const MISSING_DATA_TREATMENT: Readonly<Record<AwsRule['missing'], TreatMissingDa
   notBreaching: TreatMissingData.NOT_BREACHING,
   ignore: TreatMissingData.IGNORE,
 };
-
-/** A composite alarm's rule allows 100 alarms and 10,240 characters, and each alarm takes up to 190 characters. */
-export const MAX_ALARMS_PER_RULE = 50;
-
-const chunkAlarms = (alarms: readonly IAlarm[]): IAlarm[][] =>
-  Array.from({ length: Math.ceil(alarms.length / MAX_ALARMS_PER_RULE) }, (_, index) =>
-    alarms.slice(index * MAX_ALARMS_PER_RULE, (index + 1) * MAX_ALARMS_PER_RULE),
-  );
-
-const buildAnyAlarmRule = (alarms: readonly IAlarm[]): IAlarmRule => AlarmRule.anyOf(...alarms);
 
 function computeAlarmThreshold({ threshold }: AwsRule, { everySeconds = 0 }: AlarmSubject): number {
   if (threshold === 'rpo') return everySeconds * RPO_FACTOR;

@@ -9,6 +9,7 @@ import { addRolePermission } from '../grants.ts';
 import { createScheduleRole } from '../schedule-starts.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
+import { DOCUMENTS } from '../vault-documents.ts';
 
 /** The nodes that one schedule watches. */
 export interface WatchedGroup {
@@ -103,20 +104,7 @@ function formatArnInRoleAccount(role: Role, service: string, resource: string): 
 }
 
 function allowWatchdogReads(role: Role, storage: Storage): void {
-  storage.grantRead(role, [
-    'leases/*',
-    'keys/*',
-    'drills/*',
-    'settings/*',
-    'restores/*',
-    'rollbacks/*',
-    'sets/*/receipts/*',
-    'sets/*/manifests/*',
-    'sets/*/tombstones/*',
-    'chain/*/manifests/*',
-    'chain/*/records/*',
-    'chain/*/observations.json',
-  ]);
+  storage.grantRead(role, DOCUMENTS);
   addRolePermission(role, {
     because: 'It checks signatures with the public key from KMS, not with the one in the vault.',
     actions: ['kms:GetPublicKey'],

@@ -11,6 +11,7 @@ import { addRolePermission } from '../grants.ts';
 import { buildStateMachineArn } from '../machine-arn.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
+import { DOCUMENTS } from '../vault-documents.ts';
 import type { IsolatedNetwork } from './isolated-network.ts';
 import { allowDeletingCopies, allowModifyingAndDescribingCopies, allowRestoringSnapshots } from './permissions.ts';
 
@@ -21,18 +22,6 @@ export interface DrillStepsProps {
   /** Whether drills may decrypt dumps and identities. */
   readonly decrypts: boolean;
 }
-
-/** The vault keys that must be readable to verify a set's documents. */
-const DOCUMENTS = [
-  'format.json',
-  'keys/*',
-  'leases/*',
-  'drills/*',
-  'sets/*/receipts/*',
-  'sets/*/manifests/*',
-  'sets/*/tombstones/*',
-  'sets/*/runs/*.snapshot.json',
-];
 
 /** The Lambdas of a drill, each with its own role. */
 export class DrillSteps extends Construct {
@@ -75,7 +64,7 @@ class DrillBegin extends StepLambda<typeof drillBegin> {
       grant: (role) => {
         storage.grant(role, {
           // A hold protects the set from retention during the drill.
-          read: ['keys/*', 'drills/*', 'holds/*', 'sets/*/manifests/*'],
+          read: DOCUMENTS,
           writeOnce: ['holds/*'],
         });
         addRolePermission(role, {
@@ -120,7 +109,7 @@ class DrillOpen extends StepLambda<typeof drillOpen> {
       memoryMiB: 1769,
       environment: { ...storage.environment, ENVELOPE_KEY: decrypts ? storage.envelopeKey.keyArn : '' },
       grant: (role) => {
-        storage.grantRead(role, ['sets/*/receipts/*', 'sets/*/manifests/*', 'sets/*/runs/*', 'sets/*/pieces/*']);
+        storage.grantRead(role, [...DOCUMENTS, 'sets/*/runs/*', 'sets/*/pieces/*']);
         if (!decrypts) return;
         addRolePermission(role, {
           because: 'It decrypts dumps and identities of this network, to see that they can be restored.',
@@ -176,7 +165,7 @@ class DrillCheck extends StepLambda<typeof drillCheck> {
         DRILL_READER: lambda.functionName,
       },
       grant: (role) => {
-        storage.grant(role, { read: DOCUMENTS, writeOnce: ['keys/*', 'drills/*'] });
+        storage.grant(role, { read: DOCUMENTS, writeOnce: ['keys/*', 'drills/*', 'evidence/*'] });
         storage.grantSigning(role, 'It signs the drill’s record, and checks the set with the public key from KMS.');
         allowModifyingAndDescribingCopies(role, storage.network);
         addRolePermission(role, {

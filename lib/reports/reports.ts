@@ -12,7 +12,7 @@ import { createScheduleRole } from '../schedule-starts.ts';
 import { getSecondVaultLocation } from '../second-vault-location.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
-import { REPORT_READS } from './reads.ts';
+import { DOCUMENTS } from '../vault-documents.ts';
 import { allowReadingSecondVault } from './second-vault.ts';
 
 export interface ReportsProps extends ReportSettings {
@@ -47,7 +47,7 @@ export class Reports extends Construct {
       environment: { ...storage.lockingEnvironment, SIGNING_KEY: storage.signingKey.keyArn },
       list: { policy, second } satisfies ReportSettings,
       grant: (role) => {
-        storage.grant(role, { read: REPORT_READS, writeOnce: ['reports/*'] });
+        storage.grant(role, { read: [...DOCUMENTS, 'reports/*'], writeOnce: ['reports/*'] });
         storage.grantSigning(role, 'It signs reports, and verifies the vault with the public key from KMS.');
         if (second !== undefined) allowReadingSecondVault(role, second);
       },

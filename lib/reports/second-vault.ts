@@ -6,7 +6,7 @@ import { getReportRoleName } from '../../src/core/deployed-names.ts';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { addRolePermission } from '../grants.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
-import { BACKUP_DOCUMENTS } from './reads.ts';
+import { DOCUMENTS } from '../vault-documents.ts';
 
 /** The first account's half of the permission to read the second vault's documents. */
 export function allowReadingSecondVault(role: Role, { bucket, prefix, account, region }: SecondPlace): void {
@@ -22,7 +22,7 @@ export function allowReadingSecondVault(role: Role, { bucket, prefix, account, r
   addRolePermission(role, {
     because: 'It verifies the documents of the copies. It cannot read dumps, identities or chain files.',
     actions: ['s3:GetObject'],
-    resources: BACKUP_DOCUMENTS.map((pattern) => `${arn}/${prefix}${pattern}`),
+    resources: DOCUMENTS.map((pattern) => `${arn}/${prefix}${pattern}`),
     conditions,
   });
   addRolePermission(role, {
@@ -54,7 +54,7 @@ export function admitReportRole(
       actions: [action],
       resources,
     });
-  const documents = BACKUP_DOCUMENTS.map((pattern) => bucket.arnForObjects(`${prefix}${pattern}`));
+  const documents = DOCUMENTS.map((pattern) => bucket.arnForObjects(`${prefix}${pattern}`));
   bucket.addToResourcePolicy(allow('ReportReadsDocuments', 's3:GetObject', documents));
   bucket.addToResourcePolicy(allow('ReportLists', 's3:ListBucket', [bucket.bucketArn]));
   key.addToResourcePolicy(allow('ReportDecrypts', 'kms:Decrypt', ['*']));

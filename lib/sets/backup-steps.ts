@@ -17,7 +17,7 @@ import { Preflight } from './preflight.ts';
 import { allowDescribingSnapshots, buildRdsArns } from './rds-permissions.ts';
 import { StartCapture, type StartCaptureProps } from './start-capture.ts';
 
-export interface BackupStepsProps extends Pick<StartCaptureProps, 'snapshotTags'> {
+export interface BackupStepsProps extends Pick<StartCaptureProps, 'snapshotTags' | 'recipients'> {
   readonly captures: CaptureSources;
   readonly secrets: IdentitiesSecrets;
   /** The private network of the nodes. */

@@ -26,6 +26,8 @@ export interface DumpTasksProps {
   readonly captures: CaptureSources;
   /** Fargate settings by node name. */
   readonly fargate: Readonly<Record<string, FargateNode>>;
+  /** The age recipients that can decrypt the dumps. */
+  readonly recipients?: readonly string[] | undefined;
 }
 
 /** Heartbeats and results of tasks in the vault, for the steps that wait for them. */
@@ -95,7 +97,7 @@ export class DumpTasks extends Construct {
     name: string,
     node: FargateNode,
     image: ContainerImage,
-    { storage, captures }: DumpTasksProps,
+    { storage, captures, recipients }: DumpTasksProps,
   ): NodeTask {
     const scope = new Construct(this, name);
     const assumedBy = new ServicePrincipal('ecs-tasks.amazonaws.com');
@@ -111,7 +113,11 @@ export class DumpTasks extends Construct {
     });
     definition.addContainer(DUMP_CONTAINER, {
       image,
-      environment: { ...storage.lockingEnvironment, ENVELOPE_KEY: storage.envelopeKey.keyArn },
+      environment: {
+        ...storage.lockingEnvironment,
+        ENVELOPE_KEY: storage.envelopeKey.keyArn,
+        ...(recipients && { ENVELOPE_RECIPIENTS: recipients.join(' ') }),
+      },
       logging: LogDriver.awsLogs({
         streamPrefix: DUMP_CONTAINER,
         logGroup: new LogGroup(scope, 'Logs', { retention: RetentionDays.THREE_MONTHS }),

@@ -11,6 +11,7 @@ import { getBackupMachineName, getGroupNamePart } from '../../src/core/deployed-
 import type { NetworkName } from '../../src/core/names.ts';
 import type { LockPolicy } from '../../src/core/object-lock.ts';
 import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
+import { createAgeEncryption } from '../../src/io/age.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import { LedgerDashboard } from '../alarms/dashboard.ts';
 import type { Listeners } from '../alarms/topics.ts';
@@ -66,6 +67,8 @@ export interface LedgerBackupProps {
   readonly copiedElsewhere?: boolean;
   /** Tags for the RDS snapshots, which also get their database's tags. Default: none. */
   readonly snapshotTags?: Readonly<Record<string, string>> | undefined;
+  /** age recipients (`age1…`) that can decrypt dumps and identities without AWS. Default: only the KMS key can. */
+  readonly recipients?: readonly string[] | undefined;
   /** Whether `DeliveryStack` delivers files to members, so that the dashboard shows them. Default: false. */
   readonly members?: boolean;
 }
@@ -91,14 +94,16 @@ export class LedgerBackup extends Construct {
 
   constructor(scope: Construct, id: string, props: LedgerBackupProps) {
     super(scope, id);
-    const { network, captures, nodes = [], timeZone = 'UTC', group = 1, vpc, fargate = {} } = props;
+    const { network, captures, nodes = [], timeZone = 'UTC', group = 1, vpc, fargate = {}, recipients } = props;
+    // An invalid recipient would fail every backup.
+    if (recipients !== undefined) createAgeEncryption(recipients);
     this.storage =
       props.storage ?? new Storage(this, 'Storage', network, props.lock, props.retained, props.namedRegion);
     this.identities = new IdentitiesSecrets(this, 'Identities', this.storage, captures);
-    const places = { storage: this.storage, captures, fargate };
+    const places = { storage: this.storage, captures, fargate, recipients };
     this.dumps = Object.keys(fargate).length === 0 ? undefined : new DumpTasks(this, 'Dumps', places);
     const copiedElsewhere = props.copiedElsewhere ?? props.secondVault !== undefined;
-    const steps = { captures, secrets: this.identities, vpc, dumps: this.dumps, copiedElsewhere };
+    const steps = { captures, secrets: this.identities, vpc, dumps: this.dumps, copiedElsewhere, recipients };
     this.steps = new BackupSteps(this, 'Steps', this.storage, { ...steps, snapshotTags: props.snapshotTags });
     this.workflow = new BackupWorkflow(this, 'Backup', this.steps, getBackupMachineName(network, group));
     const { stateMachine } = this.workflow;

@@ -7,6 +7,7 @@ import { TAG } from '../../src/core/snapshots/snapshots.ts';
 import { addRolePermission } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
+import { DOCUMENTS } from '../vault-documents.ts';
 
 /** Only this role can delete, and only artifacts of this network and snapshots with its name and tag. */
 export class RetainNode extends StepLambda<typeof retainNode> {
@@ -23,11 +24,7 @@ export class RetainNode extends StepLambda<typeof retainNode> {
         RETENTION: JSON.stringify(policy),
       },
       grant: (role) => {
-        const documents = ['manifests', 'tombstones', 'receipts'].map((kind) => `sets/*/${kind}/*`);
-        storage.grant(role, {
-          read: ['format.json', 'leases/*', 'holds/*', 'rollbacks/*', 'keys/*', ...documents],
-          writeOnce: ['keys/*', 'sets/*/tombstones/*'],
-        });
+        storage.grant(role, { read: DOCUMENTS, writeOnce: ['keys/*', 'sets/*/tombstones/*', 'evidence/*'] });
         storage.grantRemoval(role);
         storage.grantSigning(
           role,

@@ -27,13 +27,15 @@ export interface StartCaptureProps {
   readonly dumps?: DumpTasks | undefined;
   /** Tags for each RDS snapshot. */
   readonly snapshotTags?: Readonly<Record<string, string>> | undefined;
+  /** The age recipients that can decrypt what this step stores. */
+  readonly recipients?: readonly string[] | undefined;
 }
 
 export class StartCapture extends StepLambda<typeof startCapture> {
   constructor(
     scope: Construct,
     storage: Storage,
-    { captures, secrets, copiedElsewhere, vpc, dumps, snapshotTags }: StartCaptureProps,
+    { captures, secrets, copiedElsewhere, vpc, dumps, snapshotTags: tags, recipients }: StartCaptureProps,
   ) {
     super(scope, 'StartCapture', {
       step: startCapture,
@@ -41,7 +43,7 @@ export class StartCapture extends StepLambda<typeof startCapture> {
       // identities and Scan. A ledger-specific capture times out one minute before the Lambda does.
       timeout: Duration.minutes(5),
       vpc,
-      ...(snapshotTags && { list: { tags: snapshotTags } }),
+      ...((tags ?? recipients) && { list: { ...(tags && { tags }), ...(recipients && { recipients }) } }),
       environment: {
         ...storage.lockingEnvironment,
         CAPTURES: stringifyCapturesWithinEnvLimit(storage.network, captures, dumps?.places),

@@ -71,8 +71,7 @@ export async function runPipeline(pipeline: Pipeline): Promise<Deployment> {
 }
 
 async function deploy({ ministack, world, signal, report }: Pipeline): Promise<DeployedApp> {
-  // The emulator refuses a stack with a composite alarm.
-  const app = await prepareCdkApp(ministack, world.config, { context: { 'ledgerhold:no-composite': 'true' }, signal });
+  const app = await prepareCdkApp(ministack, world.config, { signal });
   await app.cdk('bootstrap', `aws://${ACCOUNT}/${REGION}`);
   report('cdk bootstrap', 'done; cdk deploy takes up to a minute');
   const output = await app.cdk('deploy', '--all', '--require-approval', 'never');

@@ -5,11 +5,15 @@ import { toCanonicalBytes } from '../core/canonical.ts';
 import { defineError } from '../core/errors.ts';
 import type { ByteFilter, Encryption } from '../core/ports.ts';
 import { splitStreamIntoHeadAndRest } from '../io/chunks.ts';
-import { CHUNK_BYTES, decryptStream, encryptStream, type StreamKey } from '../io/sealed-stream.ts';
+import {
+  CHUNK_BYTES,
+  decryptStream,
+  encryptStream,
+  KMS_ENVELOPE_MAGIC as MAGIC,
+  type StreamKey,
+} from '../io/sealed-stream.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
 
-/** The format: `spec/formats/kms-envelope-v1.md`. */
-const MAGIC = 'ledgerhold/kms-envelope/1\n';
 const MAX_HEADER_BYTES = 16_384;
 
 type KmsEncryptionContext = Readonly<Record<string, string>>;

@@ -22,7 +22,7 @@ export const RetainedUnusable = defineError('RetainedUnusable', 'usage');
 export interface KnownKeys {
   readonly network: string;
   readonly signing?: string;
-  readonly backups?: string;
+  readonly backups?: string | undefined;
 }
 
 /** The secrets that hold node identities, and their KMS key if no stack owns it. */

@@ -43,16 +43,11 @@ export function countDeployedResources(config: Config): Deployed {
     ...(members ? [{ nodes: [], has: new Set(['members'] as const) }] : []),
     ...(drilled > 0 ? [{ nodes: [], drilled, has: new Set(['drills'] as const) }] : []),
   ];
-  const alarms = stacks.map((stack) => awsAlarms.map((name) => ({ name, count: countAlarms(name, stack) })));
-  const paging = alarms.map((each) => sumCounts(each.filter(({ name }) => getCloudWatchAlarmRule(name).pages)));
+  const alarms = stacks.flatMap((stack) => awsAlarms.map((name) => ({ count: countAlarms(name, stack) })));
   const secrets = sources.filter(isStoredAsSecret).length;
   const nodes = stacks.flatMap((stack) => stack.nodes);
   return {
-    alarms: sumCounts(alarms.flat()),
-    composites: paging.reduce(
-      (total, count) => total + (count === 0 ? 0 : Math.ceil(count / MAX_ALARMS_PER_RULE) + 1),
-      0,
-    ),
+    alarms: sumCounts(alarms),
     metrics:
       countGaugesWithDimension('network') +
       countGaugesWithDimension('node') * nodes.length +
@@ -64,9 +59,6 @@ export function countDeployedResources(config: Config): Deployed {
     secrets,
   };
 }
-
-/** Maximum number of alarms in one composite alarm, as in `lib/alarms/alarms.ts`. */
-const MAX_ALARMS_PER_RULE = 50;
 
 /** Whether the source is node identities or keys, which are copied to Secrets Manager. */
 const isStoredAsSecret = (source: CaptureSource): boolean => 'identities' in source || 'fetched' in source;

@@ -7,7 +7,7 @@ import { createProblem } from './problems.ts';
 import type { Config } from './schema.ts';
 import { type Problem, parseWithSourceMap, type SourceMap } from './source-map.ts';
 
-/** Placeholders for settings that only the CLI reads. A stack creates its own vault and keys. */
+/** Placeholders for what a deployment does not need, because a stack creates its own vault and keys. */
 const UNUSED_BY_STACKS = { vault: { folder: '.' }, signing: { kms: 'unread' }, encryption: 'none' };
 
 /**

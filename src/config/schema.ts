@@ -128,7 +128,7 @@ const Retained = z
     keys: z
       .strictObject({
         vault: KeyArn.optional().describe('Encrypts the bucket'),
-        backups: KeyArn.optional().describe('Encrypts dumps and identities'),
+        backups: KeyArn.optional().describe('Encrypts dumps and identities. Default: a new key'),
         signing: KeyArn.optional(),
         identities: KeyArn.optional().describe('Encrypts the secrets. Default: a new key'),
       })
@@ -148,7 +148,7 @@ const Retained = z
   })
   .refine(
     ({ bucket, keys: { vault, backups, signing } }) =>
-      areRetainedVaultFieldsConsistent([bucket, vault], [backups, signing]),
+      areRetainedVaultFieldsConsistent([bucket, vault], [backups ?? signing, signing]),
     {
       error:
         'a vault is adopted with its three keys: write `bucket`, `keys.vault`, `keys.backups` and `keys.signing`; leave out the last two only if they were lost with their Region',

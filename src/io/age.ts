@@ -1,9 +1,16 @@
 import { hkdfSync, randomBytes } from 'node:crypto';
-import { Decrypter, Encrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
-import { defineError } from '../core/errors.ts';
+import {
+  Decrypter,
+  Encrypter,
+  generateX25519Identity,
+  type Identity,
+  identityToRecipient,
+  type Recipient,
+} from 'age-encryption';
+import { defineError, LedgerholdError } from '../core/errors.ts';
 import type { ByteFilter, Encryption } from '../core/ports.ts';
 import { splitStreamIntoHeadAndRest } from './chunks.ts';
-import { decryptStream, encryptStream, type StreamKey } from './sealed-stream.ts';
+import { decryptStream, encryptStream, isKmsEnvelope, KMS_ENVELOPE_MAGIC, type StreamKey } from './sealed-stream.ts';
 
 /**
  * The age format, version 1 (age-encryption.org/v1, C2SP). The library `age-encryption` makes keys and headers.
@@ -22,8 +29,12 @@ const MAX_HEADER_BYTES = 65_536;
 export function createAgeEncryption(recipients: readonly string[]): Encryption {
   if (recipients.length === 0) throw new InvalidRecipient('there is no recipient to encrypt for');
   for (const recipient of recipients) addRecipient(new Encrypter(), recipient);
-  return { encoding: 'age', recipients, filter: () => (source) => encrypt(source, recipients) };
+  return { encoding: 'age', recipients, filter: () => (source) => encryptToRecipients(source, recipients) };
 }
+
+/** Decrypts with one identity of another kind than age's own. Rejects like `createAgeDecryption`'s filter. */
+export const decryptWithCustomIdentity = (source: AsyncIterable<Uint8Array>, identity: Identity) =>
+  decrypt(source, [identity]);
 
 /**
  * Decrypts with the identities in the text of an age identity file (one on each line, `#` starts a comment). Throws
@@ -43,7 +54,11 @@ export async function generateAgeIdentity(): Promise<{ readonly identity: string
   return { identity, recipient: await identityToRecipient(identity) };
 }
 
-async function* encrypt(source: AsyncIterable<Uint8Array>, recipients: readonly string[]): AsyncIterable<Uint8Array> {
+/** Like the filter of `createAgeEncryption`. Also takes recipients of another kind than age's own. */
+export async function* encryptToRecipients(
+  source: AsyncIterable<Uint8Array>,
+  recipients: readonly (string | Recipient)[],
+): AsyncIterable<Uint8Array> {
   const { header, fileKey } = await createHeaderAndFileKey(recipients);
   const nonce = randomBytes(NONCE_BYTES);
   const stream = derivePayloadKeyAndWipeFileKey(fileKey, nonce);
@@ -55,12 +70,16 @@ async function* encrypt(source: AsyncIterable<Uint8Array>, recipients: readonly 
   }
 }
 
-async function* decrypt(source: AsyncIterable<Uint8Array>, identities: readonly string[]): AsyncIterable<Uint8Array> {
+async function* decrypt(
+  source: AsyncIterable<Uint8Array>,
+  identities: readonly (string | Identity)[],
+): AsyncIterable<Uint8Array> {
   const { head, rest } = await splitStreamIntoHeadAndRest(source, findHeaderAndNonceLength, MAX_HEADER_BYTES);
   let stream: StreamKey | undefined;
   const createDamageError = (why: string) => new AgeDamaged(why);
   try {
     if (head === undefined) throw createDamageError('its header is incomplete');
+    if (isKmsEnvelope(head)) throw new WrongIdentity(identities.length, KMS_ONLY_REMEDY);
     const headerEnd = head.length - NONCE_BYTES;
     const fileKey = await decryptFileKey(head.subarray(0, headerEnd), identities);
     stream = derivePayloadKeyAndWipeFileKey(fileKey, head.subarray(headerEnd));
@@ -74,6 +93,7 @@ async function* decrypt(source: AsyncIterable<Uint8Array>, identities: readonly 
 
 /** Length of header and nonce. The line that starts with `---` ends the header. */
 function findHeaderAndNonceLength(bytesSoFar: Buffer): number | undefined {
+  if (isKmsEnvelope(bytesSoFar)) return KMS_ENVELOPE_MAGIC.length;
   const mac = bytesSoFar.indexOf('\n--- ');
   const end = mac === -1 ? -1 : bytesSoFar.indexOf('\n', mac + 1);
   return end === -1 ? undefined : end + 1 + NONCE_BYTES;
@@ -81,11 +101,11 @@ function findHeaderAndNonceLength(bytesSoFar: Buffer): number | undefined {
 
 /** The library does not return the file key, but passes it to each recipient, so a dummy recipient captures it. */
 async function createHeaderAndFileKey(
-  recipients: readonly string[],
+  recipients: readonly (string | Recipient)[],
 ): Promise<{ header: Uint8Array; fileKey: Uint8Array }> {
   const encrypter = new Encrypter();
   const captured: { fileKey?: Uint8Array } = {};
-  for (const recipient of recipients) addRecipient(encrypter, recipient);
+  for (const recipient of recipients) encrypter.addRecipient(recipient);
   encrypter.addRecipient({
     wrapFileKey: (fileKey) => {
       captured.fileKey = fileKey;
@@ -97,9 +117,9 @@ async function createHeaderAndFileKey(
   return { header: empty.subarray(0, -EMPTY_PAYLOAD_BYTES), fileKey: captured.fileKey };
 }
 
-async function decryptFileKey(header: Uint8Array, identities: readonly string[]): Promise<Uint8Array> {
+async function decryptFileKey(header: Uint8Array, identities: readonly (string | Identity)[]): Promise<Uint8Array> {
   const decrypter = new Decrypter();
-  for (const identity of identities) addIdentity(decrypter, identity);
+  for (const identity of identities) decrypter.addIdentity(identity);
   let unmatched = false;
   // The library tries this dummy identity last, so it runs only if no real identity matches.
   decrypter.addIdentity({
@@ -111,6 +131,7 @@ async function decryptFileKey(header: Uint8Array, identities: readonly string[])
   try {
     return await decrypter.decryptHeader(header);
   } catch (cause) {
+    if (cause instanceof LedgerholdError) throw cause;
     if (unmatched) throw new WrongIdentity(identities.length);
     throw new AgeDamaged('its header has changed', { cause });
   }
@@ -175,10 +196,21 @@ export const InvalidIdentity = defineError('InvalidIdentity', 'usage', (why: str
 ]);
 
 /** A damaged header can cause this error too. The file's digest tells the two cases apart. */
-export const WrongIdentity = defineError('WrongIdentity', 'usage', (count: number) => [
-  count === 1 ? 'the identity given does not open this file' : `none of the ${count} identities given opens this file`,
-  'Give an identity whose recipient was in the config when the backup was made. If you have done so, verify the backup.',
-]);
+export const WrongIdentity = defineError(
+  'WrongIdentity',
+  'usage',
+  (
+    count: number,
+    remedy = 'Give an identity whose recipient was in the config when the backup was made. If you have done so, verify the backup.',
+  ) => [
+    count === 1
+      ? 'the identity given does not open this file'
+      : `none of the ${count} identities given opens this file`,
+    remedy,
+  ],
+);
+
+const KMS_ONLY_REMEDY = 'The file was encrypted on AWS without recipients: use --identity kms.';
 
 export const AgeDamaged = defineError('AgeDamaged', 'violation', (why: string, options?: ErrorOptions) => [
   `the age file is damaged: ${why}`,

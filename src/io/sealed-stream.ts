@@ -6,6 +6,12 @@ export const CHUNK_BYTES = 65_536;
 /** Each chunk is followed by its authentication tag. */
 const TAG_BYTES = 16;
 
+/** The first line of the format `spec/formats/kms-envelope-v1.md`. */
+export const KMS_ENVELOPE_MAGIC = 'ledgerhold/kms-envelope/1\n';
+
+export const isKmsEnvelope = (start: Uint8Array): boolean =>
+  Buffer.from(start.subarray(0, KMS_ENVELOPE_MAGIC.length)).toString() === KMS_ENVELOPE_MAGIC;
+
 /** Chunks to yield at once. More would take memory, and writers gather them into larger blocks anyway. */
 const CHUNKS_PER_BATCH = 4;
 

@@ -60,6 +60,7 @@ aws: { account: '111111111111', region: eu-central-1 }
 vault: { folder: ./vault }
 secondVault: { s3: { bucket: acme-second, region: eu-west-1, account: '222222222222' } }
 encryption: none
+notify: { emails: [ops@example.com] }
 members: [ { id: bank-a, account: '333333333333', bucket: bank-a-files, region: eu-west-1 } ]
 signing: { keyFile: ./key.pem }
 nodes:

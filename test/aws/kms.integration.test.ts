@@ -16,6 +16,7 @@ import {
 } from '@aws-sdk/client-kms';
 import { describe, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
+import { createDeployedDecryption, createDeployedEncryption } from '../../src/aws/kms-age.ts';
 import {
   createEnvelopeDecryption,
   createKmsEncryption,
@@ -24,6 +25,8 @@ import {
 } from '../../src/aws/kms-envelope.ts';
 import { createKmsSigner } from '../../src/aws/kms-signer.ts';
 import { toCanonicalBytes } from '../../src/core/canonical.ts';
+import type { ByteFilter } from '../../src/core/ports.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity, WrongIdentity } from '../../src/io/age.ts';
 import { computeKeyFingerprint, verifySignature } from '../../src/io/signatures.ts';
 import { collect, createSampleBytes, splitIntoChunks } from '../support/bytes.ts';
 import { captureRejection, dumpError } from '../support/said.ts';
@@ -80,6 +83,47 @@ function readByTheDocument(file: Buffer, dataKey: Uint8Array): Buffer {
 
 const seal = (client: KMSClient, plain: Uint8Array) =>
   collect(createKmsEncryption(client, ARN).filter(CONTEXT)(splitIntoChunks(plain, 50_000)));
+
+describe('a deployment with recipients', () => {
+  const plain = createSampleBytes(70_000);
+  const open = (filter: ByteFilter, file: Uint8Array) => collect(filter(splitIntoChunks(file, 17)));
+  const sealFor = (client: KMSClient, recipients: string[]) =>
+    collect(createDeployedEncryption(client, ARN, recipients).filter(CONTEXT)(splitIntoChunks(plain, 50_000)));
+
+  test('writes files that each recipient opens without KMS, and that KMS opens without an identity', async () => {
+    const { client, mock } = fakeKms();
+    const keys = [await generateAgeIdentity(), await generateAgeIdentity()];
+    const file = await sealFor(
+      client,
+      keys.map(({ recipient }) => recipient),
+    );
+    for (const { identity } of keys) expect((await open(createAgeDecryption(identity), file)).equals(plain)).toBe(true);
+    expect(mock.commandCalls(DecryptCommand)).toEqual([]);
+    expect((await open(createDeployedDecryption(createKmsUnwrapper(client)), file)).equals(plain)).toBe(true);
+    expect(mock.commandCalls(DecryptCommand)[0]?.args[0].input.EncryptionContext).toEqual(CONTEXT);
+  });
+
+  test('a file from before the recipients opens with KMS, and an identity does not call it damaged', async () => {
+    const { client } = fakeKms();
+    const file = await sealFor(client, []);
+    expect((await open(createDeployedDecryption(createKmsUnwrapper(client)), file)).equals(plain)).toBe(true);
+    await expect(open(createAgeDecryption((await generateAgeIdentity()).identity), file)).rejects.toMatchObject({
+      name: 'WrongIdentity',
+      remedy: expect.stringContaining('--identity kms'),
+    });
+  });
+
+  test('KMS does not call a self-hosted age file damaged, and its own refusal is passed on', async () => {
+    const { client, mock } = fakeKms();
+    const { recipient } = await generateAgeIdentity();
+    const decrypt = createDeployedDecryption(createKmsUnwrapper(client));
+    const selfHosted = await collect(createAgeEncryption([recipient]).filter({})(splitIntoChunks(plain, 50_000)));
+    await expect(open(decrypt, selfHosted)).rejects.toBeInstanceOf(WrongIdentity);
+    const file = await sealFor(client, [recipient]);
+    mock.on(DecryptCommand).rejects(awsError('AccessDeniedException'));
+    await expect(open(decrypt, file)).rejects.toMatchObject({ name: 'KmsKeyUnusable' });
+  });
+});
 
 describe('createKmsEncryption', () => {
   test.each([0, 1, 65_535, 65_536, 65_537, 300_000])('gives back %i bytes, and forgets the data keys', async (size) => {

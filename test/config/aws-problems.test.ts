@@ -9,7 +9,10 @@ const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d', 'subnet-0b1b2c3d'
 const secret = { secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:v-AbCdEf' };
 
 const parse = (nodes: readonly object[], more: object = { aws }) =>
-  parseConfigForCdkDeploy('ledgerhold.yaml', JSON.stringify({ network: 'acme', nodes, ...more }));
+  parseConfigForCdkDeploy(
+    'ledgerhold.yaml',
+    JSON.stringify({ network: 'acme', nodes, notify: { emails: ['ops@example.com'] }, ...more }),
+  );
 const summarize = (...args: Parameters<typeof findAwsProblems>) =>
   findAwsProblems(...args).map(({ severity, id, subject }) => `${severity} ${id} ${subject}`);
 
@@ -110,4 +113,11 @@ describe('subnets in another order', () => {
   test('stay apart with `stackGroup`', () => {
     expect(group({ ...reordered, stackGroup: 'b' })).toEqual({ stacks: [['a'], ['b']], problems: [] });
   });
+});
+
+test('a deployment that notifies nobody is warned about, also if only `serve` has receivers', () => {
+  const warn = (notify?: object) => summarize(parse([canton('a')], { aws, notify }), { isDeploying: true });
+  expect(warn()).toEqual(['warn notifies-nobody acme']);
+  expect(warn({ slack: { url: 'https://chat.example.com/hook' } })).toEqual(['warn notifies-nobody acme']);
+  expect(warn({ pager: 'https://pager.example.com/hook' })).toEqual([]);
 });

@@ -50,7 +50,6 @@ test.each([
   const { metrics, ...counted } = countDeployedResources(config);
   expect(counted).toEqual({
     alarms: ofType('AWS::CloudWatch::Alarm').length,
-    composites: ofType('AWS::CloudWatch::CompositeAlarm').length,
     keys: ofType('AWS::KMS::Key').length,
     secrets: ofType('AWS::SecretsManager::Secret').length,
   });

@@ -40,7 +40,7 @@ describeWithEmulator('ministack', 'the API of members, deployed where IAM decide
 
   beforeAll(async () => {
     ministack = await startMinistack(python, { enforced: true });
-    app = await createCdkApp(ministack, CONFIG, { 'ledgerhold:no-composite': 'true' });
+    app = await createCdkApp(ministack, CONFIG);
     await app.cdk('bootstrap', `aws://${ACCOUNT}/${REGION}`);
     await app.cdk('deploy', '--all', '--require-approval', 'never');
   });

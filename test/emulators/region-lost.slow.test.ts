@@ -60,7 +60,7 @@ describeWithEmulator('ministack', 'a network whose Region is lost', (python) => 
   });
 
   test('goes on from its second vault, with the next number', async () => {
-    const app = await createCdkApp(ministack, CONFIG, { 'ledgerhold:no-composite': 'true' });
+    const app = await createCdkApp(ministack, CONFIG);
     const refused = { name: 'NothingRetained', message: expect.stringContaining('Ledgerhold-acme-Second') };
     expect((await runLedgerhold(ministack, 'init', '--retained')).json).toMatchObject({ ok: false, error: refused });
     await clients.kms.send(new DeleteAliasCommand({ AliasName: getSecondVaultKeyAlias('acme') }));

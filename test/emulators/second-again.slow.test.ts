@@ -31,7 +31,7 @@ describeWithEmulator('ministack', 'a second vault whose stack is removed', (pyth
   beforeAll(async () => {
     ministack = await startMinistack(python);
     s3 = new S3Client({ ...ministack.connection, forcePathStyle: true });
-    app = await createCdkApp(ministack, CONFIG, { 'ledgerhold:no-composite': 'true' });
+    app = await createCdkApp(ministack, CONFIG);
     await app.cdk('bootstrap', `aws://${ACCOUNT}/${REGION}`);
     await deploy();
   });

@@ -92,7 +92,9 @@ const told = 'catch (e) { return [e.name, e.constructor.name, e.message] }';
 /** Larger: it also has libsecp256k1 in WebAssembly, to check the validators' seals. */
 const LARGEST: Readonly<Record<string, number>> = {
   'export-range': 800_000,
-  'start-capture': 625_000,
+  // These two have age.
+  'start-capture': 800_000,
+  'drill-open': 750_000,
   // It has the checks of the vault, with the comparison of nodes.
   watchdog: 675_000,
   // It has the whole verifier and the page, and starts once a day at most.

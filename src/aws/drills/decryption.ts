@@ -1,7 +1,8 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { BackupKeyGone } from '../../core/drills/ports.ts';
 import type { ByteFilter } from '../../core/ports.ts';
-import { createEnvelopeDecryption, createKmsUnwrapper } from '../kms-envelope.ts';
+import { createDeployedDecryption } from '../kms-age.ts';
+import { createKmsUnwrapper } from '../kms-envelope.ts';
 import { KmsKeyUnusable } from '../kms-errors.ts';
 
 /** KMS errors for a key that nobody can decrypt with: it is disabled, pending deletion or deleted. */
@@ -10,7 +11,7 @@ const KEY_GONE_ERRORS = ['DisabledException', 'KMSInvalidStateException', 'NotFo
 /** Decrypts files written by a backup on AWS. Rejects with `BackupKeyGone` if the key is disabled or deleted. */
 export function createDrillKmsDecryption(client: KMSClient = new KMSClient()): ByteFilter {
   const unwrap = createKmsUnwrapper(client);
-  return createEnvelopeDecryption((header) =>
+  return createDeployedDecryption((header) =>
     unwrap(header).catch((error: unknown) => {
       if (!(error instanceof KmsKeyUnusable) || !KEY_GONE_ERRORS.includes(error.reason)) throw error;
       throw new BackupKeyGone(header.key, error.reason, { cause: error });

@@ -36,7 +36,7 @@ export function findAwsProblems(config: Config, { isDeploying = false } = {}): A
       ),
     ...findShortHistory(config),
     ...findCopyQuotaOverruns(config),
-    ...(isDeploying ? findReorderedVpcs(config) : []),
+    ...(isDeploying ? [...findReorderedVpcs(config), ...findMissingListeners(config)] : []),
   ];
 }
 
@@ -165,3 +165,11 @@ const findReorderedVpcs = (config: Config): AwsProblem[] =>
     message: `${node} has the subnets and security groups of ${like} in another order. That no longer puts it into another stack`,
     remedy: `Write them in the same order. If ${node} is deployed in another stack than ${like}, keep it there instead: add \`stackGroup: NAME\` to its \`vpc\`, with one name for all nodes with that order.`,
   }));
+
+function findMissingListeners({ network, notify }: Config): AwsProblem[] {
+  if (notify?.emails !== undefined || notify?.pager !== undefined) return [];
+  const message = 'this deployment notifies nobody: if backups stop, only the CloudWatch console shows it';
+  const remedy =
+    'Write `notify: { emails: [ADDRESS] }`, and `notify.pager` for urgent alarms. AWS uses no other receiver.';
+  return [{ id: 'notifies-nobody', subject: network, severity: 'warn', message, remedy }];
+}

@@ -31,8 +31,6 @@ export interface NodeLoad {
 /** Counts of a network's AWS resources that are billed even when nothing runs. */
 export interface Deployed {
   readonly alarms: number;
-  /** Composite alarms, which are the ones that page. */
-  readonly composites: number;
   /** Upper bound of the number of custom metrics. */
   readonly metrics: number;
   readonly keys: number;
@@ -102,7 +100,7 @@ const ORCHESTRATION: readonly string[] = ['Step Functions', 'Lambda', CHAIN_RUNS
 function estimateOperatingCosts(
   definition: AllowedMachine,
   nodes: readonly NodeLoad[],
-  { alarms, composites, metrics, keys, secrets }: Deployed,
+  { alarms, metrics, keys, secrets }: Deployed,
   prices: Prices,
 ): CostLine[] {
   const sumOverMonthlyRuns = (getAmountPerRun: (node: NodeLoad) => number) =>
@@ -140,9 +138,8 @@ function estimateOperatingCosts(
     ),
     createCostLine(
       'CloudWatch',
-      `${alarms} alarms and ${composites} over them, ${metrics} metrics, a dashboard, logs of ${formatCount(calls)} calls`,
+      `${alarms} alarms, ${metrics} metrics, a dashboard, logs of ${formatCount(calls)} calls`,
       alarms * prices.alarmPerMonth +
-        composites * prices.compositeAlarmPerMonth +
         metrics * prices.metricPerMonth +
         prices.dashboardPerMonth +
         ((calls * COST_ASSUMPTIONS.logBytes) / GIGABYTE) * prices.logsPerGigabyte,

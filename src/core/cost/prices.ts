@@ -20,6 +20,7 @@ export const Prices = z.strictObject({
   rdsInstancePerHour: dollars.describe('db.r6g.large, PostgreSQL, in one zone'),
   rdsStoragePerGibibyteMonth: dollars.describe('gp3'),
   alarmPerMonth: dollars,
+  /** Unused. Price files may have it. */
   compositeAlarmPerMonth: dollars,
   metricPerMonth: dollars,
   dashboardPerMonth: dollars,

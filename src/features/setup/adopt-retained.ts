@@ -69,8 +69,7 @@ async function discoverRetainedInFirstAccount(ctx: Context, region: string): Pro
 /** Finds the vault, keys and secrets of a network whose stacks were deleted. */
 async function discoverRetainedVaultAndKeys(ctx: Context, clients: KmsSecretsSfnClients): Promise<RetainedResources> {
   const { network, aws, vault, secondVault, signing, encryption } = ctx.config;
-  const backups = encryption === 'none' ? undefined : encryption.kms;
-  if (vault.s3 === undefined || signing.kms === undefined || backups === undefined) {
+  if (vault.s3 === undefined || signing.kms === undefined || encryption === 'none') {
     throw new NothingRetained(
       `${ctx.configFile} does not name the vault and the keys of an earlier deployment`,
       'Write `vault`, `signing` and `encryption` as the outputs of that stack had them. docs/keys.md says how to find the keys.',
@@ -87,7 +86,9 @@ async function discoverRetainedVaultAndKeys(ctx: Context, clients: KmsSecretsSfn
   const { tryResolveKeyAliasToArn } = await import('../../aws/key-states.ts');
   const { discoverRetainedResources } = await import('../../aws/retained.ts');
   const address = { region: aws?.region, account: aws?.account, ...vault.s3 };
-  const areKeysLost = [signing.kms, backups].every((key) => isKeyInOtherRegion(key, aws?.region));
+  // A config with recipients names no key for backups, so the stack creates one. Earlier files name their own.
+  const backups = encryption.kms;
+  const areKeysLost = [signing.kms, backups ?? signing.kms].every((key) => isKeyInOtherRegion(key, aws?.region));
   const resources = await discoverRetainedResources(clients, address, {
     network,
     ...(!areKeysLost && { signing: signing.kms, backups }),

@@ -9,7 +9,7 @@ export async function openDecryption(
   identity: string | undefined,
 ): Promise<ByteFilter | undefined> {
   if (identity === undefined) return undefined;
-  if (identity === 'kms') return (await import('../../aws/sets/kms-decryption.ts')).createKmsDecryption();
+  if (identity === 'kms') return (await import('../../aws/sets/kms-ciphers.ts')).createKmsDecryption();
   const text = await readTextFile(resolvePath(identity)).catch((cause: unknown) => {
     const remedy = 'Give the path of a file that exists and that you may read.';
     throw new UsageError(`${identity} cannot be read`, remedy, { cause });

@@ -24,7 +24,7 @@ const validator: NodeLoad = {
   snapshotGibibytes: [20, 50],
   setsKept: 30,
 };
-const deployed = { alarms: 20, composites: 2, metrics: 30, keys: 5, secrets: 1 };
+const deployed = { alarms: 20, metrics: 30, keys: 5, secrets: 1 };
 const load = (...nodes: NodeLoad[]): Load => ({ nodes, deployed, s3: true, secondRegion: false });
 
 const COUNTED = { get: 'reads', stat: 'reads', read: 'reads', list: 'writes', putOnce: 'writes', writeOnce: 'writes' };

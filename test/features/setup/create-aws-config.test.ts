@@ -26,7 +26,7 @@ test.each(['splice', 'splice-sv', 'canton', 'ethereum', 'multichain'])(
       aws: { account: '123456789012', region: 'us-east-2' },
       nodes: [{ protocol, enabled: true }],
     });
-    expect(findAwsProblems(config, { isDeploying: true })).toEqual([]);
+    expect(findAwsProblems(config, { isDeploying: true })).toMatchObject([{ id: 'notifies-nobody' }]);
     expect(read('c.yaml')).not.toMatch(/111111111111|eu-central-1/);
     expect(JSON.parse(read('cdk.json'))).toMatchObject({
       app: 'node ledgerhold-app.cjs',

@@ -1,6 +1,5 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { Match, type Template } from 'aws-cdk-lib/assertions';
-import { MAX_ALARMS_PER_RULE, NO_COMPOSITE } from '../../../lib/alarms/alarms.ts';
+import { Match } from 'aws-cdk-lib/assertions';
 import {
   awsAlarms,
   countNodeAlarms,
@@ -70,7 +69,7 @@ describe('the alarms of a network', () => {
   test('are all told to one topic, encrypted and over TLS, that CloudWatch may speak to', () => {
     const topic = made.idOf(made.backup.watch.topics.all.topicArn);
     for (const { AlarmActions } of made.alarms)
-      expect(AlarmActions.map((each) => JSON.stringify(each))).toEqual([topic]);
+      expect(JSON.stringify(AlarmActions[0])).toBe(topic);
     made.template.allResourcesProperties('AWS::SNS::Topic', { KmsMasterKeyId: Match.anyValue() });
     made.template.hasResourceProperties('AWS::SNS::TopicPolicy', {
       PolicyDocument: Match.objectLike({
@@ -85,50 +84,16 @@ describe('the alarms of a network', () => {
   });
 });
 
-describe('what wakes somebody', () => {
-  const paging = (alarms: readonly AlarmProperties[]) =>
-    alarms.filter(({ AlarmName }) =>
-      awsAlarms.some((name) => parseAlarmKind(AlarmName) === name && getCloudWatchAlarmRule(name).pages),
-    );
-  const pages = (template: Template) =>
-    Object.values(template.findResources('AWS::CloudWatch::CompositeAlarm')).map(({ Properties }) => Properties);
-
-  test('is one composite alarm over all of them', () => {
-    const text = JSON.stringify(pages(made.template));
-    const ids = Object.entries(made.template.findResources('AWS::CloudWatch::Alarm'));
-    for (const [id, { Properties }] of ids) {
-      const wakes = paging([Properties as AlarmProperties]).length > 0;
-      expect([id, text.includes(`"${id}"`)]).toEqual([id, wakes]);
-    }
-    const acting = pages(made.template).filter(({ AlarmActions }) => AlarmActions !== undefined);
-    expect(acting.map(({ AlarmName }) => AlarmName)).toEqual(['ledgerhold-acme_PAGE']);
-    expect(JSON.stringify(acting[0]?.['AlarmActions'])).toBe(`[${made.idOf(made.backup.watch.topics.pages.topicArn)}]`);
-  });
-
-  test('stays within what a rule may hold, with the longest names there can be', () => {
-    const longest = (prefix: string, n: number) => `${prefix}${n}`.padEnd(24, 'x');
-    const names = Array.from({ length: 31 }, (_, n) => longest('c', n));
-    const nodes = Object.fromEntries([0, 1].map((n) => [longest('n', n), names]));
-    const { template } = createWatchedStack('x'.repeat(40), nodes);
-    const alarm = `arn:aws:cloudwatch:ap-southeast-2:111111111111:alarm:ledgerhold-${'x'.repeat(40)}_${'x'.repeat(49)}_RPO_EXCEEDED`;
-    for (const { AlarmRule } of pages(template)) {
-      const rule = JSON.stringify(AlarmRule);
-      const children = rule.split('Fn::GetAtt').length - 1;
-      expect(children).toBeGreaterThan(0);
-      expect(children).toBeLessThanOrEqual(MAX_ALARMS_PER_RULE);
-      expect(children * `ALARM("${alarm}") OR `.length).toBeLessThan(10_240);
-    }
-    expect(pages(template).length).toBeGreaterThan(2);
-  });
-
-  test('is each of them by itself where there are no composite alarms', () => {
-    const context = { [NO_COMPOSITE]: true };
-    const { template, alarms, idOf, backup } = createWatchedStack('acme', { 'validator-1': COMPONENTS }, context);
-    template.resourceCountIs('AWS::CloudWatch::CompositeAlarm', 0);
-    const page = idOf(backup.watch.topics.pages.topicArn);
-    const waking = alarms.filter(({ AlarmActions }) => JSON.stringify(AlarmActions).includes(page));
-    expect(waking.map(({ AlarmName }) => AlarmName)).toEqual(paging(alarms).map(({ AlarmName }) => AlarmName));
-  });
+test('each paging alarm notifies the pager itself, when it is raised and when it ends', () => {
+  const { template, alarms, idOf, backup } = made;
+  const pager = idOf(backup.watch.topics.pages.topicArn);
+  const paging = alarms.filter(({ AlarmName }) =>
+    awsAlarms.some((name) => parseAlarmKind(AlarmName) === name && getCloudWatchAlarmRule(name).pages),
+  );
+  expect(paging.length).toBeGreaterThan(5);
+  expect(alarms.filter(({ AlarmActions }) => JSON.stringify(AlarmActions).includes(pager))).toEqual(paging);
+  expect(alarms.filter(({ OKActions }) => JSON.stringify(OKActions).includes(pager))).toEqual(paging);
+  template.resourceCountIs('AWS::CloudWatch::CompositeAlarm', 0);
 });
 
 const ofWatchdog = { Properties: { ScheduleExpression: 'rate(5 minutes)' } };

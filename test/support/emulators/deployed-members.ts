@@ -47,7 +47,7 @@ export async function deployMembers(python: string) {
   const { blocks } = await buildToyChain(buildBranch(60, 1));
   const node = await startFakeEthereumNode({ blocks, head: 9 });
   const ministack = await startMinistack(python, { enforced: true });
-  const app = await createCdkApp(ministack, renderConfig(node.url), { 'ledgerhold:no-composite': 'true' });
+  const app = await createCdkApp(ministack, renderConfig(node.url));
   await app.cdk('bootstrap', `aws://${ACCOUNT}/${REGION}`);
   await app.cdk('deploy', '--all', '--require-approval', 'never');
   const s3 = new S3Client({ ...ministack.connection, forcePathStyle: true });

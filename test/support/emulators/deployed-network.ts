@@ -71,7 +71,7 @@ export interface NetworkOptions {
 export async function deployNetwork(python: string, options: NetworkOptions = {}): Promise<DeployedNetwork> {
   const ministack = await startMinistack(python, options);
   const config = (await options.config?.(ministack)) ?? CONFIG;
-  const app = await createCdkApp(ministack, config, { 'ledgerhold:no-composite': 'true' });
+  const app = await createCdkApp(ministack, config);
   await app.cdk('bootstrap', `aws://${ACCOUNT}/${REGION}`);
   await app.cdk('deploy', '--require-approval', 'never');
   const s3 = new S3Client({ ...ministack.connection, forcePathStyle: true });

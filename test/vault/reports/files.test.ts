@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from '@jest/globals';
 import { run } from '../../../lambdas/write-report/run.ts';
-import { BACKUP_DOCUMENTS, REPORT_READS } from '../../../lib/reports/reads.ts';
+import { DOCUMENTS } from '../../../lib/vault-documents.ts';
 import { formatReportHtml } from '../../../src/core/report/html.ts';
 import type { Report } from '../../../src/core/report/report.ts';
 import { verifySignature } from '../../../src/io/signatures.ts';
@@ -83,8 +83,8 @@ test('the scheduled step stores each report under a new key, and reads only what
       ),
     ).toEqual([]);
   };
-  watch(vault, REPORT_READS);
-  watch(second, BACKUP_DOCUMENTS);
+  watch(vault, [...DOCUMENTS, 'reports/*']);
+  watch(second, DOCUMENTS);
   const ports = {
     vault,
     second,

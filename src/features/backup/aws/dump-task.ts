@@ -1,6 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
-import { openKmsEncryption, openS3Vault } from '../../../aws/open.ts';
+import { openS3Vault } from '../../../aws/open.ts';
 import { readSecretValue } from '../../../aws/read-secret.ts';
+import { openDeployedEncryption } from '../../../aws/sets/kms-ciphers.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { LockPolicy } from '../../../core/object-lock.ts';
 import type { Clock, Encryption } from '../../../core/ports.ts';
@@ -157,7 +158,10 @@ function openTaskFromEnvironment(env: Environment, clock: Clock): DumpTask {
     account: requireVariable('VAULT_ACCOUNT'),
     lock: parseLockPolicy(requireVariable('VAULT_LOCK')),
   });
-  const encryption = openKmsEncryption(requireVariable('ENVELOPE_KEY'));
+  const encryption = openDeployedEncryption(
+    requireVariable('ENVELOPE_KEY'),
+    env['ENVELOPE_RECIPIENTS']?.split(' ') ?? [],
+  );
   const inherited = Object.fromEntries(Object.entries(env).filter(([name]) => !PRIVATE_VARIABLES.test(name)));
   return { order, vault, encryption, clock, env: inherited, isHolderGone: () => false };
 }

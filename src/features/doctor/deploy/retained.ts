@@ -19,7 +19,7 @@ interface RetainedQuery {
   readonly vault: NonNullable<Config['vault']['s3']>;
   /** The full ARN of the KMS key that signs. `backups` is the full ARN of the KMS key that encrypts backups. */
   readonly signing: string;
-  readonly backups: string;
+  readonly backups: string | undefined;
 }
 
 /** Queries of the AWS account and its buckets. All reject with `RetainedUnusable` if a key or secret cannot be used. */
@@ -71,7 +71,7 @@ async function checkAdoptedResources(config: Config, aws: Aws, retained: Retaine
   const { network } = config;
   const { bucket, keys, secrets } = retained;
   const { signing, backups } = keys;
-  if (bucket === undefined || signing === undefined || backups === undefined) {
+  if (bucket === undefined || signing === undefined) {
     const secretFindings = await catchErrorAsFinding(async () =>
       checkFoundSecretsAreListed(secrets, await ports.findSecrets(network, region)),
     );
@@ -94,12 +94,11 @@ async function checkForUnadoptedEarlierVault(
   { region }: Aws,
   ports: RetainedPorts,
 ) {
-  const backups = encryption === 'none' ? undefined : encryption.kms;
   const { s3 } = vault;
-  if (s3 === undefined || signing.kms === undefined || backups === undefined) return [];
+  if (s3 === undefined || signing.kms === undefined || encryption === 'none') return [];
   if ((await readVaultFormat(await ports.open(s3)))?.network !== network) return [];
   return catchErrorAsFinding(async () => {
-    await ports.discoverResources({ network, region, vault: s3, signing: signing.kms, backups });
+    await ports.discoverResources({ network, region, vault: s3, signing: signing.kms, backups: encryption.kms });
     return [toUnadoptedFinding(s3.bucket)];
   });
 }

@@ -1,0 +1,17 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import * as z from 'zod';
+import { LIST_FILE } from '../../src/core/members/list.ts';
+
+const Settings = z.object({
+  /** `aws.tags` of the config. */
+  tags: z.record(z.string(), z.string()).default({}),
+  /** `encryption.recipients` of the config. */
+  recipients: z.array(z.string()).default([]),
+});
+
+/** These settings lie beside the code, because the sources may fill the environment. */
+export function readBundledSettings(folder: string): z.infer<typeof Settings> {
+  const file = join(folder, LIST_FILE);
+  return Settings.parse(existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : {});
+}
