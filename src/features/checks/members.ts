@@ -48,5 +48,18 @@ export async function checkMembers(
     );
   });
   const unknown = warnings.map((text) => toUnknownFinding(text, 'Run `ledgerhold verify --all`.'));
-  return [...damaged, ...behind, ...unknown];
+  const registered = new Set<string>([
+    ...statuses.map(({ member }) => member.member),
+    ...unreadable.map(({ id }) => id),
+  ]);
+  const unregistered = (config?.members ?? [])
+    .filter(({ id, enabled }) => enabled && !registered.has(id))
+    .map(({ id }) => ({
+      ...toWarnFinding(
+        `${id} gets nothing: it is in the config, but not registered`,
+        `Run \`ledgerhold members add ${id}\`.`,
+      ),
+      subject: id,
+    }));
+  return [...damaged, ...behind, ...unregistered, ...unknown];
 }

@@ -29,6 +29,11 @@ export async function openAlarmBoard(ctx: ServeContext, nodes: readonly ServedNo
     warn,
     known,
   });
+  for (const { alarm, node } of alarms.listRaised()) {
+    // No later success would end the alarm of work that has left the config.
+    const isCopyGone = alarm === 'SECOND_VAULT_BEHIND' && ctx.config.secondVault === undefined;
+    if (isCopyGone || !nodes.some(({ name }) => name === node)) alarms.release(alarm, node);
+  }
   await restoreAlarmsForRecordedFailures(ctx, nodes, alarms);
   return alarms;
 }

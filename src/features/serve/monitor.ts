@@ -38,10 +38,7 @@ export async function assessAndUpdateAlarms(ports: MonitorPorts, signal: AbortSi
   const isNew = (finding: Finding) =>
     !seenOnce.some(({ id, subject }) => id === finding.id && subject === finding.subject);
   const unconfirmed = listUnconfirmed(assessment).filter(isNew);
-  // A run that has failed for an unreadable vault has said so already. That is no reason to clear a raised alarm.
-  const isToldByRun = (finding: Finding) =>
-    isUnreadable(finding) && !alarms.isQuiet() && !alarms.isRaised('CHECK_FAILED', finding.subject);
-  const findings = assessment.findings.filter((finding) => !unconfirmed.includes(finding) && !isToldByRun(finding));
+  const findings = assessment.findings.filter((finding) => !unconfirmed.includes(finding));
   await alarms.sync(toFoundAlarms(findings), (raised) => couldNotCheck(assessment, raised), signal);
   await alarms.flush(signal);
   return assessment;

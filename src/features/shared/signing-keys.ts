@@ -3,6 +3,7 @@ import type { Vault } from '../../core/vault.ts';
 import { splitPublicKeys } from '../../io/signatures.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import { KeyFileUnusable } from '../../local/key-file-signer.ts';
+import { listBackupSigners } from '../../vault/signers.ts';
 import { endorseKey, isFingerprint, listKeyFingerprints, loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
 import { type LoadedConfig, openSigner } from './config.ts';
 import { UsageError } from './usage-error.ts';
@@ -81,17 +82,18 @@ export async function findSigningKeyMismatch(ctx: LoadedConfig, vault: Vault): P
   const signer = await openSigner(ctx);
   const own = await signer.fingerprint();
   const trust = await loadPinnedAndEndorsedKeys(vault, await readConfigPublicKeys(ctx, signer));
-  const unknown = stored.filter((key) => !trust.has(key));
+  const untrusted = stored.filter((key) => !trust.has(key));
   const isNew = !stored.includes(own);
-  if (unknown.length > 0) {
-    const others = unknown.join(', ');
-    return {
-      blocks: true,
-      text: isNew
-        ? `the signing key ${own} is new here: the vault was signed by ${others}`
-        : `the vault was also signed by ${others}, which is not in the config`,
-      remedy: `${isNew ? `${ROTATE_REMEDY} ` : ''}${LOST_KEY_REMEDY}`,
-    };
+  if (isNew && untrusted.length > 0) {
+    const text = `the signing key ${own} is new here: the vault was signed by ${untrusted.join(', ')}`;
+    return { blocks: true, text, remedy: `${ROTATE_REMEDY} ${LOST_KEY_REMEDY}` };
+  }
+  const foreign =
+    untrusted.length === 0 ? [] : [...(await listBackupSigners(vault))].filter(([key]) => !trust.has(key));
+  if (foreign.length > 0) {
+    const text = `the vault was also signed by ${foreign.map(([key]) => key).join(', ')}, which is not in the config`;
+    const remedy = `Find out who made ${foreign.map(([, id]) => id).join(', ')}, and trust only a key that was yours.`;
+    return { blocks: true, text, remedy: `${remedy} ${LOST_KEY_REMEDY}` };
   }
   if (!isNew) return undefined;
   return {

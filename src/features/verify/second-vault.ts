@@ -5,6 +5,7 @@ import { mapConcurrent } from '../../vault/concurrency.ts';
 import { listNamesInFolders } from '../../vault/copies/copy-vault.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { compareLog, getNodeLogs, isBehindOrForked, VaultOutdated } from '../../vault/members/compare-logs.ts';
+import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
 import { type Status, type VerifyOptions, verifyVault } from '../../vault/verify/verify.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { assertDiskStillMounted, openVault } from '../shared/vaults.ts';
@@ -37,7 +38,10 @@ export async function verifySecondVault(
       await assertDiskStillMounted(location, loaded.path);
       return skip('note', 'SECOND_VAULT_EMPTY', `nothing has been copied to the second vault ${about} yet`);
     }
-    const { findings, sets, chains, members } = await verifyVault({ ...options, vault: second });
+    // After a rotation, only the first vault has the endorsements until the next copy.
+    const endorsed = await loadPinnedAndEndorsedKeys(options.vault, options.publicKeys);
+    const publicKeys = [...options.publicKeys, ...endorsed.values()];
+    const { findings, sets, chains, members } = await verifyVault({ ...options, vault: second, publicKeys });
     const inSecond = [findings, ...[...sets, ...chains, ...members].map((each) => each.findings)].flat();
     const all = [
       ...inSecond

@@ -77,7 +77,8 @@ async function judgeCopies(facts: ReportFacts, second: Vault, node: NodeBackups)
 type Damage = ReadonlyMap<string, string | null>;
 
 async function verifySetCopies(facts: ReportFacts, vault: Vault, _: string, kept: readonly Backup[]): Promise<Damage> {
-  const { publicKeys, lookupProtocol, signal } = facts;
+  const { trust, lookupProtocol, signal } = facts;
+  const publicKeys = [...trust.values()];
   const sets = kept.map(({ id }) => id);
   const reports = await verifySets({ vault, publicKeys, lookupProtocol, signal, sets, depth: 'structure' });
   return new Map(

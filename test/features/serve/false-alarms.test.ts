@@ -1,0 +1,78 @@
+import { writeFile } from 'node:fs/promises';
+import { expect, test } from '@jest/globals';
+import { assessNetwork } from '../../../src/features/checks/assess.ts';
+import { createAndEndorseNextSigningKey } from '../../../src/features/keys/rotate-signing-key.ts';
+import type { Notification } from '../../../src/features/serve/alarm-board.ts';
+import { createAlarmBoard } from '../../../src/features/serve/alarm-board.ts';
+import { assessAndUpdateAlarms } from '../../../src/features/serve/monitor.ts';
+import { serveOnce } from '../../../src/features/serve/serve.ts';
+import type { ProgressEvent } from '../../../src/features/shared/context.ts';
+import { createStateStore } from '../../../src/features/shared/state.ts';
+import { verifySecondVault } from '../../../src/features/verify/second-vault.ts';
+import { storeSignerPublicKey } from '../../../src/vault/trust.ts';
+import { toTestAssessment } from '../../support/alarms/assessment.ts';
+import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
+import { SEALED_AT, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
+
+const folder = useStatusFolder();
+const SLOT = '2026-11-01T00:00:00Z';
+
+test('the second vault verifies with the next signing key before it has the endorsement', async () => {
+  await folder.sealSet(SLOT);
+  const ctx = await folder.load([SET_NODE], { more: 'secondVault: { folder: ./second }' });
+  await serveOnce(ctx);
+  const next = generateKeys();
+  await writeFile(folder.resolve('next.pem'), next.privateKey, { mode: 0o600 });
+  await createAndEndorseNextSigningKey(ctx, { keyFile: folder.resolve('next.pem') });
+  const options = { vault: folder.openVault(), lookupProtocol: () => toyProtocol, depth: 'bytes' } as const;
+  const verifyWith = async (key: string) => (await verifySecondVault(ctx, { ...options, publicKeys: [key] }))?.status;
+  expect(await verifyWith(next.publicKey)).toBe('proven');
+  expect(await verifyWith(generateKeys().publicKey)).toBe('violated');
+});
+
+test('an unreadable vault pages although a failed run has warned already', async () => {
+  const sent: Notification[] = [];
+  const channels = [{ name: 'test', send: async (each: Notification) => void sent.push(each) }];
+  const alarms = createAlarmBoard({ network: 'net', clock: { now: () => SEALED_AT }, channels, warn: () => {} });
+  const signal = AbortSignal.any([]);
+  await alarms.raise('RUN_FAILED', 'a', '', { what: 'the vault is unreachable' }, signal);
+  const found = toTestAssessment([{ id: 'restorable', subject: 'a', alarm: 'CHECK_FAILED' }]);
+  const findings = found.findings.map((each) => ({ ...each, severity: 'unknown' as const }));
+  const nothing = async () => {};
+  const assess = async () => ({ ...found, findings });
+  await assessAndUpdateAlarms({ alarms, assess, pause: nothing, log: nothing, ping: nothing }, signal);
+  expect(sent.map(({ alarm }) => alarm)).toEqual(['RUN_FAILED', 'CHECK_FAILED']);
+});
+
+test('the alarms of a node or a second vault that has left the config are cleared', async () => {
+  await folder.sealSet(SLOT);
+  const events: ProgressEvent[] = [];
+  const ctx = await folder.load([SET_NODE], { events });
+  const known = createStateStore(ctx, 'alarms-toy-net.json');
+  await known.write({ 'renamed/RUN_FAILED': 'down', 'toy-1/SECOND_VAULT_BEHIND': 'full' });
+  await serveOnce(ctx);
+  const log = events.map(({ message }) => message).join('\n');
+  expect(log).toMatch(/renamed: RUN_FAILED cleared[^]*toy-1: SECOND_VAULT_BEHIND cleared/);
+});
+
+test('another signing key is a problem only once it has signed a backup', async () => {
+  await folder.sealSet(SLOT);
+  const vault = folder.openVault();
+  const keys = generateKeys();
+  const ctx = await folder.load([SET_NODE]);
+  const check = async () =>
+    (await assessNetwork(ctx, { reach: ['config'] })).findings.filter(({ id }) => id === 'signing');
+  await storeSignerPublicKey(vault, keys.signer);
+  expect(await check()).toEqual([]);
+  await runToyBackup({ vault, keys, now: () => SEALED_AT }, 'other');
+  expect(await check()).toMatchObject([{ severity: 'fail', remedy: expect.stringMatching(/who made toy-1\/2/) }]);
+});
+
+test('a member that is only listed in the config is named', async () => {
+  await folder.sealSet(SLOT);
+  const more = 'members: [{ id: bank-z, folder: ./z }, { id: bank-y, folder: ./y, enabled: false }]';
+  const { findings } = await assessNetwork(await folder.load([SET_NODE], { more }), { reach: ['vault'] });
+  expect(findings.filter(({ id }) => id === 'members')).toMatchObject([
+    { subject: 'bank-z', severity: 'warn', remedy: 'Run `ledgerhold members add bank-z`.' },
+  ]);
+});
