@@ -11,6 +11,7 @@ import { run } from './run.ts';
 
 export const handler = serve(retainNode, run, (env) => ({
   ...createVaultPorts(env),
+  network: env.NETWORK,
   janitor: createS3Janitor(buildVaultOptions(env)),
   signer: createKmsSigner(new KMSClient(), env.SIGNING_KEY),
   snapshots: createSnapshotJanitor(new RDSClient(), env.NETWORK),

@@ -6,6 +6,7 @@ import { applyRetention, planRetention } from '../../src/vault/sets/retain.ts';
 import type { RetainPolicy, retainNode } from './contract.ts';
 
 export interface RetainNodePorts extends ExpirePorts {
+  readonly network: string;
   readonly snapshots: SnapshotJanitor;
   readonly policy: RetainPolicy;
   readonly lookupProtocol: (name: string) => Protocol;
@@ -15,11 +16,12 @@ export async function run(
   { node }: InputOf<typeof retainNode>,
   ports: RetainNodePorts,
 ): Promise<OutputOf<typeof retainNode>> {
-  const { vault, signer, clock, snapshots, policy, lookupProtocol } = ports;
+  const { vault, network, signer, clock, snapshots, policy, lookupProtocol } = ports;
   const { onlyWithSnapshots, ...keep } = policy.keep;
   const nodeSnapshots = await snapshots.list(node);
   const plan = await planRetention({
     vault,
+    network,
     node,
     timeZone: policy.timeZone,
     keep: onlyWithSnapshots === true && nodeSnapshots.length === 0 ? {} : keep,

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { defineError } from '../core/errors.ts';
+import { assertStoreOfNetwork } from '../core/deletion-gate.ts';
 import { NetworkName } from '../core/names.ts';
 import type { Finding } from '../core/proof.ts';
 import type { Vault } from '../core/vault.ts';
@@ -8,9 +8,6 @@ import { FORMAT_KEY } from './layout.ts';
 
 /** The first object in a vault: the version of its layout, and its network. */
 const VaultFormat = z.strictObject({ format: z.literal('ledgerhold/vault/1'), network: NetworkName });
-
-/** The vault belongs to another network. */
-export const ForeignVault = defineError('ForeignVault', 'usage');
 
 /** Undefined if the vault is empty. Rejects with `UnknownFormat` if its layout has another version. */
 export const readVaultFormat = async (vault: Vault): Promise<z.infer<typeof VaultFormat> | undefined> =>
@@ -37,9 +34,5 @@ export async function initOrAssertVaultNetwork(vault: Vault, network: NetworkNam
     const { won } = await putDocumentIfAbsent(vault, FORMAT_KEY, { format: 'ledgerhold/vault/1', network });
     return won ? undefined : initOrAssertVaultNetwork(vault, network);
   }
-  if (format.network === network) return;
-  throw new ForeignVault(
-    `the vault ${vault.url} belongs to network ${format.network}, not ${network}`,
-    'Use one vault for each network, or correct `network` in the config.',
-  );
+  assertStoreOfNetwork({ name: vault.url, network: format.network }, network);
 }

@@ -42,7 +42,14 @@ function createNode() {
         ...fields,
       }),
     expire: async () => {
-      const request = { vault, node: 'toy-1', keep: { keepLast: 1 }, timeZone: 'UTC', now: day(20) };
+      const request = {
+        vault,
+        node: 'toy-1',
+        keep: { keepLast: 1 },
+        timeZone: 'UTC',
+        network: 'toy-net',
+        now: day(20),
+      };
       const plan = await planRetention({ ...request, publicKeys: [keys.publicKey] });
       return (await applyRetention(plan, { vault, janitor: vault, signer: keys.signer, clock })).expired;
     },

@@ -2,8 +2,10 @@ import * as z from 'zod';
 import { runsOnAws } from '../../config/from-aws.ts';
 import type { AnyNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
+import { assertStoreOfNetwork } from '../../core/deletion-gate.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { readVaultFormat } from '../../vault/format.ts';
+import { listVaultSubfolderNames } from '../../vault/manifests.ts';
 import type { RetentionPlan } from '../../vault/sets/retain.ts';
 import { selectNamedOrEnabledNodes } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
@@ -11,11 +13,12 @@ import { ErrorJson, toErrorJson } from '../shared/error-json.ts';
 import type { Json } from '../shared/json.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { logProgress, type ServeContext } from './context.ts';
+import { findDamage } from './find-damage.ts';
 import { prepareNodeRetention, sweepUnfinishedFiles } from './retention.ts';
 import { BackupDamaged } from './slot-work.ts';
 
 export interface PruneRequest {
-  /** Default: all enabled nodes. */
+  /** Default: all enabled nodes. May name one that has left the config. */
   readonly node?: string | undefined;
   readonly dryRun?: boolean | undefined;
   /** Also expires damaged backups that are older than a whole one. */
@@ -52,16 +55,17 @@ const NOTHING = { expired: [], kept: [], bytes: 0 };
 /** Applies the config's retention to the first vault, as `serve` does after each backup. A node's failure is a result. */
 export async function pruneBackups(base: Context, request: PruneRequest): Promise<PruneResult> {
   const { node, dryRun = false } = request;
-  const selected = selectNamedOrEnabledNodes(base.config, node);
   const ctx = { ...base, vault: await base.openVault() };
   // Perhaps its disk is not mounted, and retention must not write below the mount point.
-  if ((await readVaultFormat(ctx.vault)) === undefined)
+  const format = await readVaultFormat(ctx.vault);
+  if (format === undefined)
     throw new UsageError(
       `${ctx.vault.url} has no backups`,
       'Check `vault` in the config, and that its disk is mounted.',
     );
+  assertStoreOfNetwork({ name: ctx.vault.url, network: format.network }, ctx.config.network);
   const nodes: PrunedNode[] = [];
-  for (const each of selected) {
+  for (const each of await selectNodes(ctx, node)) {
     try {
       nodes.push(await pruneNode(ctx, each, request));
     } catch (error) {
@@ -73,16 +77,32 @@ export async function pruneBackups(base: Context, request: PruneRequest): Promis
   return { dryRun, nodes };
 }
 
-async function pruneNode(ctx: ServeContext, node: AnyNode, request: PruneRequest): Promise<PrunedNode> {
+/** `node` is absent for one that is only in the vault, because it was renamed or removed. */
+interface SelectedNode {
+  readonly name: string;
+  readonly node?: AnyNode;
+}
+
+async function selectNodes({ config, vault }: ServeContext, name: string | undefined): Promise<SelectedNode[]> {
+  try {
+    return selectNamedOrEnabledNodes(config, name).map((node) => ({ name: node.name, node }));
+  } catch (error) {
+    if (name !== undefined && (await listVaultSubfolderNames(vault)).includes(name)) return [{ name }];
+    throw error;
+  }
+}
+
+async function pruneNode(ctx: ServeContext, { name, node }: SelectedNode, request: PruneRequest): Promise<PrunedNode> {
   const { dryRun = false } = request;
-  const { name } = node;
-  if (isChainNode(node)) {
+  if (node !== undefined && isChainNode(node)) {
     if (!dryRun) for (const line of await sweepUnfinishedFiles(ctx, ctx.config.vault)) logProgress(ctx, line);
     return { node: name, skipped: 'chain', ...NOTHING };
   }
-  if (runsOnAws(ctx.config, node)) return { node: name, skipped: 'aws', ...NOTHING };
+  if (node !== undefined && runsOnAws(ctx.config, node)) return { node: name, skipped: 'aws', ...NOTHING };
   logProgress(ctx, `${name}: reading its backups`);
-  const { plan, damaged, apply } = await prepareNodeRetention(ctx, name, request.damaged);
+  const usual = await prepareNodeRetention(ctx, name);
+  const { plan, damaged, apply } =
+    request.damaged === true ? await prepareNodeRetention(ctx, name, await findDamage(ctx, usual.plan, dryRun)) : usual;
   const planned = {
     node: name,
     ...summarizePlan(plan),

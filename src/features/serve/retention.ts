@@ -1,6 +1,8 @@
 import { isSetNode } from '../../config/order.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
-import type { VaultLocation } from '../../config/schema.ts';
+import type { Config, VaultLocation } from '../../config/schema.ts';
+import { assertStoreOfNetwork } from '../../core/deletion-gate.ts';
+import type { Result } from '../../core/evidence/record.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
@@ -9,7 +11,8 @@ import type { SnapshotJanitor } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
 import { refillReserveFile, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
 import { assertCatchUpFinished } from '../../vault/catch-up/carry-over.ts';
-import { expireDamagedSetsToo } from '../../vault/sets/expire-damaged.ts';
+import { readVaultFormat } from '../../vault/format.ts';
+import type { InspectedFiles } from '../../vault/sets/inspect-files.ts';
 import {
   applyRetention,
   type KeepCounts,
@@ -18,10 +21,11 @@ import {
   type RetentionResult,
 } from '../../vault/sets/retain.ts';
 import { getNodeRetention } from '../backup/snapshot-budget.ts';
-import { openSigner, requireNamedOrOnlyNode } from '../shared/config.ts';
+import { openSigner } from '../shared/config.ts';
+import { tryRecordResults } from '../shared/evidence.ts';
 import { getMaxRestorableAgeHours, openRdsJanitor, openVolumeJanitor } from '../shared/node-snapshots.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
-import { openJanitor } from '../shared/vaults.ts';
+import { openJanitor, openVault } from '../shared/vaults.ts';
 import { type ServeContext } from './context.ts';
 import type { RetentionSummary } from './slot-work.ts';
 
@@ -42,14 +46,13 @@ export async function applyNodeRetention(
   return { done: describeRetention(await apply(signal)), damaged };
 }
 
+/** `node` may have left the config. With `inspected`, damaged backups expire too. */
 export async function prepareNodeRetention(
   ctx: ServeContext,
   node: string,
-  expiresDamaged = false,
+  inspected?: ReadonlyMap<number, InspectedFiles>,
 ): Promise<PreparedRetention> {
   const { config } = ctx;
-  const named = requireNamedOrOnlyNode(config, node);
-  const keep = isSetNode(named) ? getNodeRetention(config, named) : {};
   await assertCatchUpFinished(ctx.vault, node);
   const first = {
     vault: ctx.vault,
@@ -57,16 +60,26 @@ export async function prepareNodeRetention(
     rds: await openRdsJanitor(config, node),
     volumes: await openVolumeJanitor(ctx, config, node),
   };
-  return prepareRetention(ctx, first, node, keep, expiresDamaged);
+  return prepareRetention(ctx, first, node, getKeepCounts(config, node), inspected);
 }
 
-/** Removes from the second vault what has expired in the first, and unfinished files. Resolves to lines for the log. */
+function getKeepCounts(config: Config, name: string): KeepCounts {
+  const node = [...config.nodes.filter(isSetNode), ...listChainCompanionNodes(config)].find(
+    (each) => each.name === name,
+  );
+  return node === undefined ? (config.retention ?? {}) : getNodeRetention(config, node);
+}
+
+/**
+ * Removes from the second vault what has expired in the first and no rule keeps there, and unfinished files. Without
+ * room for new backups, it cannot wait for them to replace old ones. Resolves to lines for the log.
+ */
 export async function expireBackupsInSecondVault(
   ctx: ServeContext,
   second: Vault,
   location: VaultLocation,
   signal: AbortSignal,
-  nodes?: readonly string[],
+  { nodes, isFull = false }: { readonly nodes?: readonly string[] | undefined; readonly isFull?: boolean },
 ): Promise<string[]> {
   // This machine should not have permission to delete from a second bucket. A lifecycle rule does that.
   if (location.folder === undefined) return [];
@@ -74,9 +87,14 @@ export async function expireBackupsInSecondVault(
   const lines = await sweepUnfinishedFiles(ctx, location);
   for (const { name } of [...config.nodes.filter(isSetNode), ...listChainCompanionNodes(config)]) {
     if (nodes?.includes(name) === false) continue;
-    // Without retention rules nothing new expires, so this removes only what has expired in the first vault.
-    const { apply } = await prepareRetention(ctx, { vault: second, location }, name, {});
+    const keep = isFull ? { keepLast: 1 } : getKeepCounts(config, name);
+    const { plan, apply } = await prepareRetention(ctx, { vault: second, firstVault: ctx.vault, location }, name, keep);
     lines.push(...describeRetention(await apply(signal)));
+    const gone = [...plan.unfinished, ...plan.sets.flatMap((each) => (each.keep ? [] : each.set))];
+    const results = gone.map(
+      ({ stored }): Result => ({ kind: 'deleted', vault: 'second', seq: stored.manifest.value.seq }),
+    );
+    if (results.length > 0) await tryRecordResults(ctx, 'serve', new Map([[name, results]]));
   }
   return lines;
 }
@@ -85,6 +103,8 @@ export async function expireBackupsInSecondVault(
 export async function sweepUnfinishedFiles(ctx: ServeContext, location: VaultLocation): Promise<string[]> {
   // Writers of chains need no permission to delete in a bucket. Its lifecycle rule ends unfinished uploads.
   if (location.folder === undefined) return [];
+  const vault = await openVault(location, ctx.path);
+  assertStoreOfNetwork({ name: vault.url, network: (await readVaultFormat(vault))?.network }, ctx.config.network);
   const janitor = await openJanitor(location, ctx.path);
   const swept = await janitor.sweepUnfinished(new Date(ctx.clock.now().getTime() - SWEEP_GRACE_HOURS * 3_600_000));
   return swept === 0 ? [] : [`${formatCount(swept, 'unfinished file')} removed`];
@@ -92,6 +112,8 @@ export async function sweepUnfinishedFiles(ctx: ServeContext, location: VaultLoc
 
 interface RetentionTarget {
   readonly vault: Vault;
+  /** Present only for the second vault. */
+  readonly firstVault?: Vault;
   readonly location: VaultLocation;
   /** Present only for the first vault, whose sets decide which snapshots are kept. */
   readonly rds?: SnapshotJanitor | undefined;
@@ -100,17 +122,20 @@ interface RetentionTarget {
 
 async function prepareRetention(
   ctx: ServeContext,
-  { vault, location, rds, volumes }: RetentionTarget,
+  { vault, firstVault, location, rds, volumes }: RetentionTarget,
   node: string,
   keep: KeepCounts,
-  expiresDamaged = false,
+  inspected?: ReadonlyMap<number, InspectedFiles>,
 ): Promise<PreparedRetention> {
   const { clock } = ctx;
   const signer = await openSigner(ctx);
   const publicKeys = await readConfigPublicKeys(ctx, signer);
-  const { timeZone } = ctx.config;
-  const usual = await planRetention({
+  const { network, timeZone } = ctx.config;
+  const plan = await planRetention({
     vault,
+    ...(firstVault && { firstVault }),
+    ...(inspected && { inspected }),
+    network,
     node,
     keep,
     timeZone,
@@ -120,7 +145,6 @@ async function prepareRetention(
     ...(rds && { snapshots: await rds.list(node) }),
     ...(volumes && { volumes: await volumes.list(node) }),
   });
-  const plan = expiresDamaged ? expireDamagedSetsToo(usual) : usual;
   const janitor = await openJanitor(location, ctx.path);
   const folder = location.folder === undefined ? undefined : ctx.path(location.folder);
   const writing = folder === undefined ? vault : withReserveReleaseOnDiskFull(vault, folder);
@@ -139,7 +163,7 @@ async function prepareRetention(
       if (folder !== undefined) await refillReserveFile(folder);
       return result;
     },
-    damaged: plan.damaged.map(({ set, key }) => `${set.stored.id}: ${key} is missing or incomplete`),
+    damaged: plan.damaged.map(({ set, key }) => `${set.stored.id}: ${key} is missing or changed`),
   };
 }
 

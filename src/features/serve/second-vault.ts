@@ -74,7 +74,8 @@ async function copyAndExpire(
   const options = { signal, onObject, janitor };
   const copy = (to: Vault, only: readonly string[] | undefined) =>
     copyMissingVaultObjects(ctx.vault, to, { ...options, ...(only ? { nodes: only } : { recheck: 'bytes' }) });
-  const expire = (only?: readonly string[]) => expireBackupsInSecondVault(ctx, second, location, signal, only);
+  const expire = (only: readonly string[] | undefined, isFull = false) =>
+    expireBackupsInSecondVault(ctx, second, location, signal, { nodes: only, isFull });
   const lines: string[] = [];
   for (let isCopied = false; !isCopied; ) {
     try {
@@ -90,7 +91,7 @@ async function copyAndExpire(
         await copy(reserved, [node]).catch((failure: unknown) => {
           if (!(failure instanceof LedgerholdError)) throw failure;
         });
-      const freed = await expire();
+      const freed = await expire(undefined, true);
       if (freed.length === 0) throw error;
       lines.push(...freed);
     }

@@ -1,5 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { ForeignVault } from '../../core/deletion-gate.ts';
 import { type NetworkName, toInstant } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import {
@@ -14,7 +15,7 @@ import {
 import type { Vault } from '../../core/vault.ts';
 import { readSeenFile, updateSeenFile } from '../../local/seen-file.ts';
 import { verifyChainManifestsOfOtherCopy } from '../../vault/chain/other-history.ts';
-import { ForeignVault, readVaultFormat } from '../../vault/format.ts';
+import { readVaultFormat } from '../../vault/format.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { loadPinnedAndEndorsedKeys, type Trust } from '../../vault/trust.ts';
 import { addFindingsAndRecomputeStatus, type VerifyReport } from '../../vault/verify/verify.ts';

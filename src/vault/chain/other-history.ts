@@ -1,10 +1,10 @@
 import type { ChainManifest } from '../../core/chain/chain.ts';
+import { ForeignVault } from '../../core/deletion-gate.ts';
 import type { Finding } from '../../core/proof.ts';
 import type { ManifestLog, Seal } from '../../core/seen.ts';
 import type { Vault } from '../../core/vault.ts';
 import { createSeqRange, mapConcurrent } from '../concurrency.ts';
 import type { Document } from '../documents.ts';
-import { ForeignVault } from '../format.ts';
 import { findHeadSeq } from '../manifest-log.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
 import type { Trust } from '../trust.ts';

@@ -1,8 +1,8 @@
+import { ForeignVault } from '../../core/deletion-gate.ts';
 import { toInstant } from '../../core/names.ts';
 import { createTimeFormatter, type Period } from '../../core/report/period.ts';
 import { pickWorstResult, type Report, type ReportPolicy, truncateText } from '../../core/report/report.ts';
 import type { Vault } from '../../core/vault.ts';
-import { ForeignVault } from '../format.ts';
 import { loadPinnedAndEndorsedKeys, toFingerprint } from '../trust.ts';
 import { type VerifyReport, verifyVault } from '../verify/verify.ts';
 import { type NodeBackups, type ReportFacts, readNodeBackups } from './backups.ts';

@@ -1,5 +1,9 @@
+import { type BackupStore, listDeletionRefusals } from '../../core/deletion-gate.ts';
 import { buildSnapshotId } from '../../core/deployed-names.ts';
 import { defineError } from '../../core/errors.ts';
+import { listDamage } from '../../core/evidence/queries.ts';
+import { getRecipients } from '../../core/evidence/recipients.ts';
+import type { VaultRole } from '../../core/evidence/record.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
@@ -23,13 +27,13 @@ import { isSnapshotAvailable, isSnapshotReferenceKey, type ManagedSnapshot } fro
 import { createCalendar } from '../../core/time/calendar.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
+import { readEvidence } from '../evidence/records.ts';
 import { readVaultFormat } from '../format.ts';
 import { getAttemptPrefix, getChunksPrefix } from '../layout.ts';
-import type { StoredManifest, StoredSet } from '../manifests.ts';
+import { readTombstone, type StoredManifest, type StoredSet } from '../manifests.ts';
 import { loadPinnedAndEndorsedKeys, type Trust } from '../trust.ts';
 import { readChunksOrAddFinding } from '../verify-chunks.ts';
 import { SIGNER_UNTRUSTED } from '../verify-log.ts';
-
 import {
   type AttemptContents,
   type ExpirePorts,
@@ -41,6 +45,7 @@ import {
   sweepLeftovers,
 } from './expire.ts';
 import { readActiveHolds } from './holds.ts';
+import type { InspectedFiles } from './inspect-files.ts';
 import { listSetObjectSizes, verifyOpenLog } from './open-log.ts';
 import { areExpiredDocumentsUntouched, isSummaryDue, putRetentionSummary } from './put-summary.ts';
 import { DAY_MS, listSlotObjectsSince } from './slots.ts';
@@ -52,8 +57,13 @@ export type KeepCounts = Pick<RetentionPolicy, 'keepLast' | 'daily' | 'weekly'>;
 
 interface RetentionRequest {
   readonly vault: Vault;
+  /** Given if `vault` is the second vault. There a set goes only once it has expired in the first, and by `keep`. */
+  readonly firstVault?: Vault;
+  readonly network: string;
   readonly node: string;
   readonly keep: KeepCounts;
+  /** By set number: what reading every byte has shown. If given, damaged sets expire too, as far as the gate allows. */
+  readonly inspected?: ReadonlyMap<number, InspectedFiles>;
   readonly timeZone: string;
   /** PEM. Only manifests signed by these keys count, so nobody can make us delete sets with a forged manifest. */
   readonly publicKeys: readonly string[];
@@ -66,7 +76,7 @@ interface RetentionRequest {
   readonly maxGapHours?: (protocol: string) => number | undefined;
 }
 
-/** A set that has not expired. */
+/** A set that has not expired, or that the second vault still has whole. */
 export interface LiveSet extends RetainableSet, SetWithSnapshots {
   /** Size of the set's artifacts when the set was sealed. */
   readonly bytes: number;
@@ -78,14 +88,10 @@ export interface RetentionPlan {
   /** Newest first. */
   readonly sets: readonly Retained<LiveSet>[];
   /**
-   * Sets with missing or incomplete artifacts, or snapshots of volumes (`key` is then `ManagedVolumeSnapshot.id`). They stay: a tombstone
+   * Sets with missing or changed artifacts, or snapshots of volumes (`key` is then `ManagedVolumeSnapshot.id`). They stay: a tombstone
    * would hide the damage.
    */
   readonly damaged: readonly { readonly set: LiveSet; readonly key: string }[];
-  /** Numbers of the sets that must stay even if they are damaged: held, or with snapshots that are out of reach. */
-  readonly blocked: ReadonlySet<number>;
-  /** The number of the newest set that is intact, verified and signed by a trusted key; 0 if there is none. */
-  readonly newestGoodSeq: number;
   /** Sets that expired in an interrupted run, and still have artifacts. */
   readonly unfinished: readonly SetWithSnapshots[];
   readonly leftovers: readonly Leftover<AttemptContents>[];
@@ -104,13 +110,16 @@ export const RetentionRefused = defineError('RetentionRefused', 'violation');
 
 /**
  * Decides for every set of a node whether it is kept. Sets signed by an unknown key are kept, and do not count for the
- * others. Rejects with `RetentionRefused` if the manifests have any other problem.
+ * others. Rejects with `RetentionRefused` if the manifests have any other problem, and with `ForeignVault`.
  */
 export async function planRetention(request: RetentionRequest): Promise<RetentionPlan> {
   const { vault, node, publicKeys } = request;
   const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
   const summary = await readRetentionSummary(vault, node, { trust, isOwnOnly: true });
   const plan = await planRetentionSinceSummary(request, trust, summary);
+  // Another process may have expired a set between the reading of its manifest and the listing of its files.
+  for (const { set } of plan.damaged)
+    if ((await readTombstone(vault, node, set.seq)) !== undefined) return planRetention(request);
   if (summary === undefined) return plan;
   const isStale =
     plan.leftovers.some(mayBelongToExpiredSet) ||
@@ -127,54 +136,28 @@ async function planRetentionSinceSummary(
   trust: Trust,
   summary: RetentionSummary | undefined,
 ): Promise<RetentionPlan> {
-  const { vault, node, keep, timeZone, now, snapshots = [] } = request;
+  const { vault, node, now, snapshots = [] } = request;
   const volumes = request.volumes?.snapshots ?? [];
-  const { proven, foreign, entries } = await verifyLogAndPartitionSetsByTrust(request, trust, summary);
+  const store = { name: vault.url, network: (await readVaultFormat(vault))?.network };
+  const { proven, foreign, entries } = await verifyLogAndPartitionSetsByTrust(request, store.network, trust, summary);
   const sizes = await listSetObjectSizes(vault, node, entries);
-
   const all = proven.map((set) => attachSnapshots(set, snapshots, volumes));
-  const live = all.filter(({ stored }) => stored.tombstone === undefined).map(toLiveSet);
-  const isDamaged = (set: LiveSet, { key, size }: KeyAndSize): boolean =>
-    sizes.get(key) !== size || (shouldSnapshotBeInListing(set.stored, key, request) && !hasCompleteSnapshot(set, key));
-  const damaged: { readonly set: LiveSet; readonly key: string }[] = [];
-  for (const set of live) {
-    const wrong = getSetArtifacts(set.stored).find((artifact) => isDamaged(set, artifact));
-    // If the reference file has the right size, the damage is in the volume snapshot that it refers to.
-    const volume =
-      wrong && sizes.get(wrong.key) === wrong.size ? getVolumeSnapshotIds(set.stored).get(wrong.key) : undefined;
-    const key =
-      volume ?? wrong?.key ?? (await findDamagedChunkKey(vault, set.stored, (chunk) => isDamaged(set, chunk)));
-    if (key !== undefined) damaged.push({ set, key });
-  }
-  const intact = live.filter((set) => !damaged.some((one) => one.set === set));
-  const guards = {
-    inUse: await findReasonsBlockingSetDeletion(request, live, summary),
-    maxGapHours: getMaxGapHoursOfNewestProtocol(request, intact),
-  };
-  const decided = decideRetention(intact, { ...keep, ...createCalendar(timeZone) }, now, guards);
-  const kept = [
-    ...damaged.map(({ set, key }) => ({
-      set,
+  const { decided, damaged } = await decideSets(request, { all, sizes, store, trust, summary });
+  const decidedSets = new Set(decided.map(({ set }) => set.stored));
+  // Leave out sets that have expired already.
+  const unknown = foreign
+    .filter((set) => getSetArtifacts(set).some(({ key }) => sizes.has(key)))
+    .map((set) => ({
+      set: toLiveSet(attachSnapshots(set, [], [])),
       keep: true,
-      reasons: [
-        `damaged: ${key}${isSnapshotReferenceKey({ key }) ? ', or its snapshot,' : ''} is missing or incomplete`,
-      ],
-    })),
-    // Leave out sets that have expired already.
-    ...foreign
-      .filter((set) => getSetArtifacts(set).some(({ key }) => sizes.has(key)))
-      .map((set) => ({
-        set: toLiveSet(attachSnapshots(set, [], [])),
-        keep: true,
-        reasons: [`signed by ${set.manifest.value.signer}, an unknown key`],
-      })),
-  ];
+      reasons: [`signed by ${set.manifest.value.signer}, an unknown key`],
+    }));
   const manifests = entries.flatMap(({ manifest }) => manifest ?? []);
   // Later sets may share a set's chunks, and only its manifest shows that they are no leftovers of a running attempt.
   const chunkKeys = [...sizes.keys()].filter((key) => key.startsWith(getChunksPrefix(node)));
   const runsWithChunks = new Set(chunkKeys.map((key) => getChunkRunPrefix(node, key)));
   const finishing = [
-    ...proven.filter(({ tombstone }) => tombstone !== undefined),
+    ...proven.filter((set) => set.tombstone !== undefined && !decidedSets.has(set)),
     ...decided.filter((each) => !each.keep).map(({ set }) => set.stored),
   ].flatMap(({ manifest }) => (runsWithChunks.has(getRunPrefix(manifest)) ? [] : manifest.value.seq));
   const isDue = isSummaryDue(summary, { head: entries.at(-1)?.seq ?? 0, expired: finishing.length }, now);
@@ -188,17 +171,88 @@ async function planRetentionSinceSummary(
     node,
     summary,
     ...(isDue && { nextSummary: { manifests, finishing } }),
-    sets: [...decided, ...kept].sort((a, b) => b.set.seq - a.set.seq),
+    sets: [...decided, ...unknown].sort((a, b) => b.set.seq - a.set.seq),
     damaged,
-    blocked: new Set(guards.inUse.keys()),
-    newestGoodSeq: intact.findLast(({ verdict }) => verdict === 'proven')?.seq ?? 0,
     unfinished: all.filter(
       (set) =>
         set.stored.tombstone !== undefined &&
+        !decidedSets.has(set.stored) &&
         (set.snapshots.size > 0 || set.stored.tombstone.value.removed.some(({ key }) => sizes.has(key))),
     ),
     leftovers: await findLeftoversOfUnsealedAttempts(vault, node, search),
   };
+}
+
+/** One node's sets in one vault. */
+interface StoredSets {
+  /** The trusted ones, oldest first. */
+  readonly all: readonly SetWithSnapshots[];
+  readonly sizes: ReadonlyMap<string, number>;
+  readonly store: BackupStore;
+  readonly trust: Trust;
+  readonly summary: RetentionSummary | undefined;
+}
+
+/** Applies the policy to the whole sets, and asks the gate about each set that would go. */
+async function decideSets(request: RetentionRequest, { all, sizes, store, trust, summary }: StoredSets) {
+  const { vault, firstVault, network, node, keep, timeZone, now, inspected } = request;
+  const role = firstVault === undefined ? 'first' : 'second';
+  const evidence = await readEvidence({ vault: firstVault ?? vault, network, trust }, node, now);
+  // A chunk that is recorded as damaged for one set is damaged for all that share it.
+  const trustedSizes = new Map(sizes);
+  for (const damage of evidence.damage) if (damage.vault === role) trustedSizes.delete(damage.file);
+  const intact: LiveSet[] = [];
+  const damaged: { readonly set: LiveSet; readonly key: string }[] = [];
+  for (const set of all.filter(({ stored }) => !hasLeftVault(stored, role)).map(toLiveSet)) {
+    const files = inspected?.get(set.seq);
+    const changed = files === undefined ? listDamage(evidence, set, role)[0]?.file : files.damaged[0]?.key;
+    const key = (await findMissingKey(request, set, files === undefined ? trustedSizes : sizes)) ?? changed;
+    if (key === undefined) intact.push(set);
+    else if (set.stored.tombstone === undefined) damaged.push({ set, key });
+  }
+  const live = [...intact, ...damaged.map(({ set }) => set)];
+  const inUse = await findReasonsBlockingSetDeletion(request, live, summary);
+  const guards = { inUse, maxGapHours: getMaxGapHoursOfNewestProtocol(request, intact) };
+  const wanted = [
+    ...decideRetention(intact, { ...keep, ...createCalendar(timeZone) }, now, guards),
+    ...damaged.map(({ set, key }) => ({
+      set,
+      keep: inspected === undefined || inUse.has(set.seq),
+      reasons: [`damaged: ${key}${isSnapshotReferenceKey({ key }) ? ', or its snapshot,' : ''} is missing or changed`],
+    })),
+  ];
+  const backups = live.map((set, index) => ({
+    seq: set.seq,
+    isWhole: index < intact.length,
+    isVerified: set.verdict === 'proven',
+    recipients: getRecipients(set.stored.manifest.value),
+    isWholeElsewhere: inspected?.get(set.seq)?.isWholeElsewhere,
+  }));
+  const refusals = listDeletionRefusals({ network, store: { ...store, role }, backups, evidence });
+  const decided = wanted.map((each): Retained<LiveSet> => {
+    const { seq, stored } = each.set;
+    const isKeptInFirst = role === 'second' && stored.tombstone === undefined;
+    const reasons = isKeptInFirst ? ['the first vault keeps it'] : refusals.get(seq);
+    return each.keep || reasons === undefined ? each : { ...each, keep: true, reasons };
+  });
+  return { decided, damaged: damaged.filter(({ set }) => decided.some((each) => each.set === set && each.keep)) };
+}
+
+/** The first vault's tombstone ends a set in the second only if it has snapshots: those are deleted with the original. */
+const hasLeftVault = (stored: StoredSet, role: VaultRole): boolean =>
+  stored.tombstone !== undefined &&
+  (role === 'first' || getVolumeSnapshotIds(stored).size > 0 || getSetArtifacts(stored).some(isSnapshotReferenceKey));
+
+/** The key of a set's first missing or incomplete file, or the id of such a snapshot of a volume. */
+async function findMissingKey(request: RetentionRequest, set: LiveSet, sizes: StoredSets['sizes']) {
+  const isDamaged = ({ key, size }: KeyAndSize): boolean =>
+    sizes.get(key) !== size || (shouldSnapshotBeInListing(set.stored, key, request) && !hasCompleteSnapshot(set, key));
+  const wrong = getSetArtifacts(set.stored).find(isDamaged);
+  if (wrong === undefined) return findDamagedChunkKey(request.vault, set.stored, isDamaged);
+  // If the reference file has the right size, the damage is in the volume snapshot that it refers to.
+  return (
+    (sizes.get(wrong.key) === wrong.size ? getVolumeSnapshotIds(set.stored).get(wrong.key) : undefined) ?? wrong.key
+  );
 }
 
 const getRunPrefix = ({ value }: StoredManifest): string => getAttemptPrefix(value.node, value.slot, value.fence);
@@ -266,7 +320,8 @@ export async function applyRetention(
     snapshots.push(...gone.snapshots);
     busy.push(...gone.busy);
   }
-  bytes += await deleteUnreferencedChunks(ports.vault, ports.janitor, plan.node, ports.clock.now(), plan.summary);
+  const kept = new Set(plan.sets.flatMap(({ set, keep }) => (keep ? set.seq : [])));
+  bytes += await deleteUnreferencedChunks(ports.vault, ports.janitor, plan.node, ports.clock.now(), plan.summary, kept);
   if (plan.nextSummary !== undefined) {
     const { manifests, finishing } = plan.nextSummary;
     const finished = new Set(finishing.filter((seq) => !remaining.has(seq)));
@@ -297,10 +352,10 @@ async function hasActiveRetentionHold(
 /** `foreign` has the sets signed by an unknown key. Rejects with `RetentionRefused` for any other problem. */
 async function verifyLogAndPartitionSetsByTrust(
   { vault, node }: RetentionRequest,
+  network: string | undefined,
   trust: Trust,
   summary: RetentionSummary | undefined,
 ) {
-  const network = (await readVaultFormat(vault))?.network;
   const { entries, findings } = await verifyOpenLog({ vault, node, network, trust }, summary);
   const isUntrustedSignerFinding = ({ code }: Finding): boolean => code === SIGNER_UNTRUSTED;
   const [problem] = [...findings, ...entries.flatMap((entry) => entry.findings)].filter(

@@ -52,10 +52,13 @@ export async function verifySetWithoutReadingArtifacts(
   }
   const { manifest, tombstone, findings: ofEntry } = await verifyLogEntry(context, seq, before);
   findings.push(...ofEntry);
-  const expired = tombstone !== undefined;
-  if (manifest === undefined) return { seq, manifest, sealedAt: undefined, findings, expired, receipts: new Map() };
+  if (manifest === undefined)
+    return { seq, manifest, sealedAt: undefined, findings, expired: tombstone !== undefined, receipts: new Map() };
   const proof = await verifySetReceiptsOrderAndPositions(vault, manifest, lookupProtocol);
-  findings.push(...proof.findings, ...(expired ? [] : await findMissingArtifacts(vault, manifest, proof)));
+  const missing = await findMissingArtifacts(vault, manifest, proof);
+  // A second vault may still have all files of a set that has expired in the first.
+  const expired = tombstone !== undefined && missing.length > 0;
+  findings.push(...proof.findings, ...(expired ? [] : missing));
   const ended = [...proof.receipts].flatMap(([component, { end }]) => (end ? [[component, end.value] as const] : []));
   const { value } = manifest;
   return { seq, manifest: value, sealedAt: new Date(value.sealedAt), findings, expired, receipts: new Map(ended) };

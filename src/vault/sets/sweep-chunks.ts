@@ -10,7 +10,8 @@ import { listOpenSeqs } from './kept.ts';
 
 /**
  * Removes chunks that no set needs. Call it after sets have expired. Keeps all chunks if any chunk list cannot be read,
- * and keeps those of runs that may still be sealed. Resolves to the number of bytes removed.
+ * and keeps those of runs that may still be sealed, and of the sets in `kept` even if they have a tombstone. Resolves to
+ * the number of bytes removed.
  */
 export async function deleteUnreferencedChunks(
   vault: Vault,
@@ -18,10 +19,11 @@ export async function deleteUnreferencedChunks(
   node: string,
   now: Date,
   summary?: RetentionSummary,
+  kept: ReadonlySet<number> = new Set(),
 ): Promise<number> {
   const stored = await Array.fromAsync(vault.list(getChunksPrefix(node)));
   if (stored.length === 0) return 0;
-  const cited = await listCitedChunksAndRuns(vault, node, summary);
+  const cited = await listCitedChunksAndRuns(vault, node, summary, kept);
   if (cited === undefined) return 0;
   let bytes = 0;
   for (const [attempt, pieces] of Map.groupBy(stored, ({ key }) => getChunkRunPrefix(node, key))) {
@@ -32,7 +34,12 @@ export async function deleteUnreferencedChunks(
 }
 
 /** Chunks of sets that have not expired, and the runs of all that may have chunks. Undefined if one of them cannot be read. */
-async function listCitedChunksAndRuns(vault: Vault, node: string, summary: RetentionSummary | undefined) {
+async function listCitedChunksAndRuns(
+  vault: Vault,
+  node: string,
+  summary: RetentionSummary | undefined,
+  kept: ReadonlySet<number>,
+) {
   const pieces = new Set<string>();
   const runs = new Set<string>();
   try {
@@ -41,9 +48,9 @@ async function listCitedChunksAndRuns(vault: Vault, node: string, summary: Reten
       node,
       await listOpenSeqs(vault, node, summary),
     )) {
-      const { slot, fence, components } = manifest.value;
+      const { seq, slot, fence, components } = manifest.value;
       runs.add(getAttemptPrefix(node, slot, fence));
-      if (tombstone !== undefined) continue;
+      if (tombstone !== undefined && !kept.has(seq)) continue;
       for (const artifact of components.flatMap(({ artifacts }) => artifacts)) {
         for (const { key } of await readChunkList(vault, artifact)) pieces.add(key);
       }

@@ -51,6 +51,8 @@ export interface VerifyOptions {
   readonly lookupProtocol: (name: string) => Protocol;
   /** Ids of the sets to verify; absent: all. The manifests of their nodes are always verified. */
   readonly sets?: readonly string[];
+  /** An expired set whose files are all still there, as in a second vault, counts as kept. Default: if `sets` names it. */
+  readonly revivesExpired?: boolean;
   /** If true, verifies only backup sets, and skips chain histories and deliveries to members. */
   readonly setsAlone?: boolean;
   /** Verifies only the newest set of each node and the newest chain files. Without sets, reads all files. */
@@ -151,7 +153,7 @@ export async function verifySets(
     nodes,
     async (node) => {
       const log = await verifyLogOfKeptAndNamedSets({ vault: options.vault, node, network, trust }, options.sets);
-      return verifySetsOfLog(node, log, options, createVerifyState(network, trust));
+      return verifySetsOfLog(node, log, { ...options, revivesExpired: true }, createVerifyState(network, trust));
     },
     NODE_CONCURRENCY,
   );
@@ -410,7 +412,9 @@ async function verifySetAndBuildReport(
     return { ...brief, status: getWorstFindingStatus(findings), expired: false, comparisons: [], findings, bytes: 0 };
   }
   const proof = await verifySetReceiptsOrderAndPositions(options.vault, manifest, options.lookupProtocol);
-  const expired = entry.tombstone !== undefined;
+  const { revivesExpired = options.sets !== undefined } = options;
+  const expired =
+    entry.tombstone !== undefined && !(revivesExpired && (await hasAllFiles(options.vault, proof, stored.sizes)));
   const findings = [...entry.findings, ...proof.findings, ...verifyReceiptRolesOwnersAndSizes(proof)];
   let bytes = 0;
   if (expired) {
@@ -439,6 +443,14 @@ async function verifySetAndBuildReport(
     findings,
     bytes,
   };
+}
+
+async function hasAllFiles(vault: Vault, { artifacts }: SetVerification, sizes: StoredBytes['sizes']) {
+  if (artifacts.length === 0 || artifacts.some(({ artifact }) => sizes.get(artifact.key) !== artifact.size))
+    return false;
+  const unread: Finding[] = [];
+  const parts = await listArtifactsWithTheirChunks(vault, artifacts, unread);
+  return unread.length === 0 && parts.every(({ artifact }) => sizes.get(artifact.key) === artifact.size);
 }
 
 async function verifyArtifactsAtRequestedDepth(

@@ -1,17 +1,25 @@
-import { rm } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
 import { formatPruneResult } from '../../../src/cli/render/sets/prune.ts';
 import { PruneJson, pruneBackups, toPruneJson } from '../../../src/features/serve/prune.ts';
 import { serveOnce } from '../../../src/features/serve/serve.ts';
+import { tryRecordResults } from '../../../src/features/shared/evidence.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { verifySets } from '../../../src/vault/verify/verify.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
+import { toyProtocol } from '../../support/sets/toy-sets.ts';
 import { CHAIN_NODE_CONFIG, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
 
 const folder = useStatusFolder();
 const listKeys = (prefix = '') => Array.fromAsync(folder.openVault().list(prefix), ({ key }) => key);
 
-async function loadWithThreeBackups(nodes = [SET_NODE]) {
+const SECOND_VAULT = 'secondVault: { folder: ./second }';
+const getDump = (slot: string, vault = 'vault') => folder.resolve(`${vault}/sets/toy-1/runs/${slot}/1/app.bin`);
+const flipBytes = async (file: string) => writeFile(file, (await readFile(file)).reverse());
+
+async function loadWithThreeBackups(nodes = [SET_NODE], more = 'retention: { keepLast: 1 }') {
   for (const slot of ['first', 'second', '2026-11-01T00:00:00Z']) await folder.sealSet(slot);
-  return folder.load(nodes, { more: 'retention: { keepLast: 1 }' });
+  return folder.load(nodes, { more });
 }
 
 test('a dry run changes nothing, and names what the real one then removes', async () => {
@@ -54,4 +62,62 @@ test('a damaged backup expires only on request, and only if a newer one is whole
 
 test('a vault that is not there is refused', async () => {
   await expect(pruneBackups(await folder.load([SET_NODE]), {})).rejects.toThrow('has no backups');
+});
+
+test('a vault of another network is left alone', async () => {
+  const ctx = await loadWithThreeBackups();
+  const before = await listKeys();
+  const foreign = { ...ctx, config: { ...ctx.config, network: 'other' as typeof ctx.config.network } };
+  await expect(pruneBackups(foreign, {})).rejects.toThrow('belongs to network toy-net');
+  expect((await serveOnce(foreign)).errors).toContainEqual(expect.objectContaining({ name: 'ForeignVault' }));
+  expect(await listKeys()).toEqual(before);
+});
+
+test('the newest backup that was read stays, and one that is recorded as damaged takes no place', async () => {
+  const ctx = await loadWithThreeBackups();
+  const results = [
+    { kind: 'read', seq: 1, files: [] },
+    { kind: 'damaged', seq: 3, file: 'app.bin', text: 'changed' },
+  ] as const;
+  await tryRecordResults(ctx, 'verify', new Map([['toy-1', results]]));
+  const [pruned] = (await pruneBackups(ctx, {})).nodes;
+  expect(pruned?.kept.map(({ reasons }) => reasons[0])).toEqual([
+    'the newest backup that was read',
+    'one of the last 1',
+    expect.stringMatching(/^damaged: app.bin/),
+  ]);
+});
+
+test('a backup whose bytes have changed is given up on request, unless the newer ones have changed too', async () => {
+  const ctx = await loadWithThreeBackups([SET_NODE], '');
+  for (const slot of ['first', '2026-11-01T00:00:00Z']) await flipBytes(getDump(slot));
+  const [pruned] = (await pruneBackups(ctx, { damaged: true })).nodes;
+  expect(pruned).toMatchObject({ expired: ['toy-1/1'], kept: [{}, { reasons: ['no newer backup is whole'] }] });
+});
+
+test('a damaged backup is not given up while the second vault has it whole', async () => {
+  const ctx = await loadWithThreeBackups([SET_NODE], SECOND_VAULT);
+  await serveOnce(ctx);
+  for (const file of [getDump('first'), getDump('second'), getDump('second', 'second')]) await flipBytes(file);
+  expect((await pruneBackups(ctx, { damaged: true })).nodes).toMatchObject([{ expired: ['toy-1/2'] }]);
+});
+
+test('the second vault keeps by its own rule, and what it still has can be restored', async () => {
+  const keepTwo = await loadWithThreeBackups([SET_NODE], `${SECOND_VAULT}\nretention: { keepLast: 2 }`);
+  await serveOnce(await folder.load([SET_NODE], { more: SECOND_VAULT }));
+  await pruneBackups(await folder.load([SET_NODE], { more: 'retention: { keepLast: 1 }' }), {});
+  await serveOnce(keepTwo);
+  const listExpired = async (name: string) => {
+    const vault = createFolderVault(folder.resolve(name));
+    const options = { vault, publicKeys: [folder.keys.publicKey], lookupProtocol: () => toyProtocol };
+    return (await verifySets({ ...options, depth: 'bytes' }, ['toy-1'])).map(({ expired }) => expired);
+  };
+  expect(await listExpired('vault')).toEqual([true, true, false]);
+  expect(await listExpired('second')).toEqual([true, false, false]);
+});
+
+test('the backups of a node that has left the config are pruned by name, down to the newest', async () => {
+  const ctx = await loadWithThreeBackups([SET_NODE.replace('toy-1', 'renamed')]);
+  expect((await pruneBackups(ctx, { node: 'toy-1' })).nodes).toMatchObject([{ expired: ['toy-1/1', 'toy-1/2'] }]);
+  await expect(pruneBackups(ctx, { node: 'typo' })).rejects.toThrow('the config has no node typo');
 });

@@ -18,6 +18,7 @@ async function world(...days: number[]) {
   const left: ManagedSnapshot[] = [];
   const ports = {
     vault,
+    network: 'toy-net',
     janitor: vault,
     signer: keys.signer,
     clock: { now: () => day(28) },

@@ -80,6 +80,7 @@ describe('RETENTION_FAILED', () => {
     const errors = counting('AWS/Lambda', 'Errors', 'FunctionName', lambda);
     const ports = {
       vault,
+      network: 'toy-net',
       janitor,
       signer: keys.signer,
       clock,

@@ -15,7 +15,6 @@ import { getProtocol } from '../../../src/protocols/registry.ts';
 import { appendRestoreEntry } from '../../../src/vault/restores.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { recordTakeover } from '../../../src/vault/takeovers.ts';
-import { storeSignerPublicKey } from '../../../src/vault/trust.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
@@ -27,7 +26,7 @@ import { serve, serveTcp } from '../loopback.ts';
 import { startOwner } from '../multichain.ts';
 import { writeFakeBackrest } from '../postgres/fake-backrest.ts';
 import type { DemoNetwork } from '../sets/demo-network.ts';
-import { buildToyRun, createToySteps, generateKeys } from '../sets/toy-sets.ts';
+import { buildToyRun, createToySteps, generateKeys, runToyBackup } from '../sets/toy-sets.ts';
 import { createCantonDatabases } from './canton.ts';
 import { AWS_ACCOUNT, HOUR_MS, RDS_NODE, type Site } from './site.ts';
 
@@ -237,7 +236,9 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     alarm: 'SET_DAMAGED',
   },
   signing: {
-    cause: afterUsers((site) => storeSignerPublicKey(site.vault, generateKeys().signer)),
+    cause: afterUsers((site) =>
+      runToyBackup({ vault: site.vault, keys: generateKeys() }, 'stranger', { network: NetworkName.parse('acme') }),
+    ),
     message: /was also signed by/,
     alarm: 'CHECK_FAILED',
   },

@@ -59,6 +59,7 @@ export const runRetention = ({ vault, keys, node }: Life, janitor: VaultJanitor,
     { node: NodeName.parse(node) },
     {
       vault,
+      network: NETWORK,
       janitor,
       signer: keys.signer,
       clock: { now: () => now },

@@ -42,7 +42,15 @@ function clone(vault: MemoryVault, prefix = ''): MemoryVault {
 }
 
 async function keepLast(vault: MemoryVault, count: number): Promise<void> {
-  const request = { vault, node: 'toy-1', keep: { keepLast: count }, timeZone: 'UTC', now: day(20), publicKeys };
+  const request = {
+    vault,
+    node: 'toy-1',
+    keep: { keepLast: count },
+    timeZone: 'UTC',
+    network: 'toy-net',
+    now: day(20),
+    publicKeys,
+  };
   const ports = { vault, janitor: vault, signer: keys.signer, clock: { now: () => day(20) } };
   await applyRetention(await planRetention(request), ports);
 }

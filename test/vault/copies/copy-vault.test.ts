@@ -21,7 +21,15 @@ async function vaultOf(days: number): Promise<MemoryVault> {
 }
 
 async function keepLast(vault: MemoryVault, keep: { keepLast?: number }): Promise<void> {
-  const question = { vault, node: 'toy-1', keep, timeZone: 'UTC', now: day(20), publicKeys: [keys.publicKey] };
+  const question = {
+    vault,
+    node: 'toy-1',
+    keep,
+    timeZone: 'UTC',
+    network: 'toy-net',
+    now: day(20),
+    publicKeys: [keys.publicKey],
+  };
   const ports = { vault, janitor: vault, signer: keys.signer, clock: { now: () => day(20) } };
   await applyRetention(await planRetention(question), ports);
 }

@@ -72,6 +72,7 @@ describe('a set whose identities were not given out', () => {
       node: 'toy-1',
       keep: { keepLast: 1 },
       timeZone: 'UTC',
+      network: 'toy-net',
       publicKeys: [keys.publicKey],
     };
     const { sets } = await planRetention({ ...question, now: new Date(slot(4)) });

@@ -36,6 +36,7 @@ function world() {
       node: 'toy-1',
       keep: { keepLast },
       timeZone: 'UTC',
+      network: 'toy-net',
       now: NOW,
       publicKeys: [keys.publicKey],
       ...(snapshots && { snapshots: await janitor.list('toy-1') }),

@@ -54,6 +54,7 @@ function world() {
       node: 'toy-1',
       keep: { keepLast },
       timeZone: 'UTC',
+      network: 'toy-net',
       now: clock.now(),
       publicKeys: [keys.publicKey],
       ...(lists && { volumes: await volumes.list() }),

@@ -1,6 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
 import { toSlot } from '../../../src/core/time/schedule.ts';
-import { expireDamagedSetsToo } from '../../../src/vault/sets/expire-damaged.ts';
 import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
 import { applyRetention, planRetention, RetentionRefused } from '../../../src/vault/sets/retain.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
@@ -19,6 +18,7 @@ async function vaultWith(...times: Date[]): Promise<MemoryVault> {
 
 const question = (vault: MemoryVault, keepLast: number, now = at(9, 0)) => ({
   vault,
+  network: 'toy-net',
   node: 'toy-1',
   keep: { keepLast },
   timeZone: 'UTC',
@@ -82,7 +82,7 @@ describe('retention of a node', () => {
   test('expires a damaged set on request only for a trusted newer one, and not while it is held', async () => {
     const vault = await vaultWith(at(1, 0));
     await vault.remove([...vault.objects.keys()].find((key) => key.endsWith('.bin')) ?? '');
-    const isKept = async () => expireDamagedSetsToo(await planRetention(question(vault, 1))).sets.at(-1)?.keep;
+    const isKept = async () => (await planRetention({ ...question(vault, 1), inspected: new Map() })).sets.at(-1)?.keep;
     await runToyBackup({ vault, keys: generateKeys(), now: () => at(1, 4) }, 'forged', { reason: 'manual' });
     expect(await isKept()).toBe(true);
     await runToyBackup({ vault, keys, now: () => at(1, 8) }, toSlot(at(1, 8)));
@@ -156,6 +156,20 @@ describe('retention of a node', () => {
     expect((await applyRetention(plan, ports(vault))).expired).toEqual(['toy-1/3']);
     const all = { ...question(vault, 1), publicKeys: [keys.publicKey, lost.publicKey] };
     expect((await applyRetention(await planRetention(all), ports(vault))).expired).toEqual(['toy-1/2']);
+  });
+
+  test('does not take a set for damaged that another process expires meanwhile', async () => {
+    const vault = await vaultWith(at(1, 0), at(1, 4));
+    let other: Awaited<ReturnType<typeof planRetention>> | undefined = await planRetention(question(vault, 1));
+    const list = vault.list.bind(vault);
+    vault.list = async function* (prefix, after) {
+      const plan = prefix.endsWith('/runs/') ? other : undefined;
+      if (plan !== undefined) other = undefined;
+      if (plan !== undefined) await applyRetention(plan, ports(vault));
+      yield* list(prefix, after);
+    };
+    expect((await planRetention(question(vault, 1))).damaged).toEqual([]);
+    expect(other).toBeUndefined();
   });
 
   test('deletes nothing of a chain that is damaged', async () => {

@@ -1,5 +1,6 @@
 import { getIntervalSeconds } from '../../../config/every.ts';
 import type { AnyNode } from '../../../config/nodes.ts';
+import { ForeignVault } from '../../../core/deletion-gate.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import type { RetentionCounts } from '../../../core/snapshots/budget.ts';
@@ -94,13 +95,14 @@ export async function previewRetention(
 ): Promise<Pick<RetentionPlan, 'sets'> | { readonly refused: string }> {
   if ((await findNewestSetSeq(vault, node)) === 0) return { sets: [] };
   const now = ctx.clock.now();
-  const { timeZone } = ctx.config;
+  const { network, timeZone } = ctx.config;
   const publicKeys = await readConfigPublicKeys(ctx);
   try {
     const snapshots = await listRdsSnapshots(ctx.config, node);
     const volumes = await (await openVolumeJanitor(ctx, ctx.config, node))?.list(node);
     return await planRetention({
       vault,
+      network,
       node,
       keep,
       timeZone,
@@ -112,8 +114,9 @@ export async function previewRetention(
     });
   } catch (error) {
     // kubectl and EC2 fail with `CaptureFailed`, also when they only list snapshots.
-    const isRefused = [RetentionRefused, SnapshotsUnavailable, CaptureFailed].some((known) => error instanceof known);
-    if (isRefused && error instanceof LedgerholdError) return { refused: error.message };
+    const known = [RetentionRefused, ForeignVault, SnapshotsUnavailable, CaptureFailed];
+    if (known.some((each) => error instanceof each) && error instanceof LedgerholdError)
+      return { refused: error.message };
     throw error;
   }
 }

@@ -95,6 +95,7 @@ describe('a validator with both databases on one server in RDS', () => {
       { node: (await readFirstSet(network)).value.node },
       {
         vault,
+        network: 'acme',
         janitor: createFolderJanitor(join(folder, 'vault')),
         signer: keys.signer,
         clock: { now },

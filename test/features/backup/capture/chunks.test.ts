@@ -101,7 +101,15 @@ const ports = (vault: MemoryVault, now: Date) => ({
 });
 
 async function retain(vault: MemoryVault, keepLast: number, now: Date) {
-  const question = { vault, node: 'toy-1', keep: { keepLast }, timeZone: 'UTC', now, publicKeys: [keys.publicKey] };
+  const question = {
+    vault,
+    node: 'toy-1',
+    keep: { keepLast },
+    timeZone: 'UTC',
+    network: 'toy-net',
+    now,
+    publicKeys: [keys.publicKey],
+  };
   return applyRetention(await planRetention(question), ports(vault, now));
 }
 

@@ -1,0 +1,89 @@
+import { defineError } from './errors.ts';
+import { findKeyTest, findRestoreTest, getReadAt } from './evidence/queries.ts';
+import { type Evidence, NO_EVIDENCE, type VaultRole } from './evidence/record.ts';
+
+/** The vault belongs to another network. */
+export const ForeignVault = defineError('ForeignVault', 'usage');
+
+/** A vault, or an account with copies of snapshots. */
+export interface BackupStore {
+  readonly name: string;
+  /** The network that it belongs to. Undefined while it is empty. */
+  readonly network: string | undefined;
+  /** Default: `first`. */
+  readonly role?: VaultRole;
+}
+
+export interface StoredBackup {
+  readonly seq: number;
+  /** Whether nothing of it is known to be missing or changed in this store. */
+  readonly isWhole: boolean;
+  /** Whether its order is verified. Default: true. */
+  readonly isVerified?: boolean;
+  /** As `getRecipients` returns them. */
+  readonly recipients?: string | undefined;
+  /** For a damaged backup: whether the other vault has all that it lacks here. Absent if not, or without such a vault. */
+  readonly isWholeElsewhere?: true | 'unknown' | undefined;
+}
+
+export interface DeletionRequest {
+  /** The network of whoever wants to delete. */
+  readonly network: string;
+  readonly store: BackupStore;
+  /** All backups of one node in the store, including those that will stay. */
+  readonly backups: readonly StoredBackup[];
+  /** `unreadable`: the key of a newer record that cannot be used. */
+  readonly evidence?: Evidence & { readonly unreadable?: string };
+}
+
+/**
+ * The gate that every deletion of a backup must pass. Returns the reasons for each backup that must stay, by its number.
+ * Throws `ForeignVault` if nothing at all may be deleted in the store.
+ */
+export function listDeletionRefusals(request: DeletionRequest): ReadonlyMap<number, readonly string[]> {
+  const { network, store, backups } = request;
+  const evidence: NonNullable<DeletionRequest['evidence']> = request.evidence ?? NO_EVIDENCE;
+  assertStoreOfNetwork(store, network);
+  const refusals = new Map<number, string[]>();
+  const refuse = (backup: StoredBackup | undefined, reason: string) =>
+    backup && refusals.set(backup.seq, [...(refusals.get(backup.seq) ?? []), reason]);
+
+  const whole = backups.filter(({ isWhole }) => isWhole).sort((a, b) => b.seq - a.seq);
+  const usable = whole.filter(({ seq, isVerified = true }) => isVerified && !findRestoreTest(evidence, seq)?.failure);
+  const opened = usable.find((backup) => findKeyTest(evidence, backup)?.opened);
+  const read = usable.find(({ seq }) => getReadAt(evidence, { seq }, store.role));
+  const restored = usable.find(({ seq }) => findRestoreTest(evidence, seq));
+  refuse(usable[0] ?? whole[0], 'the newest whole backup');
+  refuse(opened, 'the newest backup that a confirmed key opens');
+  refuse(read, 'the newest backup that was read');
+  refuse(restored, 'the newest backup that was restored');
+  for (const backup of listLastForEarlierRecipients(usable.filter(({ seq }) => seq > (opened?.seq ?? 0))))
+    refuse(backup, 'the newest backup for earlier recipients, until a key has opened a later one');
+
+  for (const backup of backups) {
+    const { seq, isWhole, isWholeElsewhere } = backup;
+    if (evidence.unreadable !== undefined)
+      refuse(backup, `${evidence.unreadable} cannot be used: run \`ledgerhold verify --all\``);
+    if (isWhole) continue;
+    if (seq > (usable[0]?.seq ?? 0)) refuse(backup, 'no newer backup is whole');
+    if (isWholeElsewhere === true) refuse(backup, 'the other vault has the damaged files whole');
+    if (isWholeElsewhere === 'unknown') refuse(backup, 'the other vault may have it whole, and cannot be read');
+  }
+  return refusals;
+}
+
+/** Nobody knows yet that anyone has a key for the newest recipients. Backups that name none may have had others. */
+function listLastForEarlierRecipients(newestFirst: readonly StoredBackup[]): StoredBackup[] {
+  if (newestFirst[0]?.recipients === undefined) return [];
+  const groups = [...Map.groupBy(newestFirst, ({ recipients }) => recipients).values()];
+  return groups.slice(1).flatMap((group) => group.slice(0, 1));
+}
+
+/** Throws `ForeignVault` if the store belongs to another network. */
+export function assertStoreOfNetwork({ name, network: owner }: BackupStore, network: string): void {
+  if (owner === undefined || owner === network) return;
+  throw new ForeignVault(
+    `the vault ${name} belongs to network ${owner}, not ${network}`,
+    'Use one vault for each network, or correct `network` in the config.',
+  );
+}

@@ -1,0 +1,62 @@
+import { expect, test } from '@jest/globals';
+import { ForeignVault, listDeletionRefusals, type StoredBackup } from '../../src/core/deletion-gate.ts';
+import { addResults } from '../../src/core/evidence/add-results.ts';
+import { NO_EVIDENCE, type Result } from '../../src/core/evidence/record.ts';
+import { toInstant } from '../../src/core/names.ts';
+
+const store = { name: 'vault', network: 'net' };
+const toEvidence = (results: readonly Result[]) => addResults(NO_EVIDENCE, results, toInstant(new Date(0)));
+const toBackups = (changes: readonly Partial<StoredBackup>[]) =>
+  changes.map((each, index) => ({ seq: index + 1, isWhole: true, ...each }));
+
+const listRefused = (backups: readonly Partial<StoredBackup>[], results: readonly Result[] = []) =>
+  [
+    ...listDeletionRefusals({
+      network: 'net',
+      store,
+      backups: toBackups(backups),
+      evidence: toEvidence(results),
+    }).keys(),
+  ].sort();
+
+const read = (seq: number): Result => ({ kind: 'read', seq, files: [] });
+const damaged = { isWhole: false };
+
+test('nothing is deleted in a store of another network', () => {
+  expect(() => listDeletionRefusals({ network: 'other', store, backups: [] })).toThrow(ForeignVault);
+});
+
+test('the newest backup that was read, restored or opened stays, and so does the newest', () => {
+  const results: Result[] = [read(1), read(2), { kind: 'restore', seq: 3 }, { kind: 'key', seq: 4, opened: true }];
+  expect(listRefused([{}, {}, {}, {}, {}, {}], results)).toEqual([2, 3, 4, 6]);
+});
+
+test('a read counts only in its own vault', () => {
+  const request = { network: 'net', backups: toBackups([{}, {}]), evidence: toEvidence([read(1)]) };
+  expect([...listDeletionRefusals({ ...request, store: { ...store, role: 'second' } }).keys()]).toEqual([2]);
+});
+
+test('a backup that did not load, or is not verified, protects no older one', () => {
+  expect(listRefused([{}, {}, {}, { isVerified: false }], [{ kind: 'restore', seq: 3, failure: 'no' }])).toEqual([2]);
+});
+
+test('the last backup for each earlier recipient stays until a key opens a later one', () => {
+  const backups = [{}, {}, { recipients: 'a' }, { recipients: 'a' }, { recipients: 'b' }, { recipients: 'b' }];
+  const tryKey = (recipients: string, opened: boolean): Result => ({ kind: 'key', seq: 3, recipients, opened });
+  expect(listRefused(backups)).toEqual([2, 4, 6]);
+  expect(listRefused(backups, [tryKey('a', true), tryKey('b', false)])).toEqual([4, 6]);
+  expect(listRefused(backups, [tryKey('a', true), tryKey('b', true)])).toEqual([6]);
+});
+
+test('a damaged backup may go only if a newer one is whole, and no other vault may have it', () => {
+  const elsewhere = [
+    { ...damaged, isWholeElsewhere: true },
+    { ...damaged, isWholeElsewhere: 'unknown' },
+  ] as const;
+  expect(listRefused([damaged, ...elsewhere, {}, damaged])).toEqual([2, 3, 4, 5]);
+});
+
+test('nothing is deleted while the newest record cannot be used', () => {
+  const evidence = { ...NO_EVIDENCE, unreadable: 'evidence/a/1.json' };
+  expect(listDeletionRefusals({ network: 'net', store, backups: toBackups([{}, {}]), evidence }).size).toBe(2);
+});
