@@ -94,6 +94,16 @@ export function parseEvidenceNumber(node: string, key: string): number | undefin
 
 export const REPORTS_PREFIX = 'reports/';
 
+export const CONFIGS_PREFIX = 'configs/';
+/** The digest is in the name, so that two vaults that have grown apart never have different bytes under one key. */
+export const getConfigKey = (version: number, digest: string): string =>
+  `${CONFIGS_PREFIX}${padToEightDigits(version)}_${digest.slice(0, 16)}.json`;
+/** The version in the key of a stored config; undefined for any other key. */
+export function parseConfigNumber(key: string): number | undefined {
+  const digits = /^configs\/(\d{8})_[0-9a-f]{16}\.json$/.exec(key)?.[1];
+  return digits === undefined ? undefined : Number(digits);
+}
+
 export const getHoldsPrefix = (node: string): string => `holds/${node}/`;
 export const getHoldKey = (node: string, holdNumber: number): string =>
   `${getHoldsPrefix(node)}${padToEightDigits(holdNumber)}.json`;

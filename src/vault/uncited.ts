@@ -37,6 +37,7 @@ const FOLDERS = [
   'restores',
   'ledgers',
   'reports',
+  'configs',
   // Only in a member's store: the folder for the test files that destination checks write.
   'canary',
 ];
@@ -49,6 +50,7 @@ const VAULT_KEY_PATTERN = new RegExp(
     String.raw`^(canary|forks)/`,
     String.raw`^reports/[^/]+\.(html|json|sig)$`,
     String.raw`^evidence/[^/]+/\d{5}/\d{3}(\.json|-[0-9a-f]{64}\.sig)$`,
+    String.raw`^configs/\d{8}_[^/]+\.(json|sig)$`,
     String.raw`^begun/[^/]+\.json$`,
     String.raw`^sets/[^/]+/((runs|pieces)/[^/]+/\d+/|(manifests|tombstones)/${NUMBERED}$)`,
     String.raw`^leases/[^/]+/[^/]+/${NUMBERED}$`,
@@ -115,17 +117,39 @@ export async function noteObjectsOutsideVaultLayout(vault: Vault): Promise<Findi
   return summarizeKeysInOneNote('OBJECT_FOREIGN', vault.url, foreign, 'outside the layout of a vault');
 }
 
-/** Finds a vault in a folder below this one, as at a member's bucket. Undefined if there is none. */
-export async function findNestedVaultPrefix(vault: Vault): Promise<string | undefined> {
-  for await (const { key } of vault.list('')) {
-    const folders = key.split('/').slice(0, -1);
-    for (const at of folders.keys()) {
-      const below = `${folders.slice(0, at + 1).join('/')}/`;
-      if ((await vault.stat(`${below}${FORMAT_KEY}`)) !== undefined) return below;
+/** A bucket may hold much else, so the search for vaults visits only this many folders. */
+const MAX_FOLDERS_SEARCHED = 200;
+
+/** Finds the vaults in folders below this place, as at a member's bucket, nearest first. Each prefix ends with `/`. */
+export async function listNestedVaultPrefixes(vault: Vault): Promise<string[]> {
+  const found: string[] = [];
+  const folders = [''];
+  for (const folder of folders) {
+    if ((await vault.stat(`${folder}${FORMAT_KEY}`)) !== undefined) {
+      if (folder === '') return [];
+      found.push(folder);
+      continue;
     }
-    return undefined;
+    for (let after: string | undefined = folder; after !== undefined && folders.length < MAX_FOLDERS_SEARCHED; ) {
+      const from: string = after;
+      after = undefined;
+      for await (const { key } of vault.list(folder, from === '' ? undefined : from)) {
+        const end = key.indexOf('/', folder.length);
+        if (end < 0) continue;
+        folders.push(key.slice(0, end + 1));
+        // '0' is the byte after '/', so this skips the whole folder.
+        after = `${key.slice(0, end)}0`;
+        break;
+      }
+    }
   }
-  return undefined;
+  return found;
+}
+
+/** Says which vaults are in folders below this place, for the end of a message. Empty if there is none. */
+export async function describeNestedVaults(vault: Vault): Promise<string> {
+  const below = await listNestedVaultPrefixes(vault);
+  return below.length === 0 ? '' : `; there is a vault in a folder below: add ${below.join(' or ')} to the address`;
 }
 
 function summarizeKeysInOneNote(code: string, about: string, keys: readonly string[], description: string): Finding[] {

@@ -16,6 +16,7 @@ export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['For a Splice validator', 'init'],
     ['For a Besu network', 'init --protocol besu'],
     ['For a deployment on AWS', 'init --aws'],
+    ['On a new machine', 'init --vault s3://my-backups --public-key public-key.pem'],
   ],
   doctor: [
     ['Check everything', 'doctor'],

@@ -1,8 +1,10 @@
+import { basename } from 'node:path';
 import { formatCount } from '../../core/format-count.ts';
 import type { AdoptedResources } from '../../features/setup/adopt-retained.ts';
 import type { NewConfig } from '../../features/setup/create-config.ts';
 import type { ImportedOutputs } from '../../features/setup/import-outputs.ts';
 import { FIRST_WITH_ICU, type PostgresInstall } from '../../features/setup/install-postgres.ts';
+import type { RecoveredConfig } from '../../features/setup/recover-config.ts';
 import type { BaseContext } from '../../features/shared/context.ts';
 import { formatTable } from '../../features/shared/format.ts';
 
@@ -13,7 +15,7 @@ const KEY_PURPOSES: Readonly<Record<string, string>> = {
 const PUBLIC_KEY_PURPOSE = 'verifies backups. Copy it to another place';
 
 export const formatNewConfig = (
-  { gitignore, unignored, keys, placeholderLines }: NewConfig,
+  { gitignore, unignored, keys, placeholderLines, page }: NewConfig,
   configFile: string,
   formatCommand: BaseContext['formatCommand'],
 ): string[] => [
@@ -22,14 +24,46 @@ export const formatNewConfig = (
     keys.map(({ name, isNew }) => [`  ${name}`, isNew ? 'new' : 'kept', KEY_PURPOSES[name] ?? PUBLIC_KEY_PURPOSE]),
   ),
   ...(unignored.length === 0 ? [] : [`Add to ${gitignore.file}, so that git ignores secrets: ${unignored.join(' ')}`]),
+  `Keep a copy of ${basename(page)} offline: it says how to restore on a new machine.`,
   '',
-  `Replace the placeholders in ${placeholderLines.length === 1 ? 'line' : 'lines'} ${placeholderLines.join(', ')} of ${configFile}. Then run:`,
+  `${formatPlaceholderAdvice(placeholderLines, configFile)} Then run:`,
   ...['doctor', 'backup', 'verify'].map((command) => `  ${formatCommand([command])}`),
 ];
 
+const formatPlaceholderAdvice = (lines: readonly number[], file: string): string =>
+  `Replace the placeholders in ${lines.length === 1 ? 'line' : 'lines'} ${lines.join(', ')} of ${file}.`;
+
+export function formatRecoveredConfig(
+  { file, vault, isSecondVault, storedAt, nodes, keys, omitted, missing, placeholderLines, page }: RecoveredConfig,
+  formatCommand: BaseContext['formatCommand'],
+  identity: string | undefined,
+): string[] {
+  const [signingKey, publicKey] = keys;
+  const plan = ['restore', 'plan', ...(nodes.length > 1 ? ['--node', 'NAME'] : [])];
+  return [
+    storedAt === null
+      ? `Wrote ${basename(file)} from an example, because ${vault} has no verified config. Describe ${nodes[0]} in it.`
+      : `Wrote ${basename(file)}: the config of ${storedAt} from ${vault}, verified with your public key.`,
+    ...(isSecondVault
+      ? ['That was your second vault. It is the only one of this config, so add another `secondVault`.']
+      : []),
+    ...(omitted.length === 0 ? [] : [`Not stored, because they may be secrets: ${omitted.join(', ')}.`]),
+    ...(signingKey?.isNew === true
+      ? [
+          `${signingKey.name} is new. Give ${publicKey?.name} to all who verify, and keep the new ${basename(page)} offline.`,
+        ]
+      : []),
+    '',
+    ...(placeholderLines.length === 0 ? [] : [formatPlaceholderAdvice(placeholderLines, basename(file))]),
+    ...(missing.length === 0 ? [] : [`The config needs these, and this machine lacks them: ${missing.join(', ')}.`]),
+    `Check the addresses of ${nodes.join(', ')} in the config. Then plan the restore:`,
+    `  ${formatCommand(plan, { ...(identity && { identity }) })}`,
+  ];
+}
+
 export const formatImportedOutputs = ({ isChanged }: ImportedOutputs, configFile: string): string[] => [
   `${isChanged ? 'Written' : 'Already there'} in ${configFile}: vault, signing and encryption of the deployed stack.`,
-  'Now run `ledgerhold doctor`.',
+  'Now run `ledgerhold doctor`, and `ledgerhold init --page` for the page to keep offline.',
 ];
 
 const NEW_KEYS = [

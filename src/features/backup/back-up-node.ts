@@ -15,6 +15,7 @@ import {
   type SetBackupStatus,
 } from './sets/backup.ts';
 import { getNodeRetention } from './snapshot-budget.ts';
+import { storeConfigOrWarn } from './store-config.ts';
 
 export interface NodeBackupRequest extends CaptureOptions {
   /** May be omitted if the config has only one node. */
@@ -35,6 +36,13 @@ export type NodeBackup = { readonly status: SetBackupStatus } & (
  * sealed. Rejects with the error that ended the run, or with `SlotRunning` if another run holds the slot.
  */
 export async function backUpNode(ctx: Context, request: NodeBackupRequest): Promise<NodeBackup> {
+  const backup = await backUpSetsAndChain(ctx, request);
+  // A deployment's operators may start a backup without permission to sign or write.
+  if (ctx.config.aws === undefined && backup.status !== 'ALREADY_SEALED') await storeConfigOrWarn(ctx);
+  return backup;
+}
+
+async function backUpSetsAndChain(ctx: Context, request: NodeBackupRequest): Promise<NodeBackup> {
   const run = { slot: request.slot ?? toSlot(ctx.clock.now()), reason: request.reason };
   const node = requireNamedOrOnlyNode(ctx.config, request.node);
   if (!isChainNode(node)) {

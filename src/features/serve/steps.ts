@@ -1,3 +1,4 @@
+import pLimit from 'p-limit';
 import type { EthereumNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
 import { getChainCompanionNode } from '../../config/payloads.ts';
@@ -15,6 +16,7 @@ import { createChainProgressCallbacks } from '../backup/chain/backup.ts';
 import { runChainBackupLocally } from '../backup/chain/run.ts';
 import { readRunWarnings } from '../backup/chain/run-warnings.ts';
 import { runSetBackupLocally, SlotRunning } from '../backup/run-backup.ts';
+import { storeConfigOrWarn } from '../backup/store-config.ts';
 import { requireNamedOrOnlyNode } from '../shared/config.ts';
 import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
 import { listSigningKeyWarnings } from '../shared/signing-keys.ts';
@@ -27,6 +29,7 @@ import type { RunResult, SlotSteps } from './slot-work.ts';
 /** Creates the steps of a slot's work for this config. */
 export async function createSlotSteps(ctx: ServeContext): Promise<SlotSteps> {
   const copy = await createSecondVaultCopyStep(ctx);
+  const oneAtATime = pLimit(1);
   const getNodeIfChain = (name: string) => {
     const node = requireNamedOrOnlyNode(ctx.config, name);
     return isChainNode(node) ? node : undefined;
@@ -42,13 +45,15 @@ export async function createSlotSteps(ctx: ServeContext): Promise<SlotSteps> {
   };
   return {
     isSealed,
-    backup: (name, due, signal) => {
+    backup: async (name, due, signal) => {
       const chain = getNodeIfChain(name);
       const backUp = (slot: string) =>
         chain === undefined
           ? runScheduledSetBackup(ctx, name, slot, signal)
           : backUpChainAndPayloads(ctx, chain, slot, signal);
-      return backUpInFreeSlot(due, backUp, () => isSealed(name, due));
+      const run = await backUpInFreeSlot(due, backUp, () => isSealed(name, due));
+      if (run.outcome === 'sealed') await oneAtATime(() => storeConfigOrWarn(ctx));
+      return run;
     },
     // Files of a chain never expire. Payloads expire like any set.
     retain: async (name, signal) => {

@@ -1,14 +1,19 @@
+import { existsSync } from 'node:fs';
 import { lstat, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { parse } from 'yaml';
 import { findPlaceholders } from '../../config/placeholders.ts';
 import { assertOnlyVaultFiles, FolderTaken } from '../../local/foreign-files.ts';
 import { ledgers } from '../../protocols/ledgers.ts';
+import { FORMAT_KEY } from '../../vault/layout.ts';
 import type { BaseContext } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import { FileExists } from '../shared/new-file.ts';
 import { PACKAGE_ROOT } from '../shared/package-root.ts';
+import { resolveUserPath } from '../shared/paths.ts';
 import { createMissingKeys, writeIfAbsent } from './create-keys.ts';
 import type { NewConfigJson } from './json.ts';
+import { writeRecoveryPage } from './write-page.ts';
 
 /** The name of the example that becomes the first config, by protocol. */
 const EXAMPLES = new Map(ledgers.flatMap(({ name, example }) => (example === undefined ? [] : [[name, example]])));
@@ -18,7 +23,7 @@ const ETHEREUM_CLIENTS = ['besu', 'geth', 'quorum'];
 
 export const PROTOCOLS_WITH_EXAMPLE = [...EXAMPLES.keys(), ...ETHEREUM_CLIENTS];
 
-const RECIPIENT_PLACEHOLDER = 'age1-put-your-recipient-here';
+export const RECIPIENT_PLACEHOLDER = 'age1-put-your-recipient-here';
 
 export interface NewConfigRequest {
   readonly configFile: string;
@@ -34,19 +39,23 @@ export interface NewConfig extends Json<typeof NewConfigJson> {
 /** Writes a commented config, its keys, and a .gitignore for them. Never overwrites a file. Rejects with `FileExists`. */
 export async function writeExampleConfigAndGitignore(ctx: BaseContext, request: NewConfigRequest): Promise<NewConfig> {
   const file = ctx.resolvePath(request.configFile);
-  const exists = new FileExists(`${file} exists; it was left as it is`, 'Edit it, or name another with --config FILE.');
-  if (await lstat(file).then(Boolean, () => false)) throw exists;
-  const { protocol, example } = await readExample(request);
+  await assertConfigAbsent(file);
+  const { protocol, example } = await readExample(request.protocol);
   const vault = await chooseUnoccupiedVaultFolder(file);
   // In this order, git never sees the keys, and `init` can be repeated after any failure.
-  const gitignore = join(dirname(file), '.gitignore');
-  const isNew = await writeIfAbsent(gitignore, `${SECRET_FILES.join('\n')}\n`);
+  const gitignore = await writeGitignore(file);
   const { keys, recipient } = await createMissingKeys(ctx, dirname(file), {
     signing: example.includes('./signing-key.pem'),
     encryption: example.includes(RECIPIENT_PLACEHOLDER),
   });
   const text = example.replace('./vault', vault).replace(RECIPIENT_PLACEHOLDER, recipient ?? RECIPIENT_PLACEHOLDER);
-  if (!(await writeIfAbsent(file, text))) throw exists;
+  await writeNewConfig(file, text);
+  const path = (each: string) => resolveUserPath(dirname(file), each);
+  if (keys.some(({ isNew }) => isNew) && existsSync(path(`${vault}/${FORMAT_KEY}`))) {
+    const command = ctx.formatCommand(['init'], { vault: path(vault), publicKey: ['FILE'] });
+    const message = `${vault} has backups, and the new keys are not theirs. To go on with them, remove the new files and run \`${command}\`.`;
+    ctx.report({ type: 'warning', message });
+  }
   return {
     file,
     protocol,
@@ -55,14 +64,33 @@ export async function writeExampleConfigAndGitignore(ctx: BaseContext, request: 
     keepElsewhere: (['identity.txt', 'public-key.pem'] as const).filter((each) =>
       keys.some(({ name }) => name === each),
     ),
-    unignored: isNew ? [] : await findMissingLines(gitignore, SECRET_FILES),
-    gitignore: { file: gitignore, isNew },
+    unignored: gitignore.isNew ? [] : await findMissingLines(gitignore.file, SECRET_FILES),
+    gitignore,
+    page: await writeRecoveryPage({ configFile: request.configFile, path, config: parse(text) }),
   };
 }
 
-async function readExample(request: NewConfigRequest): Promise<{ protocol: string; example: string }> {
-  const client = ETHEREUM_CLIENTS.find((name) => name === request.protocol);
-  const protocol = client === undefined ? request.protocol : 'ethereum';
+const createExistsError = (file: string) =>
+  new FileExists(`${file} exists; it was left as it is`, 'Edit it, or name another with --config FILE.');
+
+export async function assertConfigAbsent(file: string): Promise<void> {
+  if (await lstat(file).then(Boolean, () => false)) throw createExistsError(file);
+}
+
+export async function writeNewConfig(file: string, text: string): Promise<void> {
+  if (!(await writeIfAbsent(file, text))) throw createExistsError(file);
+}
+
+/** Writes a .gitignore for the keys beside a config, unless there is one. */
+export async function writeGitignore(configFile: string): Promise<NewConfig['gitignore']> {
+  const file = join(dirname(configFile), '.gitignore');
+  return { file, isNew: await writeIfAbsent(file, `${SECRET_FILES.join('\n')}\n`) };
+}
+
+/** `choice` is one of `PROTOCOLS_WITH_EXAMPLE`. */
+export async function readExample(choice: string): Promise<{ protocol: string; example: string }> {
+  const client = ETHEREUM_CLIENTS.find((name) => name === choice);
+  const protocol = client === undefined ? choice : 'ethereum';
   const text = await readFile(join(PACKAGE_ROOT, 'examples', EXAMPLES.get(protocol) ?? '', 'ledgerhold.yaml'), 'utf8');
   return { protocol, example: client === undefined ? text : text.replace(/(?<=^ +client: )\w+/m, client) };
 }

@@ -9,6 +9,7 @@ import { readTextFile } from '../../io/text-file.ts';
 import { createKeyFileSigner } from '../../local/key-file-signer.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { FileExists, FileNotWritten } from '../shared/new-file.ts';
+import { UsageError } from '../shared/usage-error.ts';
 
 interface KeyFile {
   readonly name: string;
@@ -21,15 +22,28 @@ export async function createMissingKeys(
   folder: string,
   wanted: { readonly signing: boolean; readonly encryption: boolean },
 ): Promise<{ readonly keys: KeyFile[]; readonly recipient?: string }> {
-  const keys = wanted.signing ? await createSigningKeys(ctx, folder) : [];
+  const keys = wanted.signing ? await createSigningKeys(folder) : [];
+  if (wanted.signing && !keys.some(({ name }) => name === 'public-key.pem')) {
+    // As on a machine that replaces a lost one. Only its owner can say whether that key is to be trusted.
+    const message =
+      'public-key.pem is not the public key of signing-key.pem. If it verifies your earlier backups, name it in `signing.earlier`.';
+    ctx.report({ type: 'warning', message });
+  }
   if (!wanted.encryption) return { keys };
   const name = 'identity.txt';
   const { identity, recipient } = await generateAgeIdentity();
   const isNew = await writeIfAbsent(join(folder, name), `# public key: ${recipient}\n${identity}\n`, 0o600);
-  return { keys: [...keys, { name, isNew }], recipient: await readRecipient(join(folder, name)) };
+  const [kept = recipient] = await readRecipients(join(folder, name)).catch(() => {
+    throw new FileExists(
+      `${join(folder, name)} exists, but no age identity can be read from it; it was left as it is`,
+      'Move it away, and run `ledgerhold init` again.',
+    );
+  });
+  return { keys: [...keys, { name, isNew }], recipient: kept };
 }
 
-async function createSigningKeys(ctx: BaseContext, folder: string): Promise<KeyFile[]> {
+/** Creates signing-key.pem unless it exists, and writes its public key to a file that is free or has it. */
+export async function createSigningKeys(folder: string): Promise<KeyFile[]> {
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
   const name = 'signing-key.pem';
   const isNew = await writeIfAbsent(join(folder, name), privateKey.export({ type: 'pkcs8', format: 'pem' }), 0o600);
@@ -37,11 +51,6 @@ async function createSigningKeys(ctx: BaseContext, folder: string): Promise<KeyF
   const pem = await signer.publicKeyPem();
   const usual = await writePublicKey(folder, 'public-key.pem', pem);
   if (usual !== undefined) return [{ name, isNew }, usual];
-  // As on a machine that replaces a lost one. Only its owner can say whether that key is to be trusted.
-  ctx.report({
-    type: 'warning',
-    message: `public-key.pem is not the public key of ${name}. If it verifies your earlier backups, name it in \`signing.earlier\`.`,
-  });
   const other = await writePublicKey(folder, `public-key-${(await signer.fingerprint()).slice(0, 8)}.pem`, pem);
   return [{ name, isNew }, ...(other === undefined ? [] : [other])];
 }
@@ -53,15 +62,14 @@ async function writePublicKey(folder: string, name: string, pem: string): Promis
   return present.replace(/\s/g, '') === pem.replace(/\s/g, '') ? { name, isNew: false } : undefined;
 }
 
-async function readRecipient(file: string): Promise<string> {
+/** The recipients of the age identities in a file. Rejects with `UsageError` if it has none. */
+export async function readRecipients(file: string): Promise<string[]> {
   try {
-    return await identityToRecipient(/^AGE-SECRET-KEY-\S+/m.exec(await readTextFile(file))?.[0] ?? '');
+    const identities = (await readTextFile(file)).match(/(?<=^\s*)AGE-SECRET-KEY-\S+/gm) ?? [''];
+    return await Promise.all(identities.map((each) => identityToRecipient(each)));
   } catch {
     // Without the cause, which may quote the key.
-    throw new FileExists(
-      `${file} exists, but no age identity can be read from it; it was left as it is`,
-      'Move it away, and run `ledgerhold init` again.',
-    );
+    throw new UsageError(`no age identity can be read from ${file}`, 'Give the file with your AGE-SECRET-KEY-… line.');
   }
 }
 

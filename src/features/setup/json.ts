@@ -13,6 +13,29 @@ export const NewConfigJson = z.object({
   placeholderLines: z.array(z.int()),
   /** The patterns of secret files that an existing .gitignore is missing. */
   unignored: Lines,
+  /** The page to keep offline. */
+  page: z.string(),
+});
+
+export const RecoveryPageJson = NewConfigJson.pick({ page: true });
+
+export const RecoveredConfigJson = NewConfigJson.pick({
+  file: true,
+  keys: true,
+  placeholderLines: true,
+  page: true,
+}).extend({
+  /** The address of the vault that was found. */
+  vault: z.string(),
+  /** The stored config has this vault as its second one. The written config has it as its only one. */
+  isSecondVault: z.boolean(),
+  /** Null if the vault has no verified config, so that an example was written. */
+  storedAt: z.string().nullable(),
+  nodes: Lines,
+  /** The paths of the values that were not stored, because they may be secrets. */
+  omitted: Lines,
+  /** The variables (`$NAME`) and files that the config names, and that this machine lacks. */
+  missing: Lines,
 });
 
 /** Each part is YAML in one line. */

@@ -42,7 +42,8 @@ export async function loadConfig(
   const file = resolveUserPath(cwd, configFile);
   const text = await readTextFile(file, MAX_CONFIG_BYTES).catch((cause: unknown) => {
     if (cause instanceof FileTooLarge) throw cause;
-    const remedy = 'Write one with `ledgerhold init`, or name it with --config FILE.';
+    const remedy =
+      'Name it with --config FILE, or write one with `ledgerhold init`. If you have backups, fetch it with `ledgerhold init --vault URL --public-key FILE`.';
     throw new ConfigMissing(`the configuration ${file} cannot be read`, remedy, { cause });
   });
   assertNoPlaceholders(configFile, text, options);
@@ -85,7 +86,10 @@ export async function openEncryption({ config: { encryption } }: LoadedConfig): 
   return openKmsEncryption(encryption.kms);
 }
 
-export async function openSigner({ config: { signing }, path }: LoadedConfig): Promise<Signer> {
+export async function openSigner({
+  config: { signing },
+  path,
+}: Pick<LoadedConfig, 'path'> & { readonly config: Pick<Config, 'signing'> }): Promise<Signer> {
   if (signing.keyFile !== undefined) return createKeyFileSigner(path(signing.keyFile));
   const { openKmsSigner } = await import('../../aws/open.ts');
   return openKmsSigner(signing.kms);

@@ -117,3 +117,20 @@ export function parseVaultLocation(text: string, cwd: string): VaultLocation {
     },
   };
 }
+
+/** The reverse of `parseVaultLocation`. Unlike `Vault.url`, it has the Region and the endpoint. */
+export function formatVaultLocation({ folder, s3 }: VaultLocation, toAbsolutePath: (path: string) => string): string {
+  if (s3 === undefined) return toAbsolutePath(folder);
+  const { bucket, prefix = '', region, endpoint, pathStyle } = s3;
+  const settings = Object.entries({ region, endpoint, ...(endpoint && pathStyle === false && { pathStyle: 'false' }) });
+  const encode = (text: string) => encodeURIComponent(text).replace(/%2F|%3A/g, decodeURIComponent);
+  const query = settings.flatMap(([name, value]) => (value === undefined ? [] : `${name}=${encode(value)}`)).join('&');
+  return `s3://${bucket}/${encode(prefix)}${query === '' ? '' : `?${query}`}`;
+}
+
+/** The address by which a printed command reaches the vault of this command. */
+export function formatVaultAddress({ access, findConfig }: PlanVaultContext, { url }: Pick<Vault, 'url'>): string {
+  if (access.vault !== undefined) return hasBucketSettings(access.vault) ? access.vault : url;
+  const location = findConfig()?.config.vault;
+  return location?.s3 === undefined ? url : formatVaultLocation(location, String);
+}

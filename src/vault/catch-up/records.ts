@@ -4,6 +4,7 @@ import { mapConcurrent } from '../concurrency.ts';
 import { NODE_RECORD_FOLDERS } from '../copies/copy-vault.ts';
 import { readDocument } from '../documents.ts';
 import {
+  CONFIGS_PREFIX,
   FORKS_PREFIX,
   getLeasesPrefix,
   getTombstoneKey,
@@ -46,6 +47,7 @@ export async function planRecordChanges(vault: Vault, copy: Copy, all: readonly 
     ...FOLDERS.map((each) => `${each}/`),
     ...nodes.map(getTombstonesPrefix),
     REPORTS_PREFIX,
+    CONFIGS_PREFIX,
     FORKS_PREFIX,
   ];
   const [ours, theirs] = await Promise.all([

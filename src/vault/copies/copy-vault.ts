@@ -1,6 +1,7 @@
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import {
+  CONFIGS_PREFIX,
   FORKS_PREFIX,
   FORMAT_KEY,
   getChainPrefix,
@@ -77,7 +78,8 @@ export async function copyMissingVaultObjects(from: Vault, to: Vault, options: C
   const damage = { damaged: new Set(listKeys('vault-damaged')), damagedCopies: new Set(listKeys('copy-damaged')) };
   const recheck = options.recheck ?? (format === undefined ? 'sizes' : undefined);
   const context: BackupCopyContext = { from, to, signal, onObject, large, janitor, recheck, ...damage };
-  for (const prefix of ['format', 'keys/', 'ledgers/', REPORTS_PREFIX]) await copyUnderPrefix(context, prefix);
+  for (const prefix of ['format', 'keys/', 'ledgers/', REPORTS_PREFIX, CONFIGS_PREFIX])
+    await copyUnderPrefix(context, prefix);
   for (const { node, sets, chain, lightning } of nodes) {
     await copySetBackups(context, node, sets);
     await copyChainBackups(context, node, chain);

@@ -7,7 +7,7 @@ import { checkTrustedSignature, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 /** Lazily yields a node's manifests, newest first. Skips damaged ones, and does not verify signatures or links. */
-export async function* readManifestsNewestFirst(vault: Vault, node: string): AsyncIterable<StoredManifest> {
+export async function* readManifestsNewestFirst(vault: Vault, node: string): AsyncGenerator<StoredManifest, void> {
   for await (const seq of listManifestSeqsNewestFirst(vault, node)) {
     const manifest = await readOrAddFinding([], getManifestKey(node, seq), () => readManifest(vault, node, seq));
     if (manifest !== undefined) yield manifest;

@@ -11,6 +11,7 @@ import type { Vault } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { type HistoryReport, type VerifiedManifest, verifyHistory } from '../chain/verify-history.ts';
 import { mapConcurrent } from '../concurrency.ts';
+import { readStoredConfigs } from '../configs.ts';
 import { findNewerFormatMarkers, readVaultFormat } from '../format.ts';
 import { FORMAT_KEY } from '../layout.ts';
 import { listVaultSubfolderNames, type StoredManifest } from '../manifests.ts';
@@ -24,7 +25,7 @@ import { listSetObjectSizes, verifyLogOfKeptAndNamedSets } from '../sets/open-lo
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import { type SetVerification, verifySetReceiptsOrderAndPositions } from '../sets/verify-set.ts';
 import { loadPinnedAndEndorsedKeys, type Trust } from '../trust.ts';
-import { findNestedVaultPrefix, noteObjectsOutsideVaultLayout } from '../uncited.ts';
+import { describeNestedVaults, noteObjectsOutsideVaultLayout } from '../uncited.ts';
 import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
 import { type CheckpointBaseline, type LogEntry, readOrAddFinding, verifyManifestLog } from '../verify-log.ts';
 import { verifySize } from '../verify-size.ts';
@@ -336,6 +337,7 @@ async function verifyAuxiliaryObjects(options: VerifyOptions, found: VerifyState
     verifyDrills({ vault, network: found.network, trust }, isNew),
     verifyRestoreSignaturesAndSets(vault, trust),
     verifyStoredReports({ vault, network: found.network, trust }, isNew),
+    readStoredConfigs(vault, trust).then((each) => each.findings),
     verifyUnsignedRecords(vault, found.network),
     records.then((each) => each.findings),
     noteObjectsOutsideVaultLayout(vault),
@@ -355,9 +357,7 @@ async function hasObjects(vault: Vault, prefix: string): Promise<boolean> {
 }
 
 async function buildNothingToVerifyFinding(vault: Vault): Promise<Finding> {
-  const below = await findNestedVaultPrefix(vault);
-  const elsewhere = below === undefined ? '' : `; there is a vault in a folder below: add ${below} to the address`;
-  const text = `there is no backup here to verify${elsewhere}`;
+  const text = `there is no backup here to verify${await describeNestedVaults(vault)}`;
   return { level: 'unknown', code: 'NOTHING_TO_PROVE', about: vault.url, text };
 }
 

@@ -66,7 +66,9 @@ export function formatNodePlan(result: NodePlanResult): string[] {
     ...formatForeseenFixCommands(plan.foreseen ?? [], 'after'),
     ...formatForeseenFixCommands(plan.foreseen ?? [], 'before'),
     ...formatCommandSectionIfAny(titles.before, deployment.stop),
-    ...(applies ? [...formatApprovalInstruction(approve), '', titles.apply, `  ${apply}`] : formatManualSteps(plan)),
+    ...(applies
+      ? [...formatApprovalInstruction(approve), '', titles.apply, `  ${apply}`]
+      : formatManualSteps(plan, result.fetchConfig)),
     ...formatCommandSectionIfAny(titles.after, deployment.start),
     ...formatBulletSectionIfAny('And afterwards:', after),
     '',
@@ -102,29 +104,23 @@ const TITLES = {
 } as const;
 
 /** Formats the steps for a plan without a config, which does not know where the node runs. */
-function formatManualSteps(plan: RestorePlan): string[] {
-  const { network, node, vault, protocol } = plan;
-  const place = `  network: ${network}, the vault ${vault}, and ${node}`;
+function formatManualSteps(plan: RestorePlan, fetchConfig: string | undefined): string[] {
+  const withConfig =
+    fetchConfig === undefined
+      ? []
+      : ['For `restore apply` to do that, fetch your config from the vault, and plan again:', `  ${fetchConfig}`];
   return hasDatabaseDumpsOrSnapshots(plan)
     ? [
         '',
         'Then get each file with the command above, and restore it as a superuser:',
         '`pg_restore --create --exit-on-error --dbname=postgres FILE`. This also creates the database, with its settings',
         'and permissions. If the server has a database of that name, rename it first.',
-        'If you want `restore apply` to do that, write a config with `ledgerhold init`. Put in',
-        `${place} with its databases.`,
-        'Then make the plan again.',
+        ...withConfig,
       ]
     : [
         '',
         'Then get each file with the command above.',
         // Suggest `restore apply` only if the ledger can check that the old node is stopped (`fence`), which it needs.
-        ...(getSetLedger(protocol).fence === undefined
-          ? []
-          : [
-              `If you want \`restore apply\` to put them back, write a config with \`ledgerhold init --protocol ${protocol}\`. Put in`,
-              `${place}.`,
-              'Then make the plan again.',
-            ]),
+        ...(getSetLedger(plan.protocol).fence === undefined ? [] : withConfig),
       ];
 }

@@ -21,6 +21,7 @@ import {
   NoSuchSet,
   readManifest,
 } from '../../../vault/manifests.ts';
+import { describeNestedVaults } from '../../../vault/uncited.ts';
 import { type VerifySetOptions, verifySetStructureAndLoad } from '../../../vault/verify/verified-set.ts';
 import { type SetReport, verifySets } from '../../../vault/verify/verify.ts';
 import { SIGNER_UNTRUSTED } from '../../../vault/verify-log.ts';
@@ -161,7 +162,7 @@ export async function resolveNamedOrOnlyNodeWithSets(
   const [only, another] = nodes;
   if (only === undefined)
     throw new NoSuchSet(
-      requestedNodeName === undefined ? `at all: ${vault.url}` : `of ${requestedNodeName}: ${vault.url}`,
+      `${requestedNodeName === undefined ? 'at all' : `of ${requestedNodeName}`}: ${vault.url}${await describeNestedVaults(vault)}`,
       [],
     );
   if (another === undefined) return only;

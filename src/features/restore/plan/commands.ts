@@ -4,7 +4,7 @@ import { quoteShellPath } from '../../../core/shell-quote.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
 import type { VaultAccess, VaultContext } from '../../shared/context.ts';
-import { hasBucketSettings } from '../../shared/vaults.ts';
+import { formatVaultAddress, hasBucketSettings } from '../../shared/vaults.ts';
 
 interface FetchOptions {
   readonly vault: Vault;
@@ -22,7 +22,7 @@ export function formatExtractComponentCommand(
 ): string {
   return ctx.formatCommand(['restore', '--only', component, '--set', set, '--to', quoteShellPath(file)], {
     ...ctx.access,
-    ...(ctx.access.vault !== undefined && { vault: vault.url }),
+    ...(ctx.access.vault !== undefined && { vault: formatVaultAddress(ctx, vault) }),
     ...(isEncrypted && { identity }),
   });
 }
@@ -55,6 +55,8 @@ export interface ApplyCommands {
   readonly apply: string;
   /** The dry run of `apply`. */
   readonly preview: string;
+  /** Fetches the config from the vault. Only for a plan that was made without one. */
+  readonly fetchConfig?: string;
 }
 
 /** Formats the commands that approve, apply and preview the plan in `file`. */
@@ -81,5 +83,8 @@ export function formatApplyCommands(
     }),
     apply: ctx.formatCommand(checksFence ? apply : [...apply, '--fenced'], options),
     preview: ctx.formatCommand([...apply, '--dry-run'], options),
+    ...(config === undefined && {
+      fetchConfig: ctx.formatCommand(['init'], { ...ctx.access, ...(identity !== 'FILE' && { identity }) }),
+    }),
   };
 }

@@ -19,6 +19,7 @@ import { listManifestSeqsNewestFirst, listVaultSubfolderNames, readManifest } fr
 import { readRestoredOrTrustedEntries } from '../../../../vault/restores.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
+import { formatVaultAddress } from '../../../shared/vaults.ts';
 import { formatPlanCommand } from '../commands.ts';
 import { getSetAgeLimit, listConfiguredDatabasesWithInvariants } from '../parts.ts';
 import { type PlannedPart, tryReadNewestEndReceipt } from './members.ts';
@@ -244,7 +245,7 @@ export async function listOtherNodeCautions(
 ): Promise<NetworkPlan['cautions']> {
   const network = await readSetsOfAffectedNodes([...choices.keys()], ctx, options);
   if (network === undefined) return [];
-  const commandOptions = { identity, accept: options.accept, vault: options.vault.url };
+  const commandOptions = { identity, accept: options.accept, vault: formatVaultAddress(ctx, options.vault) };
   return findCompatibleSetsOfOtherNodes(network, choices).map((other) => ({
     kind: 'node',
     about: other.node,

@@ -8,6 +8,7 @@ import { loadPinnedAndEndorsedKeys } from '../../../../vault/trust.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
+import { formatVaultAddress } from '../../../shared/vaults.ts';
 import { getEarliestCaptureStart } from '../../apply/age.ts';
 import { type ChainPlanResult, planChainRestore } from '../../chain-plan.ts';
 import { findNamedOrOnlyChain } from '../../chain-settings.ts';
@@ -87,7 +88,7 @@ async function buildAndWriteNodePlan(
   const conflicts =
     sameNetwork === undefined ? [] : await findConflictsWithUnrestoredDatabases(sameNetwork, choices, verify);
   const otherNodes = network === undefined ? [] : findCompatibleSetsOfOtherNodes(network, choices);
-  const commandOptions = { vault: ctx.access.vault ?? vault.url, accept, identity };
+  const commandOptions = { vault: ctx.access.vault ?? formatVaultAddress(ctx, vault), accept, identity };
   const aboutOthers = otherNodes.map((other) => {
     const message = describeSetAdviceForOtherNode(other, (id) => formatPlanCommand(ctx, commandOptions, id));
     if (other.set === null) ctx.report({ type: 'warning', message });

@@ -1,0 +1,179 @@
+import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { parse } from 'yaml';
+import { findPlaceholders } from '../../config/placeholders.ts';
+import type { Config, VaultLocation } from '../../config/schema.ts';
+import { findSecretReferences } from '../../config/secrets.ts';
+import { formatConfig } from '../../config/without-secrets.ts';
+import { defineError } from '../../core/errors.ts';
+import type { Vault } from '../../core/vault.ts';
+import { readStoredConfigs, type StoredConfig } from '../../vault/configs.ts';
+import { readVaultFormat } from '../../vault/format.ts';
+import { listVaultSubfolderNames } from '../../vault/manifests.ts';
+import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
+import { listKeyFingerprints, loadPinnedAndEndorsedKeys, toFingerprint } from '../../vault/trust.ts';
+import { listNestedVaultPrefixes } from '../../vault/uncited.ts';
+import type { BaseContext } from '../shared/context.ts';
+import type { Json } from '../shared/json.ts';
+import { resolveUserPath } from '../shared/paths.ts';
+import { readPublicKeys } from '../shared/signing-keys.ts';
+import { UsageError } from '../shared/usage-error.ts';
+import { formatVaultLocation, openVault, parseVaultLocation } from '../shared/vaults.ts';
+import {
+  assertConfigAbsent,
+  PROTOCOLS_WITH_EXAMPLE,
+  RECIPIENT_PLACEHOLDER,
+  readExample,
+  writeGitignore,
+  writeNewConfig,
+} from './create-config.ts';
+import { createSigningKeys, readRecipients } from './create-keys.ts';
+import type { RecoveredConfigJson } from './json.ts';
+import { writeRecoveryPage } from './write-page.ts';
+
+/** No key that the user gave verifies the vault's config. */
+export const ConfigUnverified = defineError('ConfigUnverified', 'usage');
+
+export interface RecoverRequest {
+  readonly configFile: string;
+  /** A vault, or a bucket or folder that has one. */
+  readonly vault: string;
+  readonly publicKey?: readonly string[] | undefined;
+  /** Only compared with the config's recipients. */
+  readonly identity?: string | undefined;
+  /** Chooses among configs that share the vault. */
+  readonly node?: string | undefined;
+}
+
+export type RecoveredConfig = Json<typeof RecoveredConfigJson>;
+
+type Draft = Pick<Config, 'network' | 'vault' | 'secondVault' | 'encryption' | 'signing'> & {
+  readonly nodes: readonly { readonly name: string }[];
+};
+
+/**
+ * Writes the config on a new machine: the one that is stored in the vault, or else an example for its node. Creates a
+ * signing key if there is none, but never a decryption key. Writes nothing to the vault, and overwrites no file but the page.
+ */
+export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): Promise<RecoveredConfig> {
+  const { configFile, publicKey, identity } = request;
+  if (publicKey === undefined) {
+    const remedy = 'Add --public-key FILE, or the fingerprint from your recovery page. Never take it from the vault.';
+    throw new UsageError('a stored config is used only if your own public key verifies it', remedy);
+  }
+  const file = ctx.resolvePath(configFile);
+  const path = (each: string) => resolveUserPath(dirname(file), each);
+  await assertConfigAbsent(file);
+  const publicKeys = await readPublicKeys(publicKey, ctx.resolvePath);
+  const recipients =
+    identity === undefined || identity === 'kms' ? [] : await readRecipients(ctx.resolvePath(identity));
+  const { location, vault, network } = await findVault(parseVaultLocation(request.vault, ctx.resolvePath('.')));
+  const stored = await chooseStoredConfig(ctx, vault, publicKeys, request.node);
+  const { secondVault, ...draft }: Draft =
+    stored === undefined ? await draftFromExample(vault, network, request.node, recipients) : parse(stored.text);
+  const expected = draft.encryption === 'none' ? undefined : draft.encryption.recipients;
+  if (recipients.length > 0 && expected?.some((each) => recipients.includes(each)) === false) {
+    const message = `${identity} is not the key of any recipient of the config (${expected.join(', ')}), so it may open no backup`;
+    ctx.report({ type: 'warning', message });
+  }
+  await writeGitignore(file);
+  const hasSigner = draft.signing.keyFile === undefined || existsSync(path(draft.signing.keyFile));
+  const keys = hasSigner ? [] : await createSigningKeys(dirname(file));
+  const signing = hasSigner ? draft.signing : { keyFile: './signing-key.pem' };
+  const isSecondVault = secondVault !== undefined && (await openVault(secondVault, path)).url === vault.url;
+  const config = {
+    ...draft,
+    vault: location.s3
+      ? { s3: { ...(await findSettings([draft.vault, secondVault], vault)), ...location.s3 } }
+      : location,
+    ...(secondVault && !isSecondVault && { secondVault }),
+    signing: { ...signing, earlier: publicKeys.map(toFingerprint) },
+  } as Draft;
+  const text = formatConfig(config);
+  await writeNewConfig(file, text);
+  return {
+    file,
+    vault: formatVaultLocation(location, path),
+    isSecondVault,
+    storedAt: stored?.storedAt ?? null,
+    nodes: config.nodes.map(({ name }) => name),
+    keys,
+    omitted: stored?.omitted ?? [],
+    missing: listMissingInputs(config, ctx.childEnv, path),
+    placeholderLines: [...new Set(findPlaceholders(file, text).map(({ line }) => line))],
+    page: await writeRecoveryPage({ configFile, path, config }),
+  };
+}
+
+/** The vault at this location, or the only one below it. Rejects with `UsageError`. */
+async function findVault(location: VaultLocation): Promise<{ location: VaultLocation; vault: Vault; network: string }> {
+  const vault = await openVault(location, (each) => each);
+  const format = await readVaultFormat(vault);
+  if (format !== undefined) return { location, vault, network: format.network };
+  const [only, ...others] = await listNestedVaultPrefixes(vault);
+  if (only === undefined) throw new UsageError(`there is no vault at ${vault.url}`, 'Check the address.');
+  if (others.length > 0)
+    throw new UsageError(`${vault.url} has several vaults`, `Add one to the address: ${[only, ...others].join(', ')}.`);
+  const append = (folder = '') => `${folder.replace(/(?<=[^/])$/, '/')}${only.slice(0, -1)}`;
+  const { folder, s3 } = location;
+  return findVault(s3 === undefined ? { folder: append(folder) } : { s3: { ...s3, prefix: append(s3.prefix) } });
+}
+
+/** What the stored config says about this bucket and an address cannot, such as its owner. */
+async function findSettings(locations: readonly (VaultLocation | undefined)[], { url }: Vault) {
+  for (const each of locations) if (each?.s3 && (await openVault(each, (path) => path)).url === url) return each.s3;
+  return undefined;
+}
+
+/** Undefined if the vault has no config. Rejects with `ConfigUnverified` or `UsageError`. */
+async function chooseStoredConfig(
+  ctx: BaseContext,
+  vault: Vault,
+  publicKeys: readonly string[],
+  node: string | undefined,
+): Promise<StoredConfig | undefined> {
+  const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
+  if (!(await listKeyFingerprints(vault)).some((each) => trust.has(each))) {
+    const remedy = 'Give the public key of the machine that made the backups. Nothing was written.';
+    throw new ConfigUnverified(`the public key has signed nothing in ${vault.url}`, remedy);
+  }
+  const { current, findings } = await readStoredConfigs(vault, trust);
+  for (const { text } of findings) ctx.report({ type: 'warning', message: `a stored config is not used: ${text}` });
+  const [only, another] = current.filter(({ nodes }) => node === undefined || nodes.includes(node as never));
+  if (another === undefined) return only;
+  const names = current.map(({ nodes }) => nodes[0]).join(', ');
+  throw new UsageError(`${vault.url} has several configs`, `Name a node of one with --node: ${names}.`);
+}
+
+/** For a vault without a config: the example of the node's ledger, with all that the vault says. */
+async function draftFromExample(
+  vault: Vault,
+  network: string,
+  node: string | undefined,
+  recipients: readonly string[],
+) {
+  const names = [...(await listVaultSubfolderNames(vault, 'chain')), ...(await listVaultSubfolderNames(vault))];
+  const name = names.find((each) => each === (node ?? each));
+  if (name === undefined)
+    throw new UsageError(
+      `${vault.url} has no backup${node === undefined ? '' : ` of ${node}`}`,
+      `Its nodes: ${names.join(', ') || 'none'}.`,
+    );
+  const newest = (await readManifestsNewestFirst(vault, name).next()).value;
+  const { example } = await readExample(
+    PROTOCOLS_WITH_EXAMPLE.find((each) => each === (newest?.value.protocol ?? 'ethereum')) ?? 'canton',
+  );
+  // The example's retention would delete backups by a rule that nobody chose.
+  const { retention: _, members: __, nodes, ...rest } = parse(example);
+  const encryption = { recipients: recipients.length > 0 ? recipients : [RECIPIENT_PLACEHOLDER] };
+  return { ...rest, network, ...(rest.encryption !== 'none' && { encryption }), nodes: [{ ...nodes[0], name }] };
+}
+
+/** The variables and files that the config names, and that this machine lacks. */
+function listMissingInputs(config: object, env: BaseContext['childEnv'], path: (file: string) => string): string[] {
+  const secrets = [...findSecretReferences(config)].map(({ secret }) => secret);
+  const named = [...JSON.stringify(config).matchAll(/"(?:genesis|sslRootCert)":("[^"]+")/g)];
+  const files = [...secrets.flatMap(({ file }) => file ?? []), ...named.map(([, file = '']) => JSON.parse(file))];
+  const variables = secrets.flatMap((each) => (each.env === undefined || env[each.env] ? [] : `$${each.env}`));
+  return [...new Set([...variables, ...files.filter((file) => !existsSync(path(file)))])];
+}

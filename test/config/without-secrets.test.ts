@@ -1,0 +1,53 @@
+import { expect, test } from '@jest/globals';
+import { parse } from 'yaml';
+import { parseConfig } from '../../src/config/parse.ts';
+import { removeSecrets } from '../../src/config/without-secrets.ts';
+
+const createConfig = (via: string, more = '') => `network: acme # the password is hunter2
+vault: { s3: { bucket: backups, account: '012345678901' } }
+encryption: none
+signing: { keyFile: ./signing-key.pem }
+nodes:
+  - name: bank
+    protocol: canton
+    components:
+      participant: { postgres: { url: { env: DB_PASSWORD_URL }, via: ${JSON.stringify(via)} } }
+${more}`;
+
+test.each([
+  'docker exec -i -e PGPASSWORD=hunter2 db',
+  `env API_TOKEN='my hunter2' run`,
+  'run --password hunter2',
+  'run --client-secret=hunter2',
+  'sshpass -p hunter2 ssh db',
+  'curl -u admin:hunter2 http://db',
+  `curl -H 'Authorization: Bearer hunter2' http://db`,
+  `curl -H 'X-Api-Key: hunter2' http://db`,
+  'psql postgres://admin:hunter2@db/app',
+  'curl https://db/hook?sig=hunter2',
+  'curl https://db/v3/0123456789abcdefhunter2',
+])('the secret in `%s` is masked, and its place is named', (via) => {
+  const { text, omitted } = removeSecrets(createConfig(via));
+  expect(text).not.toContain('hunter2');
+  expect(omitted).toContain('nodes[0].components.participant.postgres.via');
+});
+
+test.each(['docker exec -i splice-validator-postgres-splice-1', 'docker exec -u 999:999 -i db', 'ssh -p 22 db'])(
+  'a config with `%s` keeps its meaning, and loses its comments',
+  (via) => {
+    const { text, omitted } = removeSecrets(createConfig(via));
+    expect(parseConfig('a', text)).toEqual(parseConfig('a', createConfig(via)));
+    expect([omitted, text.includes('hunter2')]).toEqual([[], false]);
+  },
+);
+
+test('receivers stay only if their address is a reference to a secret', () => {
+  const notify = `notify:
+  slack: { url: 'https://chat.example.org/hunter2' }
+  deadMansSwitch: { url: 'https://ping.example.org/hunter2' }
+  command: [mail, hunter2]
+  teams: { url: { env: TEAMS } }`;
+  const { text, omitted } = removeSecrets(createConfig('ssh db', notify));
+  expect(parse(text).notify).toEqual({ teams: { url: { env: 'TEAMS' } } });
+  expect(omitted).toEqual(['notify.slack', 'notify.deadMansSwitch', 'notify.command']);
+});

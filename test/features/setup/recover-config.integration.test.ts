@@ -1,0 +1,120 @@
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { NetworkName } from '../../../src/core/names.ts';
+import { storeConfigOrWarn } from '../../../src/features/backup/store-config.ts';
+import { writeExampleConfigAndGitignore } from '../../../src/features/setup/create-config.ts';
+import { RecoveredConfigJson } from '../../../src/features/setup/json.ts';
+import { type RecoverRequest, recoverConfig } from '../../../src/features/setup/recover-config.ts';
+import type { ProgressEvent } from '../../../src/features/shared/context.ts';
+import { formatVaultLocation, parseVaultLocation } from '../../../src/features/shared/vaults.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
+import { initOrAssertVaultNetwork } from '../../../src/vault/format.ts';
+import { createTestContext, loadTestContext } from '../../support/context.ts';
+import { assertMatchesSchema } from '../../support/json-result.ts';
+
+const configFile = 'ledgerhold.yaml';
+let root: string;
+let recipient: string;
+let events: ProgressEvent[];
+const at = (...names: string[]) => join(root, ...names);
+
+beforeEach(async () => {
+  root = await mkdtemp(join(tmpdir(), 'ledgerhold-recover-'));
+  events = [];
+  await Promise.all(['old', 'new', 'disk/aaa'].map((each) => mkdir(at(each), { recursive: true })));
+  await writeFile(at('disk/aaa/other'), '');
+  await writeExampleConfigAndGitignore(createTestContext({ cwd: at('old') }), { configFile, protocol: 'canton' });
+  recipient = /age1\w+/.exec(await readFile(at('old/identity.txt'), 'utf8'))?.[0] ?? '';
+});
+afterEach(() => rm(root, { recursive: true }));
+
+async function store(node = 'bank', more = '', keyFile = 'signing-key.pem') {
+  await writeFile(
+    at('old', configFile),
+    `network: acme
+vault: { folder: ../disk/backups/acme }
+encryption: { recipients: [${recipient}] }
+signing: { keyFile: ${keyFile} }
+nodes: [{ name: ${node}, protocol: canton, components: { participant: { postgres: { url: { env: BANK_URL } } } } }]
+${more}`,
+  );
+  const ctx = await loadTestContext({ cwd: at('old'), events });
+  await initOrAssertVaultNetwork(await ctx.openVault(), NetworkName.parse('acme'));
+  await storeConfigOrWarn(ctx);
+}
+
+const recover = (request: Partial<RecoverRequest> = {}) =>
+  recoverConfig(createTestContext({ cwd: at('new'), events, env: {} }), {
+    configFile,
+    vault: at('disk'),
+    publicKey: [at('old/public-key.pem')],
+    identity: at('old/identity.txt'),
+    ...request,
+  });
+const loadRecovered = async () => (await loadTestContext({ cwd: at('new') })).config;
+const listStored = async () =>
+  (await readdir(at('disk/backups/acme/configs'))).filter((each) => each.endsWith('.json'));
+
+test('the fingerprint on the page and a disk with the vault give the newest config, and no new decryption key', async () => {
+  await store();
+  await store('bank', 'timeZone: Europe/Zurich');
+  const fingerprint = /--public-key (\w+)/.exec(await readFile(at('old/ledgerhold-recovery.txt'), 'utf8'))?.[1] ?? '';
+  const result = await recover({ publicKey: [fingerprint] });
+  assertMatchesSchema(RecoveredConfigJson, result);
+  expect(result.missing).toEqual(['$BANK_URL']);
+  expect(await loadRecovered()).toMatchObject({
+    vault: { folder: at('disk/backups/acme') },
+    timeZone: 'Europe/Zurich',
+    encryption: { recipients: [recipient] },
+    signing: { keyFile: './signing-key.pem', earlier: [fingerprint] },
+  });
+  expect(await readdir(at('new'))).not.toContain('identity.txt');
+  await expect(recover()).rejects.toMatchObject({ name: 'FileExists' });
+});
+
+test('a config is stored once, also if another one shares the vault, and a node chooses between them', async () => {
+  for (const node of ['bank', 'fund', 'bank', 'fund']) await store(node);
+  expect(await listStored()).toHaveLength(2);
+  await expect(recover()).rejects.toThrow('several configs');
+  expect((await recover({ node: 'bank' })).nodes).toEqual(['bank']);
+});
+
+test('a config that another key has signed is not used', async () => {
+  await store();
+  await generateSigningKeyFile(at('old/other.pem'));
+  await store('bank', 'timeZone: Europe/Zurich', 'other.pem');
+  await recover();
+  expect((await loadRecovered()).timeZone).toBe('UTC');
+  expect(events.at(-1)?.message).toMatch(/a stored config is not used: .*untrusted/);
+});
+
+test('a changed config is not used', async () => {
+  await store();
+  await store('bank', 'timeZone: Europe/Zurich');
+  const file = at('disk/backups/acme/configs', (await listStored()).at(-1) ?? '');
+  const changed = (await readFile(file, 'utf8')).replace('Zurich', 'Berlin');
+  await rm(file);
+  await writeFile(file, changed);
+  await recover();
+  expect((await loadRecovered()).timeZone).toBe('UTC');
+});
+
+test('without the right public key nothing is written', async () => {
+  await store();
+  await expect(recover({ publicKey: undefined })).rejects.toThrow('only if your own public key');
+  await expect(recover({ publicKey: ['0'.repeat(64)] })).rejects.toMatchObject({ name: 'ConfigUnverified' });
+  expect(await readdir(at('new'))).toEqual([]);
+});
+
+test('a page that names another vault is reported once', async () => {
+  await store();
+  await store();
+  expect(events.map(({ message }) => message)).toEqual([expect.stringMatching(/recovery.txt .*init --page/)]);
+});
+
+test('the address of a bucket keeps its server and Region', () => {
+  const s3 = { bucket: 'b', prefix: 'a b/c', region: 'r', endpoint: 'http://127.0.0.1:9000', pathStyle: false };
+  expect(parseVaultLocation(formatVaultLocation({ s3 }, String), '/')).toEqual({ s3 });
+});
