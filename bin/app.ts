@@ -13,7 +13,7 @@ const file: string =
   ['ledgerhold.yaml', 'examples/splice-validator/ledgerhold.yaml'].find((each) => existsSync(each));
 
 try {
-  withConfigFile(file, (config) => createAllStacks(app, config));
+  withConfigFile(file, (config, document) => createAllStacks(app, config, document));
 } catch (error) {
   if (!(error instanceof LedgerholdError)) throw error;
   process.stderr.write(`${error.stack}\n`);

@@ -1,13 +1,6 @@
 /**
- * The module `ledgerhold/cdk`, which CDK apps import. `createStacks(app, 'ledgerhold.yaml')` adds everything. Or put the
- * constructs into stacks of your own:
- *
- *     const [first, ...others] = backupsOf('ledgerhold.yaml');
- *     const { storage, watch } = new LedgerBackup(stack, 'Backup', first);
- *     for (const props of others) new LedgerBackup(anotherStack, 'Backup', { ...props, storage, watch });
- *     for (const props of chainsOf('ledgerhold.yaml')) new ChainBackup(one, props.chain.node, { ...props, storage, watch });
- *     const delivery = deliveryOf('ledgerhold.yaml');
- *     if (delivery !== undefined) new Delivery(stack, 'Delivery', { ...delivery, storage, watch });
+ * The module `ledgerhold/cdk`, which CDK apps import. `Ledgerhold` is the whole backup of a network, in a stack of yours.
+ * `createStacks(app, 'ledgerhold.yaml')` adds it as stacks of its own. The other constructs are its parts.
  */
 import type { App, Stack } from 'aws-cdk-lib';
 import { listRequiredParts } from './app/own-app.ts';
@@ -15,6 +8,7 @@ import { getAwsTarget } from './aws-target.ts';
 import { buildBackupProps, type GroupProps } from './backup-props.ts';
 import { ChainBackup as BackupOfChain, type ChainBackupProps } from './chain/backup.ts';
 import { listChainNodes } from './chain/nodes.ts';
+import { Ledgerhold as NetworkBackup } from './construct/ledgerhold.ts';
 import { createSecondVaultStack, type SecondVaultStack } from './copies/second-vault-stack.ts';
 import { buildDrillsProps, type DrillsProps } from './drills/drills.ts';
 import { GroupBackup } from './group-backup.ts';
@@ -33,6 +27,7 @@ export type { Listeners } from './alarms/topics.ts';
 export { Watch } from './alarms/watch.ts';
 export type { GroupProps } from './backup-props.ts';
 export type { ChainBackupProps } from './chain/backup.ts';
+export type * from './construct/props.ts';
 export { SecondVaultStack } from './copies/second-vault-stack.ts';
 export { Drills, type DrillsProps } from './drills/drills.ts';
 export type { GroupBackupProps as LedgerBackupProps } from './group-backup.ts';
@@ -43,7 +38,9 @@ export { Reports, type ReportsProps } from './reports/reports.ts';
 export { type SecondPlace } from './second-vault-location.ts';
 export { Storage } from './storage.ts';
 
-// Only these two constructs can throw config errors from their constructors.
+// Only these constructs can throw config errors from their constructors.
+export const Ledgerhold: typeof NetworkBackup = withConciseConstructorErrors(NetworkBackup);
+export type Ledgerhold = NetworkBackup;
 export const LedgerBackup: typeof GroupBackup = withConciseConstructorErrors(GroupBackup);
 export type LedgerBackup = GroupBackup;
 export const ChainBackup: typeof BackupOfChain = withConciseConstructorErrors(BackupOfChain);
@@ -64,7 +61,7 @@ export const backupsOf = (file: string): readonly [GroupProps, ...GroupProps[]] 
  * placeholders that `init --aws` has written.
  */
 export const createStacks = (app: App, file: string): Stack[] =>
-  withConfigFile(file, (config) => createAllStacks(app, config), { refusePlaceholders: true });
+  withConfigFile(file, (config, document) => createAllStacks(app, config, document), { refusePlaceholders: true });
 
 /** Adds only the second vault's stack, for an app of the second account. Undefined if the config has none on AWS. */
 export const createSecondStack = (app: App, file: string): SecondVaultStack | undefined =>

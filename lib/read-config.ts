@@ -4,15 +4,21 @@ import { parseConfigForCdkDeploy } from '../src/config/for-deployment.ts';
 import { ConfigMissing } from '../src/config/missing.ts';
 import { assertNoPlaceholders } from '../src/config/placeholders.ts';
 import type { Config } from '../src/config/schema.ts';
+import { parseWithSourceMap } from '../src/config/source-map.ts';
 import { decodeText } from '../src/core/decode-text.ts';
 import { LedgerholdError } from '../src/core/errors.ts';
 import { MAX_CONFIG_BYTES } from '../src/core/input/limits.ts';
-/** Reads and parses a config file, and passes it to `make`. Throws like `withConciseErrors`. */
-export const withConfigFile = <T>(file: string, make: (config: Config) => T, { refusePlaceholders = false } = {}): T =>
+
+/** Reads a config file, and passes it to `make`, parsed and as it was written. Throws like `withConciseErrors`. */
+export const withConfigFile = <T>(
+  file: string,
+  make: (config: Config, document: Readonly<Record<string, unknown>>) => T,
+  { refusePlaceholders = false } = {},
+): T =>
   withConciseErrors(() => {
     const text = decodeText(readConfigFile(file));
     if (refusePlaceholders) assertNoPlaceholders(file, text, { isBeforeDeploy: true });
-    return make(parseConfigForCdkDeploy(file, text));
+    return make(parseConfigForCdkDeploy(file, text), parseWithSourceMap(file, text).root as Record<string, unknown>);
   });
 
 function readConfigFile(file: string): Uint8Array {

@@ -23,6 +23,8 @@ export const scheduleHourlyExecution = (scope: Construct, machine: StateMachine,
 interface SchedulePurpose {
   readonly description: string;
   readonly because: string;
+  /** JSON. Default: an empty object. */
+  readonly input?: string;
 }
 
 /** Calls the target `arn` every hour. `action`: the permission that this needs. */
@@ -30,7 +32,7 @@ export function scheduleHourlyCall(
   scope: Construct,
   action: string,
   arn: string,
-  { description, because }: SchedulePurpose,
+  { description, because, input = '{}' }: SchedulePurpose,
 ): Role {
   const role = createScheduleRole(scope, { because, actions: [action], resources: [arn] });
   new CfnSchedule(scope, 'Schedule', {
@@ -40,7 +42,7 @@ export function scheduleHourlyCall(
     target: {
       arn,
       roleArn: role.roleArn,
-      input: '{}',
+      input,
       // Retry for only 30 minutes: the next hourly start does the same work.
       retryPolicy: { maximumRetryAttempts: 3, maximumEventAgeInSeconds: 1800 },
     },

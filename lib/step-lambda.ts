@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { Duration, Stage } from 'aws-cdk-lib';
+import { Duration, Stage, Token } from 'aws-cdk-lib';
 import { Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import { Architecture, type CfnFunction, Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda';
 import { LogGroup, RetentionDays } from 'aws-cdk-lib/aws-logs';
@@ -10,6 +10,7 @@ import type { VpcPlacement } from '../src/config/nodes.ts';
 import type { ErrorClass } from '../src/core/errors.ts';
 import { type AnyStep, type EnvOf, type InputOf, LAMBDA_INACTIVE_ERRORS, toCamelCase } from '../src/core/step.ts';
 import { copyBundleAndAddListFile, ensureStepBundleFolder } from './bundle-step.ts';
+import { PropsInvalid } from './construct/document.ts';
 import { addRolePermission } from './grants.ts';
 import { allowVpcAttachment, importVpcPlacement } from './private-network.ts';
 import { buildJsonPathPayload, type Ref } from './state-ref.ts';
@@ -134,6 +135,10 @@ export class StepLambda<const S extends AnyStep> extends Construct {
   }
 
   #buildCode(list: object | undefined): Code {
+    if (list !== undefined && Token.isUnresolved(JSON.stringify(list))) {
+      const remedy = 'Give fixed values for `recipients`, `members`, `secondVault` and `aws.tags`.';
+      throw new PropsInvalid(`a token cannot be written into the code of ${this.node.path}`, remedy);
+    }
     if (this.node.tryGetContext(UNBUNDLED) === true) return NO_CODE;
     if (list === undefined) return Code.fromAsset(ensureStepBundleFolder(this.step.name));
     const folder = join(Stage.of(this)?.outdir ?? 'cdk.out', 'listed', this.node.addr);

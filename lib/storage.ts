@@ -7,9 +7,10 @@ import type { Retained } from '../src/config/schema.ts';
 import type { NetworkName } from '../src/core/names.ts';
 import { DEFAULT_LOCK, getLockDays, type LockPolicy } from '../src/core/object-lock.ts';
 import { buildViaServicePattern } from '../src/core/partitions.ts';
+import type { ResourceProps } from './construct/props.ts';
 import { addRolePermission } from './grants.ts';
 import { createOrImportRetainedKey } from './retained-key.ts';
-import { createVaultBucket, importRetainedBucket } from './vault-bucket.ts';
+import { createVaultBucket, importRetainedBucket, protectOwnBucket } from './vault-bucket.ts';
 
 /** Patterns of keys in the network's vault, such as `leases/*`. */
 export interface VaultPermissions {
@@ -41,6 +42,7 @@ export class Storage extends Construct {
     lock: LockPolicy = DEFAULT_LOCK,
     retained?: Retained,
     namedRegion?: string,
+    own: ResourceProps = {},
   ) {
     super(scope, id);
     this.network = network;
@@ -48,37 +50,40 @@ export class Storage extends Construct {
     this.retained = retained;
     this.namedRegion = namedRegion;
     const { keys } = retained ?? {};
-    this.bucketKey = createOrImportRetainedKey(this, 'BucketKey', {
-      network,
-      purpose: 'Vault',
-      existing: keys?.vault,
-      description: 'encrypts all files in the vault. IF IT IS DELETED, EVERY BACKUP IS LOST.',
-    });
-    this.envelopeKey = createOrImportRetainedKey(this, 'EnvelopeKey', {
-      network,
-      purpose: 'Backups',
-      existing: keys?.backups,
-      description: 'encrypts dumps and identities in the vault. IF IT IS DELETED, NO SET WITH THESE CAN BE RESTORED.',
-    });
-    this.signingKey = createOrImportRetainedKey(this, 'SigningKey', {
-      network,
-      purpose: 'Signing',
-      existing: keys?.signing,
-      keySpec: KeySpec.ECC_NIST_P256,
-      keyUsage: KeyUsage.SIGN_VERIFY,
-      description:
-        'signs backups. If it is deleted, no further backup can be signed. Old ones can be proven only with a copy of its public key.',
-    });
+    // The public types have been `Key` and `Bucket` since the first release, although others are only `IKey` and `IBucket`.
+    this.bucketKey =
+      (own.bucket?.encryptionKey as Key | undefined) ??
+      createOrImportRetainedKey(this, 'BucketKey', {
+        network,
+        purpose: 'Vault',
+        existing: keys?.vault,
+        description: 'encrypts all files in the vault. IF IT IS DELETED, EVERY BACKUP IS LOST.',
+      });
+    this.envelopeKey =
+      (own.encryptionKey as Key | undefined) ??
+      createOrImportRetainedKey(this, 'EnvelopeKey', {
+        network,
+        purpose: 'Backups',
+        existing: keys?.backups,
+        description: 'encrypts dumps and identities in the vault. IF IT IS DELETED, NO SET WITH THESE CAN BE RESTORED.',
+      });
+    this.signingKey =
+      (own.signingKey as Key | undefined) ??
+      createOrImportRetainedKey(this, 'SigningKey', {
+        network,
+        purpose: 'Signing',
+        existing: keys?.signing,
+        keySpec: KeySpec.ECC_NIST_P256,
+        keyUsage: KeyUsage.SIGN_VERIFY,
+        description:
+          'signs backups. If it is deleted, no further backup can be signed. Old ones can be proven only with a copy of its public key.',
+      });
     const bucketProps = { key: this.bucketKey, prefix: `${network}/` };
-    this.bucket =
-      retained?.bucket === undefined
-        ? createVaultBucket(this, bucketProps)
-        : // The public type has been `Bucket` since the first release, although an imported bucket is only an `IBucket`.
-          (importRetainedBucket(this, {
-            ...bucketProps,
-            name: retained.bucket,
-            accessLogs: retained.accessLogs,
-          }) as Bucket);
+    const { bucket: name, accessLogs } = retained ?? {};
+    if (own.bucket !== undefined) this.bucket = protectOwnBucket(this, own.bucket, bucketProps.prefix) as Bucket;
+    else if (name !== undefined)
+      this.bucket = importRetainedBucket(this, { ...bucketProps, name, accessLogs }) as Bucket;
+    else this.bucket = createVaultBucket(this, bucketProps);
   }
 
   /** Encrypts the secrets with the identities of all nodes. Created when first used. */

@@ -1,4 +1,4 @@
-import { Duration, RemovalPolicy, Stack, Validations } from 'aws-cdk-lib';
+import { Annotations, Duration, RemovalPolicy, Stack, Validations } from 'aws-cdk-lib';
 import { AnyPrincipal, Effect, PolicyStatement, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import { BlockPublicAccess, Bucket, BucketEncryption, BucketPolicy, type IBucket } from 'aws-cdk-lib/aws-s3';
@@ -40,6 +40,19 @@ export function createVaultBucket(scope: Construct, { key, prefix, name }: Vault
     serverAccessLogsBucket: createAccessLogBucket(scope) as IBucket,
   });
   for (const statement of buildDenyOverwriteAndDeleteStatements(bucket, prefix)) bucket.addToResourcePolicy(statement);
+  return bucket;
+}
+
+/** Protects a vault in a bucket of the user's app. The rest of the bucket stays as it is. */
+export function protectOwnBucket(scope: Construct, bucket: IBucket, prefix: string): IBucket {
+  const inVault = { arnForObjects: (pattern: string) => bucket.arnForObjects(`${prefix}${pattern}`) };
+  for (const statement of buildDenyOverwriteAndDeleteStatements(inVault, '')) {
+    // Several networks may share the bucket, and S3 refuses a policy that repeats a `Sid`.
+    const { Sid: _, ...unnamed } = statement.toStatementJson();
+    if (bucket.addToResourcePolicy(PolicyStatement.fromJson(unnamed)).statementAdded) continue;
+    const text = `${bucket.node.path} is imported, so add this to its policy yourself: ${JSON.stringify(unnamed)}`;
+    Annotations.of(scope).addWarningV2('ledgerhold:bucket-policy', text);
+  }
   return bucket;
 }
 

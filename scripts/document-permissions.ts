@@ -1,9 +1,9 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { App } from 'aws-cdk-lib';
+import { withConfigFile } from '../lib/read-config.ts';
 import { createAllStacks } from '../lib/stacks/all-stacks.ts';
 import { UNBUNDLED } from '../lib/step-lambda.ts';
-import { parseConfig } from '../src/config/parse.ts';
 import { listRolePermissions, mapPathsByLogicalId, type RolePermissions, type Statement } from './role-permissions.ts';
 
 const ROOT = join(import.meta.dirname, '..');
@@ -12,8 +12,7 @@ export const EXAMPLE = 'examples/on-aws/ledgerhold.yaml';
 /** Creates the example's CDK app with the stacks of both accounts, without bundling the Lambdas' code. */
 export function createExampleApp(): App {
   const app = new App({ context: { [UNBUNDLED]: true } });
-  const config = parseConfig(EXAMPLE, readFileSync(join(ROOT, EXAMPLE), 'utf8'));
-  createAllStacks(app, config);
+  withConfigFile(join(ROOT, EXAMPLE), (config, document) => createAllStacks(app, config, document));
   return app;
 }
 

@@ -92,7 +92,7 @@ export class Alarms extends Construct {
         treatMissingData: MISSING_DATA_TREATMENT[rule.missing],
       });
       // No composite alarm: it notifies only when its own state changes, so one lasting alarm would hide all later ones.
-      const actions = rule.pages ? [topics.tell, topics.wake] : [topics.tell];
+      const actions = rule.pages && topics.pages !== topics.all ? [topics.tell, topics.wake] : [topics.tell];
       alarm.addAlarmAction(...actions);
       // The pager resolves its incident when the alarm ends.
       alarm.addOkAction(...actions);

@@ -1,10 +1,12 @@
 import { Stack } from 'aws-cdk-lib';
 import { SnsAction } from 'aws-cdk-lib/aws-cloudwatch-actions';
 import { ServicePrincipal } from 'aws-cdk-lib/aws-iam';
+import type { Key } from 'aws-cdk-lib/aws-kms';
 import { Topic } from 'aws-cdk-lib/aws-sns';
 import { EmailSubscription, UrlSubscription } from 'aws-cdk-lib/aws-sns-subscriptions';
 import { Construct } from 'constructs';
 import type { Config } from '../../src/config/schema.ts';
+import type { ResourceProps } from '../construct/props.ts';
 import { createOrImportRetainedKey } from '../retained-key.ts';
 
 /** The recipients of alarm notifications. Without any, nobody is notified. */
@@ -24,20 +26,31 @@ export class AlarmTopics extends Construct {
   readonly all: Topic;
   readonly pages: Topic;
 
-  constructor(scope: Construct, id: string, network: string, { emails = [], pager }: Listeners) {
+  constructor(
+    scope: Construct,
+    id: string,
+    network: string,
+    { emails = [], pager }: Listeners,
+    own: ResourceProps = {},
+  ) {
     super(scope, id);
-    // CloudWatch cannot use the default key of SNS.
-    const masterKey = createOrImportRetainedKey(this, 'Key', {
-      network,
-      purpose: 'Alarms',
-      description: 'encrypts alarms until they are sent. If it is deleted after the stack, nothing is lost.',
-    });
     const alarms = new ServicePrincipal('cloudwatch.amazonaws.com', {
       conditions: { StringEquals: { 'aws:SourceAccount': Stack.of(this).account } },
     });
-    masterKey.grantEncryptDecrypt(alarms);
-    this.all = new Topic(this, 'All', { masterKey, enforceSSL: true });
-    this.pages = new Topic(this, 'Pages', { masterKey, enforceSSL: true });
+    let masterKey: Key | undefined;
+    const createTopic = (name: string) => {
+      // CloudWatch cannot use the default key of SNS.
+      masterKey ??= createOrImportRetainedKey(this, 'Key', {
+        network,
+        purpose: 'Alarms',
+        description: 'encrypts alarms until they are sent. If it is deleted after the stack, nothing is lost.',
+      });
+      return new Topic(this, name, { masterKey, enforceSSL: true });
+    };
+    // The public type has been `Topic` since the first release, although an app's own may be only an `ITopic`.
+    this.all = (own.alarmTopic as Topic | undefined) ?? createTopic('All');
+    this.pages = (own.pagerTopic as Topic | undefined) ?? createTopic('Pages');
+    masterKey?.grantEncryptDecrypt(alarms);
     for (const topic of [this.all, this.pages]) topic.grantPublish(alarms);
     for (const email of emails) this.all.addSubscription(new EmailSubscription(email));
     if (pager !== undefined) this.pages.addSubscription(new UrlSubscription(pager));

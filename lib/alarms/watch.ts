@@ -1,4 +1,5 @@
 import { Construct } from 'constructs';
+import type { ResourceProps } from '../construct/props.ts';
 import type { Storage } from '../storage.ts';
 import { AlarmTopics, type Listeners } from './topics.ts';
 import { Watchdog } from './watchdog.ts';
@@ -6,6 +7,8 @@ import { Watchdog } from './watchdog.ts';
 export interface WatchProps {
   readonly storage: Storage;
   readonly listeners: Listeners;
+  /** The topics of your own app. Default: new ones. */
+  readonly own?: ResourceProps | undefined;
 }
 
 /** The watchdog of a network and the topics of its alarms. */
@@ -13,9 +16,9 @@ export class Watch extends Construct {
   readonly watchdog: Watchdog;
   readonly topics: AlarmTopics;
 
-  constructor(scope: Construct, id: string, { storage, listeners }: WatchProps) {
+  constructor(scope: Construct, id: string, { storage, listeners, own }: WatchProps) {
     super(scope, id);
     this.watchdog = new Watchdog(this, storage);
-    this.topics = new AlarmTopics(this, 'Topics', storage.network, listeners);
+    this.topics = new AlarmTopics(this, 'Topics', storage.network, listeners, own);
   }
 }

@@ -16,6 +16,7 @@ import { Alarms } from '../alarms/alarms.ts';
 import { LedgerDashboard } from '../alarms/dashboard.ts';
 import type { Listeners } from '../alarms/topics.ts';
 import { Watch } from '../alarms/watch.ts';
+import type { ResourceProps } from '../construct/props.ts';
 import { SecondVault } from '../copies/second-vault.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
 import { Storage } from '../storage.ts';
@@ -49,6 +50,8 @@ export interface LedgerBackupProps {
   readonly retained?: Retained | undefined;
   /** The Region to include in role names. Set it if the network is also deployed in another Region of this account. */
   readonly namedRegion?: string | undefined;
+  /** The bucket, keys and topics of your own app. Default: new ones. */
+  readonly own?: ResourceProps;
   /** Who gets alarms. Default: nobody. */
   readonly listeners?: Listeners;
   /** The `Watch` of the first group. Default: a new watchdog with topics and a dashboard. */
@@ -98,7 +101,7 @@ export class LedgerBackup extends Construct {
     // An invalid recipient would fail every backup.
     if (recipients !== undefined) createAgeEncryption(recipients);
     this.storage =
-      props.storage ?? new Storage(this, 'Storage', network, props.lock, props.retained, props.namedRegion);
+      props.storage ?? new Storage(this, 'Storage', network, props.lock, props.retained, props.namedRegion, props.own);
     this.identities = new IdentitiesSecrets(this, 'Identities', this.storage, captures);
     const places = { storage: this.storage, captures, fargate, recipients };
     this.dumps = Object.keys(fargate).length === 0 ? undefined : new DumpTasks(this, 'Dumps', places);
@@ -111,7 +114,9 @@ export class LedgerBackup extends Construct {
     const watched = toEnabledWatchedNodes(nodes, captures, timeZone);
     const snapshots = props.snapshots ?? hasRdsSnapshotSources(captures);
     const first = props.watch === undefined;
-    this.watch = props.watch ?? new Watch(this, 'Watch', { storage: this.storage, listeners: props.listeners ?? {} });
+    this.watch =
+      props.watch ??
+      new Watch(this, 'Watch', { storage: this.storage, listeners: props.listeners ?? {}, own: props.own });
     const keys = this.identities.key === undefined ? [] : [this.identities.key.keyArn];
     this.watch.watchdog.expect({ group, nodes: watched, snapshots, ofNetwork: first, keys });
     const { retention: keep = {}, earlierKeys } = props;

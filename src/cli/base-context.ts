@@ -19,16 +19,17 @@ export const createBaseContext = (cli: CliContext): BaseContext => ({
 });
 
 function formatLedgerholdCommandLine(
-  { flags: { config }, env }: CliContext,
+  { flags: { config, stack }, env }: CliContext,
   argv: readonly string[],
   { vault, publicKey = [], identity }: CommandOptions = {},
 ): string {
   // Without `--config`, the variable would send a pasted command to another config.
   const isImplied = config === DEFAULT_CONFIG && (env[CONFIG_VARIABLE] || config) === config;
+  const configArgs = isImplied ? [] : ['--config', quoteShellPath(config)];
   return [
     'ledgerhold',
     ...argv,
-    ...(isImplied ? [] : ['--config', quoteShellPath(config)]),
+    ...(stack === undefined ? configArgs : ['--stack', quoteShellArg(stack)]),
     ...(vault === undefined ? [] : ['--vault', quoteShellArg(vault)]),
     ...(publicKey.length === 0 ? [] : ['--public-key', ...publicKey.map(quoteShellPath)]),
     ...(identity === undefined ? [] : ['--identity', quoteShellPath(identity)]),

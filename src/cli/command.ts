@@ -36,6 +36,8 @@ export const DEFAULT_CONFIG = 'ledgerhold.yaml';
 export interface GlobalFlags {
   /** The path of the config; default: `DEFAULT_CONFIG`. */
   readonly config: string;
+  /** The stack from which `config` was fetched. */
+  readonly stack?: string;
   readonly json: boolean;
   readonly quiet: boolean;
 }

@@ -1,4 +1,4 @@
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { withoutV8NewSpaceGrowth } from '../io/new-space.ts';
 import {
   type CliContext,
@@ -32,6 +32,7 @@ export function createProgram({ version, streams, json }: ProgramOptions, runHan
     .description('Backup and disaster recovery for distributed-ledger nodes.')
     .version(version, '--version', 'print the version')
     .option('-c, --config <file>', `the config file; or set ${CONFIG_VARIABLE}`, defaultConfig)
+    .addOption(new Option('--stack <name>', 'use the config of this deployment on AWS').conflicts('config'))
     .option('--json', 'print the result as one JSON object, on the last line of stdout')
     .option('--quiet', 'do not print progress to stderr')
     .configureOutput({
@@ -66,8 +67,14 @@ function createHandlerFactory(runHandler: HandlerRunner): HandlerFactory {
     async (...received: unknown[]) => {
       const command = received.at(-1) as Command;
       // Includes the options of the parent command.
-      const { config, json, quiet, ...options } = command.optsWithGlobals<Partial<GlobalFlags>>();
-      const flags = { config: config ?? DEFAULT_CONFIG, json: json === true, quiet: quiet === true };
+      const { config, stack, json, quiet, ...options } = command.optsWithGlobals<Partial<GlobalFlags>>();
+      const flags = {
+        config: config ?? DEFAULT_CONFIG,
+        json: json === true,
+        quiet: quiet === true,
+        ...(stack !== undefined && { stack }),
+      };
+      if (stack !== undefined && command.name() === 'init') command.error('init writes a file, so it takes no --stack');
       // Commander does not know the types of options. Each command declares them.
       await runHandler(flags, (context) => run(context, options as Options, command.args));
     };

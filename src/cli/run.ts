@@ -53,7 +53,11 @@ async function runCommandAndPrintResult(
   let result: CommandResult | undefined;
   const parser = createProgram({ version: deps.version, streams: deps, json: flags.json }, async (parsed, handler) => {
     flags = parsed;
-    result = await handler(createCliContext(deps, parsed, signal));
+    if (parsed.stack !== undefined) {
+      const { fetchStackConfig } = await import('../features/shared/stack-config.ts');
+      flags = { ...parsed, config: await fetchStackConfig(parsed.stack, deps) };
+    }
+    result = await handler(createCliContext(deps, flags, signal));
   });
   try {
     await parser.parseAsync(rewriteHelpCommand(args), { from: 'user' });

@@ -26,19 +26,25 @@ const estimateStackResourceCount = (group: NodeGroup): number =>
 
 /**
  * Divides nodes, in the order of the config, into groups that fit into a stack and a Lambda's environment. Only nodes
- * of the same private network share a group. Each node goes into the newest group of its network, or a new one, so
+ * of the same private network and `stackGroup` share a group. Each node goes into the newest group of its network, or a new one, so
  * adding a node at the end moves no other. There is always a first group.
  */
 export function groupNodesIntoStacks(config: Config): readonly NodeGroup[] {
   const captures = getCaptureSources(config);
   const tasks = getFargateNodes(config);
-  const vpcs = new Map(config.nodes.filter(isSetNode).map((node) => [node.name as string, node.vpc]));
+  const configured = new Map(config.nodes.filter(isSetNode).map((node) => [node.name as string, node]));
+  const getGroupKey = (name = '') => `${configured.get(name)?.stackGroup}:${getVpcKey(configured.get(name)?.vpc)}`;
   const groups: NodeGroup[] = [];
   for (const node of getBackupNodes(config)) {
     const { node: name } = node.run;
     const fargate = tasks[name] === undefined ? {} : { [name]: tasks[name] };
-    const alone = { nodes: [node], captures: { [name]: captures[name] ?? {} }, vpc: vpcs.get(name), fargate };
-    const at = groups.findLastIndex(({ vpc }) => isSameVpc(vpc, alone.vpc));
+    const alone = {
+      nodes: [node],
+      captures: { [name]: captures[name] ?? {} },
+      vpc: configured.get(name)?.vpc,
+      fargate,
+    };
+    const at = groups.findLastIndex(({ nodes }) => getGroupKey(nodes[0]?.run.node) === getGroupKey(name));
     const together = groups[at] && mergeGroups(groups[at], alone);
     if (together !== undefined && fitsInStack(config.network, together)) groups[at] = together;
     else groups.push(alone);
@@ -70,8 +76,6 @@ function fitsInStack(network: string, group: NodeGroup): boolean {
 const estimateEnvironmentBytes = (captures: CaptureSources, fargateNodeCount: number): number =>
   new TextEncoder().encode(JSON.stringify(captures)).length + fargateNodeCount * 500;
 const ROUGH_LIMIT = 3_500;
-
-const isSameVpc = (one: SetNode['vpc'], other: SetNode['vpc']): boolean => getVpcKey(one) === getVpcKey(other);
 
 const getVpcKey = (vpc: SetNode['vpc']): string =>
   vpc === undefined

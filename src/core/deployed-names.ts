@@ -50,6 +50,9 @@ const buildResourceName = (network: string, ...parts: readonly string[]): string
 const buildRegionalName = (network: string, region: string | undefined, ...parts: readonly string[]): string =>
   buildResourceName(network, ...(region === undefined ? [] : [region]), ...parts);
 
+/** The stack output with the deployment's config. */
+export const CONFIG_OUTPUT = 'LedgerholdConfig';
+
 /** The state machine that backs up a group of a network's nodes. At most 80 characters, as Step Functions allows. */
 export const getBackupMachineName = (network: string, groupNumber = 1): string =>
   buildResourceName(network, ...getGroupNamePart(groupNumber), 'Backup');

@@ -94,6 +94,12 @@ export const defineSetNodeSchema = <Name extends string, More extends z.ZodRawSh
       ...extraFields,
       components,
       deployment: Deployment.optional(),
+      stackGroup: z
+        .string()
+        .min(1)
+        .max(40)
+        .optional()
+        .describe('On AWS: any name. Nodes share a stack only if they have the same one, or none'),
       ...tasks,
     })
     .refine(hasVpcIfNeeded, VPC_MISSING);

@@ -9,7 +9,7 @@ import { findEmulatorBin } from './emulator.ts';
 import type { Ministack } from './ministack.ts';
 
 /** All that the command has a client for, so that no call leaves this machine. */
-const SERVICES = ['CLOUDWATCH', 'EC2', 'IAM', 'KMS', 'RDS', 'S3', 'SECRETS_MANAGER', 'SFN', 'STS'];
+const SERVICES = ['CLOUDFORMATION', 'CLOUDWATCH', 'EC2', 'IAM', 'KMS', 'RDS', 'S3', 'SECRETS_MANAGER', 'SFN', 'STS'];
 
 /** Runs `ledgerhold … --json` beside the deployed config, as the account's root. */
 export function runLedgerhold({ home, env }: Ministack, ...args: readonly string[]): Promise<ProgramResult> {

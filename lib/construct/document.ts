@@ -1,0 +1,121 @@
+import { Duration } from 'aws-cdk-lib';
+import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
+import { Construct } from 'constructs';
+import type { VpcPlacement } from '../../src/config/nodes.ts';
+import { defineError } from '../../src/core/errors.ts';
+import type { ChainProps, ComponentProps, Database, LedgerholdProps, NodeProps, Settings } from './props.ts';
+
+/** The props of `Ledgerhold` name something that cannot work. */
+export const PropsInvalid = defineError('PropsInvalid', 'usage');
+
+export type AnyNodeProps = NodeProps | ChainProps;
+
+export const isChain = (node: AnyNodeProps): node is ChainProps => node.protocol === 'ethereum';
+
+const hasField = (value: unknown, name: string): boolean => Construct.isConstruct(value) && name in value;
+export const isSecret = (value: unknown): value is ISecret => hasField(value, 'secretArn');
+export const isDatabase = (value: unknown): value is Database =>
+  hasField(value, 'instanceIdentifier') || hasField(value, 'clusterIdentifier');
+
+export const isPlainObject = (value: unknown): value is Settings =>
+  Object.prototype.toString.call(value) === '[object Object]' &&
+  Object.getPrototypeOf(Object.getPrototypeOf(value) ?? {}) === null;
+
+/** The props as `ledgerhold.yaml` would have them, and the resources that they name. */
+export interface ConfigDocument {
+  /** Its strings may be tokens. */
+  readonly document: Settings;
+  readonly secrets: ReadonlySet<ISecret>;
+  readonly databases: ReadonlySet<Database>;
+}
+
+/** `placeNode` gives a node's network and stack group. Throws `PropsInvalid`. */
+export function toConfigDocument(
+  props: LedgerholdProps,
+  placeNode: (node: AnyNodeProps) => { readonly vpc?: VpcPlacement; readonly stackGroup?: string },
+): ConfigDocument {
+  const { network, timeZone, retention, members, recipients, secondVault, testRestoreEvery, settings } = props;
+  const found = { secrets: new Set<ISecret>(), databases: new Set<Database>() };
+  const toComponent = (given: Database | ComponentProps) => {
+    const { database, ...rest } = isPlainObject(given) ? (given as ComponentProps) : { database: given };
+    if (!isDatabase(database)) return { ...rest, postgres: { url: database } };
+    found.databases.add(database);
+    return 'clusterIdentifier' in database
+      ? { ...rest, rdsCluster: database.clusterIdentifier }
+      : { ...rest, rds: database.instanceIdentifier };
+  };
+  const nodes = props.nodes.map((node) => {
+    const { name, protocol, enabled = true } = node;
+    const own = isChain(node) ? toChainKeys(node) : toNodeKeys(node, toComponent);
+    return merge({ name, protocol, enabled, ...placeNode(node), ...own }, node.settings);
+  });
+  const document = {
+    network,
+    timeZone,
+    retention,
+    members,
+    encryption: recipients && { recipients },
+    secondVault: secondVault && { s3: { ...secondVault, prefix: network } },
+    aws: { drills: testRestoreEvery && { every: testRestoreEvery } },
+    nodes,
+  };
+  return { ...found, document: toPlainValue(merge(document, settings), '', found.secrets) as Settings };
+}
+
+const toChainKeys = ({ client, monitor, validators = {}, timesADay }: ChainProps): Settings => ({
+  client,
+  timesADay,
+  monitor: { rpc: monitor },
+  validators: Object.entries(validators).map(([name, rpc]) => ({ name, rpc })),
+});
+
+function toNodeKeys(
+  { every, identities, components }: NodeProps,
+  toComponent: (given: Database | ComponentProps) => object,
+): Settings {
+  const entries = Object.entries(components ?? {}).map(([name, each]) => [name, toComponent(each)] as const);
+  const toLogin = ({ url, ...auth }: { readonly url: string }) => ({ url, auth });
+  return {
+    every,
+    identities: identities && 'url' in identities ? toLogin(identities) : identities,
+    components: components && Object.fromEntries(entries),
+    fargate: entries.some(([, each]) => 'postgres' in each) ? {} : undefined,
+  };
+}
+
+/** Merges objects at every depth. Of other values, the second wins. */
+export function merge(base: Settings, more: Settings = {}): Settings {
+  const entries = Object.entries(more).map(([key, value]) => {
+    const old = base[key];
+    return [key, isPlainObject(old) && isPlainObject(value) ? merge(old, value) : (value ?? old)];
+  });
+  return { ...base, ...Object.fromEntries(entries) };
+}
+
+/** Replaces durations and secrets by their config values, and drops what is undefined. */
+function toPlainValue(value: unknown, path: string, secrets: Set<ISecret>): unknown {
+  if (Array.isArray(value)) return value.map((each, index) => toPlainValue(each, `${path}[${index}]`, secrets));
+  if (typeof value !== 'object' || value === null) return value;
+  if (value instanceof Duration) return formatDuration(value, path);
+  if (isSecret(value)) {
+    if (value.secretFullArn === undefined) {
+      const remedy = 'Import it with `Secret.fromSecretCompleteArn`, so that only this secret can be read.';
+      throw new PropsInvalid(`${path}: the full ARN of the secret is not known`, remedy);
+    }
+    secrets.add(value);
+    return { secretsManager: value.secretFullArn };
+  }
+  if (!isPlainObject(value))
+    throw new PropsInvalid(`${path} cannot be a ${value.constructor.name}`, 'Give what its type in the props says.');
+  const entries = Object.entries(value).filter(([, each]) => each !== undefined);
+  return Object.fromEntries(
+    entries.map(([key, each]) => [key, toPlainValue(each, path === '' ? key : `${path}.${key}`, secrets)]),
+  );
+}
+
+function formatDuration(duration: Duration, path: string): string {
+  if (duration.isUnresolved())
+    throw new PropsInvalid(`${path} is a token`, 'Give a fixed duration: schedules and alarms are computed from it.');
+  const seconds = duration.toSeconds({ integral: false });
+  return seconds % 86_400 === 0 ? `${seconds / 86_400} days` : `${seconds} seconds`;
+}

@@ -1,0 +1,40 @@
+import { Connections, type IVpc, SecurityGroup } from 'aws-cdk-lib/aws-ec2';
+import { Construct } from 'constructs';
+import type { VpcPlacement } from '../../src/config/nodes.ts';
+import { PropsInvalid } from './document.ts';
+import { assertSameEnvironment } from './own-resources.ts';
+import type { CommonNodeProps } from './props.ts';
+
+/** The security groups from which nodes are called: the given ones, or one for each VPC. */
+export class NodeNetworks extends Construct {
+  readonly connections: Connections = new Connections();
+  readonly #groups = new Map<IVpc, SecurityGroup>();
+
+  /** Opens what the node connects to. Returns undefined if it has no VPC. Throws `PropsInvalid`. */
+  place({ name, vpc, vpcSubnets, securityGroups, connectsTo }: CommonNodeProps): VpcPlacement | undefined {
+    if (vpc === undefined && (vpcSubnets ?? securityGroups ?? connectsTo) === undefined) return undefined;
+    if (typeof vpc?.selectSubnets !== 'function')
+      throw new PropsInvalid(
+        `${name} has no \`ec2.IVpc\``,
+        'Give `vpc`, or leave out its subnets and security groups.',
+      );
+    assertSameEnvironment(this, vpc);
+    const groups = [...(securityGroups ?? [this.#getGroup(vpc)])];
+    this.connections.addSecurityGroup(...groups);
+    for (const target of connectsTo ?? [])
+      new Connections({ securityGroups: groups }).allowToDefaultPort(target, `Ledgerhold backs up ${name}`);
+    const { subnetIds, hasPublic } = vpc.selectSubnets(vpcSubnets);
+    if (hasPublic) {
+      const remedy = 'Choose private subnets with `vpcSubnets`, which reach AWS by a NAT gateway or by endpoints.';
+      throw new PropsInvalid(`${name} would run in public subnets, where a Lambda reaches nothing outside`, remedy);
+    }
+    return { id: vpc.vpcId, subnets: subnetIds, securityGroups: groups.map((group) => group.securityGroupId) };
+  }
+
+  #getGroup(vpc: IVpc): SecurityGroup {
+    const description = 'Ledgerhold: functions and tasks that call nodes';
+    const group = this.#groups.get(vpc) ?? new SecurityGroup(this, `Group-${vpc.node.addr}`, { vpc, description });
+    this.#groups.set(vpc, group);
+    return group;
+  }
+}

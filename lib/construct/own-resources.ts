@@ -1,0 +1,103 @@
+import { Annotations, type IResource, Reference, Stack, Token, Tokenization } from 'aws-cdk-lib';
+import { AccountPrincipal, PolicyStatement, Role } from 'aws-cdk-lib/aws-iam';
+import { CfnKey, Key } from 'aws-cdk-lib/aws-kms';
+import { CfnDBCluster, CfnDBInstance } from 'aws-cdk-lib/aws-rds';
+import { CfnBucket, type IBucket } from 'aws-cdk-lib/aws-s3';
+import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
+import type { Construct } from 'constructs';
+import { getSecondAccountCopyRoleName } from '../../src/core/deployed-names.ts';
+import { buildViaServicePattern } from '../../src/core/partitions.ts';
+import { addRolePermission, getRecordedGrants } from '../grants.ts';
+import type { SecondPlace } from '../second-vault-location.ts';
+import type { Storage } from '../storage.ts';
+import { PropsInvalid } from './document.ts';
+import type { Database, ResourceProps } from './props.ts';
+
+/** Refuses a resource that CDK knows to be in another account or Region. Throws `PropsInvalid`. */
+export function assertSameEnvironment(scope: Construct, resource: IResource | Stack): void {
+  const own = Stack.of(scope);
+  for (const name of ['account', 'region'] as const) {
+    const other = (Stack.isStack(resource) ? resource : resource.env)[name];
+    if (Token.isUnresolved(own[name]) || Token.isUnresolved(other) || own[name] === other) continue;
+    throw new PropsInvalid(
+      `${resource.node.path} is in the ${name} ${other}, and ${scope.node.path} in ${own[name]}`,
+      `Put a Ledgerhold construct into a stack of that ${name}. For a copy elsewhere, use \`secondVault\`.`,
+    );
+  }
+}
+
+/** Refuses a bucket or key that cannot work. Of an imported one, only `doctor` can tell. Throws `PropsInvalid`. */
+export function assertUsableStorage({ bucket, encryptionKey, signingKey }: ResourceProps): void {
+  if (bucket !== undefined) assertUsableBucket(bucket);
+  for (const [key, spec, usage] of [
+    [encryptionKey, 'SYMMETRIC_DEFAULT', 'ENCRYPT_DECRYPT'],
+    [signingKey, 'ECC_NIST_P256', 'SIGN_VERIFY'],
+  ] as const) {
+    const defined = key?.node.defaultChild;
+    if (!(defined instanceof CfnKey) || (defined.keySpec ?? 'SYMMETRIC_DEFAULT') === spec) continue;
+    const remedy = `Give a key with \`keySpec: KeySpec.${spec}\` and \`keyUsage: KeyUsage.${usage}\`.`;
+    throw new PropsInvalid(`${key?.node.path} is another kind of key than ${spec}`, remedy);
+  }
+}
+
+function assertUsableBucket(bucket: IBucket): void {
+  const defined = bucket.node.defaultChild;
+  const lacks = bucket.encryptionKey === undefined ? ['encryptionKey'] : [];
+  if (defined instanceof CfnBucket) {
+    if (defined.versioningConfiguration === undefined) lacks.push('versioned: true');
+    if (defined.objectLockEnabled !== true) lacks.push('objectLockEnabled: true');
+  }
+  if (lacks.length === 0) return;
+  const remedy = `Give it ${lacks.map((each) => `\`${each}\``).join(' and ')}, or leave out \`bucket\`.`;
+  throw new PropsInvalid(`${bucket.node.path} cannot be a vault`, remedy);
+}
+
+/** Lets each role of `parts` that reads a secret decrypt it, if it has a key of its own. */
+export function allowDecryptingSecret(parts: readonly Construct[], { encryptionKey, secretFullArn }: ISecret): void {
+  if (encryptionKey === undefined) return;
+  for (const role of parts.flatMap((part) => part.node.findAll()).filter((each) => each instanceof Role)) {
+    const reads = getRecordedGrants(role).some(
+      ({ actions, resources }) =>
+        actions.includes('secretsmanager:GetSecretValue') && resources.includes(secretFullArn ?? ''),
+    );
+    if (!reads) continue;
+    addRolePermission(role, {
+      because: 'Secrets Manager decrypts a secret with the rights of the caller.',
+      actions: ['kms:Decrypt'],
+      resources: [encryptionKey.keyArn],
+      conditions: { StringLike: { 'kms:ViaService': buildViaServicePattern('secretsmanager', Stack.of(role).region) } },
+    });
+  }
+}
+
+/** Lets the second account copy a database's snapshots. Throws `PropsInvalid` if CDK knows that it never can. */
+export function shareDatabaseKey(database: Database, storage: Storage, second: SecondPlace): void {
+  const defined = database.node.defaultChild;
+  const isDefined = defined instanceof CfnDBInstance || defined instanceof CfnDBCluster;
+  const isRestored =
+    (defined instanceof CfnDBCluster && defined.snapshotIdentifier) ||
+    (defined instanceof CfnDBInstance && defined.dbSnapshotIdentifier);
+  if (isDefined && defined.kmsKeyId === undefined && !isRestored) {
+    const message = `${database.node.path} has no KMS key of its own, so no snapshot of it can reach the second vault`;
+    throw new PropsInvalid(message, 'Give it a `storageEncryptionKey`. That replaces a deployed database: restore it.');
+  }
+  const reference = isDefined ? Tokenization.reverse(defined.kmsKeyId, { failConcat: false }) : undefined;
+  const key = reference && Reference.isReference(reference) ? reference.target.node.scope : undefined;
+  if (!(key instanceof Key)) {
+    const text = `the key of ${database.node.path} is not defined in this app: add the statement of docs/second-vault.md to its policy`;
+    return Annotations.of(storage).addWarningV2('ledgerhold:database-key', text);
+  }
+  const role = getSecondAccountCopyRoleName(storage.network, storage.namedRegion);
+  key.addToResourcePolicy(
+    new PolicyStatement({
+      principals: [new AccountPrincipal(second.account)],
+      actions: ['Decrypt', 'DescribeKey', 'GenerateDataKeyWithoutPlaintext', 'ReEncryptFrom', 'CreateGrant'].map(
+        (action) => `kms:${action}`,
+      ),
+      resources: ['*'],
+      conditions: {
+        ArnEquals: { 'aws:PrincipalArn': `arn:${Stack.of(key).partition}:iam::${second.account}:role/${role}` },
+      },
+    }),
+  );
+}

@@ -1,0 +1,197 @@
+import type { Duration, Stack } from 'aws-cdk-lib';
+import type { IConnectable, ISecurityGroup, IVpc, SubnetSelection } from 'aws-cdk-lib/aws-ec2';
+import type { IKey } from 'aws-cdk-lib/aws-kms';
+import type { IDatabaseCluster, IDatabaseInstance } from 'aws-cdk-lib/aws-rds';
+import type { IBucket } from 'aws-cdk-lib/aws-s3';
+import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
+import type { ITopic } from 'aws-cdk-lib/aws-sns';
+
+/** Resources of your own app, for a network from props or from a config file. */
+export interface ResourceProps {
+  /**
+   * Gets every alarm.
+   * @default - a new topic
+   */
+  readonly alarmTopic?: ITopic;
+  /**
+   * Gets the alarms that should wake a person.
+   * @default - a new topic
+   */
+  readonly pagerTopic?: ITopic;
+  /**
+   * The vault, under the network's name. It needs versioning, Object Lock and a KMS key.
+   * @default - a new bucket, which outlives the stack
+   */
+  readonly bucket?: IBucket;
+  /**
+   * Encrypts dumps and identities. Whoever may decrypt with it can read them.
+   * @default - a new key, which outlives the stack
+   */
+  readonly encryptionKey?: IKey;
+  /**
+   * Signs backups. It must be `ECC_NIST_P256`, for `SIGN_VERIFY`.
+   * @default - a new key, which outlives the stack
+   */
+  readonly signingKey?: IKey;
+}
+
+/** One network. */
+export interface LedgerholdProps extends ResourceProps {
+  /** Its name: at most 40 lower-case letters, digits and single hyphens. It cannot be changed. */
+  readonly network: string;
+  /** What to back up. Add new nodes at the end. */
+  readonly nodes: readonly (NodeProps | ChainProps)[];
+  /**
+   * Public age keys that also open dumps and identities, so that these outlive the account and the Region.
+   * @default - only `encryptionKey` opens them
+   */
+  readonly recipients?: readonly string[];
+  /**
+   * How many backups of each node to keep.
+   * @default - as many as the quota of RDS snapshots allows; all, without RDS
+   */
+  readonly retention?: { readonly keepLast?: number; readonly daily?: number; readonly weekly?: number };
+  /**
+   * How often the newest backup of each node in RDS is restored as a test, in whole days.
+   * @default - never
+   */
+  readonly testRestoreEvery?: Duration;
+  /**
+   * A copy in another account or Region. It gets a stack of its own, `secondVaultStack`.
+   * @default - no copy
+   */
+  readonly secondVault?: { readonly bucket: string; readonly account: string; readonly region: string };
+  /**
+   * The consortium members that receive the chains' files, with their AWS accounts.
+   * @default - none
+   */
+  readonly members?: readonly { readonly id: string; readonly account: string }[];
+  /**
+   * The IANA time zone of schedules and retention.
+   * @default 'UTC'
+   */
+  readonly timeZone?: string;
+  /**
+   * Any other key of `ledgerhold.yaml`, such as `{ aws: { reports: { every: 'month' } } }`.
+   * @default - none
+   */
+  readonly settings?: Settings;
+}
+
+/** Keys of the config. A value may also be a `Duration`, an `ISecret` or a token. */
+export type Settings = Readonly<Record<string, unknown>>;
+
+/** What nodes and chains have in common. */
+export interface CommonNodeProps {
+  /** At most 24 lower-case letters, digits and single hyphens. A new name starts a new history. */
+  readonly name: string;
+  /**
+   * Whether it is backed up on schedule.
+   * @default true
+   */
+  readonly enabled?: boolean;
+  /**
+   * The network from which its addresses can be reached. Snapshots in RDS need none.
+   * @default - only public addresses are called
+   */
+  readonly vpc?: IVpc;
+  /**
+   * Where in `vpc` the functions and tasks run.
+   * @default - the private subnets
+   */
+  readonly vpcSubnets?: SubnetSelection;
+  /**
+   * The security groups of the functions and tasks.
+   * @default - one new group for each VPC
+   */
+  readonly securityGroups?: readonly ISecurityGroup[];
+  /**
+   * Databases and load balancers that admit those security groups at their default port.
+   * @default - none; see `connections`
+   */
+  readonly connectsTo?: readonly IConnectable[];
+  /**
+   * Another stack of the same account and Region for its resources. Define its databases and secrets elsewhere.
+   * @default - the stack of the construct
+   */
+  readonly stack?: Stack;
+  /**
+   * Any other key of this node in `ledgerhold.yaml`, such as `{ scan: 'https://…' }`.
+   * @default - none
+   */
+  readonly settings?: Settings;
+}
+
+/** A node whose state is in databases or keys. */
+export interface NodeProps extends CommonNodeProps {
+  /** The ledger, such as `splice`, `splice-sv`, `canton` or `multichain`. */
+  readonly protocol: string;
+  /**
+   * Its databases by role, such as `participant`, `validator-app`, `sequencer` or `mediator`.
+   * @default - none
+   */
+  readonly components?: Readonly<Record<string, Database | ComponentProps>>;
+  /**
+   * Where a Splice validator's identities are fetched, or where you keep them.
+   * @default - none; Splice needs it
+   */
+  readonly identities?: IdentitiesProps | { readonly keptElsewhere: string };
+  /**
+   * The time between two backups: a divisor of an hour, whole hours up to a day, or a week.
+   * @default - the ledger's, 4 hours for Splice
+   */
+  readonly every?: Duration;
+}
+
+/** A database in RDS, which is backed up by snapshots. */
+export type Database = IDatabaseInstance | IDatabaseCluster;
+
+/** One database of a node. */
+export interface ComponentProps {
+  /** In RDS, or a secret with a `postgres://` address, which is dumped in Fargate and needs `vpc`. */
+  readonly database: Database | ISecret;
+  /**
+   * Its role in the ledger.
+   * @default - the component's name
+   */
+  readonly role?: string;
+  /**
+   * The component that it reads from.
+   * @default - every one that its role reads from
+   */
+  readonly reads?: string;
+}
+
+/** A Splice validator's API, and its OAuth 2 client. */
+export interface IdentitiesProps {
+  /** Such as `https://wallet.validator.example.com/api/validator`. */
+  readonly url: string;
+  /** The token endpoint. */
+  readonly tokenUrl: string;
+  /** The client's id. */
+  readonly clientId: string;
+  /** The client's secret, as plain text. */
+  readonly clientSecret: ISecret;
+  /**
+   * The audience of the token.
+   * @default - none
+   */
+  readonly audience?: string;
+}
+
+/** The chain of a consortium. */
+export interface ChainProps extends CommonNodeProps {
+  /** Marks it as a chain. */
+  readonly protocol: 'ethereum';
+  /** The software of its nodes. */
+  readonly client: 'geth' | 'quorum' | 'besu';
+  /** The JSON-RPC address that blocks are read from. Give a secret if it contains a key. */
+  readonly monitor: string | ISecret;
+  /** The addresses of the nodes that must agree on each block, by name. */
+  readonly validators: Readonly<Record<string, string | ISecret>>;
+  /**
+   * Backups a day, from 1 to 4.
+   * @default 4
+   */
+  readonly timesADay?: number;
+}

@@ -1,0 +1,58 @@
+import { Token } from 'aws-cdk-lib';
+import { parseConfigForCdkDeploy } from '../../src/config/for-deployment.ts';
+import { ConfigInvalid } from '../../src/config/parse.ts';
+import type { Config } from '../../src/config/schema.ts';
+import { isPlainObject, PropsInvalid } from './document.ts';
+import type { Settings } from './props.ts';
+
+/** A config in which a valid text stands in for each token, so that the schema can check the rest. */
+export interface TokenConfig {
+  readonly config: Config;
+  /** Puts the tokens back into what was computed from `config`. */
+  restoreTokens<T>(value: T): T;
+}
+
+/** Checks a document with the schema of `ledgerhold.yaml`. Paths in it start at `file`. Throws `PropsInvalid`. */
+export function parseDocumentWithTokens(file: string, document: Settings): TokenConfig {
+  const standIns = new Map<string, string>();
+  const withStandIns = mapStrings(document, '', (text, key) => {
+    if (!Token.isUnresolved(text)) return text;
+    if (!standIns.has(text)) standIns.set(text, createStandIn(key, text, standIns.size));
+    return standIns.get(text) ?? text;
+  });
+  const restore = (text: string) => [...standIns].reduce((all, [token, each]) => all.replaceAll(each, token), text);
+  try {
+    const config = parseConfigForCdkDeploy(file, JSON.stringify(withStandIns));
+    return { config, restoreTokens: <T>(value: T) => mapStrings(value, '', restore) as T };
+  } catch (error) {
+    if (!(error instanceof ConfigInvalid)) throw error;
+    const lines = error.problems.map(({ path, message, nearest }) => {
+      const value = path.split(/[.[\]]+/).reduce<unknown>((at, key) => (key ? Object(at)[key] : at), document);
+      if (Token.isUnresolved(value)) return `  ${path}: must be known at synthesis, so it cannot be a token`;
+      return `  ${path}: ${message}${nearest === undefined ? '' : ` (did you mean ${nearest}?)`}`;
+    });
+    const remedy = 'Correct the props. The paths are those of `ledgerhold.yaml`.';
+    throw new PropsInvalid(['the props of Ledgerhold are invalid:', ...lines].join('\n'), remedy);
+  }
+}
+
+/** As long as a real value is likely to be, because the sources of a stack's nodes must fit into 4 KB. */
+function createStandIn(key: string, token: string, index: number): string {
+  const name = `token-${index}-`;
+  const prefix = { id: 'vpc', subnets: 'subnet', securityGroups: 'sg' }[key];
+  if (prefix !== undefined) return `${prefix}-${String(index).padStart(17, 'f')}`;
+  if (key === 'rds' || key === 'rdsCluster') return name.padEnd(63, 'x');
+  if (key === 'secretsManager') return `arn:aws:secretsmanager:${name}`.padEnd(140, 'x');
+  if (key === 'emails') return `${name}x@example.com`;
+  if (!/url$|^(rpc|scan|pager)$/i.test(key)) return `${name}x.example.com`;
+  return `${token.startsWith('http:') ? 'http' : 'https'}://${name}x.example.com/`.padEnd(120, 'x');
+}
+
+/** `key` is that of the nearest object, also for the items of a list. */
+function mapStrings(value: unknown, key: string, map: (text: string, key: string) => string): unknown {
+  if (typeof value === 'string') return map(value, key);
+  if (Array.isArray(value))
+    return Token.isUnresolved(value) ? 'a list token' : value.map((each) => mapStrings(each, key, map));
+  if (!isPlainObject(value)) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, mapStrings(each, name, map)]));
+}

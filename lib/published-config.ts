@@ -1,0 +1,66 @@
+import { Annotations, Duration, Stack } from 'aws-cdk-lib';
+import { Construct } from 'constructs';
+import { storeDeployedConfig } from '../lambdas/store-config/contract.ts';
+import type { Config } from '../src/config/schema.ts';
+import { parseWithSourceMap } from '../src/config/source-map.ts';
+import { removeSecrets } from '../src/config/without-secrets.ts';
+import { CONFIG_OUTPUT } from '../src/core/deployed-names.ts';
+import { addStackOutput } from './aws-target.ts';
+import { loadEarlierKeyFingerprints } from './earlier-keys.ts';
+import { scheduleHourlyCall } from './schedule-starts.ts';
+import { StepLambda } from './step-lambda.ts';
+import type { Storage } from './storage.ts';
+
+export interface PublishedConfigProps {
+  readonly storage: Storage;
+  readonly config: Config;
+  /** The config as it was written. Its strings may be tokens. */
+  readonly document: Readonly<Record<string, unknown>>;
+}
+
+/** The template has the config twice, and may have 1 MB. */
+const MAX_CHARACTERS = 100_000;
+
+/** The config with the deployment's vault and keys: as a stack output for `--stack`, and signed in the vault. */
+export class PublishedConfig extends Construct {
+  constructor(scope: Construct, id: string, props: PublishedConfigProps) {
+    super(scope, id);
+    const { storage } = props;
+    const { text, omitted } = removeSecrets(JSON.stringify(addDeployedValues(props)));
+    if (text.length > MAX_CHARACTERS) {
+      const warning = 'the config is too large to publish, so `--stack` does not work: keep a copy outside the account';
+      Annotations.of(this).addWarningV2('ledgerhold:config-too-large', warning);
+      return;
+    }
+    const stack = Stack.of(this);
+    const config = parseWithSourceMap('', text).root;
+    addStackOutput(this, CONFIG_OUTPUT, stack.toJsonString(config));
+    const { lambda } = new StepLambda(this, 'Store', {
+      step: storeDeployedConfig,
+      timeout: Duration.minutes(1),
+      environment: { ...storage.lockingEnvironment, SIGNING_KEY: storage.signingKey.keyArn },
+      grant: (role) => {
+        storage.grant(role, { read: ['format.json', 'keys/*', 'configs/*'], writeOnce: ['keys/*', 'configs/*'] });
+        storage.grantSigning(role, 'It signs the config, so that a new machine can trust it.');
+      },
+    });
+    scheduleHourlyCall(this, 'lambda:InvokeFunction', lambda.functionArn, {
+      description: `Ledgerhold: stores the config of ${storage.network} with its backups`,
+      because: 'The schedule has the config stored.',
+      input: stack.toJsonString({ config, omitted }),
+    });
+  }
+}
+
+function addDeployedValues({ storage, config, document }: PublishedConfigProps): object {
+  const { account, region } = Stack.of(storage);
+  const { fingerprints } = loadEarlierKeyFingerprints(config);
+  const recipients = config.encryption === 'none' ? undefined : config.encryption.recipients;
+  return {
+    ...document,
+    aws: { ...(document['aws'] as object | undefined), account, region },
+    vault: { s3: { bucket: storage.bucket.bucketName, prefix: storage.network, region } },
+    signing: { kms: storage.signingKey.keyArn, ...(fingerprints.length > 0 && { earlier: fingerprints }) },
+    encryption: recipients === undefined ? { kms: storage.envelopeKey.keyArn } : { recipients },
+  };
+}

@@ -1,0 +1,21 @@
+import { utimes } from 'node:fs/promises';
+import { join } from 'node:path';
+import { readStackConfig } from '../../aws/stack-config.ts';
+import { writeFileAtomically } from '../../io/system/replace-file.ts';
+import { findStateFolders, writeInStateFolder } from '../../local/state-folder.ts';
+
+/** Fetches the config that a stack has published into the state folder. Resolves to the file's path. */
+export async function fetchStackConfig(
+  name: string,
+  { cwd, env }: { readonly cwd: string; readonly env: Readonly<Record<string, string | undefined>> },
+): Promise<string> {
+  const { stackId, text, deployedAt } = await readStackConfig(name);
+  const folder = findStateFolders(cwd, 'stacks', env).current;
+  const file = join(folder, `${stackId.split('/').slice(1).join('-')}.yaml`);
+  await writeInStateFolder(folder, async () => {
+    await writeFileAtomically(file, JSON.stringify(JSON.parse(text), undefined, 2), { durable: false, shared: true });
+    // A node without a backup is overdue from the time when its config was written.
+    await utimes(file, deployedAt, deployedAt);
+  });
+  return file;
+}

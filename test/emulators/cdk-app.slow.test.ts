@@ -1,0 +1,58 @@
+import { readFile } from 'node:fs/promises';
+import { KMSClient } from '@aws-sdk/client-kms';
+import { InvokeCommand, LambdaClient, ListFunctionsCommand } from '@aws-sdk/client-lambda';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { createKmsSigner } from '../../src/aws/kms-signer.ts';
+import { parseConfig } from '../../src/config/parse.ts';
+import { createCdkApp, type DeployedApp } from '../support/emulators/deployed-app.ts';
+import { describeWithEmulator } from '../support/emulators/emulator.ts';
+import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emulators/ministack.ts';
+import { runLedgerhold } from '../support/emulators/operator.ts';
+
+describeWithEmulator('ministack', 'the example app that defines its databases in CDK', (python) => {
+  let ministack: Ministack;
+  let app: DeployedApp;
+  const run = async (...args: string[]) => JSON.parse((await runLedgerhold(ministack, ...args)).stdout);
+
+  beforeAll(async () => {
+    ministack = await startMinistack(python);
+    app = await createCdkApp(ministack, '');
+    await app.cdk('bootstrap', `aws://${ACCOUNT}/${REGION}`);
+    await app.cdk('deploy', '--require-approval', 'never', '--app', 'node examples/cdk-app/app.ts');
+  });
+  afterAll(() => ministack?.stop());
+
+  test('is backed up and judged by the name of its stack', async () => {
+    expect(await run('--stack', 'Ledger', 'backup')).toMatchObject({ ok: true });
+    const { assessment } = await run('--stack', 'Ledger', 'status');
+    expect(assessment.recovery).toMatchObject([{ node: 'canton-1', restorable: 'yes', backup: 'canton-1/1' }]);
+  });
+
+  test('stores its config once, and a new machine gets it from the vault', async () => {
+    const config = JSON.parse(await app.output('LedgerholdConfig'));
+    const lambda = new LambdaClient(ministack.connection);
+    const { Functions = [] } = await lambda.send(new ListFunctionsCommand());
+    const { FunctionName } = Functions.find((each) => each.FunctionName?.includes('ConfigStore')) ?? {};
+    const store = async () => {
+      const { Payload } = await lambda.send(
+        new InvokeCommand({ FunctionName, Payload: JSON.stringify({ config, omitted: [] }) }),
+      );
+      return JSON.parse(Payload?.transformToString() ?? '');
+    };
+    expect([await store(), await store()]).toEqual([{ outcome: 'stored' }, { outcome: 'unchanged' }]);
+    lambda.destroy();
+    const kms = new KMSClient(ministack.connection);
+    const fingerprint = await createKmsSigner(kms, config.signing.kms).fingerprint();
+    kms.destroy();
+    const vault = await app.output('LedgerBackupVault');
+    const { file } = await run('init', '--config', 'new.yaml', '--vault', vault, '--public-key', fingerprint);
+    expect(parseConfig(file, await readFile(file, 'utf8')).nodes).toMatchObject([
+      { components: config.nodes[0].components },
+    ]);
+  });
+
+  test('a stack without a config, or of another name, is refused', async () => {
+    for (const name of ['CDKToolkit', 'Legder'])
+      expect(await run('--stack', name, 'status')).toMatchObject({ error: { name: 'NoStackConfig' } });
+  });
+});

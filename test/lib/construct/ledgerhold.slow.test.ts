@@ -1,0 +1,335 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, test } from '@jest/globals';
+import { App, CfnParameter, CfnResource, Duration, Fn, Stack, Token } from 'aws-cdk-lib';
+import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
+import { type IVpc, SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2';
+import { AccountRootPrincipal, Role } from 'aws-cdk-lib/aws-iam';
+import { Key } from 'aws-cdk-lib/aws-kms';
+import { DatabaseCluster, DatabaseInstance, DatabaseInstanceEngine } from 'aws-cdk-lib/aws-rds';
+import { Bucket, type IBucket } from 'aws-cdk-lib/aws-s3';
+import { type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager';
+import { type ITopic, Topic } from 'aws-cdk-lib/aws-sns';
+import { createStacks, Ledgerhold, type LedgerholdProps, type NodeProps } from '../../../lib/cdk.ts';
+import { UNBUNDLED } from '../../../lib/step-lambda.ts';
+import { renderConstructReference } from '../../../scripts/document-construct.ts';
+import { groupNodesIntoStacks } from '../../../src/config/node-groups.ts';
+import { parseConfig } from '../../../src/config/parse.ts';
+import { flattenIntrinsics, listActions, listStatements } from '../../support/second-stacks.ts';
+
+const env = { account: '111111111111', region: 'eu-central-1' };
+const secondVault = { bucket: 'acme-second', account: '222222222222', region: 'eu-west-1' };
+const SECRET_ARN = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:client-AbCdEf';
+
+const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-construct-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+const createApp = () => new App({ outdir: mkdtempSync(join(folder, 'out-')), context: { [UNBUNDLED]: true } });
+const createStack = () => new Stack(createApp(), 'Mine', { env });
+
+const importInstance = (stack: Stack, instanceIdentifier: string) =>
+  DatabaseInstance.fromDatabaseInstanceAttributes(stack, instanceIdentifier, {
+    instanceIdentifier,
+    instanceEndpointAddress: 'db.example.com',
+    port: 5432,
+    securityGroups: [],
+  });
+const createNode = (stack: Stack, name = 'one'): NodeProps => ({
+  name,
+  protocol: 'canton',
+  components: { participant: importInstance(stack, `${name}-db`) },
+});
+const readResources = (stack: Stack) => Template.fromStack(stack).toJSON()['Resources'];
+const readPublishedConfig = (template: Template) =>
+  JSON.parse(flattenIntrinsics(template.toJSON()['Outputs'].LedgerholdConfig.Value) as string);
+const login = { url: 'https://v.example.com/api/validator', tokenUrl: 'https://a.example.com/token', clientId: 'me' };
+
+test('the same network gives the same resources as YAML and as props', () => {
+  const file = join(folder, 'ledgerhold.yaml');
+  writeFileSync(
+    file,
+    `network: acme
+aws: { account: '111111111111', region: eu-central-1, drills: { every: 30 days } }
+members: [{ id: bank-a, account: '333333333333' }]
+retention: { keepLast: 6 }
+nodes:
+  - name: validator-1
+    protocol: splice
+    every: 2 hours
+    identities:
+      url: ${login.url}
+      auth: { tokenUrl: ${login.tokenUrl}, clientId: me, clientSecret: { secretsManager: '${SECRET_ARN}' } }
+    components: { validator-app: { rds: app }, participant: { rdsCluster: participant } }
+  - { name: chain, protocol: ethereum, client: besu, enabled: true, monitor: { rpc: https://m.example.com },
+      validators: [{ name: bank-a, rpc: https://a.example.com }] }
+`,
+  );
+  const fromFile = createStack();
+  const fromProps = createStack();
+  Ledgerhold.fromConfigFile(fromFile, 'Backup', file);
+  new Ledgerhold(fromProps, 'Backup', {
+    network: 'acme',
+    testRestoreEvery: Duration.days(30),
+    members: [{ id: 'bank-a', account: '333333333333' }],
+    retention: { keepLast: 6 },
+    nodes: [
+      {
+        name: 'validator-1',
+        protocol: 'splice',
+        every: Duration.hours(2),
+        identities: { ...login, clientSecret: Secret.fromSecretCompleteArn(fromProps, 'Secret', SECRET_ARN) },
+        components: {
+          'validator-app': importInstance(fromProps, 'app'),
+          participant: DatabaseCluster.fromDatabaseClusterAttributes(fromProps, 'Cluster', {
+            clusterIdentifier: 'participant',
+          }),
+        },
+      },
+      {
+        name: 'chain',
+        protocol: 'ethereum',
+        client: 'besu',
+        monitor: 'https://m.example.com',
+        validators: { 'bank-a': 'https://a.example.com' },
+      },
+    ],
+  });
+  // The published configs are spelled differently, and mean the same.
+  const [expected, found] = [fromFile, fromProps].map((stack) => {
+    const template = Template.fromStack(stack);
+    const all = Object.entries(template.toJSON()['Resources']);
+    const { vault, ...config } = readPublishedConfig(template);
+    return {
+      resources: all.filter(([id]) => !/^BackupConfigSchedule[0-9A-F]{8}$/.test(id)),
+      config: parseConfig('', JSON.stringify({ ...config, vault: { s3: { ...vault.s3, bucket: 'made' } } })),
+    };
+  });
+  expect(found).toEqual(expected);
+  const listTypes = (stacks: readonly Stack[]) =>
+    stacks.flatMap((stack) => Object.values<{ Type: string }>(readResources(stack)).map(({ Type }) => Type)).sort();
+  expect(listTypes([fromProps])).toEqual(listTypes(createStacks(createApp(), file)));
+});
+
+describe('with resources that the app defines', () => {
+  const stack = createStack();
+  const vpc = new Vpc(stack, 'Vpc') as IVpc;
+  const createDatabase = (id: string) =>
+    new DatabaseInstance(stack, id, {
+      engine: DatabaseInstanceEngine.POSTGRES,
+      vpc,
+      storageEncryptionKey: new Key(stack, `${id}Key`),
+    });
+  const app = createDatabase('App');
+  const dumped = createDatabase('Dumped');
+  const clientSecret = new Secret(stack, 'Client', { encryptionKey: new Key(stack, 'ClientKey') }) as ISecret;
+  const address = new Secret(stack, 'Address', { encryptionKey: new Key(stack, 'AddressKey') }) as ISecret;
+  const bucket = new Bucket(stack, 'Own', {
+    versioned: true,
+    objectLockEnabled: true,
+    encryptionKey: new Key(stack, 'OwnKey'),
+  }) as IBucket;
+  const topic = new Topic(stack, 'Topic', { masterKey: new Key(stack, 'TopicKey') }) as ITopic;
+  const host = new CfnParameter(stack, 'Host').valueAsString;
+  const backup = new Ledgerhold(stack, 'Backup', {
+    network: 'acme',
+    bucket,
+    alarmTopic: topic,
+    pagerTopic: topic,
+    secondVault,
+    nodes: [
+      {
+        name: 'validator-1',
+        protocol: 'splice',
+        identities: { ...login, url: `https://${host}/api/validator`, clientSecret },
+        components: { 'validator-app': app, participant: { database: address } },
+        vpc,
+        connectsTo: [dumped],
+      },
+    ],
+  });
+  const createRole = (id: string) => new Role(stack, id, { assumedBy: new AccountRootPrincipal() });
+  backup.grantRead(createRole('Reader'));
+  backup.grantRestore(createRole('OnCall'));
+  backup.metricDataLoss('validator-1').createAlarm(stack, 'Loss', { threshold: 3600, evaluationPeriods: 1 });
+  const template = Template.fromStack(stack);
+  const text = JSON.stringify(flattenIntrinsics(template.toJSON()));
+  const listPolicy = (role: RegExp) => listStatements(template, 'AWS::IAM::Policy', role);
+  const listDecryptableKeys = (role: RegExp) =>
+    listPolicy(role).flatMap(({ Action, Resource }) =>
+      [Action].flat().includes('kms:Decrypt') ? [Resource].flat() : [],
+    );
+
+  test('tokens reach the functions, their policies and the published config', () => {
+    expect(text).not.toMatch(/token-\d|-f{16}\d/);
+    expect(JSON.stringify(listPolicy(/StartCapture/))).toMatch(/:db:<App[0-9A-F]{8}>/);
+    expect(readPublishedConfig(template).nodes[0]).toMatchObject({
+      identities: { url: 'https://<Host>/api/validator' },
+      components: { 'validator-app': { rds: expect.stringMatching(/^<App/) } },
+      vpc: { id: expect.stringMatching(/^<Vpc/) },
+    });
+  });
+
+  test('only the role that reads a secret may decrypt it', () => {
+    expect(listDecryptableKeys(/StartCapture/)).toContain('<ClientKey>');
+    expect(listDecryptableKeys(/StartCapture/)).not.toContain('<AddressKey>');
+    expect(listDecryptableKeys(/TaskRole/)).toContain('<AddressKey>');
+    expect(listDecryptableKeys(/Watchdog/)).toEqual(['<OwnKey>']);
+  });
+
+  test('the database admits the tasks, and its key the second account', () => {
+    template.hasResourceProperties('AWS::EC2::SecurityGroupIngress', {
+      Description: 'Ledgerhold backs up validator-1',
+    });
+    expect(listStatements(template, 'AWS::KMS::Key', /^AppKey/).at(-1)?.Condition).toEqual({
+      ArnEquals: { 'aws:PrincipalArn': 'arn:aws:iam::222222222222:role/ledgerhold-acme_RdsKeeper' },
+    });
+    expect(backup.secondVaultStack?.account).toBe('222222222222');
+  });
+
+  test('the own bucket is the vault, and refuses to overwrite only there', () => {
+    template.resourceCountIs('AWS::S3::Bucket', 1);
+    const denied = listStatements(template, 'AWS::S3::BucketPolicy', /^Own/).flatMap(({ Resource }) => Resource);
+    expect(denied).toContain('<Own>/acme/*');
+    expect(denied).not.toContain('<Own>/*');
+  });
+
+  test('each alarm notifies the own topic once, and nobody is warned that none does', () => {
+    template.resourceCountIs('AWS::SNS::Topic', 1);
+    const alarms = Object.entries(template.findResources('AWS::CloudWatch::Alarm')).filter(
+      ([id]) => !id.startsWith('Loss'),
+    );
+    expect(new Set(alarms.map(([, { Properties }]) => Properties.AlarmActions.length))).toEqual(new Set([1]));
+    expect(JSON.stringify(listStatements(template, 'AWS::KMS::Key', /^TopicKey/))).toContain(
+      'cloudwatch.amazonaws.com',
+    );
+    Annotations.fromStack(stack).hasNoWarning('*', Match.stringLikeRegexp('ledgerhold:'));
+  });
+
+  test('a reader cannot decrypt backups, and nobody is granted a deletion', () => {
+    expect(listDecryptableKeys(/^Reader/)).toEqual(['<OwnKey>']);
+    expect(listDecryptableKeys(/^OnCall/)).toContain('<BackupLedgerBackupStorageEnvelopeKey>');
+    expect(listActions(listPolicy(/^OnCall/)).filter((action) => /Delete/.test(action))).toEqual([]);
+  });
+
+  test('the data loss of a node is that of its oldest component', () => {
+    const [alarm] = Object.values(
+      template.findResources('AWS::CloudWatch::Alarm', { Properties: { Threshold: 3600, AlarmName: Match.absent() } }),
+    );
+    expect(JSON.stringify(alarm)).toMatch(/MAX\(.*RpoAge/);
+    expect(alarm?.['Properties'].Metrics).toHaveLength(4);
+    expect(() => backup.metricDataLoss('validator-2')).toThrow(/has no node validator-2/);
+  });
+});
+
+describe('past the limit of a stack', () => {
+  test('synthesis says how to place a node elsewhere', () => {
+    const stack = createStack();
+    for (let n = 0; n < 400; n++) new CfnResource(stack, `Other${n}`, { type: 'AWS::SQS::Queue' });
+    new Ledgerhold(stack, 'Backup', { network: 'acme', nodes: [createNode(stack)] });
+    expect(() => Template.fromStack(stack)).toThrow(/CloudFormation allows 500\. Place nodes/);
+  });
+
+  test('a node in another stack has the state machine that the published config leads to', () => {
+    const stack = new Stack(createApp(), 'WithoutEnv');
+    const more = new Stack(stack.node.root as App, 'More');
+    new Ledgerhold(stack, 'Backup', {
+      network: 'acme',
+      nodes: [createNode(stack), { ...createNode(stack, 'two'), stack: more }],
+    });
+    Template.fromStack(more).hasResourceProperties('AWS::StepFunctions::StateMachine', {
+      StateMachineName: 'ledgerhold-acme_Group2_Backup',
+    });
+    const published = { ...readPublishedConfig(Template.fromStack(stack)), aws: env, vault: { folder: '.' } };
+    const groups = groupNodesIntoStacks(parseConfig('', JSON.stringify(published)));
+    expect(groups.map(({ captures }) => Object.keys(captures))).toEqual([['one'], ['two']]);
+  });
+});
+
+const withNode = (more: (stack: Stack) => object) => (stack: Stack) => ({
+  nodes: [{ ...createNode(stack, 'two'), ...more(stack) }],
+});
+const createParameter = (stack: Stack) => new CfnParameter(stack, 'Given').valueAsString;
+
+test.each<[string, (stack: Stack) => object, RegExp]>([
+  ['no nodes', () => ({ nodes: undefined }), /`nodes` is missing/],
+  ['a token as a name', (stack) => ({ network: createParameter(stack) }), /network: must be known at synthesis/],
+  [
+    'a token as a member’s account',
+    (stack) => ({ members: [{ id: 'a', account: createParameter(stack) }] }),
+    /members\[0\].*cannot be a token/,
+  ],
+  [
+    'a token as an interval',
+    withNode(() => ({ every: Duration.hours(Token.asNumber(Fn.ref('Hours'))) })),
+    /nodes\[0\]\.every is a token/,
+  ],
+  ['an interval that no schedule has', withNode(() => ({ every: Duration.minutes(7) })), /nodes\[0\]\.every: /],
+  ['an unknown ledger', withNode(() => ({ protocol: 'kanton' })), /did you mean canton/],
+  [
+    'a bucket as a database',
+    withNode((stack) => ({ components: { participant: new Bucket(stack, 'B') } })),
+    /cannot be a Bucket/,
+  ],
+  ['no database', withNode(() => ({ components: { participant: undefined } })), /components\.participant/],
+  ['ids as a VPC', withNode(() => ({ vpc: { id: 'vpc-0a1b2c3d' } })), /has no `ec2\.IVpc`/],
+  [
+    'public subnets',
+    withNode((stack) => ({ vpc: new Vpc(stack, 'V'), vpcSubnets: { subnetType: SubnetType.PUBLIC } })),
+    /public subnets/,
+  ],
+  [
+    'a secret without its full ARN',
+    withNode((stack) => ({ components: { participant: { database: Secret.fromSecretNameV2(stack, 'S', 'db') } } })),
+    /fromSecretCompleteArn/,
+  ],
+  [
+    'a bucket without versioning',
+    (stack) => ({ bucket: new Bucket(stack, 'B') }),
+    /B cannot be a vault.*versioned: true/s,
+  ],
+  ['a signing key of another kind', (stack) => ({ signingKey: new Key(stack, 'K') }), /ECC_NIST_P256/],
+  [
+    'a key of another Region',
+    (stack) => ({ encryptionKey: Key.fromKeyArn(stack, 'K', 'arn:aws:kms:eu-west-1:111111111111:key/a') }),
+    /region eu-west-1/,
+  ],
+  [
+    'a database of another Region',
+    withNode((stack) => ({
+      components: {
+        participant: importInstance(
+          new Stack(stack.node.root as App, 'Far', { env: { ...env, region: 'us-east-1' } }),
+          'far',
+        ),
+      },
+    })),
+    /Far\/far is in the region us-east-1/,
+  ],
+  [
+    'a database under aws/rds with a second account',
+    (stack) => {
+      const props = {
+        engine: DatabaseInstanceEngine.POSTGRES,
+        vpc: new Vpc(stack, 'V') as IVpc,
+        storageEncrypted: true,
+      };
+      return {
+        secondVault,
+        ...withNode(() => ({ components: { participant: new DatabaseInstance(stack, 'Db', props) } }))(stack),
+      };
+    },
+    /Db has no KMS key of its own/,
+  ],
+])('%s is refused with a remedy', (_, getProps, message) => {
+  const stack = createStack();
+  const props = { network: 'acme', nodes: [createNode(stack)], ...getProps(stack) } as LedgerholdProps;
+  expect(() => new Ledgerhold(stack, 'Backup', props)).toThrow(
+    expect.objectContaining({ name: 'PropsInvalid', stack: expect.stringMatching(message) }),
+  );
+});
+
+test('the reference is that of the types, and each optional prop has a default', () => {
+  const reference = renderConstructReference();
+  expect(readFileSync(join(import.meta.dirname, '../../../spec/construct.md'), 'utf8')).toBe(reference);
+  expect(reference).not.toMatch(/^\| `\w+\?`.*\| \|$/m);
+});
