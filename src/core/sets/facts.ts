@@ -15,6 +15,8 @@ export interface FactQuery {
    * compared as text). Without it: every row, at most `FACT_ROWS_LIMIT`.
    */
   readonly max?: string;
+  /** Only rows that have one of these values in each of these columns. No list may be empty. */
+  readonly where?: Readonly<Record<string, readonly string[]>>;
 }
 
 /** Values in PostgreSQL's text format; null is SQL NULL. */

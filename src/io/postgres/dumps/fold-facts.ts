@@ -6,7 +6,7 @@ import {
   type Facts,
 } from '../../../core/sets/facts.ts';
 import { UnsupportedDump } from '../errors.ts';
-import { decodeLatin1BytesAsUtf8, type Slice } from './copy-text.ts';
+import { decodeLatin1BytesAsUtf8, type Slice, unescapeCopySlice } from './copy-text.ts';
 import { createAllRowsCollector, createMaxPerGroupCollector, type RowCollector } from './row-collectors.ts';
 import { type TableShape, toTableKey } from './table-shape.ts';
 
@@ -97,18 +97,33 @@ const acceptsTableRows = ({ sources, shape }: TableQueryState, tableKey: string)
 export const getQueriedColumns = ({ columns, max }: FactQuery): readonly string[] =>
   max === undefined ? columns : [...columns, max];
 
-const findMissingColumn = ({ queriedColumns, shape }: TableQueryState): string | undefined =>
-  queriedColumns.find((name) => !shape.columns.includes(name));
+/** The columns that a table must have to answer a query. */
+export const getNeededColumns = (query: FactQuery): readonly string[] => [
+  ...getQueriedColumns(query),
+  ...Object.keys(query.where ?? {}),
+];
+
+const findMissingColumn = ({ query, shape }: TableQueryState): string | undefined =>
+  getNeededColumns(query).find((name) => !shape.columns.includes(name));
 
 function createSinkForTableQueries(queryStates: readonly TableQueryState[], columns: readonly string[]): RowSink {
   const fed = queryStates.map((fold) => ({
     fold,
     indexes: fold.queriedColumns.map((name) => requireColumnIndex(name, columns, fold.shape)),
+    conditions: Object.entries(fold.query.where ?? {}).map(([name, allowed]) => ({
+      index: requireColumnIndex(name, columns, fold.shape),
+      allowed: new Set<string | null | undefined>(allowed.map((value) => Buffer.from(value).toString('latin1'))),
+    })),
   }));
   return {
-    wanted: [...new Set(fed.flatMap(({ indexes }) => indexes))].sort((a, b) => a - b),
+    wanted: [
+      ...new Set(fed.flatMap(({ indexes, conditions }) => [...indexes, ...conditions.map(({ index }) => index)])),
+    ].sort((a, b) => a - b),
     addRow(values) {
-      for (const { fold, indexes } of fed) fold.rows.add(values, indexes);
+      for (const { fold, indexes, conditions } of fed) {
+        if (conditions.every(({ index, allowed }) => allowed.has(values[index] && unescapeCopySlice(values[index]))))
+          fold.rows.add(values, indexes);
+      }
     },
   };
 }

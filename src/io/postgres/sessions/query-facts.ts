@@ -1,6 +1,11 @@
 import type { QueryFacts } from '../../../core/ports.ts';
 import { FACT_ROWS_LIMIT, type FactAnswer, type FactQuery, type Facts } from '../../../core/sets/facts.ts';
-import { buildSortedRowsAnswer, getQueriedColumns, sortBySchemaOrReportTooMany } from '../dumps/fold-facts.ts';
+import {
+  buildSortedRowsAnswer,
+  getNeededColumns,
+  getQueriedColumns,
+  sortBySchemaOrReportTooMany,
+} from '../dumps/fold-facts.ts';
 import { quoteIdentifier } from '../quote.ts';
 import { applySupportedSettings, quoteLiteral } from './session.ts';
 import { type Session } from './session-port.ts';
@@ -76,7 +81,7 @@ async function queryTableDefinitions(session: Session, queries: readonly FactQue
 
 async function answerFactQueryForTable(session: Session, query: FactQuery, table: FoundTable): Promise<FactAnswer> {
   const queriedColumns = getQueriedColumns(query);
-  const column = queriedColumns.find((name) => !(table.columns ?? []).some((one) => one.name === name));
+  const column = getNeededColumns(query).find((name) => !(table.columns ?? []).some((one) => one.name === name));
   if (column !== undefined) return { schema: table.schema, status: 'no-such-column', column };
   return buildSortedRowsAnswer(table.schema, queriedColumns, await session.queryRows(buildFactSql(query, table)));
 }
@@ -84,11 +89,16 @@ async function answerFactQueryForTable(session: Session, query: FactQuery, table
 /** Fetches one row more than `FACT_ROWS_LIMIT`, so that exceeding the limit can be detected. */
 const LIMIT = `LIMIT ${FACT_ROWS_LIMIT + 1}`;
 
-function buildFactSql({ columns, max }: FactQuery, table: FoundTable): string {
+function buildFactSql({ columns, max, where }: FactQuery, table: FoundTable): string {
   // ONLY, because a dump has the rows of inheriting tables under their own names.
-  const from = `${table.partitioned ? '' : 'ONLY '}${quoteIdentifier(table.schema)}.${quoteIdentifier(table.table)}`;
+  const name = `${table.partitioned ? '' : 'ONLY '}${quoteIdentifier(table.schema)}.${quoteIdentifier(table.table)}`;
+  const conditions = Object.entries(where ?? {}).map(
+    ([column, values]) => `${quoteIdentifier(column)} IN (${values.map(quoteLiteral).join(', ')})`,
+  );
+  const from = where === undefined ? name : `${name} WHERE ${conditions.join(' AND ')}`;
   if (max === undefined) return `SELECT ${columns.map(quoteIdentifier).join(', ')} FROM ${from} ${LIMIT}`;
-  if (columns.length > 0 && hasIndexForSkipScan(table, columns, max)) return buildSkipScanSql(from, columns, max);
+  if (where === undefined && columns.length > 0 && hasIndexForSkipScan(table, columns, max))
+    return buildSkipScanSql(from, columns, max);
   const keys = columns.map(quoteIdentifier).join(', ');
   const largest = isIntegerColumn(table, max)
     ? `max(${quoteIdentifier(max)})`

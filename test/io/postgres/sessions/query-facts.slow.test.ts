@@ -58,6 +58,23 @@ describeWithPostgres('questions to a database', () => {
       byDump(queries, 'pg_dump-plain', '-Fp', '--column-inserts'),
     ]);
 
+  test('a filter selects the same rows in a database and in its dumps', async () => {
+    await client.query(`CREATE TABLE filtered (store int, owner text, is_open bool, serial int);
+      INSERT INTO filtered VALUES (1, 'zürich''s', false, 2), (1, 'zürich''s', true, 9), (2, 'zürich''s', false, 3),
+        (3, 'zürich''s', false, 9), (1, 'other', false, 9), (1, NULL, false, 9)`);
+    const where = { store: ['1', '2'], owner: ["zürich's"], is_open: ['f'] };
+    const answers = await everyWay([
+      { table: 'filtered', columns: ['store'], max: 'serial', where },
+      { table: 'filtered', as: 'wrong', columns: ['store'], where: { absent: ['1'] } },
+    ]);
+    await client.query('DROP TABLE filtered');
+    const rows = [
+      { store: '1', serial: '2' },
+      { store: '2', serial: '3' },
+    ];
+    for (const facts of answers) expect(facts).toMatchObject({ filtered: [{ rows }], wrong: [{ column: 'absent' }] });
+  });
+
   const strange = fc.string({
     unit: fc.constantFrom(
       '\t',
