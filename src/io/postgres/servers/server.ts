@@ -63,11 +63,13 @@ const SETTINGS = {
   listen_addresses: '127.0.0.1',
   unix_socket_permissions: '0700',
   fsync: 'off',
-  synchronous_commit: 'off',
+  // A Canton sequencer refuses any other value. Without `fsync` it waits for no disk.
+  synchronous_commit: 'on',
   full_page_writes: 'off',
   wal_level: 'minimal',
   max_wal_senders: '0',
-  max_connections: '50',
+  // Each Canton node has several pools, which grow with the number of cores. Unused slots cost about 50 kB each.
+  max_connections: '500',
   shared_buffers: '32MB',
 };
 
