@@ -1,7 +1,7 @@
-import * as z from 'zod';
 import { HistoryDamaged } from '../../../core/chain/chain.ts';
 import { MAX_JSON_FILE_BYTES } from '../../../core/input/limits.ts';
 import { describeJsonError, tryParseJson } from '../../../core/json.ts';
+import { describeSchemaError } from '../../../core/schema-error.ts';
 import { readTextFile } from '../../../io/text-file.ts';
 import { KaleidoHistory } from '../../../protocols/ethereum/kaleido.ts';
 import { UsageError } from '../../shared/usage-error.ts';
@@ -22,7 +22,7 @@ export async function readCanonicalHistoryEntries(
   });
   const parsed = KaleidoHistory.safeParse(parseJsonOrThrowUsageError(file, text));
   if (!parsed.success)
-    throw new UsageError(`${file} is not a history: ${z.prettifyError(parsed.error)}`, FORMAT_REMEDY);
+    throw new UsageError(`${file} is not a history: ${describeSchemaError(parsed.error)}`, FORMAT_REMEDY);
   const { history } = parsed.data;
   const entries = history.filter((entry) => entry.canonical_chain);
   if (entries.length === 0) throw new UsageError(`${file} lists no files of the chain`, FORMAT_REMEDY);

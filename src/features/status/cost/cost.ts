@@ -11,6 +11,7 @@ import { DELIVERY_ASSUMPTIONS } from '../../../core/cost/member-calls.ts';
 import type { MemberCost } from '../../../core/cost/member-cost.ts';
 import { getRegionPrices, Prices } from '../../../core/cost/prices.ts';
 import type { Finding } from '../../../core/proof.ts';
+import { describeSchemaError } from '../../../core/schema-error.ts';
 import { countMaxSets } from '../../../core/snapshots/budget.ts';
 import { formatRdsAddress, SnapshotReference } from '../../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../../core/vault.ts';
@@ -206,7 +207,7 @@ async function readPriceOverrides(pricesFile: string): Promise<Partial<Prices>> 
   try {
     return Prices.partial().parse(JSON.parse(await readTextFile(pricesFile))) as Partial<Prices>;
   } catch (cause) {
-    const why = cause instanceof z.ZodError ? z.prettifyError(cause) : (cause as Error).message;
+    const why = cause instanceof z.ZodError ? describeSchemaError(cause) : (cause as Error).message;
     throw new UsageError(`the prices in ${pricesFile} cannot be used: ${why}`, remedy);
   }
 }
