@@ -24,15 +24,17 @@ function formatSafeToRevokeSteps(
       ...verifiedIn.map((url) => ['  verified in', url]),
     ]),
     'What to do now:',
-    '  1. In Canton’s console, deactivate the old key on the synchronizers:',
-    '     NODE.topology.owner_to_key_mappings.remove_key(OLD_FINGERPRINT, KeyPurpose.Signing)  // or .Encryption',
-    '  2. Keep the old private key, and its key in KMS: old messages and older backups still need it.',
-    `  3. From then on, do not restore a backup without the new key: the network would not trust the node.`,
+    '  1. In Canton’s console, announce the new key, and then revoke the old one:',
+    '     NODE.topology.owner_to_key_mappings.add_key(NEW_FINGERPRINT, KeyPurpose.Signing)  // or .Encryption',
+    '     NODE.topology.owner_to_key_mappings.remove_key(OLD_FINGERPRINT, KeyPurpose.Signing)',
+    `  2. Run \`ledgerhold backup --node ${value.node}\`: a node restored from ${set} forgets step 1, and must repeat it.`,
+    '  3. Keep the old private key, and its key in KMS: old messages and older backups still need it.',
+    '  4. From then on, do not restore a backup without the new key: the node could not decrypt or sign.',
     'If the node gets another key before you do this, the answer expires: `ledgerhold rotation status` tells you.',
   ];
 }
 
 const formatRevocationBlockers = ({ set: { value }, blockers }: RotationCheck): string[] => [
-  `DO NOT REVOKE a key of ${value.node} yet. What is missing:`,
+  `DO NOT REVOKE a key of ${value.node} yet, or announce a new one. What is missing:`,
   ...blockers.flatMap(({ what, remedy }) => [`  - ${what}`, `    ${remedy}`]),
 ];

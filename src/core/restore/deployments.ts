@@ -28,6 +28,8 @@ interface DeploymentContext {
   readonly backups?: { readonly service: string } | 'aws' | undefined;
   /** Protocol-specific steps for a node with an unknown deployment. Default: generic steps for nodes with databases. */
   readonly steps?: Omit<DeploymentSteps, 'kind'> | undefined;
+  /** The ledger's own steps around the start. */
+  readonly aroundStart?: Readonly<Record<'before' | 'after', readonly Command[]>> | undefined;
 }
 
 /**
@@ -40,7 +42,8 @@ export function buildStopAndStartCommands(
 ): DeploymentSteps {
   const { kind, stop, start } = buildNodeStopAndStartSteps(deployment, deploymentContext);
   const backups = buildPauseAndResumeBackupSteps(deploymentContext.backups);
-  return { kind, stop: [backups.stop, ...stop], start: [...start, ...backups.start] };
+  const { before = [], after = [] } = deploymentContext.aroundStart ?? {};
+  return { kind, stop: [backups.stop, ...stop], start: [...before, ...start, ...after, ...backups.start] };
 }
 
 function buildNodeStopAndStartSteps(
@@ -146,5 +149,5 @@ const unknownDeployment: DeploymentSteps = {
     { run: '# stop the node', why: 'nothing may write to its databases; PostgreSQL keeps running' },
     { run: '# check that it has stopped', why: 'the network does not refuse a second copy of a running node' },
   ],
-  start: [{ run: '# start the node', why: 'with its usual configuration' }],
+  start: [{ run: '# start the node', why: 'in the usual way' }],
 };

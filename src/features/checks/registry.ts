@@ -15,6 +15,7 @@ import { drillsCheck } from './aws/drills.ts';
 import { rdsCheck } from './aws/rds.ts';
 import { snapshotQuotaCheck } from './aws/snapshot-quota.ts';
 import { chainsCheck } from './chains.ts';
+import { changesCheck } from './changes.ts';
 import type { Check, CheckContext, ListedCheck } from './check.ts';
 import { memberCopiesCheck, secondVaultCheck } from './copies.ts';
 import { databasesCheck } from './databases.ts';
@@ -89,6 +90,7 @@ export const CHECKS: readonly ListedCheck[] = [
   { ...encryptionCheck, needs: 'probe' },
   { ...databasesCheck, needs: 'probe', forEach: hasPostgres },
   { ...positionsCheck, needs: 'node', appliesTo: hasNode((node) => hasPostgres(node) && comparesPositions(node)) },
+  { ...changesCheck, needs: 'node', forEach: (node) => hasPostgres(node) && comparesPositions(node) },
   {
     ...rdsCheck,
     needs: 'aws',

@@ -3,6 +3,7 @@ import type { SetNode } from '../../config/nodes.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
 import { findKeysMissingFromSet } from '../../core/rotation/compare.ts';
+import { describeForgottenKeyChanges } from '../../core/rotation/inventory.ts';
 import { addSeenKeysToFacts } from '../../core/rotation/seen-keys.ts';
 import type { Vault } from '../../core/vault.ts';
 import { getProtocol } from '../../protocols/registry.ts';
@@ -43,6 +44,10 @@ export async function syncAndVerifyRotationSet(
   const vault = await ctx.openVault();
   const blockers = [
     ...listMissingKeyBlockers(set, current, await readSetFactsWithRdsKeys(ctx, set, current)),
+    ...[...current.keys].flatMap(([component, inventory]): Blocker[] => {
+      const forgotten = describeForgottenKeyChanges(`${node.name}/${component}`, inventory);
+      return forgotten === undefined ? [] : [{ kind: 'violation', ...forgotten }];
+    }),
     ...(await checkRdsSnapshots(vault, node, set)),
     ...(await checkVolumeSnapshotsExist(ctx, set)),
   ];

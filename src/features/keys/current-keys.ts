@@ -1,8 +1,9 @@
 import type { SetNode } from '../../config/nodes.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import type { KeysByComponent } from '../../core/rotation/compare.ts';
+import type { Inventory } from '../../core/rotation/inventory.ts';
 import type { NodeKeys } from '../../core/rotation/node-keys.ts';
 import type { PostgresSource } from '../../io/postgres/connection.ts';
+import { queryInventory } from '../../protocols/canton/inventory.ts';
 import { KEY_QUERIES, readPrivateAndKmsKeyIds } from '../../protocols/canton/keys.ts';
 import { listRdsSources } from '../backup/snapshot-sources.ts';
 import {
@@ -22,7 +23,7 @@ export interface UnreadableComponent {
 }
 
 export interface CurrentKeys {
-  readonly keys: KeysByComponent;
+  readonly keys: ReadonlyMap<string, NodeKeys & Inventory>;
   /** Components in RDS. Their keys are backed up only in snapshots, so no manifest lists them. */
   readonly inRds: readonly string[];
   readonly unread: readonly UnreadableComponent[];
@@ -34,7 +35,11 @@ const KEYLESS_ROLES = ['app', 'validator-app'];
 /** Reads the names of a node's private keys from its databases. Rejects if one outside RDS cannot be read. */
 export async function readCurrentKeys(ctx: Context, node: SetNode): Promise<CurrentKeys> {
   const readSourceKeys = async (source: PostgresSource) =>
-    readPrivateAndKmsKeyIds(await withDatabaseSnapshot(source, ctx.childEnv, (query) => query(KEY_QUERIES)));
+    withDatabaseSnapshot(source, ctx.childEnv, async (query) => {
+      // Unclear keys are an error here, and not left out as in an inventory.
+      const keys = readPrivateAndKmsKeyIds(await query(KEY_QUERIES));
+      return keys && { ...(await queryInventory(query)), ...keys };
+    });
   const keys = new Map<string, NodeKeys>();
   for (const [component, source] of (await prepareNodeDatabasesAndOrder(ctx, node)).databases) {
     const found = await readSourceKeys(source);

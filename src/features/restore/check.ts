@@ -4,16 +4,19 @@ import type { NetworkPlan } from '../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
 import { pause } from '../../local/timers.ts';
 import type { Context } from '../shared/context.ts';
+import { UsageError } from '../shared/usage-error.ts';
 import { compareNetworkPositions, isWaitPending, type NetworkComparison } from './plan/check/network.ts';
 import { comparePositionsAfterFailover } from './plan/failover/check.ts';
-import { unblockBackupsIfRestoreComplete } from './plan/guard/markers.ts';
+import { listPostRollbackWaits } from './plan/failover/follow-ups.ts';
+import { readAdjacentNetworkPlan, unblockBackupsIfRestoreComplete } from './plan/guard/markers.ts';
 import { recordAddressesReplacedByFailover } from './plan/guard/moves.ts';
+import { listConfiguredDatabasesWithInvariants } from './plan/parts.ts';
 import { recordConsistentReaders, recordPromotedStandbys, recordRestoredServers } from './plan/record.ts';
 import { describeWait, formatPartId } from './plan/runbooks/wording.ts';
-import { readPlan } from './plan-file.ts';
+import { type CheckablePlan, readPlan } from './plan-file.ts';
 
 export interface RestoreCheckRequest {
-  readonly plan: NetworkPlan | FailoverPlan;
+  readonly plan: CheckablePlan;
   /** The plan's file. A network plan's node plans are read from the same folder. */
   readonly file: string;
   /** Repeat the check until the waits are over. */
@@ -41,9 +44,46 @@ export async function checkPositionsAndRecordOutcome(
   request: RestoreCheckRequest,
 ): Promise<RestoreCheckResult> {
   const { plan } = request;
+  if (plan.format === 'ledgerhold/restore-plan/1') return checkNodeRestore(ctx, plan, request);
   return plan.format === 'ledgerhold/failover-plan/1'
     ? checkAndRecordFailover(ctx, plan, request)
     : checkAndRecordNetworkRestore(ctx, plan, request);
+}
+
+/** `restore apply` has recorded the restore of a single node, so this only reads. */
+async function checkNodeRestore(
+  ctx: Context,
+  plan: RestorePlan,
+  request: RestoreCheckRequest,
+): Promise<RestoreCheckResult> {
+  if (plan.partOf !== undefined) {
+    // The node fits only together with the rest of its network's plan.
+    const network = await readAdjacentNetworkPlan(ctx, plan, request.file);
+    if (network !== undefined) return checkAndRecordNetworkRestore(ctx, network, request);
+    throw new UsageError(
+      `${request.file} is part of a network’s plan`,
+      `Give the ${plan.partOf} that was made with it.`,
+    );
+  }
+  const restored = listConfiguredDatabasesWithInvariants(ctx).filter(
+    ({ node, component }) => node === plan.node && plan.components.some((each) => each.component === component),
+  );
+  if (restored.length === 0 || plan.network !== ctx.config.network) {
+    throw new UsageError(
+      `the config has no Canton or Splice database that ${request.file} restores`,
+      'Name the config with this node’s databases. Other ledgers have nothing to check here.',
+    );
+  }
+  const choice = { kind: 'set', set: plan.set } as const;
+  const compared = {
+    parts: restored.map((part) => ({ ...part, choice })),
+    waits: listPostRollbackWaits(restored),
+    toleranceSeconds: request.toleranceSeconds,
+    stoppedBy: ctx.clock.now().getTime(),
+  };
+  // A file that was restored by hand leaves no mark in its database.
+  const applied = { ...plan, components: plan.components.filter(({ target }) => target.kind !== 'file') };
+  return checkOnceOrUntilWaitsEnd(ctx, request.wait, () => compareNetworkPositions(ctx, compared, [applied]));
 }
 
 async function checkAndRecordFailover(

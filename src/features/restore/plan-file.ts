@@ -24,10 +24,11 @@ const AnyPlan = z.discriminatedUnion('format', [RestorePlan, ChainRestorePlan]);
 /** Rejects with `UsageError` or `PlanUnreadable`. */
 export const readPlan = (ctx: BaseContext, file: string): Promise<AnyPlan> => readPlanFile(AnyPlan, ctx, file);
 
-const CheckablePlan = z.discriminatedUnion('format', [NetworkPlan, FailoverPlan]);
+const CheckablePlan = z.discriminatedUnion('format', [NetworkPlan, FailoverPlan, RestorePlan]);
+export type CheckablePlan = z.infer<typeof CheckablePlan>;
 
-/** Reads a plan that `restore check` takes: a network plan or a failover plan. */
-export const readNetworkOrFailoverPlan = (ctx: BaseContext, file: string): Promise<NetworkPlan | FailoverPlan> =>
+/** Reads a plan that `restore check` takes. */
+export const readCheckablePlan = (ctx: BaseContext, file: string): Promise<CheckablePlan> =>
   readPlanFile(CheckablePlan, ctx, file);
 
 async function readPlanFile<T extends z.ZodType>(schema: T, ctx: BaseContext, file: string): Promise<z.infer<T>> {
@@ -65,10 +66,9 @@ function assertNotOtherPlanKind(file: string, value: unknown): void {
       'Run its commands, and then `ledgerhold restore check` with it.',
     );
   }
-  if (AnyPlan.safeParse(value).success) {
+  if (ChainRestorePlan.safeParse(value).success)
     throw new PlanUnreadable(
-      `${file} is the plan for one node`,
-      'Give the network.json that `ledgerhold restore plan --lost` wrote.',
+      `${file} is the plan for a chain`,
+      'Run its commands: a chain has no databases to compare.',
     );
-  }
 }

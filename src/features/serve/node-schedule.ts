@@ -23,19 +23,23 @@ export interface ServedNode {
   readonly readSchedule?: (now: Date) => Promise<CurrentSchedule>;
   /** For a chain: the slot that continues after a run reached its limit, if there is one. */
   readonly findContinuation?: () => Promise<Date | undefined>;
+  /** The nodes that read from this one. Their backups of a round come first. */
+  readonly readers?: readonly string[];
+  /** The slot of an extra backup after that of `due`, if the node has keys or packages that no backup has. */
+  readonly findChangeSlot?: (due: Date) => Promise<Date | undefined>;
   /** For a chain: finds final blocks that a recent run, scheduled or manual, reported as replaced. */
   readonly findReplacement?: (now: Date) => Promise<Replacement | undefined>;
 }
 
-/** The slot to work on: the one that is due, or a later one that continues an unfinished run. */
+/** The slot to work on: the one that is due, or a later one for an unfinished run or a change. */
 export async function chooseDueOrContinuationSlot(
-  { name, findContinuation }: ServedNode,
+  { name, findContinuation, findChangeSlot }: ServedNode,
   dueSlot: Date,
   now: Date,
   log: (line: string) => void,
 ): Promise<Date> {
   try {
-    const next = await findContinuation?.();
+    const next = await (findContinuation?.() ?? findChangeSlot?.(dueSlot));
     return next !== undefined && next > dueSlot && !isInFuture(next, now) ? next : dueSlot;
   } catch (error) {
     log(`${name}: its newest run cannot be read: ${getErrorMessage(error)}`);

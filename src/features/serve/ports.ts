@@ -3,6 +3,7 @@ import { findSecretReferences, readSecret, SecretMissing } from '../../config/se
 import { pause } from '../../local/timers.ts';
 import { restartStoppedNodesOrWarn } from '../backup/halted-nodes.ts';
 import { createAssessor } from '../checks/assess.ts';
+import { changesCheck } from '../checks/changes.ts';
 import { hasLightningReplica } from '../checks/registry.ts';
 import { openOrInitializeMemberRegistry } from '../members/registry.ts';
 import { openSigner } from '../shared/config.ts';
@@ -62,8 +63,10 @@ function createServeAssessor(ctx: Context, nodes: readonly ServedNode[], isOnce:
   const chains = new Map(listChainCompanionNodes(ctx.config).map(({ name, chain }) => [String(name), chain?.name]));
   return async () => {
     const assessment = await assess();
-    const findings = assessment.findings.map((each) => ({
+    const findings = assessment.findings.map(({ alarm, ...each }) => ({
       ...each,
+      // A change is backed up at once, and if that fails, the run raises its own alarm.
+      ...(alarm !== undefined && each.id !== changesCheck.id && { alarm }),
       subject: chains.get(each.subject) ?? each.subject,
     }));
     return { ...assessment, findings };

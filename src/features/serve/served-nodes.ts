@@ -3,6 +3,7 @@ import { runsOnAws } from '../../config/from-aws.ts';
 import type { AnyNode, EthereumNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
 import { findLatestDueSlot, getIntervalSeconds as getChainIntervalSeconds } from '../../core/chain/settings.ts';
+import { listReaderSourcePairs } from '../../core/restore/network-plan.ts';
 import { createSchedule } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
 import { findCatchUpSlotIfFileLimitReached } from '../../vault/chain/newest-history.ts';
@@ -10,9 +11,11 @@ import { findRecentFinalBlockReplacement } from '../../vault/chain/observations.
 import { readStoredOrDefaultSettings } from '../../vault/chain/settings.ts';
 import { getDeploymentIfChainRunsOnAws } from '../backup/chain/on-aws.ts';
 import { assertLocalCaptureSupported } from '../backup/snapshot-sources.ts';
+import { listConfiguredDatabasesWithInvariants, listInvariants } from '../restore/plan/parts.ts';
 import { type LoadedConfig } from '../shared/config.ts';
 import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
 import { UsageError } from '../shared/usage-error.ts';
+import { createChangeSlotFinder } from './change-slot.ts';
 import { logProgress, type ServeContext } from './context.ts';
 import type { CurrentSchedule, ServedNode } from './node-schedule.ts';
 
@@ -43,7 +46,13 @@ export async function listServedNodes(ctx: ServeContext): Promise<ServedNode[]> 
     const prepared = await prepareNodeDatabasesAndOrder(ctx, each);
     assertLocalCaptureSupported(prepared);
     const { name } = prepared.node;
-    nodes.push({ name, schedule: createSchedule(getIntervalSeconds(prepared.node), ctx.config.timeZone) });
+    const readers = listReaders(ctx, local, name);
+    nodes.push({
+      name,
+      schedule: createSchedule(getIntervalSeconds(prepared.node), ctx.config.timeZone),
+      readers,
+      ...(prepared.protocol.laws.length > 0 && { findChangeSlot: createChangeSlotFinder(ctx, prepared.node, readers) }),
+    });
   }
   // Even if all nodes run on AWS, this machine delivers to members whose destination is a folder.
   if (nodes.length > 0 || (onAws.length > 0 && ctx.config.members !== undefined)) return nodes;
@@ -54,6 +63,15 @@ export async function listServedNodes(ctx: ServeContext): Promise<ServedNode[]> 
     );
   }
   throw new UsageError('no node of the config is enabled', 'Take `enabled: false` out of one of them.');
+}
+
+/** Two nodes that both have a sequencer and a member read from each other, so neither can come first. */
+function listReaders(ctx: LoadedConfig, served: readonly AnyNode[], source: string): string[] {
+  const parts = listConfiguredDatabasesWithInvariants(ctx);
+  const pairs = listReaderSourcePairs(parts, listInvariants(parts));
+  const reads = (from: string, to: string) =>
+    pairs.some(([a, b]) => a.startsWith(`${from}/`) && b.startsWith(`${to}/`));
+  return served.map(({ name }) => name).filter((name) => reads(name, source) && !reads(source, name));
 }
 
 /** Whether the deployed schedules run this node. */

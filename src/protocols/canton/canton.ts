@@ -2,11 +2,13 @@ import type { FactQuery } from '../../core/sets/facts.ts';
 import type { Invariant } from '../../core/sets/positions.ts';
 import type { Protocol } from '../protocol.ts';
 import { VOLUME_CONTENTS } from '../volumes.ts';
+import { findHealthProblem } from './health.ts';
 import { cantonOrdering } from './ordering.ts';
 import { NODE_TABLE, SEQUENCER_HEIGHT, SEQUENCER_INSTANCES } from './positions.ts';
 import { createPositionReader } from './read.ts';
 import { LEDGER_RELATION_QUERIES, SEQUENCER_RELATION_QUERIES } from './relations.ts';
 import { appReader, mediatorReader, ordererReader, participantReader, sequencerReader } from './roles.ts';
+import { buildStartSteps } from './start-steps.ts';
 import { describeSynchronizerUpgradeSinceSet, toLogicalSynchronizerId } from './upgrades.ts';
 import { deduplicationWaits } from './waits.ts';
 
@@ -90,6 +92,8 @@ export const canton: Protocol = {
       'local configuration since the capture: synchronizer connections, users, uploaded packages, repairs, party replication',
       'rejections that were not delivered yet; ledger offsets may differ from the old ones',
     ],
+    buildStartSteps,
+    findHealthProblem,
     waits: deduplicationWaits,
     outsideReader: OUTSIDE_READER,
     upgraded: describeSynchronizerUpgradeSinceSet,
@@ -104,8 +108,7 @@ export const canton: Protocol = {
     after: [
       'Never start the old node again: the network does not reliably refuse a second copy of a running node.',
       'Submit commands again only when the synchronizer time is later than the stop plus the ledger-time tolerance.',
-      'Repeat the configuration since the capture: synchronizer connections, users, packages.',
-      'With KMS: register the keys created since the capture (register_kms_signing_key, register_kms_encryption_key).',
+      'Repeat the configuration since the capture: synchronizer connections and users.',
       'Reset applications to the restored offsets, or let them continue by record time for each synchronizer.',
       'Read the body of /health and send a ping: the status stays 200 for some seconds before a forked node crashes.',
     ],

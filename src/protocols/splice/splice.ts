@@ -1,7 +1,9 @@
 import { ABSENT_CONTENT } from '../../core/sets/absent-identities.ts';
 import { canton, createIngestedOffsetInvariant, LEDGER_QUERIES, OUTSIDE_READER } from '../canton/canton.ts';
+import { findHealthProblem } from '../canton/health.ts';
 import { createPositionReader } from '../canton/read.ts';
 import { appReader, ledgerReader } from '../canton/roles.ts';
+import { buildStartSteps } from '../canton/start-steps.ts';
 import { deduplicationWaits } from '../canton/waits.ts';
 import type { Protocol } from '../protocol.ts';
 import { buildComposeEnvironment } from './compose.ts';
@@ -32,6 +34,8 @@ export const splice: Protocol = {
       'If there was a logical synchronizer upgrade since the capture, the old synchronizer must still be running. Otherwise onboard again from the identities, with `ledgerhold splice recover`.',
       ...canton.restore.after,
     ],
+    buildStartSteps,
+    findHealthProblem,
     waits: deduplicationWaits,
     outsideReader: OUTSIDE_READER,
     repairs: {

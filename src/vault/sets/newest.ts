@@ -1,4 +1,5 @@
 import { getSetBytes } from '../../core/sets/chunks.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Document } from '../documents.ts';
 import { getManifestKey, getSignatureKey } from '../layout.ts';
@@ -12,6 +13,16 @@ export async function* readManifestsNewestFirst(vault: Vault, node: string): Asy
     const manifest = await readOrAddFinding([], getManifestKey(node, seq), () => readManifest(vault, node, seq));
     if (manifest !== undefined) yield manifest;
   }
+}
+
+/** The newest readable manifest that passes `accepts`. Verifies no signature. */
+export async function findNewestManifest(
+  vault: Vault,
+  node: string,
+  accepts: (manifest: Manifest) => boolean = () => true,
+): Promise<Manifest | undefined> {
+  for await (const { value } of readManifestsNewestFirst(vault, node)) if (accepts(value)) return value;
+  return undefined;
 }
 
 /** Fields of manifests of sets and of histories. */

@@ -74,6 +74,10 @@ async function expectInServe(site: Site, row: Row): Promise<void> {
   const ports = metrics.observe([], { ...(await prepareServe(ctx)).ports, pause: async () => {} });
   const assessment = await assessAndUpdateAlarms(ports, ctx.signal);
   await pingIfAllIsWell(assessment, ports, ctx.signal);
+  if (row.isMendedByServe === true) {
+    expect(assessment.findings).toContainEqual(expect.objectContaining({ id: row.id }));
+    return expect(ports.alarms.isQuiet()).toBe(true);
+  }
   expectReported(assessment, row, WITHOUT_PROBES);
   const { subject = '' } = assessment.findings.find(({ id }) => id === row.id) ?? {};
   expect(row.alarm === undefined ? ports.alarms.isQuiet() : ports.alarms.isRaised(row.alarm, subject)).toBe(true);

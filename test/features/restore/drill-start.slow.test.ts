@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { expect, test } from '@jest/globals';
 import { startAndWatchNode } from '../../../src/features/restore/drill/start-node.ts';
@@ -57,6 +59,15 @@ test('a node that fails after it was healthy fails the drill, with its last word
   expect(steps).toMatchObject([
     { outcome: 'passed' },
     { outcome: 'failed', text: expect.stringMatching(/^NodeFellIll: .*ahead of the sequencer$/) },
+  ]);
+});
+
+test('a program that is healthy at the address before the start is not taken for the node', async () => {
+  const [port = 0] = await reserveFreePorts(1);
+  await using live = createServer((_, response) => response.end()).listen(port, '127.0.0.1');
+  await once(live, 'listening');
+  expect(await rehearse('setInterval(() => {}, 1000)', `http://127.0.0.1:${port}/`)).toMatchObject([
+    { outcome: 'unknown', text: expect.stringMatching(/^HealthAddressInUse/) },
   ]);
 });
 

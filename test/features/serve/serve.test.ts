@@ -2,6 +2,7 @@ import { afterEach, describe, expect, test } from '@jest/globals';
 import { createSchedule } from '../../../src/core/time/schedule.ts';
 import { createAlarmBoard, type Notification } from '../../../src/features/serve/alarm-board.ts';
 import { hasBackupForDueSlot } from '../../../src/features/serve/due-slot.ts';
+import type { ServedNode } from '../../../src/features/serve/node-schedule.ts';
 import { runSchedulerOnce } from '../../../src/features/serve/scheduler/once.ts';
 import type { ServePorts } from '../../../src/features/serve/scheduler/ports.ts';
 import { runScheduler } from '../../../src/features/serve/scheduler/scheduler.ts';
@@ -74,14 +75,72 @@ afterEach(() => {
   abort.clear();
 });
 
-function start(nodes: ReturnType<typeof node>[], ports: ServePorts) {
+function start(nodes: readonly ServedNode[], ports: ServePorts) {
   const controller = new AbortController();
   abort.add(controller);
   const over = runScheduler(nodes, ports, controller.signal).catch((error: unknown) => error);
   return { over, end: (reason: Error) => controller.abort(reason) };
 }
 
+describe('a round', () => {
+  const network = [{ ...node('sync'), readers: ['a', 'b'] }, node('a'), node('b')];
+
+  /** A server whose backups of `a` and `b` take so many minutes. */
+  function serveSlowly(minutes: Readonly<Record<string, number>>) {
+    const served = server('2026-11-21T04:00Z', {
+      backup: async (name, _slot, signal): Promise<RunResult> => {
+        await served.time.pause((minutes[name] ?? 1) * 60, signal);
+        if (name === 'b') throw new Error('no connection');
+        return sealed(`${name}/1`);
+      },
+    });
+    return { ...served, listStarts: () => served.runs().filter((line) => line.includes('sync')) };
+  }
+
+  test('starts the sequencer when the runs of its members have ended, well or not', async () => {
+    const { time, ports, listStarts } = serveSlowly({ a: 20, b: 0 });
+    start(network, ports);
+    await time.pass('2026-11-21T09:00Z');
+    expect(listStarts()).toEqual(['11-21T04:20 sync 11-21T04:00', '11-21T08:20 sync 11-21T08:00']);
+  });
+
+  test('waits for a stuck member for a quarter of the interval', async () => {
+    const { time, ports, listStarts } = serveSlowly({ a: 600, b: 0 });
+    start(network, ports);
+    await time.pass('2026-11-21T06:00Z');
+    expect(listStarts()).toEqual(['11-21T05:00 sync 11-21T04:00']);
+  });
+
+  test('does not wait for a member that is not due', async () => {
+    const { time, ports, listStarts } = serveSlowly({ a: 20 });
+    start([{ ...node('sync', 2), readers: ['a'] }, node('a')], ports);
+    await time.pass('2026-11-21T07:00Z');
+    expect(listStarts()).toEqual(['11-21T04:20 sync 11-21T04:00', '11-21T06:00 sync 11-21T06:00']);
+  });
+});
+
 describe('serving', () => {
+  test('backs up a change at once, and retries that with the usual delays', async () => {
+    let change: Date | undefined;
+    let attempts = 0;
+    const { time, ports, runs } = server('2026-11-21T04:00Z', {
+      backup: async () => {
+        if (change !== undefined && ++attempts < 3) throw new Error('no connection');
+        change = undefined;
+        return sealed('a/1');
+      },
+    });
+    start([{ ...node('a'), findChangeSlot: async () => change }], ports);
+    await time.pass('2026-11-21T05:00:10Z');
+    change = time.now();
+    await time.pass('2026-11-21T08:01Z');
+    expect(runs()).toEqual([
+      '11-21T04:00 a 11-21T04:00',
+      ...['05:00', '05:01', '05:03'].map((at) => `11-21T${at} a 11-21T05:00`),
+      '11-21T08:00 a 11-21T08:00',
+    ]);
+  });
+
   test('raises the alarm of a running node only if a second check confirms it, and keeps it while that cannot run', async () => {
     const problem = toTestAssessment([{ id: 'replication', subject: 'a', alarm: 'REPLICATION_UNSAFE' }]);
     const fine = toTestAssessment([]);

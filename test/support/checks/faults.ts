@@ -45,6 +45,8 @@ export interface Fault {
   readonly refusal?: RegExp;
   /** The node has no backup yet, so a person is needed without an alarm. */
   readonly isFirstDay?: boolean;
+  /** `serve` takes the backup that mends it, and raises no alarm. */
+  readonly isMendedByServe?: boolean;
   readonly doctorOptions?: readonly string[];
 }
 
@@ -264,6 +266,18 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     },
     message: /bank\/participant.*ahead/,
     alarm: 'CHECK_FAILED',
+  },
+  changes: {
+    cause: async (site, { server }) => {
+      const { bank } = await createCantonDatabases(site, server);
+      await site.setNodes(bank.toNode());
+      await bank.query('CREATE TABLE par_daml_packages (package_id text)');
+      await site.run('backup');
+      await bank.query(`INSERT INTO par_daml_packages VALUES ('${DIGEST}')`);
+    },
+    message: /bank\/1, lacks: packages e3b0c44298fc/,
+    alarm: 'CHECK_FAILED',
+    isMendedByServe: true,
   },
   rds: {
     cause: async (site) => {

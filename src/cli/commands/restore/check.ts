@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { checkPositionsAndRecordOutcome } from '../../../features/restore/check.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '../../../features/restore/plan/check/json.ts';
-import { readNetworkOrFailoverPlan } from '../../../features/restore/plan-file.ts';
+import { readCheckablePlan } from '../../../features/restore/plan-file.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
@@ -23,10 +23,8 @@ const OUTCOMES = {
 export function defineCheck(command: Command, act: HandlerFactory): void {
   command
     .command('check')
-    .description(
-      'after a restore of several nodes, or a failover: compare all positions, and show what must still be waited for',
-    )
-    .argument('<plan>', 'the network.json that `restore plan --lost` wrote, or the file of `restore failover`')
+    .description('after a restore or a failover: compare all positions, and show what must still be waited for')
+    .argument('<plan>', 'the file that `restore plan` or `restore failover` wrote; with --lost, its network.json')
     .option('--wait', 'keep checking until commands can be submitted again')
     .option(...TOLERANCE_OPTION)
     .action(act<CheckFlags>(runRestoreCheck));
@@ -38,7 +36,7 @@ async function runRestoreCheck(
   [file = '']: readonly string[],
 ): Promise<CommandResult> {
   const toleranceSeconds = parseTolerance(tolerance);
-  const plan = await readNetworkOrFailoverPlan(createBaseContext(cli), file);
+  const plan = await readCheckablePlan(createBaseContext(cli), file);
   const result = await checkPositionsAndRecordOutcome(await loadContext(cli, access), {
     plan,
     file,

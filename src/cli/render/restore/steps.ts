@@ -15,7 +15,7 @@ export const formatCommandSectionIfAny = (title: string, steps: readonly Command
         ...steps.flatMap(({ run, why }) =>
           run.startsWith('#')
             ? [`  ${toShellSafeComment(`${run.slice(2)}: ${why}`)}`]
-            : [`  ${toShellSafeComment(why)}`, `  ${run}`],
+            : [`  ${toShellSafeComment(why)}`, ...run.split('\n').map((line) => `  ${line}`)],
         ),
       ];
 
@@ -31,7 +31,7 @@ export const formatForeseenFixCommands = (
     foreseen
       .filter((each) => each.when === phaseRelativeToRestore)
       .map(({ component, what, why, make }) => ({
-        run: make.replaceAll('\n', '\n  '),
+        run: make,
         why: `${component}: ${what}: ${why}`,
       })),
   );

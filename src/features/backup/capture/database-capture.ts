@@ -1,12 +1,11 @@
-import type { CaptureOrder, Clock, Encryption, QueryFacts } from '../../../core/ports.ts';
-import { buildEncryptionNote, buildKeyNotes } from '../../../core/rotation/node-keys.ts';
+import type { CaptureOrder, Clock, Encryption } from '../../../core/ports.ts';
+import { buildEncryptionNote } from '../../../core/rotation/node-keys.ts';
 import type { Artifact, Captured } from '../../../core/sets/receipts.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { formatSourceWithoutCredentials, type PostgresSource } from '../../../io/postgres/connection.ts';
 import { CUSTOM_DUMP, type DumpOptions, dumpDatabase, type OpenedSnapshot } from '../../../io/postgres/dumps/dump.ts';
-import { KEY_QUERIES, readPrivateAndKmsKeyIds } from '../../../protocols/canton/keys.ts';
+import { queryInventoryNotes } from '../../../protocols/canton/inventory.ts';
 import type { Protocol } from '../../../protocols/protocol.ts';
-import { PositionUnclear } from '../../../protocols/tables.ts';
 import { type StoreOptions, storeArtifact } from '../../../vault/artifact.ts';
 import type { CaptureControl, LocalCapture } from './captures.ts';
 import { createValidatingPositionReader } from './positions.ts';
@@ -52,7 +51,7 @@ export interface CapturedDatabase {
 }
 
 /**
- * Dumps a database into the vault, and reads its positions and key names in the same snapshot. Used by self-hosted
+ * Dumps a database into the vault, and reads its positions, keys and packages in the same snapshot. Used by self-hosted
  * backups and by the Fargate task.
  */
 export async function captureDatabase(
@@ -64,7 +63,7 @@ export async function captureDatabase(
   const { clock, env, dumper = PG_DUMP } = ports;
   const pace = bytesPerSecond === undefined ? {} : { bytesPerSecond };
   const readPositions = createValidatingPositionReader(protocol, order, registered);
-  let keys: Readonly<Record<string, string>> = {};
+  let inventory: Readonly<Record<string, string>> = {};
   const captured = await dumper.dump(order.component, source, {
     environment: env,
     clock,
@@ -73,27 +72,13 @@ export async function captureDatabase(
     ...(opened && { opened }),
     readPositions: async (query) => {
       const reading = await readPositions(query);
-      keys = await readKeyNamesAsNotes(query);
+      inventory = await queryInventoryNotes(query);
       return reading;
     },
     store: (dump) =>
       storeCaptureArtifact(ports, order, dump, { name: '.dump', content: dumper.content, ...pace, signal }),
   });
-  return { ...captured, notes: { ...captured.notes, ...keys, ...buildEncryptionNote(ports.encryption) } };
-}
-
-/**
- * Reads the names of a node's keys as receipt notes. Empty if the database has none or they cannot be parsed, which
- * must not fail a backup.
- */
-export async function readKeyNamesAsNotes(query: QueryFacts): Promise<Record<string, string>> {
-  try {
-    const keys = readPrivateAndKmsKeyIds(await query(KEY_QUERIES));
-    return keys === undefined ? {} : buildKeyNotes(keys);
-  } catch (error) {
-    if (error instanceof PositionUnclear) return {};
-    throw error;
-  }
+  return { ...captured, notes: { ...captured.notes, ...inventory, ...buildEncryptionNote(ports.encryption) } };
 }
 
 export interface ArtifactFormat extends Partial<Pick<CaptureControl, 'signal'>> {

@@ -8,7 +8,7 @@ import type { OpenedSnapshot } from '../../../io/postgres/dumps/dump.ts';
 import { type DatabaseServer, withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
 import { openSnapshot } from '../../../io/postgres/sessions/snapshot.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
-import { readKeyNamesAsNotes } from './database-capture.ts';
+import { queryInventoryNotes } from '../../../protocols/canton/inventory.ts';
 
 export interface QuietDatabase {
   readonly component: string;
@@ -89,7 +89,7 @@ export async function snapshotWhileWritersStopped<Captured>(
         const snapshot = await openSnapshot(parseConnection(each.source), options);
         opened.set(each.component, { snapshot, at });
         const { serverVersion } = snapshot;
-        const notes = each.withServer === true ? await readKeyNamesAsNotes(snapshot.queryFacts) : {};
+        const notes = each.withServer === true ? await queryInventoryNotes(snapshot.queryFacts) : {};
         const reading = await each.readPositions(snapshot.queryFacts);
         before.set(each.component, { ...seen, at, serverVersion, notes, reading });
         if (each.withServer !== true) continue;

@@ -134,8 +134,9 @@ async function restoreAndCheckInTemporaryServers(
       assertReadingsMatchCaptureAndInvariants(set.report.set, restored, restoreProtocol, false);
       return { value: undefined, text: 'as recorded at the capture, and within the ledger’s consistency rules' };
     });
-    if (options.start !== undefined)
-      await startAndWatchNode(options.start, mapLoginsByComponent(parts, servers), runStep, options);
+    if (options.start === undefined) return;
+    const start = { ...options.start, findHealthProblem: set.proof.protocol?.restore.findHealthProblem };
+    await startAndWatchNode(start, mapLoginsByComponent(parts, servers), runStep, options);
   } finally {
     for (const server of servers.values()) await server.stop();
   }

@@ -1,9 +1,11 @@
 import { defineError, LedgerholdError } from '../../../core/errors.ts';
+import { escapeAndTruncateLine } from '../../../core/printable.ts';
 import { createGuardedHttp } from '../../../io/http.ts';
 import type { DatabaseLogin } from '../../../io/postgres/servers/isolated.ts';
 import { splitShellWords } from '../../../io/postgres/shell-words.ts';
 import { type ProgramGroup, startProgramGroup } from '../../../io/process/program-group.ts';
 import { pause } from '../../../local/timers.ts';
+import type { Protocol } from '../../../protocols/protocol.ts';
 import type { RunStep, StepOptions } from './steps.ts';
 
 /** How a drill starts the node's software on the restored databases. */
@@ -16,6 +18,10 @@ export interface StartOptions {
   readonly staySeconds: number;
   readonly cwd: string;
   readonly environment: NodeJS.ProcessEnv;
+  /** Reads the body of a 2xx answer. */
+  readonly findHealthProblem?: Protocol['restore']['findHealthProblem'];
+  /** Called when the reason changes why the node is not healthy yet. */
+  readonly onWaiting?: (problem: string) => void;
 }
 
 /** The software never became healthy, which can have many reasons. */
@@ -28,6 +34,12 @@ export const NodeNotStarted = defineError('NodeNotStarted', 'unknown', (why: str
 export const NodeFellIll = defineError('NodeFellIll', 'violation', (why: string, output: string) => [
   `the node was healthy, and then ${why}${formatLastLine(output)}`,
   'Read its log. A node that is ahead of what it reads from fails like this: do not restore this backup before you know why.',
+]);
+
+/** The test would watch another node, such as the live one. */
+export const HealthAddressInUse = defineError('HealthAddressInUse', 'unknown', (url: string) => [
+  `${url} is healthy before the node was started, so another program answers there`,
+  'Give the tested node a port of its own, and name that in --healthy.',
 ]);
 
 const formatLastLine = (output: string): string =>
@@ -53,9 +65,11 @@ export async function startAndWatchNode(
   signal.addEventListener('abort', stopNodeProcessGroup, { once: true });
   try {
     await runStep('start the node', async () => {
+      if (options.healthy !== undefined && (await fetchHealthProblem(options, signal)) === undefined)
+        throw new HealthAddressInUse(options.healthy);
       const began = elapsed();
       group = startProgramGroup(splitShellWords(options.command), options.cwd, environment);
-      await waitUntilHealthy(group, options, signal);
+      await waitUntilHealthy(group, options, elapsed, signal);
       return { value: undefined, text: `healthy after ${formatDuration(elapsed() - began)}` };
     });
     if (options.healthy === undefined) return;
@@ -79,19 +93,31 @@ function toLoginEnvironmentVariables(logins: ReadonlyMap<string, DatabaseLogin>)
   return variables;
 }
 
-async function waitUntilHealthy(group: ProgramGroup, { healthy }: StartOptions, signal: AbortSignal): Promise<void> {
-  for (let waited = 0; waited < START_TIMEOUT_SECONDS; waited += POLL_SECONDS) {
+async function waitUntilHealthy(
+  group: ProgramGroup,
+  options: StartOptions,
+  elapsed: StepOptions['elapsed'],
+  signal: AbortSignal,
+): Promise<void> {
+  let problem: string | undefined;
+  const giveUp = (why: string) =>
+    new NodeNotStarted(problem === undefined ? why : `${why}, and ${problem}`, group.getOutputTail());
+  for (const deadline = elapsed() + START_TIMEOUT_SECONDS * 1000; elapsed() < deadline; ) {
     const ended = await waitOneIntervalForExit(group, signal);
-    if (ended === 0 && healthy === undefined) return;
-    if (ended !== undefined) throw new NodeNotStarted(`the command ended with ${ended}`, group.getOutputTail());
-    if (healthy !== undefined && (await fetchHealthProblem(healthy, signal)) === undefined) return;
+    if (ended === 0 && options.healthy === undefined) return;
+    if (ended !== undefined) throw giveUp(`the command ended with ${ended}`);
+    if (options.healthy === undefined) continue;
+    const found = await fetchHealthProblem(options, signal);
+    if (found === undefined) return;
+    if (found !== problem) options.onWaiting?.(found);
+    problem = found;
   }
-  throw new NodeNotStarted(`not within ${START_TIMEOUT_SECONDS / 60} minutes`, group.getOutputTail());
+  throw giveUp(`not within ${START_TIMEOUT_SECONDS / 60} minutes`);
 }
 
 async function assertStaysHealthy(
   group: ProgramGroup,
-  { healthy = '', staySeconds }: StartOptions,
+  options: StartOptions,
   elapsed: StepOptions['elapsed'],
   signal: AbortSignal,
 ): Promise<void> {
@@ -100,9 +126,9 @@ async function assertStaysHealthy(
     const ended = await waitOneIntervalForExit(group, signal);
     const after = formatDuration(elapsed() - began);
     if (ended !== undefined) throw new NodeFellIll(`ended with ${ended} after ${after}`, group.getOutputTail());
-    const problem = await fetchHealthProblem(healthy, signal);
+    const problem = await fetchHealthProblem(options, signal);
     if (problem !== undefined) throw new NodeFellIll(`was not after ${after}: ${problem}`, group.getOutputTail());
-    if (elapsed() - began >= staySeconds * 1000) return;
+    if (elapsed() - began >= options.staySeconds * 1000) return;
   }
 }
 
@@ -123,10 +149,15 @@ async function waitOneIntervalForExit(
 }
 
 /** Why the node is not healthy; undefined if it is. */
-async function fetchHealthProblem(url: string, signal: AbortSignal): Promise<string | undefined> {
+async function fetchHealthProblem(
+  { healthy: url = '', findHealthProblem }: StartOptions,
+  signal: AbortSignal,
+): Promise<string | undefined> {
   try {
     const http = createGuardedHttp({ origins: [new URL(url).origin] }, { totalMs: RESPONSE_TIMEOUT_MS });
-    const { status } = await http(url, { signal });
+    const { status, body } = await http(url, { signal });
+    const problem = findHealthProblem?.(body.toString());
+    if (problem !== undefined) return `${url} says "${escapeAndTruncateLine(problem)}"`;
     return status >= 200 && status < 300 ? undefined : `${url} answers with ${status}`;
   } catch (error) {
     signal.throwIfAborted();

@@ -43,5 +43,6 @@ export function resolveStartOptions(
     staySeconds: seconds.data,
     cwd: ctx.resolvePath('.'),
     environment: ctx.childEnv,
+    onWaiting: (problem) => ctx.report({ type: 'progress', message: `not healthy yet: ${problem}` }),
   };
 }

@@ -4,7 +4,7 @@ import { buildStopAndStartCommands, type Deployment } from '../../../core/restor
 import type { Command, DeploymentSteps } from '../../../core/restore/plan.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
-import type { Protocol } from '../../../protocols/protocol.ts';
+import type { Protocol, RestoredPart } from '../../../protocols/protocol.ts';
 import type { Context } from '../../shared/context.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { findLedgerholdSystemdUnit, readComposeVariablesAndImageTag } from '../apply/query-deployment.ts';
@@ -16,9 +16,11 @@ import { prepareNodeWithNewestSetFallback } from './parts.ts';
 export async function buildStopAndStartSteps(
   ctx: Context | undefined,
   prepared: PreparedNode | undefined,
-  { restore: { composeEnvironment, steps } }: Protocol,
+  { restore: { composeEnvironment, steps, buildStartSteps } }: Protocol,
+  restored: readonly RestoredPart[],
 ): Promise<DeploymentSteps> {
-  if (ctx === undefined || prepared === undefined) return buildStopAndStartCommands(undefined, { steps });
+  const aroundStart = buildStartSteps?.(restored);
+  if (ctx === undefined || prepared === undefined) return buildStopAndStartCommands(undefined, { steps, aroundStart });
   const { node, components, databases } = prepared;
   const isScheduledOnAws = runsOnAws(ctx.config, node) || (ctx.config.aws !== undefined && node.fargate !== undefined);
   const backups = isScheduledOnAws ? ('aws' as const) : await findLedgerholdSystemdUnit(ctx.childEnv);
@@ -27,7 +29,7 @@ export async function buildStopAndStartSteps(
       ? { compose: { ...node.deployment.compose, dir: ctx.path(node.deployment.compose.dir) } }
       : node.deployment;
   if (deployment === undefined || !('compose' in deployment) || composeEnvironment === undefined) {
-    return buildStopAndStartCommands(deployment, { backups, steps });
+    return buildStopAndStartCommands(deployment, { backups, steps, aroundStart });
   }
   const byRole = components.flatMap(({ component, role }) => {
     const source = databases.get(component);
@@ -36,6 +38,7 @@ export async function buildStopAndStartSteps(
   const compose = await readComposeVariablesAndImageTag(deployment.compose.dir, ctx.childEnv);
   return buildStopAndStartCommands(deployment, {
     backups,
+    aroundStart,
     environment: composeEnvironment({ ...compose, databases: new Map(byRole) }),
   });
 }
@@ -48,13 +51,22 @@ export interface NodeSteps {
 /** Builds the stop and start steps of a node that has no restore plan of its own. The node may be stopped. */
 export async function prepareNodeStopAndStartSteps(ctx: Context, vault: Vault, config: SetNode): Promise<NodeSteps> {
   const node = await prepareNodeWithNewestSetFallback(ctx, config, vault);
-  return { node: config.name, deployment: await buildStopAndStartSteps(ctx, node, node.protocol) };
+  return { node: config.name, deployment: await buildStopAndStartSteps(ctx, node, node.protocol, node.components) };
 }
 
-/** Merges the steps of all nodes. Each step appears once, with the names of the nodes that need it. */
+/** Merges the steps of all nodes. Each appears once, with the names of its nodes, and each node's order is kept. */
 export function mergeNodeSteps(nodes: readonly NodeSteps[], phase: 'stop' | 'start'): Command[] {
   const steps = nodes.flatMap(({ node, deployment }) => deployment[phase].map((step) => ({ node, step })));
-  return [...Map.groupBy(steps, ({ step }) => step.run).values()].flatMap((same) => {
+  const order: string[] = [];
+  for (const { deployment } of nodes) {
+    let next = order.length;
+    for (const { run } of deployment[phase].toReversed()) {
+      if (!order.includes(run)) order.splice(next, 0, run);
+      next = order.indexOf(run);
+    }
+  }
+  return order.flatMap((command) => {
+    const same = steps.filter(({ step }) => step.run === command);
     const [first] = same;
     const names = [...new Set(same.map(({ node }) => node))].join(', ');
     if (first === undefined) return [];

@@ -12,11 +12,8 @@ const MAX_PAUSE_SECONDS = 30;
 /** Seconds before retrying a slot that another process is working on. */
 const RECHECK_SECONDS = 60;
 
-export const createQueueForNodes = (nodes: readonly ServedNode[], { pause }: ServePorts): RunQueue =>
-  createRunQueue(
-    nodes.map(({ schedule }) => schedule.everySeconds),
-    pause,
-  );
+export const createQueueForNodes = (nodes: readonly ServedNode[], { clock, pause }: ServePorts): RunQueue =>
+  createRunQueue(nodes, clock, pause);
 
 /** Works on one node, slot after slot. Retries a slot until its work is done or the next slot is due. */
 export async function runNodeLoop(
@@ -29,7 +26,7 @@ export async function runNodeLoop(
   let failures = 0;
   let current = '';
   for (;;) {
-    const done = await queue.run(() => runNewestDueSlot(node, ports, signal));
+    const done = await queue.runAfterReaders(node, signal, () => runNewestDueSlot(node, ports, signal));
     if (done === undefined) {
       await ports.pause(RECHECK_SECONDS, signal);
       continue;
@@ -84,6 +81,8 @@ async function sleepWhileSlotIsDue(
     await pause(seconds, signal);
     // After a step back within the slot, its backup is dated in the future, and another one is needed.
     if (isInFuture(now, clock.now())) return;
+    // A failed run keeps its delay.
+    if (maxSeconds === Infinity && (await node.findChangeSlot?.(due)) !== undefined) return;
     remaining -= seconds;
   }
 }

@@ -27,7 +27,11 @@ export async function runSchedulerOnce(
   const queue = createQueueForNodes(nodes, ports);
   const slots: ServedSlot[] = [];
   const runs = nodes.map((node) =>
-    queue.run(async () => void slots.push(...(await runDueSlotAndContinuations(node, ports, signal)))),
+    queue.runAfterReaders(
+      node,
+      signal,
+      async () => void slots.push(...(await runDueSlotAndContinuations(node, ports, signal))),
+    ),
   );
   const copyAndDeliver = async () => {
     const sealed = slots.filter(({ end }) => getSlotRun(end) !== undefined);

@@ -79,13 +79,14 @@ describe('restore plan --at', () => {
     await expect(readFile(join(network.folder, 'refused'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  test('apply and check say which file they take if they get that of the other', async () => {
+  test('apply refuses a network’s plan, and check finds it beside a node’s', async () => {
     const { json } = await plan(['--lost', 'bank', '--at', 'latest', '--out', 'other']);
     const [{ file } = { file: '' }] = NetworkPlan.parse(json['plan']).restores;
     const applied = await network.cli(['restore', 'apply', 'other/network.json', '--fenced']);
     expect(applied).toMatchObject({ exit: 2, stderr: expect.stringContaining('Run the commands of the runbook.md') });
-    const checked = await network.cli(['restore', 'check', `other/${file}`]);
-    expect(checked).toMatchObject({ exit: 2, stderr: expect.stringContaining('Give the network.json') });
+    const check = async (name: string) => (await network.cli(['restore', 'check', `other/${name}`])).stdout;
+    expect(await check(file)).toBe(await check('network.json'));
+    expect(await check(file)).toMatch(/^Not everything could be compared/);
   });
 
   test('restore check does not call a network good whose databases the config does not name', async () => {

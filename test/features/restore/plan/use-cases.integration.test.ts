@@ -11,7 +11,7 @@ import { RestoreCheckJson, toRestoreCheckJson } from '../../../../src/features/r
 import { RestorePlanJson, toRestorePlanJson } from '../../../../src/features/restore/plan/json.ts';
 import type { RestorePlanRequest } from '../../../../src/features/restore/plan/request.ts';
 import { planRestore } from '../../../../src/features/restore/plan.ts';
-import { readNetworkOrFailoverPlan } from '../../../../src/features/restore/plan-file.ts';
+import { readCheckablePlan } from '../../../../src/features/restore/plan-file.ts';
 import type { VaultContext } from '../../../../src/features/shared/context.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
@@ -121,7 +121,7 @@ describe('checkRestore', () => {
     await plan(ctx, { lost: ['bank'], out: 'plans' });
     const file = 'plans/network.json';
     const result = await checkPositionsAndRecordOutcome(ctx, {
-      plan: await readNetworkOrFailoverPlan(ctx, file),
+      plan: await readCheckablePlan(ctx, file),
       file,
     });
     expect(result).toMatchObject({

@@ -44,7 +44,10 @@ export const isWaitPending = ({ progress }: NetworkComparison['waits'][number]):
   progress.length === 0 || progress.some(({ isOver }) => !isOver);
 
 /** The fields of a network plan that the comparison needs. */
-interface ComparedPlan extends Pick<NetworkPlan, 'parts' | 'waits' | 'outside'> {
+interface ComparedPlan extends Pick<NetworkPlan, 'waits' | 'outside'> {
+  readonly parts: readonly Pick<NetworkPlan['parts'][number], 'node' | 'component' | 'role' | 'choice'>[];
+  /** A time after the old node's stop, for databases that were restored by hand. Milliseconds since 1970. */
+  readonly stoppedBy?: number;
   /** Default: the protocol's tolerance. */
   readonly toleranceSeconds?: number | undefined;
 }
@@ -184,6 +187,7 @@ async function readPartPositionAndWaits(
     const reading = await withDatabaseSnapshot(source, environment, (query) =>
       readCurrentPosition(configured, prepared, query),
     );
+    const stoppedBy = restore === undefined ? (since ?? plan.stoppedBy) : since;
     return {
       part: toCurrentPart(configured, reading, ctx.clock.now()),
       since,
@@ -192,7 +196,10 @@ async function readPartPositionAndWaits(
         ...(server?.why === undefined ? [] : [`${id} ${server.why}`]),
         ...(reading.status === 'unknown' ? [`${id}: ${reading.reason}`] : []),
       ],
-      waits: since === undefined ? [] : await queryWaitProgress(plan, configured, { source, environment, since }),
+      waits:
+        stoppedBy === undefined
+          ? []
+          : await queryWaitProgress(plan, configured, { source, environment, since: stoppedBy }),
     };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;

@@ -10,7 +10,7 @@ import { buildBackupGuardFromRestoreLog, readRestoreLog } from '../../../../vaul
 import type { BaseContext, Context } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
-import { PlanUnreadable, readNetworkOrFailoverPlan } from '../../plan-file.ts';
+import { PlanUnreadable, readCheckablePlan } from '../../plan-file.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants } from '../parts.ts';
 import { appendSignedBackupGuardEntry, type GuardContext, warnOnFailure } from './entries.ts';
 
@@ -129,13 +129,13 @@ async function countPartsRestoredByPlan(vault: Vault, plan: NetworkPlan): Promis
 }
 
 /** Reads the network plan next to a node's plan. Undefined if the node's plan was copied without it. */
-async function readAdjacentNetworkPlan(
+export async function readAdjacentNetworkPlan(
   ctx: BaseContext,
   plan: RestorePlan,
   nodePlanFile: string,
 ): Promise<NetworkPlan | undefined> {
   try {
-    const found = await readNetworkOrFailoverPlan(ctx, join(dirname(nodePlanFile), plan.partOf ?? ''));
+    const found = await readCheckablePlan(ctx, join(dirname(nodePlanFile), plan.partOf ?? ''));
     const isOwn = found.format === 'ledgerhold/network-restore-plan/1' && found.createdAt === plan.createdAt;
     return isOwn ? found : undefined;
   } catch (error) {

@@ -1,6 +1,7 @@
 import { getAgeLimitDeadline } from '../../../../core/restore/choose-set.ts';
 import { listPlannedChoices } from '../../../../core/restore/fitting-sets.ts';
 import { findEarliestRestorePoint, toPointInTimePlan } from '../../../../core/restore/points.ts';
+import { quoteShellPath } from '../../../../core/shell-quote.ts';
 import { sha256 } from '../../../../io/digest.ts';
 import { resolveChainManifestSelector } from '../../../../vault/chain/chain-set.ts';
 import { findNewestPassedDrill } from '../../../../vault/sets/drills.ts';
@@ -100,8 +101,15 @@ async function buildAndWriteNodePlan(
   plan.after.unshift(
     ...(await reportSetWarnings(ctx, { ...plan, sealedAt: at ?? plan.sealedAt }, configured, vault, identity)),
   );
-  await writePlan(ctx.resolvePath(file), plan);
   const { restore: policy } = getProtocolLookupAndAwsLocation(configured, plan.node).lookupProtocol(plan.protocol);
+  if (
+    sameNetwork !== undefined &&
+    policy.waits?.some(({ role }) => plan.components.some((each) => each.role === role))
+  ) {
+    const wait = ctx.formatCommand(['restore', 'check', quoteShellPath(file), '--wait']);
+    plan.after.push(`\`${wait}\` exits when commands can be submitted again.`);
+  }
+  await writePlan(ctx.resolvePath(file), plan);
   return {
     plan,
     names,

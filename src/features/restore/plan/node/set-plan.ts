@@ -30,6 +30,7 @@ import { buildStopAndStartSteps } from '../deployment-steps.ts';
 import { prepareNodeWithCapturedNameFallback } from '../prepare-stopped.ts';
 import { resolveSourcesWithSuperuserLogin } from '../sources.ts';
 import { addVolumeReplacementSteps } from '../volumes/steps.ts';
+import { findChangesSinceBackup } from './changes.ts';
 import { findCrossRegionSnapshotCopies, type RegionCopies } from './other-region.ts';
 
 /** The parts of a request that affect the plan for a chosen set. */
@@ -81,6 +82,11 @@ export async function buildSetPlan(
       isEncrypted,
       identity: request.identity,
     });
+  const { only, fitting } = request;
+  const restored = (await findChangesSinceBackup(ctx, vault, set.manifest.value, found?.node)).filter(
+    ({ component }) => fitting?.includes(component) ?? component === (only ?? component),
+  );
+  for (const { warning } of restored) if (warning !== undefined) ctx.report({ type: 'warning', message: warning });
   const input: PlanInput = {
     id: randomUUID(),
     createdAt: toInstant(now),
@@ -93,11 +99,12 @@ export async function buildSetPlan(
     ),
     notes: mergeNotes(
       listIdentityNotes(set),
+      Object.fromEntries(restored.flatMap(({ component, warning }) => (warning ? [[component, [warning]]] : []))),
       found === undefined ? {} : listUnconfirmedDatabaseNameNotes(found),
       copies?.notes ?? {},
     ),
     accepted,
-    deployment: await buildStopAndStartSteps(configured, found?.node, getProtocol(protocol)),
+    deployment: await buildStopAndStartSteps(configured, found?.node, getProtocol(protocol), restored),
     protocol: getProtocol(protocol),
   };
   const formatVolumeClaimExtractCommand = (component: string, file: string) => {

@@ -1,4 +1,3 @@
-import { isChainNode } from '../../../../config/order.ts';
 import { createProtocolLookupWithNodeAgeLimit, getRestoreAgeLimit } from '../../../../config/restore-policy.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { classifySetAge, getAgeWarning } from '../../../../core/restore/set-age.ts';
@@ -9,10 +8,9 @@ import type { BaseContext, Context } from '../../../shared/context.ts';
 import { describeUpgradeSinceSet } from '../../../shared/network-upgrade.ts';
 import { describeUsersAddedSinceSet } from '../users/added-users.ts';
 import { reportLedgerWarnings } from './ledger-warnings.ts';
-import { describeMissingKeys } from './missing-keys.ts';
 
 /**
- * Reports and returns the warnings about a planned set: its age, network upgrades, and missing keys. The result ends
+ * Reports and returns the warnings about a planned set: its age and network upgrades. The result ends
  * with the users added to a participant since; `identity` decrypts the captured user lists.
  */
 export async function reportSetWarnings(
@@ -32,10 +30,7 @@ export async function reportSetWarnings(
   const isAccepted = accepted.some(({ hazard }) => hazard === 'old');
   const old = isAccepted ? undefined : getAgeWarning(classifySetAge(sealedAt, clock.now(), getRestoreAgeLimit(node)));
   const upgraded = manifest && (await describeUpgradeSinceSet(node, manifest.value, signal));
-  const warnings = [
-    ...[old, upgraded].flatMap((each) => (each === undefined ? [] : [`${set}: ${each}`])),
-    ...(isChainNode(node) ? [] : await describeMissingKeys(configured, plan, node, vault)),
-  ];
+  const warnings = [old, upgraded].flatMap((each) => (each === undefined ? [] : [`${set}: ${each}`]));
   for (const message of warnings) ctx.report({ type: 'warning', message });
   return [...ledgerWarnings, ...warnings, ...(await describeUsersAddedSinceSet(configured, plan, vault, identity))];
 }

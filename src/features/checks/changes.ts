@@ -1,0 +1,40 @@
+import { type CheckFinding, toOkFinding, toSkippedFinding, toWarnFinding } from '../../core/checks/results.ts';
+import { formatSetId } from '../../core/names.ts';
+import {
+  describeChanges,
+  describeForgottenKeyChanges,
+  findChanges,
+  getBackupInventory,
+} from '../../core/rotation/inventory.ts';
+import { queryLiveInventories } from '../restore/plan/inventories.ts';
+import type { PreparedNode } from '../shared/nodes.ts';
+import type { Check, CheckContext } from './check.ts';
+
+/** Compares the keys and packages of a running Canton node with its newest backup. No synchronizer has a copy of them. */
+export const changesCheck: Check = {
+  id: 'changes',
+  title: 'keys and packages',
+  run: async (ctx) => (await Promise.all(ctx.nodes.map((node) => checkNode(ctx, node)))).flat(),
+};
+
+async function checkNode(ctx: CheckContext, { node, databases }: PreparedNode): Promise<CheckFinding[]> {
+  const { last, running } = await ctx.reads.readNodeStatus(node.name);
+  if (last === undefined) return [];
+  const backup = formatSetId(node.name, last.value.seq);
+  const { inventories, unread } = await queryLiveInventories(ctx, last.value, databases);
+  return [...inventories].flatMap(([component, live]): CheckFinding[] => {
+    const id = `${node.name}/${component}`;
+    const why = unread.get(component);
+    if (why !== undefined) return [toSkippedFinding(`${id} is not compared: ${why}`, 'Run `ledgerhold doctor`.')];
+    const forgotten = describeForgottenKeyChanges(id, live);
+    const warnings = forgotten === undefined ? [] : [toWarnFinding(forgotten.what, forgotten.remedy)];
+    const changes = describeChanges(findChanges(getBackupInventory(last.value.facts, component), live));
+    if (changes.length === 0) return [toOkFinding(`${backup} has those of ${component}`), ...warnings];
+    const text = `${id} has what its newest backup, ${backup}, lacks: ${changes.join(', ')}`;
+    const remedy =
+      running.length > 0
+        ? 'Wait for the backup that is running. Announce no new key before it has finished.'
+        : `Run \`ledgerhold backup --node ${node.name}\` now. Announce no new key before it has finished.`;
+    return [{ level: running.length > 0 ? 'warn' : 'fail', text, remedy }, ...warnings];
+  });
+}

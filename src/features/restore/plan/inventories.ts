@@ -1,0 +1,32 @@
+import { getBackupInventory, type Inventory, isKnown } from '../../../core/rotation/inventory.ts';
+import type { Manifest } from '../../../core/sets/manifest.ts';
+import type { PostgresSource } from '../../../io/postgres/connection.ts';
+import { queryInventory } from '../../../protocols/canton/inventory.ts';
+import { mapConcurrent } from '../../../vault/concurrency.ts';
+import { queryWithFallback } from '../../backup/in-progress.ts';
+import type { BaseContext } from '../../shared/context.ts';
+import { withDatabaseSnapshot } from './parts.ts';
+
+export interface LiveInventories {
+  /** By component. */
+  readonly inventories: ReadonlyMap<string, Inventory>;
+  /** By component: why its database did not answer. */
+  readonly unread: ReadonlyMap<string, string>;
+}
+
+/** Reads the inventories of those databases that can be compared with `backup`. */
+export async function queryLiveInventories(
+  { childEnv }: Pick<BaseContext, 'childEnv'>,
+  backup: Pick<Manifest, 'facts'>,
+  databases: ReadonlyMap<string, PostgresSource>,
+): Promise<LiveInventories> {
+  const comparable = [...databases].filter(([component]) => isKnown(getBackupInventory(backup.facts, component)));
+  const answers = await mapConcurrent(comparable, async ([component, source]) => {
+    const query = () => withDatabaseSnapshot(source, childEnv, queryInventory);
+    return { component, ...(await queryWithFallback<Inventory>(query, {})) };
+  });
+  return {
+    inventories: new Map(answers.map(({ component, answer }) => [component, answer])),
+    unread: new Map(answers.flatMap(({ component, unasked }) => (unasked === undefined ? [] : [[component, unasked]]))),
+  };
+}

@@ -1,0 +1,73 @@
+import type { SetNode } from '../../config/nodes.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import {
+  describeChanges,
+  findChanges,
+  getBackupInventory,
+  type Inventory,
+  isKnown,
+} from '../../core/rotation/inventory.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
+import { withTimeLimit } from '../../io/async/time-limit.ts';
+import { findNewestManifest } from '../../vault/sets/newest.ts';
+import { queryLiveInventories } from '../restore/plan/inventories.ts';
+import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
+import { logProgress, type ServeContext } from './context.ts';
+
+const TIMEOUT_SECONDS = 20;
+
+/**
+ * Creates `ServedNode.findChangeSlot`. A sequencer also follows the changes of its `readers`, because a member's backup
+ * fits only with a later one of its sequencer.
+ */
+export function createChangeSlotFinder(ctx: ServeContext, node: SetNode, readers: readonly string[]) {
+  /** Retries use the same slot, so that they count as attempts of one run. */
+  let pending: { readonly after: number; readonly slot: Date } | undefined;
+  const findSlot = async (due: Date) => {
+    const newest = await findNewestManifest(ctx.vault, node.name);
+    // The due backup will have the changes.
+    if (newest === undefined || Date.parse(newest.sealedAt) < due.getTime()) return undefined;
+    const changes = [...(await listOwnChanges(ctx, node, newest)), ...(await listReaderChanges(ctx, readers, newest))];
+    if (changes.length === 0) return undefined;
+    if (pending?.after !== newest.seq || pending.slot <= due) {
+      const earliest = Math.max(due.getTime(), Date.parse(newest.slot)) + 1000;
+      pending = { after: newest.seq, slot: new Date(Math.max(earliest, ctx.clock.now().getTime())) };
+      logProgress(ctx, `${node.name}: an extra backup is due, for ${changes.join(', ')}`);
+    }
+    return pending.slot;
+  };
+  return (due: Date): Promise<Date | undefined> =>
+    withTimeLimit(TIMEOUT_SECONDS, ctx.signal, () => findSlot(due)).catch((error: unknown) => {
+      // The checks and the next run report a node or vault that does not answer.
+      if (error instanceof LedgerholdError) return undefined;
+      throw error;
+    });
+}
+
+async function listOwnChanges(ctx: ServeContext, node: SetNode, newest: Manifest): Promise<string[]> {
+  if (![...mapInventories(newest).values()].some(isKnown)) return [];
+  const { databases } = await prepareNodeDatabasesAndOrder(ctx, node);
+  return listChanges(newest, (await queryLiveInventories(ctx, newest, databases)).inventories);
+}
+
+/** What the readers' backups have gained since the newest one of their source. */
+async function listReaderChanges({ vault }: ServeContext, readers: readonly string[], source: Manifest) {
+  const changes: string[] = [];
+  for (const reader of readers) {
+    const newest = await findNewestManifest(vault, reader);
+    if (newest === undefined || newest.sealedAt <= source.sealedAt) continue;
+    const fitting = await findNewestManifest(vault, reader, ({ sealedAt }) => sealedAt <= source.sealedAt);
+    if (fitting !== undefined) changes.push(...listChanges(fitting, mapInventories(newest)));
+  }
+  return changes;
+}
+
+const mapInventories = ({ components, facts }: Manifest) =>
+  new Map(components.map(({ component }) => [component, getBackupInventory(facts, component)]));
+
+const listChanges = ({ node, facts }: Manifest, later: ReadonlyMap<string, Inventory>): string[] =>
+  [...later].flatMap(([component, inventory]) =>
+    describeChanges(findChanges(getBackupInventory(facts, component), inventory)).map(
+      (change) => `${change} of ${node}/${component}`,
+    ),
+  );

@@ -1,0 +1,96 @@
+import type { QueryFacts } from '../../core/ports.ts';
+import { buildInventoryNotes, type Inventory } from '../../core/rotation/inventory.ts';
+import { buildKeyNotes, type NodeKeys } from '../../core/rotation/node-keys.ts';
+import type { FactQuery, Facts } from '../../core/sets/facts.ts';
+import { PositionUnclear, requireInteger, requireSingleRow, requireTableRows, requireText } from '../tables.ts';
+import { KEY_QUERIES, readPrivateAndKmsKeyIds } from './keys.ts';
+import { NODE_TABLE } from './positions.ts';
+
+const PACKAGES = 'par_daml_packages';
+const DARS = 'par_dars';
+const STRINGS = 'common_static_strings';
+const TOPOLOGY = 'common_topology_transactions';
+
+/** The `source` of the strings that name topology stores, and the name of the store with the node's own changes. */
+const TOPOLOGY_STORE = '3';
+const OWN_STORE = 'Authorized';
+/** The `transaction_type` of an `OwnerToKeyMapping`. */
+const OWNER_TO_KEY = '4';
+/** As many digits as Canton's console and log show of an id. */
+const PACKAGE_ID_LENGTH = 12;
+
+const QUERIES: readonly FactQuery[] = [
+  ...KEY_QUERIES,
+  { table: PACKAGES, columns: ['package_id'] },
+  { table: DARS, columns: ['main_package_id', 'name', 'version'] },
+  { table: NODE_TABLE, columns: ['identifier', 'namespace'] },
+  { table: STRINGS, columns: ['id', 'string'], where: { source: [TOPOLOGY_STORE] } },
+];
+
+/** Reads a database's inventory. A part whose tables are missing or unclear is left out, and never fails a backup. */
+export async function queryInventory(query: QueryFacts): Promise<Inventory & Partial<Pick<NodeKeys, 'kmsKeys'>>> {
+  const facts = await query(QUERIES);
+  return {
+    ...(await unlessUnclear(() => readPrivateAndKmsKeyIds(facts))),
+    packages: await unlessUnclear(() => readPackages(facts)),
+    ...(await unlessUnclear(() => queryKeySerials(facts, query))),
+  };
+}
+
+export async function queryInventoryNotes(query: QueryFacts): Promise<Record<string, string>> {
+  const { keys = [], kmsKeys = [], ...inventory } = await queryInventory(query);
+  return { ...buildKeyNotes({ keys, kmsKeys }), ...buildInventoryNotes(inventory) };
+}
+
+async function unlessUnclear<T>(read: () => T | Promise<T>): Promise<T | undefined> {
+  try {
+    return await read();
+  } catch (error) {
+    if (error instanceof PositionUnclear) return undefined;
+    throw error;
+  }
+}
+
+/** Either table is enough: a participant may have more packages than a query returns. */
+async function readPackages(facts: Facts): Promise<string[] | undefined> {
+  const [packages, dars] = await Promise.all(
+    [PACKAGES, DARS].map((table) => unlessUnclear(() => requireTableRows(facts, table))),
+  );
+  if (packages === undefined && dars === undefined) return undefined;
+  const names = new Map([
+    ...(packages ?? []).map((row) => [requireText(row, PACKAGES, 'package_id'), ''] as const),
+    ...(dars ?? []).map(
+      (row) => [requireText(row, DARS, 'main_package_id'), `=${row['name']}-${row['version']}`] as const,
+    ),
+  ]);
+  return [...names].map(([id, name]) => `${id.slice(0, PACKAGE_ID_LENGTH)}${name.replaceAll(/\s/g, '_')}`).sort();
+}
+
+async function queryKeySerials(facts: Facts, query: QueryFacts): Promise<Inventory> {
+  const node = requireSingleRow(facts, NODE_TABLE);
+  const stores = new Map(
+    requireTableRows(facts, STRINGS).map((row) => [requireInteger(row, STRINGS, 'id'), row['string']]),
+  );
+  if (stores.size === 0) return {};
+  // These are the leading columns of an index. The table has every party of the network.
+  const where = {
+    store_id: [...stores.keys()],
+    transaction_type: [OWNER_TO_KEY],
+    namespace: [requireText(node, NODE_TABLE, 'namespace')],
+    identifier: [requireText(node, NODE_TABLE, 'identifier')],
+    is_proposal: ['f'],
+  };
+  const found = await query([
+    { table: TOPOLOGY, columns: ['store_id', 'rejection_reason'], max: 'serial_counter', where },
+  ]);
+  const accepted = requireTableRows(found, TOPOLOGY).filter((row) => row['rejection_reason'] === null);
+  const findSerial = (matches: (store: string) => boolean) => {
+    const rows = accepted.filter((row) => matches(stores.get(requireInteger(row, TOPOLOGY, 'store_id')) ?? ''));
+    return rows.length === 0 ? undefined : Math.max(...rows.map((row) => Number(row['serial_counter'])));
+  };
+  return {
+    keySerial: findSerial((store) => store === OWN_STORE),
+    // The store of a synchronizer is named after its id.
+    confirmedKeySerial: findSerial((store) => store.includes('::')),
+  };
+}

@@ -1,0 +1,45 @@
+import { expect, test } from '@jest/globals';
+import {
+  buildInventoryNotes,
+  describeChanges,
+  describeForgottenKeyChanges,
+  findChanges,
+  getBackupInventory,
+  type Inventory,
+} from '../../../src/core/rotation/inventory.ts';
+
+const store = (inventory: Inventory) =>
+  getBackupInventory(
+    Object.fromEntries(Object.entries(buildInventoryNotes(inventory)).map(([name, text]) => [`bank.${name}`, text])),
+    'bank',
+  );
+
+test('what any later inventory has gained is named once', () => {
+  const saved = { keys: ['a'], packages: ['p'], keySerial: 1 };
+  const newer = { keys: ['a', 'b'], packages: ['p', 'q=bonds-1.0', 'r'], keySerial: 3 };
+  expect(describeChanges(findChanges(saved, newer, { keys: ['b', 'c'], keySerial: 2 }))).toEqual([
+    'the key b',
+    'the key c',
+    'the DAR bonds-1.0 with id q',
+    '2 key changes',
+  ]);
+});
+
+test('a backup of an earlier version, which names no packages, lacks none', () => {
+  expect(describeChanges(findChanges(store({}), { packages: ['p'], keySerial: 4 }))).toEqual([]);
+});
+
+test('a backup without packages lacks the first one', () => {
+  expect(describeChanges(findChanges(store({ packages: [] }), { packages: ['p'] }))).toEqual(['packages p']);
+});
+
+test('a node that has less than its backup, as after a restore, has no change', () => {
+  const saved = store({ packages: ['p=bonds-1.0', 'q'], keySerial: 3 });
+  expect(describeChanges(findChanges(saved, { packages: ['p'], keySerial: 1 }))).toEqual([]);
+});
+
+test('a key change is forgotten only if the synchronizer is ahead of the node', () => {
+  const describe = (keySerial: number) => describeForgottenKeyChanges('bank', { keySerial, confirmedKeySerial: 3 });
+  expect(describe(2)?.what).toMatch(/^bank has forgotten 1 key change,/);
+  expect([describe(3), describe(4)]).toEqual([undefined, undefined]);
+});

@@ -1,0 +1,49 @@
+import { expect, test } from '@jest/globals';
+import { buildStopAndStartSteps, mergeNodeSteps } from '../../../src/features/restore/plan/deployment-steps.ts';
+import type { RestoredPart } from '../../../src/protocols/protocol.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
+
+const listSteps = async (protocol: string, ...parts: RestoredPart[]) =>
+  (await buildStopAndStartSteps(undefined, undefined, getProtocol(protocol), parts)).start.map(({ run }) => run);
+
+test.each(['canton', 'splice', 'splice-sv'])(
+  'a participant of %s gets its changes before it connects',
+  async (name) => {
+    const changes = { keys: [], packages: ['0123456789ab', '8541ef08471b=bonds-1.2.0'], keyChanges: 2 };
+    expect(await listSteps(name, { component: 'bank', role: 'participant', changes })).toEqual(
+      [
+        /connect-to-synchronizers-on-startup = false/,
+        /start the node/,
+        /upload each DAR .* at least the DAR bonds-1.2.0 with id 8541ef08471b of bank$/,
+        /KMS/,
+        /add_key and remove_key .* at least 2 key changes of bank$/,
+        /reconnect_all/,
+        /ledgerhold serve/,
+      ].map((pattern) => expect.stringMatching(pattern)),
+    );
+  },
+);
+
+test('a mediator repeats its key changes, and an app has nothing to repeat', async () => {
+  const mediator = (await listSteps('canton', { component: 'mediator', role: 'mediator' })).join('\n');
+  expect(mediator).toMatch(/^# start the node.*remove_key/s);
+  expect(mediator).not.toContain('DAR');
+  expect(await listSteps('canton', { component: 'app', role: 'app' })).toHaveLength(2);
+});
+
+test('a network’s plan keeps a participant from connecting before any node starts', async () => {
+  const planNode = async (node: string, role: string) => ({
+    node,
+    deployment: await buildStopAndStartSteps(undefined, undefined, getProtocol('canton'), [{ component: role, role }]),
+  });
+  const merged = mergeNodeSteps([await planNode('sync', 'sequencer'), await planNode('bank', 'participant')], 'start');
+  expect(merged.map(({ run }) => run.slice(0, 24))).toEqual([
+    '# bank: keep the partici',
+    '# sync, bank: start the ',
+    '# bank: upload each DAR ',
+    '# sync, bank: if keys ar',
+    '# sync, bank: repeat eac',
+    '# bank: connect the part',
+    '# sync, bank: start `led',
+  ]);
+});
