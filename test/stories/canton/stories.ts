@@ -1,0 +1,196 @@
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { RestorePlan } from '../../../src/core/restore/plan.ts';
+import type { TerminationSignal } from '../../../src/features/shared/interrupted.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
+import { type CliOptions, runCli } from '../../support/cli/cli.ts';
+import { connectPostgres } from '../../support/sets/demo-network.ts';
+import { DAR, DATABASES, type Driver, type OpenDriver } from './driver.ts';
+
+/** Several JVMs start in some stories. */
+const TIME_LIMIT_MS = 40 * 60_000;
+
+/** What the operator did after the backup, and can do again. */
+interface Repeatable {
+  readonly dars?: () => Promise<void>;
+  readonly keyChanges?: () => Promise<void>;
+}
+
+/** The stories follow each other on one network. The operator does only what our output says. */
+export function defineStories(openDriver: OpenDriver): void {
+  let server: ThrowawayPostgres;
+  let canton: Driver;
+  let folder = '';
+  let plans = 0;
+
+  const run = (args: readonly string[], options: Partial<CliOptions> = {}) => {
+    const urls = Object.fromEntries(DATABASES.map((name) => [name.toUpperCase(), server.url(name)]));
+    const env = { ...process.env, ...urls, XDG_STATE_HOME: join(folder, 'state') };
+    return runCli(args, { cwd: folder, env, ...options });
+  };
+
+  /** Runs a command that must succeed, and returns all that it has printed. */
+  async function runOk(command: string, ...more: string[]): Promise<string> {
+    const { exit, stdout, stderr } = await run([...command.split(' ').slice(1), ...more]);
+    if (exit !== 0) throw new Error(`${command} exited with ${exit}:\n${stdout}${stderr}`);
+    return stdout + stderr;
+  }
+
+  async function runSql(sql: string): Promise<void> {
+    const client = await connectPostgres(server.url('postgres'));
+    await client.query(sql).finally(() => client.end());
+  }
+
+  function writeConfig(name: string, nodes: Readonly<Record<string, readonly string[]>>): Promise<void> {
+    const toComponent = (database: string) => [
+      ['bank', 'shop'].includes(database) ? 'participant' : database,
+      { postgres: { url: { env: database.toUpperCase() } } },
+    ];
+    const config = {
+      network: 'acme',
+      vault: { folder: `./${name}-vault` },
+      encryption: 'none',
+      signing: { keyFile: './signing-key.pem' },
+      nodes: Object.entries(nodes).map(([node, databases]) => ({
+        name: node,
+        protocol: 'canton',
+        every: '1 day',
+        components: Object.fromEntries(databases.map(toComponent)),
+      })),
+    };
+    return writeFile(join(folder, `${name}.yaml`), JSON.stringify(config));
+  }
+
+  /** Pings until `work` has ended. */
+  async function underLoad<T>(work: Promise<T>): Promise<T> {
+    const state = { isOver: false };
+    const ping = async () => {
+      while (!state.isOver) await canton.ping();
+    };
+    return (await Promise.all([work.finally(() => Object.assign(state, { isOver: true })), ping()]))[0];
+  }
+
+  async function planRestore(...options: string[]): Promise<{ readonly file: string; readonly plan: RestorePlan }> {
+    plans += 1;
+    const file = `plan-${plans}.json`;
+    await runOk(`ledgerhold restore plan --node bank --out ${file}`, ...options);
+    return { file, plan: RestorePlan.parse(JSON.parse(await readFile(join(folder, file), 'utf8'))) };
+  }
+
+  /** Loses the participant's database, and follows the plan until the node is connected. */
+  async function loseAndRestoreBank(repeatable: Repeatable, ...options: string[]) {
+    await canton.killBank();
+    await runSql('DROP DATABASE bank WITH (FORCE)');
+    const { file, plan } = await planRestore(...options);
+    await runOk(`ledgerhold restore apply ${file} --fenced`);
+    let connects = true;
+    for (const { run: step } of plan.deployment.start) {
+      if (step.includes('connect-to-synchronizers-on-startup = false')) connects = false;
+      if (step === '# start the node') await canton.startBank({ connects });
+      if (step.includes('upload each DAR')) await repeatable.dars?.();
+      if (step.includes('add_key and remove_key')) await repeatable.keyChanges?.();
+      if (step.includes('reconnect_all')) await canton.connectBank();
+    }
+    await canton.ping();
+    return plan;
+  }
+
+  const listStartSteps = ({ deployment }: RestorePlan) => deployment.start.map((step) => step.run).join('\n');
+
+  async function listAnnouncedKeys(): Promise<string[]> {
+    await canton.ping();
+    return canton.listAnnouncedKeys();
+  }
+
+  beforeAll(async () => {
+    server = await startThrowawayPostgres();
+    folder = await mkdtemp(join(tmpdir(), 'ledgerhold-canton-'));
+    for (const name of DATABASES) await runSql(`CREATE DATABASE ${name}`);
+    await generateSigningKeyFile(join(folder, 'signing-key.pem'));
+    await writeConfig('ledgerhold', { sync: ['mediator', 'sequencer'], bank: ['bank'], shop: ['shop'] });
+    await writeConfig('whole', { whole: ['bank', 'mediator', 'sequencer'] });
+    canton = await openDriver(server, folder);
+    await canton.found();
+    await canton.ping();
+  }, TIME_LIMIT_MS);
+  afterAll(async () => {
+    await canton.stop();
+    await server.stop();
+    await rm(folder, { recursive: true });
+  });
+
+  const story = (title: string, play: () => Promise<void>) => test(title, play, TIME_LIMIT_MS);
+
+  story('one round of `serve` on a busy network gives backups that fit together', async () => {
+    const log = await underLoad(runOk('ledgerhold serve --once'));
+    expect(log).not.toMatch(/sync: mediator started.*participant ended/s);
+    await runOk('ledgerhold restore plan --lost sync --lost bank --lost shop --out network');
+  });
+
+  story('an encryption key that was announced without a backup is found, backed up, and comes back', async () => {
+    const key = await canton.generateKey();
+    await canton.addKey(key);
+    expect(await run(['status', '--check'])).toMatchObject({ exit: 1, stdout: expect.stringContaining(key) });
+    const log = await runOk('ledgerhold serve --once');
+    expect(log.match(/\w+(?=: an extra backup is due)/g)).toEqual(['bank', 'sync']);
+    await canton.ping();
+    await loseAndRestoreBank({});
+  });
+
+  story('a DAR that was used after the backup is uploaded before the participant connects', async () => {
+    await canton.uploadDar({ vets: true });
+    await canton.useDar();
+    await canton.ping();
+    expect(listStartSteps((await planRestore()).plan)).toContain(`the DAR ${DAR}-`);
+    const { after } = await loseAndRestoreBank({ dars: () => canton.uploadDar({ vets: false }) });
+    const [, wait = ''] = /`(ledgerhold restore check .*?)`/.exec(after.join('\n')) ?? [];
+    expect(await underLoad(runOk(wait, '--tolerance', '1 second'))).toMatch(/done: .*done: /s);
+  });
+
+  story('a participant that is restored from a rotation’s backup can change its keys again', async () => {
+    const [old = '', current = ''] = await listAnnouncedKeys();
+    const key = await canton.generateKey();
+    const steps = await runOk(`ledgerhold rotation begin --node bank --key ${key}`);
+    const [, backup = '', backUp = ''] =
+      /SAFE_TO_REVOKE: (\S+).*add_key.*remove_key.*`(ledgerhold backup .*?)`/s.exec(steps) ?? [];
+    await canton.addKey(key);
+    await canton.removeKey(old);
+    await runOk(backUp);
+
+    // The operator overlooks the revocation.
+    const plan = await loseAndRestoreBank({ keyChanges: () => canton.addKey(key) }, '--set', backup);
+    expect(listStartSteps(plan)).toContain('2 key changes');
+    expect(await run(['rotation', 'status', '--node', 'bank'])).toMatchObject({
+      exit: 1,
+      stdout: expect.stringContaining('bank/participant has forgotten 1 key change'),
+    });
+    await canton.removeKey(old);
+    await runOk('ledgerhold rotation status --node bank');
+    await canton.removeKey(current);
+    expect(await listAnnouncedKeys()).toEqual([key]);
+  });
+
+  story('a restore test passes once the participant is connected to its restored synchronizer', async () => {
+    await runOk('ledgerhold backup --config whole.yaml');
+    await canton.stop();
+    const { start, healthy } = await canton.prepareRestoreTest({ hasSynchronizer: true });
+    const options = ['--start', start, '--healthy', healthy, '--stay', '2 seconds'];
+    await runOk('ledgerhold restore test --config whole.yaml', ...options);
+  });
+
+  story('a restore test does not pass a participant that answers with 200, but never connects', async () => {
+    const { start, healthy } = await canton.prepareRestoreTest({ hasSynchronizer: false });
+    let interrupt: ((signal: TerminationSignal) => void) | undefined;
+    const args = ['restore', 'test', '--node', 'bank', '--start', start, '--healthy', healthy, '--stay', '1 second'];
+    const { exit } = await run(args, {
+      onStart: (send) => {
+        interrupt = send;
+      },
+      onStderr: (text) => /not healthy yet: .*connected-synchronizer/.test(text) && interrupt?.('SIGINT'),
+    });
+    expect(exit).toBe(130);
+  });
+}
