@@ -1,12 +1,10 @@
 import { execFileSync } from 'node:child_process';
-import { generateKeyPairSync } from 'node:crypto';
-import { globSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { generateAgeIdentity } from '../src/io/age.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../src/io/postgres/servers/server.ts';
 import type { BenchResult } from './result.ts';
-import { fillCantonDatabase } from './support/canton-database.ts';
+import { fillCantonDatabase, writeParticipantConfig } from './support/canton-database.ts';
 import { preparePgBackRest } from './support/pgbackrest.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
 import { runCli } from './support/sites.ts';
@@ -78,20 +76,7 @@ const formatSeconds = (values: readonly number[]): string => `${values.map((each
 
 /** Resolves to the path of the stored dump. */
 async function backUp(server: ThrowawayPostgres, cwd: string): Promise<string> {
-  const { identity, recipient } = await generateAgeIdentity();
-  writeFileSync(join(cwd, 'identity.txt'), `${identity}\n`, { mode: 0o600 });
-  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-  writeFileSync(join(cwd, 'signing-key.pem'), privateKey.export({ type: 'pkcs8', format: 'pem' }), { mode: 0o600 });
-  writeFileSync(join(cwd, 'url.txt'), server.url('participant'), { mode: 0o600 });
-  const participant = { postgres: { url: { file: './url.txt' } } };
-  const config = {
-    network: 'bench',
-    vault: { folder: './vault' },
-    encryption: { recipients: [recipient] },
-    signing: { keyFile: './signing-key.pem' },
-    nodes: [{ name: 'node', protocol: 'canton', every: '4 hours', components: { participant } }],
-  };
-  writeFileSync(join(cwd, 'ledgerhold.yaml'), JSON.stringify(config));
+  await writeParticipantConfig(cwd, server.url('participant'));
   await runCli(cwd, ['backup']);
   const [dump] = globSync('vault/**/*.age', { cwd });
   if (dump === undefined) throw new Error('the backup has no dump');

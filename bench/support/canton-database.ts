@@ -1,5 +1,8 @@
 import { execFileSync } from 'node:child_process';
+import { generateKeyPairSync } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { generateAgeIdentity } from '../../src/io/age.ts';
 
 /** The tables of a participant that grow with every transaction. */
 const GROWING_TABLES = [
@@ -39,4 +42,23 @@ export function fillCantonDatabase(tools: string, url: string, recordedDump: str
   execFileSync(join(tools, 'pg_restore'), ['--no-owner', '--no-privileges', `--dbname=${url}`, recordedDump]);
   const input = buildCopySql(Math.ceil(gigabytes * COPIES_PER_GIGABYTE));
   execFileSync(join(tools, 'psql'), ['-Xq', '--set=ON_ERROR_STOP=1', url], { input });
+}
+
+/** Writes new keys, and a config for a participant with this database. `more` has further keys of the config. */
+export async function writeParticipantConfig(cwd: string, url: string, more: object = {}): Promise<void> {
+  const { identity, recipient } = await generateAgeIdentity();
+  writeFileSync(join(cwd, 'identity.txt'), `${identity}\n`, { mode: 0o600 });
+  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  writeFileSync(join(cwd, 'signing-key.pem'), privateKey.export({ type: 'pkcs8', format: 'pem' }), { mode: 0o600 });
+  writeFileSync(join(cwd, 'url.txt'), url, { mode: 0o600 });
+  const participant = { postgres: { url: { file: './url.txt' } } };
+  const config = {
+    network: 'bench',
+    vault: { folder: './vault' },
+    encryption: { recipients: [recipient] },
+    signing: { keyFile: './signing-key.pem' },
+    nodes: [{ name: 'node', protocol: 'canton', every: '4 hours', components: { participant } }],
+    ...more,
+  };
+  writeFileSync(join(cwd, 'ledgerhold.yaml'), JSON.stringify(config));
 }

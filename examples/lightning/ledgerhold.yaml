@@ -38,6 +38,9 @@ nodes:
 # Kept: the newest 7 backups, one a week for 26 weeks. Without this, everything is kept.
 retention: { keepLast: 7, weekly: 26 }
 
+# `ledgerhold serve` decrypts and checks a new backup this often. It needs no decryption key for that.
+restoreTests: { every: 7 days }
+
 # Where `ledgerhold serve` sends alarms (docs/notifications.md). Try it with `ledgerhold notify test`.
 # notify:
 #   slack: { url: { env: SLACK_WEBHOOK_URL } }

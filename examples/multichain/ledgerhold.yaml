@@ -51,6 +51,9 @@ nodes:
 # Kept: the newest 24 backups, one a day for 30 days, one a week for 26 weeks. Without this, everything is kept.
 retention: { keepLast: 24, daily: 30, weekly: 26 }
 
+# `ledgerhold serve` decrypts and checks a new backup this often. It needs no decryption key for that.
+restoreTests: { every: 7 days }
+
 # Where `ledgerhold serve` sends alarms (docs/notifications.md). Try it with `ledgerhold notify test`.
 # notify:
 #   slack: { url: { env: SLACK_WEBHOOK_URL } }

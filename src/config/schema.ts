@@ -3,7 +3,7 @@ import { getSecondVaultRoleName } from '../core/deployed-names.ts';
 import { NetworkName } from '../core/names.ts';
 import { KEY_ARN, REGION_NAME } from '../core/partitions.ts';
 import { RegionNameMap } from '../core/restore/other-region.ts';
-import { defineExactlyOneSchema, Seconds, Secret, ServiceUrl, TimeZone } from '../protocols/values.ts';
+import { Bytes, defineExactlyOneSchema, Seconds, Secret, ServiceUrl, TimeZone } from '../protocols/values.ts';
 import { Node } from './nodes.ts';
 import { explainAwsUnsupported } from './not-on-aws.ts';
 import { isChainNode } from './order.ts';
@@ -223,6 +223,20 @@ const Parts = z.strictObject({
     .refine((all) => new Set(all.map(({ id }) => id)).size === all.length, { error: 'two members have the same id' })
     .optional(),
   retention: Retention.optional(),
+  readBack: z
+    .strictObject({ perDay: Bytes.describe('The most that is read back of each node a day. Default: 100 GB') })
+    .optional(),
+  restoreTests: z
+    .strictObject({
+      every: Seconds.describe('Time between two tests of a node, such as 7 days'),
+      dir: z
+        .string()
+        .min(1)
+        .optional()
+        .describe('Folder for the decrypted data during a test. Default: the system’s temporary one'),
+    })
+    .optional()
+    .describe('`serve` restores new backups into a temporary server, without your decryption key'),
   restore: z
     .strictObject({
       people: z

@@ -55,17 +55,29 @@ export const Seconds = z
     ),
   );
 
-/** `Mb/s` is left out, because it means bits. */
-const RATE = /^([1-9]\d{0,5}) ?([kKmMgG][iI]?B|[kmg]i?b)\/[sS]$/;
+/** `Mb` is left out, because it means bits. */
+const BYTE_UNIT = '([kKmMgG][iI]?B|[kmg]i?b)';
+
+function parseBytes(text: string): number {
+  const [, count = '', unit = ''] = /(\d+) ?([a-z]+)/.exec(text.toLowerCase()) ?? [];
+  return Number(count) * (unit.includes('i') ? 1024 : 1000) ** ('kmgt'.indexOf(unit.charAt(0)) + 1);
+}
 
 /** A speed such as `50 MB/s`, converted to bytes per second. */
 export const BytesPerSecond = z
   .string()
-  .regex(RATE, { error: 'write a whole number and a unit, such as 50 MB/s or 20 MiB/s' })
-  .transform((text) => {
-    const [, count = '', unit = ''] = RATE.exec(text.toLowerCase()) ?? [];
-    return Number(count) * (unit.includes('i') ? 1024 : 1000) ** ('kmg'.indexOf(unit.charAt(0)) + 1);
-  });
+  .regex(new RegExp(`^([1-9]\\d{0,5}) ?${BYTE_UNIT}\\/[sS]$`), {
+    error: 'write a whole number and a unit, such as 50 MB/s or 20 MiB/s',
+  })
+  .transform(parseBytes);
+
+/** A size such as `100 GB`, converted to bytes. */
+export const Bytes = z
+  .string()
+  .regex(new RegExp(`^(0|[1-9]\\d{0,5}) ?(${BYTE_UNIT}|Ti?B)$`), {
+    error: 'write a whole number and a unit, such as 100 GB or 2 TiB',
+  })
+  .transform(parseBytes);
 
 /** The URL of a service. A password in it is refused, because it would be in the config. */
 export const ServiceUrl = z

@@ -4,6 +4,7 @@ import { CHAIN_RUNS, type ChainLoad, estimateChainCosts } from './chain-cost.ts'
 import { countMonthlyRuns, formatCount, MONTH_SECONDS, sum } from './month.ts';
 import type { Prices } from './prices.ts';
 import { type CostLine } from './prices.ts';
+import { estimateReadBackCosts } from './read-back-cost.ts';
 import { type BackupShape, countVaultRequests, listStatesEnteredByBackup } from './run-calls.ts';
 
 /** The inputs of a node's cost estimate. */
@@ -44,6 +45,8 @@ export interface Load {
   readonly deployed?: Deployed | undefined;
   readonly s3: boolean;
   readonly secondRegion: boolean;
+  /** Each node's budget, and how many vaults are read. Absent: the read-back is not priced. */
+  readonly readBack?: { readonly bytesPerDay: number; readonly vaults: number };
   /** Where the second vault gets its copies of RDS snapshots. Absent if it gets none. */
   readonly snapshotCopies?: 'same Region' | 'other Region' | undefined;
 }
@@ -86,6 +89,7 @@ export function estimateMonthlyCost({ backup, chain }: Definitions, load: Load, 
     ...(load.deployed === undefined ? [] : estimateSnapshotCopyCosts(onAws, load.snapshotCopies, prices)),
     ...(load.s3 ? estimateStorageCosts(load, prices) : []),
     ...(chain === undefined ? [] : estimateChainCosts(chain, load.chains ?? [], load, prices)),
+    ...estimateReadBackCosts(load, prices),
   ];
   const orchestration = sum(
     lines.filter(({ what }) => ORCHESTRATION.includes(what)),

@@ -26,6 +26,7 @@ export const Prices = z.strictObject({
   dashboardPerMonth: dollars,
   logsPerGigabyte: dollars,
   transferPerGigabyteToAnotherRegion: dollars,
+  transferPerGigabyteToInternet: dollars.describe('the first 10 TB'),
 });
 export type Prices = z.infer<typeof Prices>;
 
@@ -55,6 +56,7 @@ const usEast1: Prices = {
   dashboardPerMonth: 3,
   logsPerGigabyte: 0.5,
   transferPerGigabyteToAnotherRegion: 0.02,
+  transferPerGigabyteToInternet: 0.09,
 };
 
 /** Prices by AWS Region. */

@@ -1,5 +1,6 @@
 import type { Instant } from '../names.ts';
 import { DAY_SECONDS } from '../time/schedule.ts';
+import { getBytesReadToday } from './due.ts';
 import type { Evidence, ReadRange, Result } from './record.ts';
 
 /** These limits keep a record small, however long the history is. */
@@ -13,7 +14,7 @@ const FORGET_READS_MS = 60 * DAY_SECONDS * 1000;
 
 /** The evidence after these results. A later result about the same thing replaces an earlier one, good or bad. */
 export function addResults(before: Evidence, results: readonly Result[], at: Instant): Evidence {
-  const { read, damage, keys, restores, failures } = results.reduce((each, result) => add(each, result, at), before);
+  const { read, damage, keys, restores, ...rest } = results.reduce((each, result) => add(each, result, at), before);
   const byBackup = Map.groupBy(damage, ({ vault, seq, file }) => `${vault} ${seq ?? file}`);
   const keepNewestOfEachOutcome = <T>(tests: readonly T[], isGood: (test: T) => boolean) =>
     tests.filter((test, n) => tests.slice(n).filter((later) => isGood(later) === isGood(test)).length <= MAX_TESTS);
@@ -22,7 +23,7 @@ export function addResults(before: Evidence, results: readonly Result[], at: Ins
     damage: [...byBackup.values()].flatMap((files) => files.slice(0, MAX_DAMAGE_PER_BACKUP)).slice(-MAX_DAMAGE),
     keys: keepNewestOfEachOutcome(keys, ({ opened }) => opened),
     restores: keepNewestOfEachOutcome(restores, ({ failure }) => failure === undefined),
-    failures,
+    ...rest,
   };
 }
 
@@ -61,6 +62,10 @@ function add(evidence: Evidence, result: Result, at: Instant): Evidence {
       const { seq, failure } = result;
       const test = { seq, ...(failure !== undefined && { failure: shorten(failure) }), at };
       return { ...evidence, restores: [...restores.filter((each) => each.seq !== seq), test] };
+    }
+    case 'bytes-read-back': {
+      const bytes = getBytesReadToday(evidence, new Date(at)) + result.bytes;
+      return result.bytes === 0 ? evidence : { ...evidence, readBack: { day: at.slice(0, 10), bytes } };
     }
     case 'task': {
       const { task, failure } = result;

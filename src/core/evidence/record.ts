@@ -54,6 +54,8 @@ export const Evidence = z.strictObject({
   keys: z.array(KeyTest),
   restores: z.array(RestoreTest),
   failures: z.array(TaskFailure),
+  /** The bytes that the read-back has read on one day in UTC, the last on which it has read any. */
+  readBack: z.strictObject({ day: z.iso.date(), bytes: z.int().min(0) }).optional(),
 });
 export type Evidence = z.infer<typeof Evidence>;
 
@@ -92,5 +94,6 @@ export type Result =
   | ({ readonly kind: 'key' } & Omit<KeyTest, 'at'>)
   /** `failure` only if the backup is to blame: no restore chooses it afterwards. */
   | ({ readonly kind: 'restore' } & Omit<RestoreTest, 'at'>)
+  | { readonly kind: 'bytes-read-back'; readonly bytes: number }
   /** Without `failure`, the task has finished. */
   | { readonly kind: 'task'; readonly task: Task; readonly failure?: Omit<TaskFailure, 'task' | 'at'> };

@@ -115,7 +115,10 @@ function createFetchedCapture(
       if (halt !== undefined) throw halt;
       const onBytes = (bytes: number) => progress({ bytes });
       // The reusable chunks are read first, so that this adds nothing to the time that the service is stopped.
-      const earlier = fetched.halts && (await readReusableChunks(ports.vault, order, recipients));
+      const earlier =
+        fetched.halts && ports.reusesChunks !== false
+          ? await readReusableChunks(ports.vault, order, recipients)
+          : undefined;
       const notes: Record<string, string> = {};
       const addChunkSizesToNotes = (size: ChunkSizes) => {
         for (const [name, bytes] of Object.entries(size)) notes[name] = String(bytes);

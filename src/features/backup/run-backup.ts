@@ -42,6 +42,8 @@ export interface BackupDeps {
   readonly warn?: (line: string) => void;
   /** Produces the database dumps. Default: a dumper that runs `pg_dump`. */
   readonly dumper?: Dumper;
+  /** One more age recipient, for a restore test. Receipts do not name it. */
+  readonly testRecipient?: string | undefined;
   /** Looks up a protocol; default: in the registry. The demo overrides it to capture in the wrong order. */
   readonly lookupProtocol?: (name: string) => Protocol;
 }
@@ -66,7 +68,7 @@ export async function runSetBackupLocally(
   ctx: LoadedConfig,
   prepared: PreparedNode,
   request: BackupRequest,
-  { clock, env, signal, onCapture, dumper, warn = () => {}, ...overrides }: BackupDeps,
+  { clock, env, signal, onCapture, dumper, testRecipient, warn = () => {}, ...overrides }: BackupDeps,
 ): Promise<BackupResult> {
   await restartStoppedNodesOrWarn(ctx, clock, warn);
   const run = buildBackupRunInput(ctx, prepared, request.slot, request.reason);
@@ -76,10 +78,10 @@ export async function runSetBackupLocally(
   const oldNode = await findReplacedNodeAddressWarning(vault, prepared.node);
   if (oldNode !== undefined) warn(`${oldNode.text}. ${oldNode.remedy}`);
   const signer = await openSignerAndEndorseEarlierKeys(ctx, vault);
-  const encryption = await openEncryption(ctx);
+  const encryption = await openEncryption(ctx, testRecipient);
   const taken: PendingSnapshot[] = [];
   const since = clock.now();
-  const ports = { vault, encryption, clock, env, ...(dumper && { dumper }) };
+  const ports = { vault, encryption, clock, env, reusesChunks: testRecipient === undefined, ...(dumper && { dumper }) };
   const captures = createComponentCaptureFactory(ctx, prepared, ports, (snapshot) => taken.push(snapshot));
   const workflow = createBackupRuntime(await readWorkflowDefinition('backup'), {
     vault,

@@ -10,6 +10,7 @@ export const FAILURE_STEPS = [
   'read-back',
   'cleanup',
   'notification',
+  'restore-test',
 ] as const;
 
 /** A failure of `serve` that is not part of a slot's result. */

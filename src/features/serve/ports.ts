@@ -13,6 +13,8 @@ import { logProgress, logWarning } from './context.ts';
 import { createMemberDeliveryAndCheckJob } from './delivery.ts';
 import type { FailureRecorder } from './failures.ts';
 import type { ServedNode } from './node-schedule.ts';
+import { readBackAndLog } from './read-back.ts';
+import { openRestoreTests } from './restore-tests.ts';
 import type { ServePorts } from './scheduler/ports.ts';
 import { listServedNodes } from './served-nodes.ts';
 import { createSlotSteps } from './steps.ts';
@@ -33,7 +35,8 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
   const nodes = await listServedNodes(ctx);
   await openSigner(ctx);
   await warnOfMissingSecrets(ctx);
-  const steps = await createSlotSteps(ctx);
+  const tests = await openRestoreTests(ctx, recordFailure);
+  const steps = await createSlotSteps(ctx, tests);
   const alarms = await openAlarmBoard(ctx, nodes);
   const serveMembers = createMemberDeliveryAndCheckJob({
     open: () => openOrInitializeMemberRegistry(ctx),
@@ -48,6 +51,9 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
     log,
     ...(recordFailure && { recordFailure }),
     deliver: serveMembers,
+    // The test comes first, because it reads the new backup too.
+    gatherEvidence: async (node, signal) =>
+      [await tests.run(node, signal), await readBackAndLog(ctx, node, signal, recordFailure)].includes(true),
     assess: createServeAssessor(ctx, nodes, recordFailure !== undefined),
     // Lightning payments in flight time out within minutes.
     ...(ctx.config.nodes.some(hasLightningReplica) && { checkSeconds: 60 }),

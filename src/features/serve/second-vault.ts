@@ -56,7 +56,7 @@ function createWeeklyRecheck(ctx: ServeContext) {
   };
 }
 
-/** Without `nodes`, copies all nodes and reads every byte of the second vault. */
+/** Without `nodes`, copies all nodes and compares every document. The read-back reads the other files. */
 async function copyAndExpire(
   ctx: ServeContext,
   location: VaultLocation,
@@ -73,7 +73,7 @@ async function copyAndExpire(
   const janitor = location.folder === undefined ? undefined : await openJanitor(location, ctx.path);
   const options = { signal, onObject, janitor };
   const copy = (to: Vault, only: readonly string[] | undefined) =>
-    copyMissingVaultObjects(ctx.vault, to, { ...options, ...(only ? { nodes: only } : { recheck: 'bytes' }) });
+    copyMissingVaultObjects(ctx.vault, to, { ...options, ...(only ? { nodes: only } : { recheck: 'documents' }) });
   const expire = (only: readonly string[] | undefined, isFull = false) =>
     expireBackupsInSecondVault(ctx, second, location, signal, { nodes: only, isFull });
   const lines: string[] = [];

@@ -1,3 +1,4 @@
+import { explainUntestable, RESTORE_TESTS_LINE } from '../../config/restore-tests.ts';
 import { getErrorMessage } from '../../core/errors.ts';
 import { type Assessment } from '../../core/findings.ts';
 import { toSlot } from '../../core/time/schedule.ts';
@@ -81,6 +82,9 @@ async function runSchedules(ctx: Context, metrics?: ServeMetrics): Promise<never
     }
     logProgress(ctx, `${name}: last due ${toSlot(schedule.last(now))}, next ${toSlot(schedule.next(now))}`);
   }
+  const { config } = ctx;
+  if (config.restoreTests === undefined && config.nodes.some((node) => explainUntestable(config, node) === undefined))
+    logWarning(ctx, `no restore test is scheduled. Add \`${RESTORE_TESTS_LINE}\` to the config.`);
   const names = nodes.map(({ name }) => name);
   return runScheduler(nodes, metrics?.observe(names, ports) ?? ports, ctx.signal);
 }

@@ -22,12 +22,18 @@ import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
 import { listSigningKeyWarnings } from '../shared/signing-keys.ts';
 import { logProgress, logWarning, type ServeContext } from './context.ts';
 import { backUpInFreeSlot, hasBackupForDueSlot } from './due-slot.ts';
+import type { RestoreTests } from './restore-tests.ts';
 import { applyNodeRetention, sweepUnfinishedFiles } from './retention.ts';
 import { createSecondVaultCopyStep } from './second-vault.ts';
 import type { RunResult, SlotSteps } from './slot-work.ts';
 
+interface StepContext extends ServeContext {
+  readonly tests: RestoreTests;
+}
+
 /** Creates the steps of a slot's work for this config. */
-export async function createSlotSteps(ctx: ServeContext): Promise<SlotSteps> {
+export async function createSlotSteps(base: ServeContext, tests: RestoreTests): Promise<SlotSteps> {
+  const ctx = { ...base, tests };
   const copy = await createSecondVaultCopyStep(ctx);
   const oneAtATime = pLimit(1);
   const getNodeIfChain = (name: string) => {
@@ -67,7 +73,7 @@ export async function createSlotSteps(ctx: ServeContext): Promise<SlotSteps> {
 }
 
 async function runScheduledSetBackup(
-  ctx: ServeContext,
+  ctx: StepContext,
   name: string,
   slot: string,
   signal: AbortSignal,
@@ -83,9 +89,11 @@ async function runScheduledSetBackup(
   try {
     const request = { slot: Slot.parse(slot), reason: 'schedule' } as const;
     const warn = (message: string) => logWarning(ctx, message);
-    const running = { clock, env: ctx.childEnv, signal, onCapture, warn };
+    const key = await ctx.tests.createKeyIfDue(prepared.node);
+    const running = { clock, env: ctx.childEnv, signal, onCapture, warn, testRecipient: key?.recipient };
     const { outcome, set, manifest } = await runSetBackupLocally(ctx, prepared, request, running);
     if (outcome === 'already-sealed') return { outcome: 'already' };
+    if (key !== undefined) ctx.tests.add(name, manifest.value.seq, key);
     const identities = getIdentitiesState(manifest.value);
     const verdict = manifest.value.verdict.status === 'proven' ? 'proven' : 'unknown';
     return { outcome, set, verdict, ...(identities && { identities }) };
@@ -97,7 +105,7 @@ async function runScheduledSetBackup(
 
 /** Exports the chain, then captures its payloads. An earlier attempt may have done only the first part. */
 async function backUpChainAndPayloads(
-  ctx: ServeContext,
+  ctx: StepContext,
   node: EthereumNode,
   slot: string,
   signal: AbortSignal,
@@ -116,7 +124,7 @@ async function warnOfSigningKeyProblems(ctx: ServeContext, node: string): Promis
 }
 
 async function exportChain(
-  ctx: ServeContext,
+  ctx: StepContext,
   node: EthereumNode,
   slot: string,
   signal: AbortSignal,
@@ -136,7 +144,9 @@ async function exportChain(
       logWarning(ctx, `${node.name}: ${warning}`);
     // A chain export always counts as `proven`, because each exported block was agreed on by the nodes and verified.
     const set = formatSetId(node.name, manifest.value.seq);
-    return { outcome, set, verdict: 'proven', unfinished: hasReachedFilesPerRunLimit(manifest.value) };
+    const unfinished = hasReachedFilesPerRunLimit(manifest.value);
+    if (!unfinished && (await ctx.tests.createKeyIfDue(node))) ctx.tests.add(node.name, manifest.value.seq, {});
+    return { outcome, set, verdict: 'proven', unfinished };
   } catch (error) {
     if (error instanceof SlotRunning) return { outcome: 'running' };
     throw error;

@@ -77,11 +77,20 @@ export function selectNamedOrEnabledNodes(config: Config, name: string | undefin
 }
 
 /** Opens the encryption for the config's age recipients or KMS key. The result cannot decrypt. */
-export async function openEncryption({ config: { encryption } }: LoadedConfig): Promise<Encryption> {
+export async function openEncryption(
+  { config: { encryption } }: LoadedConfig,
+  testRecipient?: string,
+): Promise<Encryption> {
   if (encryption === 'none') return noEncryption;
-  // Imported here, because loading the age library takes a tenth of a second.
-  if (encryption.recipients !== undefined)
-    return (await import('../../io/age.ts')).createAgeEncryption(encryption.recipients);
+  const { recipients } = encryption;
+  if (recipients !== undefined) {
+    // Imported here, because loading the age library takes a tenth of a second.
+    const { createAgeEncryption } = await import('../../io/age.ts');
+    return {
+      ...createAgeEncryption([...recipients, ...(testRecipient === undefined ? [] : [testRecipient])]),
+      recipients,
+    };
+  }
   const { openKmsEncryption } = await import('../../aws/open.ts');
   return openKmsEncryption(encryption.kms);
 }

@@ -28,7 +28,7 @@ import {
 import { hasChanged, wasWrittenAfter } from './inspect-copy.ts';
 
 export interface BackupCopyContext extends CopyContext {
-  readonly recheck: 'sizes' | 'bytes' | undefined;
+  readonly recheck: 'sizes' | 'documents' | undefined;
   /** Keys in `to` whose bytes have changed. */
   readonly damagedCopies: Set<string>;
   readonly janitor: Pick<VaultJanitor, 'remove'> | undefined;
@@ -198,7 +198,7 @@ async function compareCopy(pass: Pass, cited: CitedObject, copy: StoredObject, m
   // Where large objects bypass this process, it has no time to read them either.
   const isSuspect =
     manifest !== undefined && wasWrittenAfter(copy, manifest) && copy.size < (pass.large?.atLeast ?? Infinity);
-  const readsBytes = pass.recheck === 'bytes' || isSuspect;
+  const readsBytes = (pass.recheck === 'documents' && cited.size === undefined) || isSuspect;
   if (await hasChanged(pass.to, cited, copy, readsBytes, pass.signal)) pass.damagedCopies.add(cited.key);
 }
 
@@ -222,7 +222,7 @@ async function copySignedDocument(
   if (copy === undefined) return copySignatureAndDocument(pass, document);
   if (pass.recheck === undefined) return;
   if ((await pass.findCopy(signatureKey)) === undefined) return copySignatureAndDocument(pass, document);
-  if (pass.recheck !== 'bytes') return;
+  if (pass.recheck !== 'documents') return;
   if ((await hashObject(pass.to, key)) !== sha256) pass.damagedCopies.add(key);
   // Two signatures of the same bytes may differ, and both be valid.
   const publicKey = await pass.from.get(getPublicKeyObjectKey(document.value.signer));

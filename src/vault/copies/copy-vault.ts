@@ -36,10 +36,10 @@ interface CopyOptions {
   /** Copies only these nodes, and the members' records if one is a chain. Default: all. */
   readonly nodes?: readonly string[];
   /**
-   * Also goes through all that was copied before, and compares it by size, or by digest. Without it, only the backups
+   * Also goes through all that was copied before, and compares it by size, or documents by digest. Without it, only the backups
    * that are kept and a chain's newest runs are compared, and leases of failed runs are left out.
    */
-  readonly recheck?: 'sizes' | 'bytes';
+  readonly recheck?: 'sizes' | 'documents';
 }
 
 export interface Copied {

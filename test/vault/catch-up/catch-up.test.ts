@@ -92,7 +92,7 @@ const listDays = (vault: Vault) =>
   Array.fromAsync(readAllSetsOrThrow(vault, 'toy-1'), ({ manifest }) => new Date(manifest.value.slot).getUTCDate());
 
 async function expectBothSound(vault: MemoryVault, second: MemoryVault, network?: string): Promise<void> {
-  await copyMissingVaultObjects(vault, second, { recheck: 'bytes' });
+  await copyMissingVaultObjects(vault, second, { recheck: 'documents' });
   for (const each of [vault, second]) expect(await verify(each)).toMatchObject({ status: 'proven', findings: [] });
   expect(await plan(vault, second, network)).toBeUndefined();
 }

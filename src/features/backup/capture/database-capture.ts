@@ -12,6 +12,8 @@ import { createValidatingPositionReader } from './positions.ts';
 
 /** The ports that captures need. */
 export interface CapturePorts {
+  /** False if a key must open the backup that does not open earlier chunks. Default: true. */
+  readonly reusesChunks?: boolean;
   readonly vault: Vault;
   readonly encryption: Encryption;
   readonly clock: Clock;

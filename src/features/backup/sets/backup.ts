@@ -11,7 +11,7 @@ import { type PreparedNode, prepareNodeDatabasesAndOrder } from '../../shared/no
 import type { CaptureEvent } from '../capture/captures.ts';
 import type { Dumper } from '../capture/database-capture.ts';
 import { findErrorIfNodeHalted } from '../halted-nodes.ts';
-import { type BackupRequest, type BackupResult, runSetBackupLocally } from '../run-backup.ts';
+import { type BackupDeps, type BackupRequest, type BackupResult, runSetBackupLocally } from '../run-backup.ts';
 import { assertLocalCaptureSupported } from '../snapshot-sources.ts';
 import { createWarningReporter } from '../warn.ts';
 import { listBackupWarnings } from '../warnings.ts';
@@ -28,6 +28,7 @@ export interface CaptureObserver {
 export interface CaptureOptions {
   /** Produces the database dumps. Default: a dumper that runs `pg_dump`. */
   readonly dumper?: Dumper;
+  readonly testRecipient?: BackupDeps['testRecipient'];
   /** Called once before the run, with the components in capture order. */
   readonly observeCaptures?: (components: readonly string[]) => Promise<CaptureObserver>;
 }
@@ -103,7 +104,7 @@ async function runBackupWithCaptureObserver(
   ctx: Context,
   prepared: PreparedNode,
   request: BackupRequest,
-  { dumper, observeCaptures }: CaptureOptions,
+  { dumper, testRecipient, observeCaptures }: CaptureOptions,
 ): Promise<BackupResult> {
   const observer = await observeCaptures?.(prepared.plan.waves.flat());
   try {
@@ -113,6 +114,7 @@ async function runBackupWithCaptureObserver(
       signal: ctx.signal,
       onCapture: (component, event) => observer?.onEvent(component, event),
       warn: createWarningReporter(ctx),
+      testRecipient,
       ...(dumper && { dumper }),
     });
   } finally {

@@ -19,7 +19,7 @@ import { type DrillOptions, type DrillResult, drillSet } from './drill-set.ts';
 import { startDrillServer } from './servers.ts';
 import { resolveStartOptions, type StartRequest } from './start-options.ts';
 
-export interface DrillRequest extends StartRequest, Pick<DrillOptions, 'onStep' | 'onProgress' | 'jobs'> {
+export interface DrillRequest extends StartRequest, Pick<DrillOptions, 'onStep' | 'onProgress' | 'jobs' | 'decrypt'> {
   /** An id, a number, a slot, or `latest`, which is the default. */
   readonly set?: string;
   readonly node?: string;
@@ -86,7 +86,7 @@ type CommonOptions = Pick<
 
 async function runSetDrill(ctx: VaultContext, request: DrillRequest, options: CommonOptions): Promise<DrillResult> {
   const { vault } = options;
-  const decrypt = await openDecryption(ctx, request.identity);
+  const decrypt = request.decrypt ?? (await openDecryption(ctx, request.identity));
   const start = resolveStartOptions(ctx, request);
   const { node, seq } = (await requireSetBySelector(vault, request.set ?? 'latest', request.node)).manifest.value;
   const { client, binary, genesis } = request;

@@ -7,7 +7,12 @@ import { computeBackoffSeconds, createRepeatableEvent } from './waiting.ts';
  * Copies to the second vault beside the runs, so that a slow or hanging copy delays no backup. One copy serves all nodes
  * whose slots end together.
  */
-export function createCopyLoop(ports: ServePorts, queue: RunQueue, signal: AbortSignal, onCopied: () => void) {
+export function createCopyLoop(
+  ports: ServePorts,
+  queue: RunQueue,
+  signal: AbortSignal,
+  onCopied: (slots: readonly ServedSlot[]) => void,
+) {
   const waiting = new Map<string, ServedSlot>();
   const requested = createRepeatableEvent();
   const request = (served: ServedSlot) => {
@@ -24,7 +29,7 @@ export function createCopyLoop(ports: ServePorts, queue: RunQueue, signal: Abort
         const errors = await copyToSecondVaultAndUpdateAlarms(served, ports, signal);
         failures = errors.length === 0 ? 0 : failures + 1;
         for (const each of served) if (failures === 0 && waiting.get(each.node) === each) waiting.delete(each.node);
-        if (ports.steps.copy !== undefined) onCopied();
+        if (ports.steps.copy !== undefined) onCopied(errors.length === 0 ? served : []);
       }
       await waitAtMost(computeBackoffSeconds(failures), next, ports.pause, signal);
     }

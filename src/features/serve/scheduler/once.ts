@@ -50,6 +50,7 @@ export async function runSchedulerOnce(
   }
   await Promise.all(runs);
   const copyErrors = await copyAndDeliver();
+  for (const { name } of nodes) await ports.gatherEvidence?.(name, signal);
   const ends = nodes
     .flatMap(({ name }) => slots.filter(({ node }) => node === name))
     .map((served) => ({ ...served, end: addErrorsAfterRun(served.end, copyErrors) }));

@@ -3,6 +3,7 @@ import type { ServedNode } from '../node-schedule.ts';
 import { getSlotRun, type ServedSlot } from '../slot-work.ts';
 import { createCopyLoop } from './copy-loop.ts';
 import { runDeliveryLoop } from './delivery-loop.ts';
+import { createEvidenceLoop } from './evidence-loop.ts';
 import { createMonitorLoop } from './monitor-loop.ts';
 import { createQueueForNodes, runNodeLoop } from './node-loop.ts';
 import type { ServePorts } from './ports.ts';
@@ -23,15 +24,22 @@ export async function runScheduler(
   const queue = createQueueForNodes(nodes, ports);
   const monitor = createMonitorLoop(ports, queue, end.signal);
   const sealed = createRepeatableEvent();
-  const copies = createCopyLoop(ports, queue, end.signal, monitor.request);
+  const names = nodes.map(({ name }) => name);
+  const evidence = createEvidenceLoop(names, ports, end.signal, monitor.request);
+  const copies = createCopyLoop(ports, queue, end.signal, (copied) => {
+    for (const { node } of copied) evidence.request(node);
+    monitor.request();
+  });
   const onSlotEnded = (served: ServedSlot) => {
     if (getSlotRun(served.end) !== undefined) copies.request(served);
+    evidence.request(served.node);
     monitor.request(served.end.state === 'done');
     if (getSlotRun(served.end)?.outcome === 'sealed') sealed.fire();
   };
   const loops = [
     ...nodes.map((node) => runNodeLoop(node, ports, queue, end.signal, onSlotEnded)),
     copies.run(),
+    evidence.run(),
     runDeliveryLoop(ports, sealed, end, monitor.request),
     monitor.run(),
   ];

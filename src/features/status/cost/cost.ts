@@ -10,6 +10,7 @@ import { COST_ASSUMPTIONS, type Cost, estimateMonthlyCost, type Load, type NodeL
 import { DELIVERY_ASSUMPTIONS } from '../../../core/cost/member-calls.ts';
 import type { MemberCost } from '../../../core/cost/member-cost.ts';
 import { getRegionPrices, Prices } from '../../../core/cost/prices.ts';
+import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../../core/evidence/due.ts';
 import type { Finding } from '../../../core/proof.ts';
 import { describeSchemaError } from '../../../core/schema-error.ts';
 import { countMaxSets } from '../../../core/snapshots/budget.ts';
@@ -90,6 +91,10 @@ export async function estimateNetworkCost(
     s3: s3 !== undefined,
     secondRegion,
     snapshotCopies: locateSnapshotCopies(config),
+    readBack: {
+      bytesPerDay: config.readBack?.perDay ?? DEFAULT_READ_BACK_BYTES_PER_DAY,
+      vaults: config.secondVault === undefined ? 1 : 2,
+    },
   };
   const backup = parseAllowedMachine(await readWorkflowDefinition('backup'));
   const chain = parseAllowedMachine(await readWorkflowDefinition('chain'));

@@ -1,0 +1,45 @@
+import { READ_AGAIN_DAYS } from '../evidence/due.ts';
+import { formatBytes } from '../format-bytes.ts';
+import { DAY_SECONDS } from '../time/schedule.ts';
+import type { ChainLoad } from './chain-cost.ts';
+import { MONTH_SECONDS, sum } from './month.ts';
+import type { CostLine, Prices } from './prices.ts';
+
+/** The Lambda that reads back has one full CPU, and is assumed to read this fast. */
+export const READ_BACK_LAMBDA = { memoryMiB: 1769, bytesPerSecond: 50e6 } as const;
+
+interface ReadBackLoad {
+  readonly nodes: readonly (Omit<ChainLoad, 'run'> & { readonly setsKept: number })[];
+  readonly chains?: readonly ChainLoad[];
+  readonly s3: boolean;
+  readonly secondRegion: boolean;
+  readonly readBack?: { readonly bytesPerDay: number; readonly vaults: number };
+}
+
+/** The bytes that the read-back reads in a month, and what that costs in transfer or in Lambda's time. */
+export function estimateReadBackCosts(load: ReadBackLoad, prices: Prices): CostLine[] {
+  const { nodes, chains = [], s3, secondRegion, readBack } = load;
+  if (readBack === undefined) return [];
+  const { bytesPerDay, vaults } = readBack;
+  const getDailyBytes = (added: number, everySeconds: number, kept: number, againDays: number) =>
+    Math.min(bytesPerDay, vaults * ((added * DAY_SECONDS) / everySeconds + kept / againDays));
+  const daily = [
+    ...nodes.map(({ onAws, storedBytes, everySeconds, setsKept }) => ({
+      onAws,
+      bytes: getDailyBytes(storedBytes, everySeconds, storedBytes * setsKept, READ_AGAIN_DAYS.sets),
+    })),
+    ...chains.map(({ onAws, run, everySeconds, storedBytes }) => ({
+      onAws,
+      bytes: getDailyBytes(run.bytes, everySeconds, storedBytes, READ_AGAIN_DAYS.chain),
+    })),
+  ];
+  const { memoryMiB, bytesPerSecond } = READ_BACK_LAMBDA;
+  const inLambda =
+    (1e9 / bytesPerSecond) * (memoryMiB / 1024) * prices.lambdaPerGibibyteSecond +
+    (secondRegion ? prices.transferPerGigabyteToAnotherRegion / vaults : 0);
+  const outOfAws = ((Number(s3) + Number(secondRegion)) / vaults) * prices.transferPerGigabyteToInternet;
+  const dollars = sum(daily, ({ onAws, bytes }) => (bytes / 1e9) * (onAws ? inLambda : outOfAws));
+  const where = daily.every(({ onAws }) => onAws) ? '' : ', to a machine outside AWS';
+  const how = `${formatBytes(Math.round(sum(daily, ({ bytes }) => bytes)))} a day${where} (limit: ${formatBytes(bytesPerDay)} for each node)`;
+  return dollars === 0 ? [] : [{ what: 'Read-back', how, dollars: (dollars * MONTH_SECONDS) / DAY_SECONDS }];
+}

@@ -1,0 +1,39 @@
+import { getAgeSeconds } from '../time/age.ts';
+import { DAY_SECONDS } from '../time/schedule.ts';
+import { getReadAt, STALE_SECONDS } from './queries.ts';
+import type { Evidence, Extent, VaultRole } from './record.ts';
+
+/** For each node. At 100 MB/s this is 17 minutes; out of a bucket on AWS it costs at most $9. */
+export const DEFAULT_READ_BACK_BYTES_PER_DAY = 100e9;
+
+/** Three quarters of the time after which a read is stale, so that a few days without budget do no harm. */
+export const READ_AGAIN_DAYS = {
+  sets: Math.floor((0.75 * STALE_SECONDS.read) / DAY_SECONDS),
+  chain: Math.floor((0.75 * STALE_SECONDS.chainRead) / DAY_SECONDS),
+} as const;
+
+/** Days since 1970, in UTC. All that is due on a day is due from its start, so that later passes find nothing to do. */
+const toDayNumber = (time: Date): number => Math.floor(time.getTime() / 1000 / DAY_SECONDS);
+
+/** Whether a backup, or any of these blocks, was never read or should be read again. */
+export function isReadDue(evidence: Evidence, extent: Extent, vault: VaultRole, now: Date): boolean {
+  const at = getReadAt(evidence, extent, vault);
+  return at === undefined || toDayNumber(now) - toDayNumber(at) >= READ_AGAIN_DAYS['seq' in extent ? 'sets' : 'chain'];
+}
+
+/** The bytes that the read-back has read on the day of `now`. */
+export const getBytesReadToday = ({ readBack }: Evidence, now: Date): number =>
+  readBack?.day === now.toISOString().slice(0, 10) ? readBack.bytes : 0;
+
+/** Whether the next backup is tested: until one passes, and then the one that is nearest to the end of the interval. */
+export function isRestoreTestDue(
+  { restores }: Evidence,
+  testSeconds: number,
+  backupSeconds: number,
+  now: Date,
+): boolean {
+  const last = restores.at(-1);
+  return (
+    last === undefined || last.failure !== undefined || getAgeSeconds(last.at, now) >= testSeconds - backupSeconds / 2
+  );
+}

@@ -1,0 +1,64 @@
+import { isChainNode } from '../../config/order.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../core/evidence/due.ts';
+import { formatBytes } from '../../core/format-bytes.ts';
+import { VaultUnavailable } from '../../core/vault.ts';
+import { withHangingDiskGuard } from '../../local/hanging-disk.ts';
+import { type ReadBackReport, type ReadBackRequest, readBackNode } from '../../vault/read-back/read-back.ts';
+import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
+import { openSigner, selectNamedOrEnabledNodes } from '../shared/config.ts';
+import { readConfigPublicKeys } from '../shared/signing-keys.ts';
+import { openJanitor, openVault } from '../shared/vaults.ts';
+import { logProgress, logWarning, type ServeContext } from './context.ts';
+import type { FailureRecorder } from './failures.ts';
+import { BackupDamaged } from './slot-work.ts';
+
+/** Reads back what is due of a served node, and logs the result. Resolves to true if it has learned anything. */
+export async function readBackAndLog(
+  ctx: ServeContext,
+  served: string,
+  signal: AbortSignal,
+  recordFailure?: FailureRecorder,
+): Promise<boolean> {
+  const bytesPerDay = ctx.config.readBack?.perDay ?? DEFAULT_READ_BACK_BYTES_PER_DAY;
+  let hasNews = false;
+  for (const each of selectNamedOrEnabledNodes(ctx.config, served)) {
+    const node = each.name;
+    const request = { node, kind: isChainNode(each) ? 'chain' : 'sets', bytesPerDay } as const;
+    const { whole, bytes, repaired, damaged, failure } = await readBothVaults(ctx, request, signal).catch(
+      (error: unknown): ReadBackReport => {
+        if (signal.aborted || !(error instanceof LedgerholdError)) throw error;
+        return { whole: 0, bytes: 0, repaired: [], damaged: [], failure: error };
+      },
+    );
+    if (whole > 0) logProgress(ctx, `${node}: ${formatBytes(bytes)} read back`);
+    for (const line of [...repaired, ...damaged]) logWarning(ctx, `${node}: damaged: ${line}`);
+    if (failure !== undefined) logWarning(ctx, `${node}: not read back: ${failure.message}. ${failure.remedy}`);
+    if (damaged.length > 0) recordFailure?.({ step: 'read-back', subject: node, error: new BackupDamaged(damaged) });
+    hasNews ||= whole > 0 || damaged.length > 0;
+  }
+  return hasNews;
+}
+
+async function readBothVaults(
+  ctx: ServeContext,
+  request: ReadBackRequest,
+  signal: AbortSignal,
+): Promise<ReadBackReport> {
+  const { vault, clock, config, path } = ctx;
+  const signer = await openSigner(ctx);
+  const trust = await loadPinnedAndEndorsedKeys(vault, await readConfigPublicKeys(ctx, signer));
+  const janitor = await openJanitor(config.vault, path);
+  const ports = { vault, janitor, network: config.network, trust, signer, clock, signal };
+  const { secondVault } = config;
+  if (secondVault === undefined) return readBackNode(ports, request);
+  const second = { vault: await openVault(secondVault, path) };
+  // This machine should not have permission to delete from a second bucket.
+  if (secondVault.folder === undefined) return readBackNode({ ...ports, second }, request);
+  const folder = { ...second, janitor: await openJanitor(secondVault, path) };
+  const read = (signal: AbortSignal) => readBackNode({ ...ports, second: folder, signal }, request);
+  return withHangingDiskGuard(path(secondVault.folder), signal, read).catch(async (failure: unknown) => {
+    if (!(failure instanceof VaultUnavailable)) throw failure;
+    return { ...(await readBackNode(ports, request)), failure };
+  });
+}

@@ -1,0 +1,66 @@
+import { getIntervalSeconds } from '../../config/every.ts';
+import type { AnyNode } from '../../config/nodes.ts';
+import { getRestoreTestSeconds } from '../../config/restore-tests.ts';
+import { defineError } from '../../core/errors.ts';
+import { isRestoreTestDue } from '../../core/evidence/due.ts';
+import { readEvidence } from '../../vault/evidence/records.ts';
+import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
+import { createTestKey, removeInterruptedTests, type TestKey, testRestore } from '../restore/drill/keyless-test.ts';
+import { selectNamedOrEnabledNodes } from '../shared/config.ts';
+import { logProgress, logWarning, type ServeContext } from './context.ts';
+import type { FailureRecorder } from './failures.ts';
+
+export const RestoreTestFailed = defineError('RestoreTestFailed', 'violation', (set: string, reason: string) => [
+  `the restore test of ${set} failed: ${reason}`,
+  'Run `ledgerhold restore test --identity FILE` for the details. The next backup is tested too.',
+]);
+
+/** The scheduled restore tests of one `serve`. Their keys are only in this object, each until its test has ended. */
+export interface RestoreTests {
+  /** Before a run: a key for it if the node is due for a test, and none is waiting or running. */
+  createKeyIfDue(node: AnyNode): Promise<TestKey | undefined>;
+  /** After that run has sealed a backup. */
+  add(node: string, seq: number, key: TestKey): void;
+  /** Runs the waiting tests of a served node. Resolves to true if there was one. Rejects only if `signal` aborts. */
+  run(served: string, signal: AbortSignal): Promise<boolean>;
+}
+
+/** First deletes what the tests of a killed process have left. */
+export async function openRestoreTests(ctx: ServeContext, recordFailure?: FailureRecorder): Promise<RestoreTests> {
+  const { config, vault, clock } = ctx;
+  if (config.restoreTests !== undefined) await removeInterruptedTests(ctx);
+  const waiting = new Map<string, { readonly seq: number; readonly key: TestKey }>();
+  return {
+    createKeyIfDue: async (node) => {
+      const testSeconds = getRestoreTestSeconds(config, node);
+      if (testSeconds === undefined || waiting.has(node.name)) return undefined;
+      const trust = await loadPinnedAndEndorsedKeys(vault, await ctx.readTrustedKeys());
+      const evidence = await readEvidence({ vault, network: config.network, trust }, node.name, clock.now());
+      return isRestoreTestDue(evidence, testSeconds, getIntervalSeconds(node), clock.now())
+        ? createTestKey(ctx)
+        : undefined;
+    },
+    add: (node, seq, key) => void waiting.set(node, { seq, key }),
+    run: async (served, signal) => {
+      const nodes = selectNamedOrEnabledNodes(config, served).filter(({ name }) => waiting.has(name));
+      for (const [node, test] of waiting) {
+        if (!nodes.some(({ name }) => name === node)) continue;
+        logProgress(ctx, `${node}: the restore test of ${node}/${test.seq} starts`);
+        const {
+          set,
+          outcome,
+          reason = '',
+        } = await testRestore({ ...ctx, signal }, { node, ...test }).finally(() => waiting.delete(node));
+        if (outcome === 'passed') logProgress(ctx, `${node}: the restore test of ${set} passed`);
+        else
+          logWarning(
+            ctx,
+            `${node}: the restore test of ${set} ${outcome === 'failed' ? 'failed' : 'was not run'}: ${reason}`,
+          );
+        if (outcome === 'failed')
+          recordFailure?.({ step: 'restore-test', subject: node, error: new RestoreTestFailed(set, reason) });
+      }
+      return nodes.length > 0;
+    },
+  };
+}

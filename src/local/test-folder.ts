@@ -1,0 +1,81 @@
+import { chmod, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { defineError, getErrorMessage } from '../core/errors.ts';
+import { formatBytes } from '../core/format-bytes.ts';
+import { readFreeBytes } from './disk.ts';
+import { createLeaseHolderId, isHolderDeadOrMachineRebooted } from './holder.ts';
+import { pause } from './timers.ts';
+
+export const NoRoomForTest = defineError('NoRoomForTest', 'external', (message: string, options?: ErrorOptions) => [
+  message,
+  'Free space there, or name a writable folder on a larger disk in `restoreTests.dir`.',
+  options,
+]);
+
+const PREFIX = 'ledgerhold-test-';
+const HOLDER_FILE = 'holder';
+
+/** A test is stopped when less is free, because the disk may be that of the vault or of the node. */
+const MIN_FREE_BYTES = 200e6;
+const WATCH_SECONDS = 1;
+
+/**
+ * Runs `work` with a new folder for decrypted data, and deletes it afterwards. Rejects with `NoRoomForTest` if the disk
+ * lacks `neededBytes`, or if it is about to fill up: then the signal of `work` aborts.
+ */
+export async function withTestFolder<T>(
+  {
+    parent,
+    neededBytes,
+    signal,
+  }: { readonly parent: string; readonly neededBytes: number; readonly signal: AbortSignal },
+  work: (folder: string, signal: AbortSignal) => Promise<T>,
+  readFree: (path: string) => Promise<number> = readFreeBytes,
+): Promise<T> {
+  const refuse = (cause: unknown): never => {
+    throw new NoRoomForTest(`${parent} cannot be written: ${getErrorMessage(cause)}`, { cause });
+  };
+  const assertFree = async (bytes: number) => {
+    const free = await readFree(parent).catch(refuse);
+    if (free < bytes)
+      throw new NoRoomForTest(
+        `${parent} has ${formatBytes(free)} free, and the test needs about ${formatBytes(bytes)}`,
+      );
+  };
+  const folder = await mkdtemp(join(parent, PREFIX)).catch(refuse);
+  const ended = new AbortController();
+  const stop = AbortSignal.any([signal, ended.signal]);
+  const watch = async () => {
+    for (; ; await assertFree(MIN_FREE_BYTES)) await pause(WATCH_SECONDS, stop);
+  };
+  try {
+    await assertFree(neededBytes + MIN_FREE_BYTES);
+    await writeFile(join(folder, HOLDER_FILE), createLeaseHolderId()).catch(refuse);
+    // Under root, the server runs as another user. Its own folder in here is private.
+    if (process.getuid?.() === 0) await chmod(folder, 0o711);
+    watch().catch((error: unknown) => ended.abort(error));
+    return await work(folder, stop);
+  } catch (error) {
+    throw stop.aborted ? stop.reason : error;
+  } finally {
+    ended.abort();
+    await rm(folder, { recursive: true, force: true, maxRetries: 3 });
+  }
+}
+
+/** Deletes the folders of tests whose process has ended, as in a power cut. Resolves to their paths. */
+export async function removeAbandonedTestFolders(parent: string): Promise<string[]> {
+  const removed: string[] = [];
+  for (const entry of await readdir(parent, { withFileTypes: true }).catch(() => [])) {
+    if (!entry.isDirectory() || !entry.name.startsWith(PREFIX)) continue;
+    const folder = join(parent, entry.name);
+    const holder = await readFile(join(folder, HOLDER_FILE), 'utf8').catch(() => undefined);
+    if (holder === undefined || !isHolderDeadOrMachineRebooted(holder)) continue;
+    // Another user's folder is theirs to remove.
+    await rm(folder, { recursive: true }).then(
+      () => removed.push(folder),
+      () => undefined,
+    );
+  }
+  return removed;
+}

@@ -1,0 +1,138 @@
+import type { ChainManifest } from '../../core/chain/chain.ts';
+import { isReadDue } from '../../core/evidence/due.ts';
+import { getReadAt, listDamage } from '../../core/evidence/queries.ts';
+import type { Evidence, Extent, VaultRole } from '../../core/evidence/record.ts';
+import type { Finding } from '../../core/proof.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
+import type { Vault } from '../../core/vault.ts';
+import { sha256 } from '../../io/digest.ts';
+import { HISTORY } from '../chain/history.ts';
+import { createSeqRange, mapLazilyInGrowingBatches } from '../concurrency.ts';
+import { type CitedObject, listCitedObjects } from '../copies/cited-objects.ts';
+import { readDocument } from '../documents.ts';
+import { getSignatureKey } from '../layout.ts';
+import { findHeadSeq, type ManifestLog, SETS } from '../manifest-log.ts';
+import { listKeptSeqs } from '../sets/kept.ts';
+import { readIfIntact } from '../summaries.ts';
+import { checkTrustedSignature, type Trust } from '../trust.ts';
+import { readOrAddFinding } from '../verify-log.ts';
+
+/** What is read and recorded as a whole: a backup, or one file of a chain with its documents. */
+export interface ReadUnit {
+  readonly extent: Extent;
+  /** The number of its manifest. */
+  readonly seq: number;
+  readonly role: VaultRole;
+  readonly isDamaged: boolean;
+  /** Lists its files by the documents in `vault`. Undefined if neither vault has a verified manifest. */
+  listFiles(vault: Vault): Promise<CitedObject[] | undefined>;
+}
+
+export interface UnitSource {
+  readonly node: string;
+  readonly vault: Vault;
+  /** Absent unless the second vault is a copy of this one's history. It has the manifests up to `head`. */
+  readonly second?: { readonly vault: Vault; readonly head: number } | undefined;
+  readonly trust: Trust;
+  readonly evidence: Evidence;
+  readonly now: Date;
+}
+
+const listRoles = ({ second }: UnitSource, seq: number): VaultRole[] =>
+  seq <= (second?.head ?? 0) ? ['first', 'second'] : ['first'];
+
+/** The kept backups that are due or damaged, newest first. Reads no manifest. */
+export async function listDueSets(source: UnitSource): Promise<ReadUnit[]> {
+  const { vault, node, trust, evidence, now } = source;
+  return (await listKeptSeqs(vault, node, { trust })).toReversed().flatMap((seq) =>
+    listRoles(source, seq).flatMap((role) => {
+      const isDamaged = listDamage(evidence, { seq }, role).length > 0;
+      if (!isDamaged && !isReadDue(evidence, { seq }, role, now)) return [];
+      const listFiles = async (from: Vault) => {
+        const manifest = await readVerifiedManifest(source, SETS, seq);
+        if (typeof manifest !== 'object') return undefined;
+        return [...manifest.documents, ...(await listCitedObjects(from, manifest.value))];
+      };
+      return { extent: { seq }, seq, role, isDamaged, listFiles };
+    }),
+  );
+}
+
+/** The name of a record has the blocks of its file. */
+const RECORD_BLOCKS = /-block-(\d+)-(\d+)(?:-\d+)?\.rlp[^/]*$/;
+
+/**
+ * The files of a chain that are due or damaged, newest first, and the keys of the manifests that are damaged in both
+ * vaults. Goes back through the manifests only as far as anything is due.
+ */
+export async function listDueChainFiles(source: UnitSource): Promise<{ units: ReadUnit[]; lost: string[] }> {
+  const { vault, node, evidence, now } = source;
+  const units: ReadUnit[] = [];
+  const lost: string[] = [];
+  const orphaned = new Set<string>();
+  /** The documents of runs without a file are read with the next older file. */
+  let carried: (CitedObject & { readonly seq: number })[] = [];
+  const seqs = createSeqRange(await findHeadSeq(vault, HISTORY, node)).toReversed();
+  const read = async (seq: number) => ({ seq, manifest: await readVerifiedManifest(source, HISTORY, seq) });
+  for await (const { seq, manifest } of mapLazilyInGrowingBatches(seqs, read, 1)) {
+    if (manifest === 'damaged') lost.push(HISTORY.getKey(node, seq));
+    if (typeof manifest !== 'object') continue;
+    const { value } = manifest;
+    const isDue = (blocks: readonly [number, number], role: VaultRole) =>
+      isReadDue(evidence, { blocks }, role, now) ||
+      // After a reorganisation, an earlier read of these blocks was of other files.
+      (value.orphaned.length > 0 && Number(getReadAt(evidence, { blocks }, role)) < Date.parse(value.sealedAt));
+    const { number: end = 0 } = value.head ?? {};
+    const roles = listRoles(source, 1);
+    const hasDamage = evidence.damage.some((each) => roles.includes(each.vault));
+    if (!hasDamage && !roles.some((role) => isDue([0, end], role))) break;
+    for (const { sha256: digest } of value.orphaned) orphaned.add(digest);
+    carried.push(...[...manifest.documents, value.agreement].map((each) => ({ ...each, seq })));
+    const records = value.records.filter((each) => !orphaned.has(each.sha256));
+    for (const record of records.toReversed()) {
+      const [, from, to] = RECORD_BLOCKS.exec(record.key) ?? [];
+      if (from === undefined) continue;
+      const blocks = [Number(from), Number(to)] as const;
+      for (const role of listRoles(source, seq)) {
+        const documents = carried.filter((each) => listRoles(source, each.seq).includes(role));
+        const keys = [record.key, toChainFileKey(record.key), ...documents.map(({ key }) => key)];
+        const isDamaged = listDamage(evidence, { seq: 0, files: keys }, role).length > 0;
+        const listFiles = async (at: Vault) => [
+          ...documents,
+          ...(await listCitedObjects(at, { ...value, records: [record] })),
+        ];
+        if (isDamaged || isDue(blocks, role)) units.push({ extent: { blocks }, seq, role, isDamaged, listFiles });
+      }
+    }
+    if (records.length > 0) carried = [];
+  }
+  return { units, lost };
+}
+
+const toChainFileKey = (recordKey: string): string => recordKey.replace(/\/records\/([^/]+)\.json$/, '/$1');
+
+/**
+ * Reads a manifest with a trusted signature, from the second vault if the first one's is damaged. `documents` are the
+ * files to compare in both. `unverified`: another key has signed it, or a newer version has written it.
+ */
+async function readVerifiedManifest<M extends Manifest | ChainManifest>(
+  { vault, second, node, trust }: UnitSource,
+  log: ManifestLog<M>,
+  seq: number,
+): Promise<{ readonly value: M; readonly documents: CitedObject[] } | 'damaged' | 'unverified'> {
+  const key = log.getKey(node, seq);
+  const toSignatureKey = (digest: string) => getSignatureKey(key, digest);
+  for (const from of second !== undefined && seq <= second.head ? [vault, second.vault] : [vault]) {
+    const found = await readIfIntact(from, key, log.schema);
+    if (found?.value.seq !== seq || found.value.node !== node) continue;
+    const checked = await checkTrustedSignature(from, trust, found.value.signer, found.bytes, toSignatureKey);
+    if (checked === 'untrusted') return 'unverified';
+    if (checked !== 'good') continue;
+    const signature = from === vault ? undefined : await from.get(toSignatureKey(found.sha256));
+    const copied = signature === undefined ? [] : [{ key: toSignatureKey(found.sha256), sha256: sha256(signature) }];
+    return { value: found.value, documents: [{ key, sha256: found.sha256 }, ...copied] };
+  }
+  const findings: Finding[] = [];
+  await readOrAddFinding(findings, key, () => readDocument(vault, key, log.schema));
+  return findings.some(({ level }) => level === 'unknown') ? 'unverified' : 'damaged';
+}

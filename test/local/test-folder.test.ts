@@ -1,0 +1,48 @@
+import { once } from 'node:events';
+import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { hostname, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { removeAbandonedTestFolders, withTestFolder } from '../../src/local/test-folder.ts';
+
+let parent: string;
+beforeEach(async () => {
+  parent = await mkdtemp(join(tmpdir(), 'ledgerhold-folders-'));
+});
+afterEach(() => rm(parent, { recursive: true }));
+const signal = AbortSignal.any([]);
+
+test('a test that does not fit is not started', async () => {
+  const started = withTestFolder(
+    { parent, neededBytes: 5e9, signal },
+    async () => 'ran',
+    async () => 1e9,
+  );
+  await expect(started).rejects.toMatchObject({
+    name: 'NoRoomForTest',
+    message: expect.stringMatching(/1 GB free|1\.0+ GB free/),
+  });
+  expect(await readdir(parent)).toEqual([]);
+});
+
+test('a test is stopped before it fills the disk, and leaves nothing', async () => {
+  let free = 1e9;
+  const fill = async (folder: string, stop: AbortSignal) => {
+    await writeFile(join(folder, 'rows'), 'decrypted');
+    free = 1e6;
+    await once(stop, 'abort');
+    throw new Error('the server is gone');
+  };
+  await expect(withTestFolder({ parent, neededBytes: 0, signal }, fill, async () => free)).rejects.toMatchObject({
+    name: 'NoRoomForTest',
+  });
+  expect(await readdir(parent)).toEqual([]);
+});
+
+test('the folder of a test from before a reboot is deleted, and that of a running one is not', async () => {
+  const old = join(parent, 'ledgerhold-test-old');
+  await mkdir(old);
+  await writeFile(join(old, 'holder'), `${hostname()}/another-boot/pid/1/1/nonce`);
+  const sweep = () => removeAbandonedTestFolders(parent);
+  expect(await withTestFolder({ parent, neededBytes: 0, signal }, sweep, async () => 1e9)).toEqual([old]);
+});

@@ -1,0 +1,178 @@
+import { describe, expect, test } from '@jest/globals';
+import { getReadAt } from '../../../src/core/evidence/queries.ts';
+import { VaultUnavailable } from '../../../src/core/vault.ts';
+import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
+import { readEvidence } from '../../../src/vault/evidence/records.ts';
+import { readVaultFormat } from '../../../src/vault/format.ts';
+import { getTombstoneKey } from '../../../src/vault/layout.ts';
+import { type ReadBackPorts, type ReadBackRequest, readBackNode } from '../../../src/vault/read-back/read-back.ts';
+import { MemoryVault } from '../../fakes/memory-vault.ts';
+import { createHistoryFixture } from '../../support/chain/toy-history.ts';
+import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';
+import { generateKeys, type Keys, runToyBackup } from '../../support/sets/toy-sets.ts';
+
+const day = (n: number): Date => new Date(Date.UTC(2027, 0, n, 12));
+const findKey = ({ objects }: MemoryVault, pattern: RegExp) =>
+  [...objects.keys()].find((key) => pattern.test(key)) ?? '';
+const listFiles = ({ objects }: MemoryVault) => new Map([...objects].filter(([key]) => !key.startsWith('evidence/')));
+
+function flipBit({ objects }: MemoryVault, key: string): void {
+  const bytes = Uint8Array.from(objects.get(key) ?? []);
+  bytes[bytes.length >> 1] = (bytes[bytes.length >> 1] ?? 0) ^ 1;
+  objects.set(key, bytes);
+}
+
+async function copyAndOpen(vault: MemoryVault, keys: Keys, kind: ReadBackRequest['kind']) {
+  const second = new MemoryVault();
+  await copyMissingVaultObjects(vault, second);
+  const node = findKey(vault, /\/manifests\//).split('/')[1] ?? '';
+  const network = (await readVaultFormat(vault))?.network ?? '';
+  const reader = { vault, network, trust: new Map([[await keys.signer.fingerprint(), keys.publicKey]]) };
+  const read = (on: number, ports: Partial<ReadBackPorts> = {}, request: Partial<ReadBackRequest> = {}) =>
+    readBackNode(
+      {
+        ...reader,
+        janitor: vault,
+        second: { vault: second, janitor: second },
+        signer: keys.signer,
+        clock: { now: () => day(on) },
+        signal: AbortSignal.any([]),
+        ...ports,
+      },
+      { node, kind, bytesPerDay: Infinity, ...request },
+    );
+  return { vault, second, read, load: () => readEvidence(reader, node, day(99)) };
+}
+
+describe('backups', () => {
+  const DUMP = /^sets\/toy-1\/runs\/one\/1\/ledger\./;
+  async function createBackups() {
+    const fixture = { vault: new MemoryVault(), keys: generateKeys() };
+    for (const slot of ['one', 'two', 'three']) await runToyBackup(fixture, slot);
+    return copyAndOpen(fixture.vault, fixture.keys, 'sets');
+  }
+
+  test('each is read once in each vault, and again before that is stale', async () => {
+    const { read, load } = await createBackups();
+    const counts = [];
+    for (const on of [1, 1, 5, 6]) counts.push((await read(on)).whole);
+    expect(counts).toEqual([6, 0, 0, 6]);
+    expect(getReadAt(await load(), { seq: 1 }, 'second')).toEqual(day(6));
+  });
+
+  test('a small budget gives one a day, newest first, also to several processes', async () => {
+    const { read, load } = await createBackups();
+    for (const on of [1, 1, 2]) await read(on, { second: undefined }, { bytesPerDay: 1 });
+    const evidence = await load();
+    expect([1, 2, 3].map((seq) => getReadAt(evidence, { seq }))).toEqual([undefined, day(2), day(1)]);
+    expect((await read(3, {}, { bytesPerDay: 0 })).whole).toBe(0);
+  });
+
+  test.each([
+    ['a dump', DUMP],
+    ['a receipt', /one\/1\/receipts\/app\.end/],
+    ['a manifest', /manifests\/00000001\.json/],
+  ])('%s that has changed or is missing in one vault is put back from the other', async (_, pattern) => {
+    const { vault, second, read, load } = await createBackups();
+    const before = [listFiles(vault), listFiles(second)];
+    const key = findKey(vault, pattern);
+    const faults = [() => flipBit(vault, key), () => flipBit(second, key), () => second.objects.delete(key)];
+    for (const [n, fault] of faults.entries()) {
+      fault();
+      expect(await read(1 + 10 * n)).toMatchObject({ whole: 6, repaired: [expect.stringContaining(key)], damaged: [] });
+      expect([listFiles(vault), listFiles(second)]).toEqual(before);
+    }
+    expect((await load()).damage).toEqual([]);
+  });
+
+  test('a file that is damaged in both stays, and is on record until it is whole', async () => {
+    const { vault, second, read, load } = await createBackups();
+    const key = findKey(vault, DUMP);
+    for (const each of [vault, second]) flipBit(each, key);
+    expect(await read(1)).toMatchObject({ whole: 4, repaired: [] });
+    expect((await load()).damage).toMatchObject(
+      ['first', 'second'].map((role) => ({ vault: role, seq: 1, file: key })),
+    );
+    flipBit(second, key);
+    await read(1);
+    expect((await load()).damage).toEqual([]);
+  });
+
+  test('a changed file stays where nothing may be deleted, and is on record until its backup expires', async () => {
+    const { vault, second, read, load } = await createBackups();
+    flipBit(second, findKey(second, DUMP));
+    expect(await read(1, { second: { vault: second } })).toMatchObject({ repaired: [], damaged: [expect.any(String)] });
+    await vault.putOnce(getTombstoneKey('toy-1', 1), Buffer.from('{}'));
+    await read(1, { second: { vault: second } });
+    expect((await load()).damage).toEqual([]);
+  });
+
+  test('a network error is "not read", never damage, and the others are read', async () => {
+    const { second, read, load } = await createBackups();
+    const failing = Object.create(second) as MemoryVault;
+    failing.read = async function* (key, range) {
+      yield* second.read(key, range);
+      if (DUMP.test(key)) throw new VaultUnavailable('connection reset', 'Try again.');
+    };
+    expect(await read(1, { second: { vault: failing } })).toMatchObject({ whole: 5, damaged: [] });
+    expect(await load()).toMatchObject({ damage: [], failures: [{ task: 'read-back', message: 'connection reset' }] });
+    expect((await read(1)).whole).toBe(1);
+    expect((await load()).failures).toEqual([]);
+  });
+
+  test('nothing counts as read on the word of a manifest that another key has signed', async () => {
+    const { read } = await createBackups();
+    expect(await read(1, { trust: new Map() })).toMatchObject({ whole: 0, damaged: [] });
+  });
+
+  test('nothing is written to the vault of another network', async () => {
+    const { vault, read } = await createBackups();
+    await read(1, { network: 'other' });
+    expect(findKey(vault, /^evidence/)).toBe('');
+  });
+
+  test('a backup that no pass can hold is a failure', async () => {
+    const { read } = await createBackups();
+    expect(await read(1, {}, { bytesPerPass: 1 })).toMatchObject({ whole: 0, failure: { name: 'ReadBackTooLarge' } });
+  });
+});
+
+describe('a chain', () => {
+  async function createChain() {
+    const fixture = await createHistoryFixture(10);
+    await fixture.run('one');
+    await fixture.run('empty');
+    fixture.node.chain = await extendChain(fixture.node.chain, 10, buildBranch(5, 1));
+    await fixture.run('two');
+    return copyAndOpen(fixture.vault, fixture.keys, 'chain');
+  }
+
+  test.each([
+    ['its first file', /one-block-0-[^/]*\.rlp(\.gz|\.zst)?$/],
+    ['the record of that file', /records\/one-block-0-/],
+    ['the manifest of a run without a file', /manifests\/00000002\.json/],
+  ])('rot in %s is mended within a month', async (_, pattern) => {
+    const { vault, read, load } = await createChain();
+    const before = listFiles(vault);
+    await read(1);
+    expect(getReadAt(await load(), { blocks: [0, 14] })).toEqual(day(1));
+    flipBit(vault, findKey(vault, pattern));
+    expect((await read(2)).whole).toBe(0);
+    expect(await read(23)).toMatchObject({ repaired: [expect.any(String)], damaged: [] });
+    expect(listFiles(vault)).toEqual(before);
+  });
+
+  test.each([/one-block-0-[^/]*\.rlp(\.gz|\.zst)?$/, /manifests\/00000002\.json/])(
+    'without a second vault, rot in %s is on record until the file is back',
+    async (pattern) => {
+      const { vault, read, load } = await createChain();
+      const file = findKey(vault, pattern);
+      flipBit(vault, file);
+      await read(1, { second: undefined });
+      expect((await load()).damage).toMatchObject([{ file }]);
+      flipBit(vault, file);
+      await read(2, { second: undefined });
+      expect((await load()).damage).toEqual([]);
+    },
+  );
+});
