@@ -1,8 +1,11 @@
 import type { SnapshotJanitor } from '../../src/core/snapshots/janitor.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
+import { recordResults } from '../../src/vault/evidence/records.ts';
+import { toRetentionResults } from '../../src/vault/evidence/retention.ts';
 import type { ExpirePorts } from '../../src/vault/sets/expire.ts';
 import { applyRetention, planRetention } from '../../src/vault/sets/retain.ts';
+import { loadPinnedAndEndorsedKeys } from '../../src/vault/trust.ts';
 import type { RetainPolicy, retainNode } from './contract.ts';
 
 export interface RetainNodePorts extends ExpirePorts {
@@ -19,6 +22,7 @@ export async function run(
   const { vault, network, signer, clock, snapshots, policy, lookupProtocol } = ports;
   const { onlyWithSnapshots, ...keep } = policy.keep;
   const nodeSnapshots = await snapshots.list(node);
+  const publicKeys = [await signer.publicKeyPem(), ...(policy.earlierKeys ?? [])];
   const plan = await planRetention({
     vault,
     network,
@@ -26,11 +30,13 @@ export async function run(
     timeZone: policy.timeZone,
     keep: onlyWithSnapshots === true && nodeSnapshots.length === 0 ? {} : keep,
     now: clock.now(),
-    publicKeys: [await signer.publicKeyPem(), ...(policy.earlierKeys ?? [])],
+    publicKeys,
     snapshots: nodeSnapshots,
     maxGapHours: (protocol) => lookupProtocol(protocol).restore.maxAgeDays * 24,
   });
   const { expired, bytes, swept, ...removed } = await applyRetention(plan, ports);
+  const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
+  await recordResults({ vault, network, trust, signer, clock, by: 'retention' }, node, toRetentionResults(plan));
   const damaged = plan.damaged.map(({ set }) => set.stored.id);
   return { bytes, swept, ...truncateLists({ expired, damaged, ...removed }) };
 }

@@ -12,7 +12,7 @@ import { type CliContext } from './command.ts';
 
 /** Loads the config. Rejects with `ConfigMissing` or `ConfigInvalid`. */
 export async function loadContext(cli: CliContext, access: VaultAccess = {}): Promise<Context> {
-  return createContext(createBaseContext(cli), await loadConfig(cli.flags.config, cli), pickVaultAndPublicKey(access));
+  return createContext(createBaseContext(cli), await loadConfig(cli.flags.config, cli), pickAccess(access));
 }
 
 /** Loads the config if there is one. With `--vault`, an invalid config only fails a command that reads it. */
@@ -21,7 +21,7 @@ export async function loadVaultContext(cli: CliContext, access: VaultAccess): Pr
     return await loadContext(cli, access);
   } catch (error) {
     if (access.vault !== undefined) {
-      return createVaultContext(createBaseContext(cli), pickVaultAndPublicKey(access), () => {
+      return createVaultContext(createBaseContext(cli), pickAccess(access), () => {
         if (error instanceof ConfigMissing) return undefined;
         throw error;
       });
@@ -32,7 +32,8 @@ export async function loadVaultContext(cli: CliContext, access: VaultAccess): Pr
   }
 }
 
-const pickVaultAndPublicKey = ({ vault, publicKey }: VaultAccess): VaultAccess => ({
+const pickAccess = ({ vault, publicKey, record }: VaultAccess): VaultAccess => ({
+  ...(record === false && { record }),
   ...(vault !== undefined && { vault }),
   ...(publicKey !== undefined && { publicKey }),
 });

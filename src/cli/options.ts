@@ -16,6 +16,8 @@ export const IDENTITY_OPTION = [
   'age identity file to decrypt with, or `kms` for data encrypted by AWS KMS',
 ] as const;
 
+export const NO_RECORD_OPTION = ['--no-record', 'do not record the result in the vault'] as const;
+
 export const JOBS_OPTION = [
   '--jobs <number>',
   'how many tables and indexes to load at once on a PostgreSQL server; default: its cores plus one',

@@ -55,6 +55,8 @@ export const formatIsoSeconds = (epochMilliseconds: number): string =>
 /** The name of a set on the command line: `<node>/<seq>`. */
 export const formatSetId = (node: string, seq: number): string => `${node}/${seq}`;
 
+export const parseSetSeq = (id: string): number => Number(id.split('/')[1]);
+
 /** The prefix of all delivered files in a member's bucket or folder. They form a vault there. */
 export const getMemberPrefix = (network: string, member: string): string => `ledgerhold/${network}/${member}/`;
 

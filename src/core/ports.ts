@@ -40,6 +40,9 @@ export interface Signer {
 /** Transforms a byte stream in order and in bounded memory. A chunk is valid until the next one is requested. */
 export type ByteFilter = (source: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>;
 
+/** Decrypts artifacts. Only an age key that the operator has given has `recipients`: its public keys. */
+export type Decryption = ByteFilter & { readonly recipients?: readonly string[] };
+
 /** Encrypts artifacts for keys that the capturing machine does not have. */
 export interface Encryption {
   /** The last encoding that `filter` adds; undefined for `encryption: none`. */

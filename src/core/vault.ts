@@ -6,6 +6,8 @@ export interface StoredObject {
   readonly key: string;
   readonly size: number;
   readonly modifiedAt: Date;
+  /** It is in an archive class, and cannot be read until somebody brings it back. */
+  readonly isArchived?: boolean;
 }
 
 /** Bytes `start` to `end`, both included, counted from 0. */
@@ -61,7 +63,17 @@ export interface Vault {
 
   /** All objects whose keys start with `prefix` and come after `startAfter`, in ascending byte order of keys. */
   list(prefix: string, startAfter?: string): AsyncIterable<StoredObject>;
+
+  /** Readers that compare a file with its digest, or decrypt it, report here. No store implements this. */
+  readonly onFileCheck?: (check: FileCheck) => void;
 }
+
+/** `opened` and `locked` are about an operator's own age key, whose public keys are `recipients`. */
+export type FileCheck = { readonly file: string } & (
+  | { readonly outcome: 'whole' | 'locked' }
+  | { readonly outcome: 'damaged'; readonly text: string }
+  | { readonly outcome: 'opened'; readonly recipients: readonly string[] }
+);
 
 /** Deletes objects. Separate from `Vault`, so that only retention gets this permission. */
 export interface VaultJanitor {

@@ -41,12 +41,20 @@ export const decryptWithCustomIdentity = (source: AsyncIterable<Uint8Array>, ide
  * `InvalidIdentity`. The filter throws `WrongIdentity` or `AgeDamaged`, and yields only authenticated bytes.
  */
 export function createAgeDecryption(identityFile: string): ByteFilter {
-  const lines = identityFile.split('\n').map((line) => line.trim());
-  const identities = lines.filter((line) => line !== '' && !line.startsWith('#'));
+  const identities = listIdentities(identityFile);
   if (identities.length === 0) throw new InvalidIdentity('it has no identity');
   for (const identity of identities) addIdentity(new Decrypter(), identity);
   return (source) => decrypt(source, identities);
 }
+
+function listIdentities(identityFile: string): string[] {
+  const lines = identityFile.split('\n').map((line) => line.trim());
+  return lines.filter((line) => line !== '' && !line.startsWith('#'));
+}
+
+/** The public keys of the identities in a valid identity file. */
+export const listAgeRecipients = (identityFile: string): Promise<string[]> =>
+  Promise.all(listIdentities(identityFile).map((identity) => identityToRecipient(identity)));
 
 /** Generates a key pair. `identity` is the private key. */
 export async function generateAgeIdentity(): Promise<{ readonly identity: string; readonly recipient: string }> {

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
-import { defineError } from '../core/errors.ts';
-import type { ByteFilter, Encryption } from '../core/ports.ts';
+import { defineError, LedgerholdError } from '../core/errors.ts';
+import { DAMAGE_ERRORS } from '../core/evidence/record.ts';
+import type { ByteFilter, Decryption, Encryption } from '../core/ports.ts';
 import { ChunkList, isChunked } from '../core/sets/chunks.ts';
 import type { Artifact, Encoding } from '../core/sets/receipts.ts';
 import type { ReadOptions, Vault } from '../core/vault.ts';
@@ -96,7 +97,7 @@ async function* tapStream(
 export function openDecodedArtifactStream(
   vault: Vault,
   artifact: Artifact,
-  decrypt?: ByteFilter,
+  decrypt?: Decryption,
   { reuseBuffer = false }: ReadOptions = {},
 ): AsyncIterable<Uint8Array> {
   const { key, encodings, plain } = artifact;
@@ -114,11 +115,41 @@ export function openDecodedArtifactStream(
     hash?.update(bytes);
     size += bytes.length;
   };
-  return tapStream(opened, hashAndCountBytes, () => {
+  const checked = tapStream(opened, hashAndCountBytes, () => {
     if (size !== plain.size) throw new ArtifactDamaged(key, `it holds ${size} bytes, not ${plain.size}`);
     if (hash?.digest('hex') !== plain.sha256)
       throw new ArtifactDamaged(key, 'the SHA-256 of what it holds is different');
   });
+  if (vault.onFileCheck === undefined) return checked;
+  return reportFileCheck(vault, key, checked, encodings.at(-1) === 'age' ? decrypt?.recipients : undefined);
+}
+
+export function reportIfDamaged(vault: Vault, file: string, error: unknown): void {
+  if (!(error instanceof LedgerholdError) || !DAMAGE_ERRORS.includes(error.name)) return;
+  const text = error.message.includes(file) ? error.message : `${file}: ${error.message}`;
+  vault.onFileCheck?.({ file, outcome: 'damaged', text });
+}
+
+async function* reportFileCheck(
+  vault: Vault,
+  file: string,
+  source: AsyncIterable<Uint8Array>,
+  recipients: readonly string[] | undefined,
+): AsyncGenerator<Uint8Array, void> {
+  let isOpen = false;
+  try {
+    for await (const bytes of source) {
+      if (!isOpen && recipients) vault.onFileCheck?.({ file, outcome: 'opened', recipients });
+      isOpen = true;
+      yield bytes;
+    }
+    vault.onFileCheck?.({ file, outcome: 'whole' });
+  } catch (error) {
+    const isLocked = error instanceof LedgerholdError && error.name === 'WrongIdentity';
+    if (isLocked && recipients) vault.onFileCheck?.({ file, outcome: 'locked' });
+    reportIfDamaged(vault, file, error);
+    throw error;
+  }
 }
 
 async function* streamDecodedChunks(

@@ -20,7 +20,8 @@ export async function verifyStoredSha256(
     hash.update(chunk);
     options.onBytes?.(chunk.length, key);
   }
-  if (hash.digest('hex') === sha256) return [];
   const text = `the bytes of ${key} have changed since they were sealed`;
-  return [{ level: 'violation', code: 'BYTES_CHANGED', about: key, text }];
+  const isWhole = hash.digest('hex') === sha256;
+  options.vault.onFileCheck?.(isWhole ? { file: key, outcome: 'whole' } : { file: key, outcome: 'damaged', text });
+  return isWhole ? [] : [{ level: 'violation', code: 'BYTES_CHANGED', about: key, text }];
 }

@@ -155,6 +155,15 @@ groups:
           summary: KEY_ENDANGERED for {{ $labels.subject }} ({{ $labels.network }})
           description: a key that backups need is disabled or scheduled for deletion; without it every copy is lost
           runbook: docs/runbooks/key-endangered.md
+      - alert: LedgerholdKeyUnconfirmed
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="KEY_UNCONFIRMED"}) == 1
+        labels:
+          severity: critical
+          alarm: KEY_UNCONFIRMED
+        annotations:
+          summary: KEY_UNCONFIRMED for {{ $labels.subject }} ({{ $labels.network }})
+          description: the recipients have changed and no key has opened a new backup, or the key that was tried does not open it
+          runbook: docs/runbooks/key-unconfirmed.md
       - alert: LedgerholdDrillFailed
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="DRILL_FAILED"}) == 1
         labels:
@@ -164,6 +173,15 @@ groups:
           summary: DRILL_FAILED for {{ $labels.subject }} ({{ $labels.network }})
           description: "the last restore test of a node did not pass: its newest backup could perhaps not be restored"
           runbook: docs/runbooks/drill-failed.md
+      - alert: LedgerholdDrillOverdue
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="DRILL_OVERDUE"}) == 1
+        labels:
+          severity: warning
+          alarm: DRILL_OVERDUE
+        annotations:
+          summary: DRILL_OVERDUE for {{ $labels.subject }} ({{ $labels.network }})
+          description: the last restore test of a node is more than a day late, or there is none
+          runbook: docs/runbooks/drill-overdue.md
       - alert: LedgerholdClockWrong
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="CLOCK_WRONG"}) == 1
         labels:

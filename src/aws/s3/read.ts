@@ -79,6 +79,8 @@ export async function* listObjects(bucket: S3Bucket, prefix: string, startAfter 
   const request = {
     ...bucket.at,
     Prefix: getListPrefix(bucket, prefix),
+    // Says whether an archived object was brought back.
+    OptionalObjectAttributes: ['RestoreStatus' as const],
     ...(startAfter === '' ? {} : { StartAfter: bucket.prefix + startAfter }),
   };
   let next: string | undefined;
@@ -97,9 +99,16 @@ export async function* listObjects(bucket: S3Bucket, prefix: string, startAfter 
 /** A missing size or date becomes NaN, so that every comparison with it fails. */
 function toStoredObject(
   bucket: S3Bucket,
-  { Key = '', Size = Number.NaN, LastModified = new Date(Number.NaN) }: _Object,
+  { Key = '', Size = Number.NaN, LastModified = new Date(Number.NaN), StorageClass, RestoreStatus }: _Object,
 ) {
-  return { key: Key.slice(bucket.prefix.length), size: Size, modifiedAt: LastModified };
+  const isArchived =
+    (StorageClass === 'GLACIER' || StorageClass === 'DEEP_ARCHIVE') && RestoreStatus?.RestoreExpiryDate === undefined;
+  return {
+    key: Key.slice(bucket.prefix.length),
+    size: Size,
+    modifiedAt: LastModified,
+    ...(isArchived && { isArchived }),
+  };
 }
 
 const createIncompleteReadError = (bucket: S3Bucket, key: string, cause: unknown): VaultUnavailable =>

@@ -8,10 +8,10 @@ import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
 import { KIND_EXIT_CODES, pickWorstExitCode } from '../exit-codes.ts';
-import { IDENTITY_OPTION } from '../options.ts';
+import { IDENTITY_OPTION, NO_RECORD_OPTION } from '../options.ts';
 import { formatDoctorReport } from '../render/doctor.ts';
 
-interface Options extends DoctorRequest, Pick<VaultAccess, 'publicKey'> {
+interface Options extends DoctorRequest, Pick<VaultAccess, 'publicKey' | 'record'> {
   readonly beforeDeploy?: boolean;
 }
 
@@ -19,6 +19,7 @@ export function define(command: Command, act: HandlerFactory): void {
   command
     .option('--node <name>', 'only this node')
     .option(...IDENTITY_OPTION)
+    .option(...NO_RECORD_OPTION)
     .option(
       '--public-key <file...>',
       'compare with the copy of the public key that you keep elsewhere: PEM file or fingerprint',

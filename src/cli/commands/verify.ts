@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { withoutV8NewSpaceGrowth } from '../../io/new-space.ts';
 import type { HandlerFactory } from '../command.ts';
-import { IDENTITY_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../options.ts';
+import { IDENTITY_OPTION, NO_RECORD_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../options.ts';
 import type { VerifyFlags } from './verify-vault.ts';
 
 interface FileFlags {
@@ -20,6 +20,7 @@ export function define(command: Command, act: HandlerFactory): void {
     .option('--deep', 'also open every artifact and read its positions again')
     .option('--genesis <file...>', 'as --all, and verify who committed the blocks; with several chains: CHAIN=FILE')
     .option(...IDENTITY_OPTION)
+    .option(...NO_RECORD_OPTION)
     .option('--expect-head <sha256>', 'a manifest that must exist; finds removed newest backups', (hash) =>
       hash.toLowerCase(),
     )

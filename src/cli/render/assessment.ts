@@ -16,6 +16,10 @@ export function formatRecovery({ restorable, backup, lossSeconds, reason }: Reco
   return `${restorable === 'no' ? 'NO' : restorable}${from}${reason === undefined ? '' : ` (${reason})`}`;
 }
 
+/** `read 38 min ago · restore tested 2 d ago (validator-1/200) · key confirmed 19 d ago`. */
+export const formatConfirmations = ({ read, restoreTested, keyConfirmed }: Recovery): string | undefined =>
+  restoreTested && [read, restoreTested, keyConfirmed].flatMap((each) => each?.text ?? []).join(' · ');
+
 export function formatNextRun({ nextRunAt }: Recovery, now: Date): string | undefined {
   return (
     nextRunAt &&
@@ -40,6 +44,14 @@ export function formatNotChecked({ notChecked }: Assessment): string[] {
 /** The whole assessment, for a vault without a config. */
 export const formatAssessment = (assessment: Assessment): string[] => [
   ...formatFindings(assessment.findings),
-  ...formatTable(assessment.recovery.map((recovery) => [recovery.node, `restorable: ${formatRecovery(recovery)}`])),
+  ...formatTable(
+    assessment.recovery.flatMap((recovery) => {
+      const known = formatConfirmations(recovery);
+      return [
+        [recovery.node, `restorable: ${formatRecovery(recovery)}`],
+        ...(known === undefined ? [] : [['', known]]),
+      ];
+    }),
+  ),
   ...formatNotChecked(assessment),
 ];

@@ -22,6 +22,7 @@ export function formatVerifyResult(result: VerifyResult): string[] {
     ...formatComparedAndRememberedLines(result),
     ...formatVerificationCaveats('only claimed', claimed),
     ...formatVerificationCaveats('not looked at', skipped),
+    ...(result.recorded?.isRecorded === false ? [`not recorded: ${result.recorded.why}`] : []),
     formatOverallVerdictLine(result),
   ];
 }

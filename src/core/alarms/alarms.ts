@@ -314,6 +314,10 @@ export const ALARMS = {
       pages: true,
     },
   },
+  KEY_UNCONFIRMED: {
+    means: 'the recipients have changed and no key has opened a new backup, or the key that was tried does not open it',
+    serve: true,
+  },
   DRILL_FAILED: {
     means: 'the last restore test of a node did not pass: its newest backup could perhaps not be restored',
     serve: true,
@@ -330,8 +334,8 @@ export const ALARMS = {
     },
   },
   DRILL_OVERDUE: {
-    means: 'the last restore test of a node is more than a day older than `aws.drills.every`, or there is none',
-    serve: false,
+    means: 'the last restore test of a node is more than a day late, or there is none',
+    serve: true,
     aws: {
       metric: createGaugeMetric('DrillAge'),
       each: 'drilled node',

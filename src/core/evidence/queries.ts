@@ -3,7 +3,12 @@ import { DAY_SECONDS } from '../time/schedule.ts';
 import type { Damage, Evidence, Extent, KeyTest, RestoreTest, VaultRole } from './record.ts';
 
 /** After these times, a result should be renewed. */
-export const STALE_SECONDS = { read: 7 * DAY_SECONDS, chainRead: 30 * DAY_SECONDS, key: 90 * DAY_SECONDS } as const;
+export const STALE_SECONDS = {
+  read: 7 * DAY_SECONDS,
+  chainRead: 30 * DAY_SECONDS,
+  key: 90 * DAY_SECONDS,
+  restore: 90 * DAY_SECONDS,
+} as const;
 
 /** Leaves out good results that are dated in the future. Bad ones count whatever their date. */
 export function omitFutureResults(evidence: Evidence, now: Date): Evidence {

@@ -7,3 +7,18 @@ export const buildRecipientsNote = (recipients: readonly string[]): Record<strin
 /** A backup's recipients, sorted and separated by spaces. Undefined if it has none, or its receipts do not name them. */
 export const getRecipients = ({ components, facts }: Pick<Manifest, 'components' | 'facts'>): string | undefined =>
   components.map(({ component }) => facts[`${component}.recipients`]).find(Boolean);
+
+/** The fact with the number of the newest backup whose recipients differ from those of the one before. */
+export const RECIPIENTS_CHANGED_IN = 'recipients-changed-in';
+
+/** Each manifest repeats the fact, so that the change is known when the backups before it have long expired. */
+export function buildRecipientsChangeFact(
+  next: Pick<Manifest, 'components' | 'facts'>,
+  previous: Manifest | undefined,
+): Record<string, string> {
+  if (previous === undefined) return {};
+  const [before, now] = [previous, next].map(getRecipients);
+  const isChanged = before !== undefined && before !== now;
+  const changedIn = isChanged ? String(previous.seq + 1) : previous.facts[RECIPIENTS_CHANGED_IN];
+  return changedIn === undefined ? {} : { [RECIPIENTS_CHANGED_IN]: changedIn };
+}

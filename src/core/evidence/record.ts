@@ -19,6 +19,9 @@ export const Damage = z.strictObject({
 });
 export type Damage = z.infer<typeof Damage>;
 
+/** Errors that show damage to the stored bytes. A store that fails, or a reader that gives up, shows nothing. */
+export const DAMAGE_ERRORS: readonly string[] = ['ArtifactDamaged', 'AgeDamaged', 'EnvelopeDamaged', 'NoSuchKey'];
+
 /** An operator's key was tried on a backup. Without `recipients` it says nothing about other backups. */
 export const KeyTest = z.strictObject({
   seq: z.int().min(1),

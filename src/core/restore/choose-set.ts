@@ -24,6 +24,8 @@ export interface Candidate {
   readonly goneVolumes?: readonly string[];
   /** Describes the damage, if the set is damaged. The other fields are then ignored. */
   readonly damage?: string;
+  /** Why a restore would probably fail, such as a failed restore test. The user can accept it as `unproven`. */
+  readonly doubts?: readonly string[];
   /** Conflicts with the sets of other nodes. Such a set is chosen only by name, or if every set has conflicts. */
   readonly conflicts?: readonly string[];
   /** Whether the set is exempt from the age limit. */
@@ -162,7 +164,8 @@ export function listObjections(set: Candidate, { now, to, policy }: ChooseSetOpt
     addObjection('incomplete', `its snapshots of ${uncopied.join(', ')} were not copied to this account and Region`);
   }
   if (set.verdict === 'violated') addObjection('violated', 'its order is violated: a node restored from it forks');
-  if (set.verdict === 'unknown') addObjection('unproven', 'its order is not verified');
+  const doubts = [...(set.verdict === 'unknown' ? ['its order is not verified'] : []), ...(set.doubts ?? [])];
+  if (doubts.length > 0) addObjection('unproven', doubts.join('; '));
   if (to !== undefined && !(Date.parse(set.sealedAt) <= to.getTime())) {
     addObjection('too-new', `it was sealed at ${set.sealedAt}, after ${to.toISOString()}`);
   }

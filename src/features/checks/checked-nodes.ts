@@ -52,6 +52,7 @@ export async function listConfiguredCheckedNodes(
       kind: 'sets',
       schedule: toSchedule(node, node.chain),
       readSources: () => readSources(node),
+      databases: Object.keys(node.components),
       ageLimit: getRestoreAgeLimit(node),
       ...(secrets && { secrets }),
     };

@@ -18,6 +18,7 @@ import { readReceipts, type StoredManifest } from '../../vault/manifests.ts';
 import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
 import { toFingerprint } from '../../vault/trust.ts';
 import { openEncryption, openSigner } from '../shared/config.ts';
+import { withRecording } from '../shared/recording.ts';
 import { findSigningKeyMismatch } from '../shared/signing-keys.ts';
 import type { Check, CheckContext } from './check.ts';
 
@@ -96,7 +97,7 @@ export const encryptionCheck: Check = {
     }
     return [
       toOkFinding(`artifacts are encrypted (${encoding})`),
-      ...(await testDecryptionOfNewestSets(ctx)),
+      ...(await withRecording(ctx, 'doctor --identity FILE', testDecryptionOfNewestSets)),
       ...(await checkForIdentityFilesNearVault(ctx)),
     ];
   },
@@ -117,7 +118,8 @@ async function checkForIdentityFilesNearVault({
 
 /** Decrypts the smallest artifact of each node's newest set, to test the identity before a restore needs it. */
 async function testDecryptionOfNewestSets(ctx: CheckContext): Promise<readonly CheckFinding[]> {
-  const { decrypt, vault } = ctx;
+  const { decrypt } = ctx;
+  const vault = await ctx.openVault();
   if (decrypt === undefined) {
     return [toWarnFinding('it is not checked that your key decrypts the backups', 'Run doctor with --identity FILE.')];
   }

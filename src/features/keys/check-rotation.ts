@@ -13,6 +13,7 @@ import { readSeenKeysIfTrusted } from '../../vault/rotation/seen-keys.ts';
 import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
 import { verifyVault } from '../../vault/verify/verify.ts';
 import type { Context } from '../shared/context.ts';
+import { withRecording } from '../shared/recording.ts';
 import { openJanitor, openVault, openWritableVault } from '../shared/vaults.ts';
 import type { Blocker } from './blocker.ts';
 import {
@@ -174,14 +175,16 @@ async function verifySetBytes(
       return { kind: 'external', what: `${vault.url} does not have ${set}`, remedy: 'Copy it there.' };
     }
     const publicKeys = await ctx.readTrustedKeys();
-    const report = await verifyVault({
-      vault,
-      publicKeys,
-      lookupProtocol: getProtocol,
-      sets: [set],
-      depth: 'bytes',
-      signal: ctx.signal,
-    });
+    const report = await withRecording(ctx, 'verify', ({ watchVault }) =>
+      verifyVault({
+        vault: watchVault?.(vault) ?? vault,
+        publicKeys,
+        lookupProtocol: getProtocol,
+        sets: [set],
+        depth: 'bytes',
+        signal: ctx.signal,
+      }),
+    );
     if (report.status === 'proven') return undefined;
     const [worst] = [...report.findings, ...report.sets.flatMap(({ findings }) => findings)].filter(
       ({ level }) => level !== 'note',

@@ -1,6 +1,7 @@
 import { ConfigMissing } from '../../config/missing.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
 import { type BaseContext, type Context, createContext, type VaultContext } from '../shared/context.ts';
+import { withRecording } from '../shared/recording.ts';
 import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../shared/usage-error.ts';
 import { ApprovalMissing, assertApproved } from './apply/fence/approval.ts';
 import { listRdsTargets } from './apply/snapshots.ts';
@@ -20,7 +21,18 @@ import { type AnyPlan, readPlan } from './plan-file.ts';
  * Applies a restore plan, previews it, or undoes it. After an interruption, the same request continues the restore.
  * Only a chain's plan works without the config.
  */
-export async function applyRestore(ctx: VaultContext, request: ApplyRequest): Promise<ApplyResult> {
+export async function applyRestore(base: VaultContext, request: ApplyRequest): Promise<ApplyResult> {
+  if (request.dryRun === true) return runRequest(base, request);
+  return withRecording(base, 'restore apply', async (ctx, recording) => {
+    const result = await runRequest(ctx, request);
+    // A failure is not recorded as the backup's: the cause may be in the server. Nor is a plan that had nothing to load.
+    if (result.status === 'restored' && recording.hasChecked())
+      recording.add(result.plan.node, { kind: 'restore', seq: result.plan.seq });
+    return result;
+  });
+}
+
+async function runRequest(ctx: VaultContext, request: ApplyRequest): Promise<ApplyResult> {
   const { plan } = request;
   assertRequestSuitsPlan(request);
   if (plan.format === 'ledgerhold/chain-restore-plan/1') {

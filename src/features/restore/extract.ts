@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { getSetLedger } from '../../protocols/registry.ts';
 import type { VaultContext } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
+import { withRecording } from '../shared/recording.ts';
 import { createFenceStatement, type FenceConfirmation } from './fence-statement.ts';
 import { type ComponentSource, openComponentArtifact } from './open-component.ts';
 import { assertOldNodeFencedAndRecordTakeover } from './plan/unpack-fence.ts';
@@ -32,7 +33,10 @@ export type ExtractResult = Json<typeof ExtractJson>;
 const TAR_CONTENT_SUFFIX = '-tar';
 
 /** Writes one captured component to a file, such as a dump for `pg_restore` or the identities. Restores nothing. */
-export async function extractComponent(ctx: VaultContext, request: ExtractRequest): Promise<ExtractResult> {
+export const extractComponent = (base: VaultContext, request: ExtractRequest): Promise<ExtractResult> =>
+  withRecording(base, 'restore --only', (ctx) => writeComponent(ctx, request));
+
+async function writeComponent(ctx: VaultContext, request: ExtractRequest): Promise<ExtractResult> {
   const { component, fenced, lookOnly = false } = request;
   const { set, artifact, bytes } = await openComponentArtifact(ctx, request, component);
   const file = ctx.resolvePath(request.to);

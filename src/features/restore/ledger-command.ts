@@ -8,6 +8,7 @@ import type {
 } from '../../protocols/ledger-command.ts';
 import { requireNamedOrOnlyNode, UnknownNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
+import { withRecording } from '../shared/recording.ts';
 import { createLedgerCommandPorts } from './ledger-command-ports.ts';
 
 export interface LedgerCommandRequest {
@@ -29,8 +30,10 @@ export async function runLedgerCommand(
   if (node === undefined || !isSetNode(node)) {
     throw new UnknownNode(`the config has no node of protocol ${ledger}`, 'Name another config with --config.');
   }
-  const ports = createLedgerCommandPorts(ctx, node, await ctx.openVault(), options);
-  return command.run(withAbsoluteComposeFolder(node, ctx.path), ports);
+  return withRecording(ctx, `${ledger} ${command.name}`, async (watching) => {
+    const ports = createLedgerCommandPorts(watching, node, await watching.openVault(), options);
+    return command.run(withAbsoluteComposeFolder(node, ctx.path), ports);
+  });
 }
 
 /** Makes the node's Compose folder absolute, because printed commands may be pasted in any directory. */

@@ -1,6 +1,7 @@
 import { isChainNode } from '../../config/order.ts';
 import { listVaultSubfolderNames } from '../../vault/manifests.ts';
 import type { VaultContext } from '../shared/context.ts';
+import { withRecording } from '../shared/recording.ts';
 import type { ChainPlanResult } from './chain-plan.ts';
 import { assertSetBelongsToNode } from './plan/choose-set.ts';
 import { findConfiguredContext } from './plan/configured-context.ts';
@@ -15,9 +16,14 @@ export type RestorePlanResult = NodePlanResult | ChainPlanResult | NetworkPlanRe
 
 /**
  * Plans a restore, and writes the plan to a new file or folder. Reads the vault and the config, and queries the
- * deployment and the database servers if they are reachable. Changes no database, and nothing in the vault.
+ * deployment and the database servers if they are reachable. Changes no database. In the vault, only `full` leaves a record.
  */
-export async function planRestore(ctx: VaultContext, originalRequest: RestorePlanRequest): Promise<RestorePlanResult> {
+export const planRestore = (base: VaultContext, request: RestorePlanRequest): Promise<RestorePlanResult> =>
+  request.full === true
+    ? withRecording(base, 'restore plan --full', (ctx) => choosePlanner(ctx, request))
+    : choosePlanner(base, request);
+
+async function choosePlanner(ctx: VaultContext, originalRequest: RestorePlanRequest): Promise<RestorePlanResult> {
   const request = await convertSingleLostChainToNode(ctx, originalRequest);
   assertSetBelongsToNode(request.node, request.set);
   const configured = findConfiguredContext(ctx);

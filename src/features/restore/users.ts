@@ -9,6 +9,7 @@ import { type VerifySetOptions, verifySetStructureAndLoad } from '../../vault/ve
 import type { Context } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
+import { withRecording } from '../shared/recording.ts';
 import { findNewestUsableSet } from './plan/choose-set.ts';
 import { findCaptureBeforeRestore } from './plan/users/captures.ts';
 import { readVerifiedUsers, requireCantonUsersNode } from './plan/users/read.ts';
@@ -42,7 +43,8 @@ export async function restoreUsers(ctx: Context, request: RestoreUsersRequest): 
       ? await choosePreRestoreUsersCapture(ctx, node.name, options)
       : (await requireSetBySelector(vault, request.set, node.name)).manifest.value;
   const set = await verifySetStructureAndLoad(capture.node, capture.seq, options);
-  const users = await readVerifiedUsers(ctx, set, vault, request.identity);
+  const read = async (each: Context) => readVerifiedUsers(each, set, await each.openVault(), request.identity);
+  const users = await (request.dryRun === true ? read(ctx) : withRecording(ctx, 'restore users', read));
   const getCurrentTime = () => ctx.clock.now();
   const api = createLedgerApi(node, createNodePorts(ctx, getCurrentTime, ctx.signal));
   const dryRun = request.dryRun === true;

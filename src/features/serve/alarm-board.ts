@@ -63,7 +63,7 @@ export interface FoundAlarm extends RaisedAlarm {
 
 /** The alarms that failed work raises. Only a success of that work shows that they have ended. */
 const WORK_ALARM =
-  /\/(RUN_FAILED|ORDER_VIOLATED|CONSENSUS_STALLED|DISK_TOO_FULL|RETENTION_FAILED|SET_DAMAGED|SECOND_VAULT_BEHIND)$/;
+  /\/(RUN_FAILED|ORDER_VIOLATED|CONSENSUS_STALLED|DISK_TOO_FULL|RETENTION_FAILED|SECOND_VAULT_BEHIND)$/;
 
 /** The notifications that wait for a channel. */
 export interface Backlog {

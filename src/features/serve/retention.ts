@@ -11,6 +11,7 @@ import type { SnapshotJanitor } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
 import { refillReserveFile, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
 import { assertCatchUpFinished } from '../../vault/catch-up/carry-over.ts';
+import { toRetentionFailure, toRetentionResults } from '../../vault/evidence/retention.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import type { InspectedFiles } from '../../vault/sets/inspect-files.ts';
 import {
@@ -42,8 +43,13 @@ export async function applyNodeRetention(
   node: string,
   signal: AbortSignal,
 ): Promise<RetentionSummary> {
-  const { damaged, apply } = await prepareNodeRetention(ctx, node);
-  return { done: describeRetention(await apply(signal)), damaged };
+  try {
+    const { damaged, apply } = await prepareNodeRetention(ctx, node);
+    return { done: describeRetention(await apply(signal)), damaged };
+  } catch (error) {
+    if (!signal.aborted) await tryRecordResults(ctx, 'prune', new Map([[node, [toRetentionFailure(error)]]]));
+    throw error;
+  }
 }
 
 /** `node` may have left the config. With `inspected`, damaged backups expire too. */
@@ -160,6 +166,7 @@ async function prepareRetention(
     plan,
     apply: async (signal) => {
       const result = await applyRetention(plan, ports, signal);
+      if (firstVault === undefined) await tryRecordResults(ctx, 'prune', new Map([[node, toRetentionResults(plan)]]));
       if (folder !== undefined) await refillReserveFile(folder);
       return result;
     },

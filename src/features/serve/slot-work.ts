@@ -105,7 +105,7 @@ async function backUpSlotUnlessSealed({ node, slot, ports: { steps, log }, signa
 }
 
 async function runRetentionAndUpdateAlarms(job: SlotJob): Promise<unknown[]> {
-  const { node, slot, ports, signal } = job;
+  const { node, ports, signal } = job;
   const end = await runAndRaiseAlarmOnError(
     job,
     () => 'RETENTION_FAILED',
@@ -114,10 +114,8 @@ async function runRetentionAndUpdateAlarms(job: SlotJob): Promise<unknown[]> {
   if ('error' in end) return [end.error];
   ports.alarms.release('RETENTION_FAILED', node);
   for (const line of end.value.done) ports.log(`${node}: ${line}`);
-  const damaged = end.value.damaged.join('; ');
-  if (damaged === '') ports.alarms.release('SET_DAMAGED', node);
-  else await ports.alarms.raise('SET_DAMAGED', node, damaged, { what: damaged, slot }, signal);
-  if (damaged !== '')
+  // Retention has recorded the damage, so the checks raise the alarm.
+  if (end.value.damaged.length > 0)
     ports.recordFailure?.({ step: 'retention', subject: node, error: new BackupDamaged(end.value.damaged) });
   return [];
 }

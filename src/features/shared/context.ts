@@ -19,6 +19,8 @@ export interface VaultAccess {
   readonly vault?: string;
   /** Each is a fingerprint, PEM text, or the path of a PEM file. */
   readonly publicKey?: readonly string[];
+  /** If false, what the command learns about the backups is not recorded in the vault. */
+  readonly record?: boolean;
 }
 
 /** What a printed command needs to reach the same vault and decrypt it. */
@@ -41,6 +43,8 @@ export interface BaseContext {
   readonly resolvePath: (path: string) => string;
   /** Writes a Ledgerhold command for a person to paste. `argv` is already quoted. */
   readonly formatCommand: (argv: readonly string[], options?: CommandOptions) => string;
+  /** While results are recorded: makes the first or the second vault report the files that are checked. */
+  readonly watchVault?: (vault: Vault) => Vault;
 }
 
 /** For use cases that also work with only a vault and its public keys. */
@@ -82,5 +86,6 @@ export function createVaultContext(
     const loaded = findConfig();
     return loaded === undefined ? [] : readConfigPublicKeys(loaded);
   };
-  return { ...base, access, findConfig, readTrustedKeys, openVault: () => (vault ??= openNamedOrConfiguredVault()) };
+  const open = () => (vault ??= openNamedOrConfiguredVault().then((opened) => base.watchVault?.(opened) ?? opened));
+  return { ...base, access, findConfig, readTrustedKeys, openVault: open };
 }

@@ -11,6 +11,11 @@ import { readConfigPublicKeys } from './signing-keys.ts';
 /** Whether the results are in the vault now, and if not, why not and how to get them there. */
 export type Recorded = { readonly isRecorded: true } | { readonly isRecorded: false; readonly why: string };
 
+export const refuseRecord = (by: string, why: string): Recorded => ({
+  isRecorded: false,
+  why: `${why}. Run \`ledgerhold ${by}\` with the config, its signing key and write access to the vault.`,
+});
+
 /**
  * Records results in the context's vault, by node, if this machine has the vault's signing key and may write there.
  * A failure is returned, because the command's own result stands without a record.
@@ -20,10 +25,7 @@ export async function tryRecordResults(
   by: string,
   results: ReadonlyMap<string, readonly Result[]>,
 ): Promise<Recorded> {
-  const refuse = (why: string): Recorded => ({
-    isRecorded: false,
-    why: `${why}. To record the result, run \`ledgerhold ${by}\` with the config, its signing key and write access to the vault.`,
-  });
+  const refuse = (why: string) => refuseRecord(by, why);
   try {
     const loaded = ctx.findConfig();
     if (loaded === undefined) return refuse('there is no config');

@@ -68,20 +68,21 @@ export async function assertDiskStillMounted(
 
 /** The vault of a plan, unless the user names another one. If the config has the same vault, uses its settings for it. */
 export async function openPlanVault(
-  { access, findConfig, resolvePath }: PlanVaultContext,
+  { access, findConfig, resolvePath, watchVault }: PlanVaultContext,
   plan: { readonly vault: string },
 ): Promise<Vault> {
   const address = access.vault ?? plan.vault;
   const named = await openVault(parseVaultLocation(address, resolvePath('.')), (each) => each);
   const loaded = hasBucketSettings(address) ? undefined : findConfig();
   const configured = loaded && (await openVault(loaded.config.vault, loaded.path));
-  return configured?.url === named.url ? configured : named;
+  return configured?.url === named.url ? (watchVault?.(configured) ?? configured) : named;
 }
 
 /** Whether a vault's address has a Region or an endpoint. `Vault.url`, and thus a plan, has neither. */
 export const hasBucketSettings = (address: string): boolean => /^s3:.*\?/i.test(address);
 
 interface PlanVaultContext {
+  readonly watchVault?: (vault: Vault) => Vault;
   readonly access: { readonly vault?: string };
   readonly findConfig: () => LoadedConfig | undefined;
   readonly resolvePath: (path: string) => string;

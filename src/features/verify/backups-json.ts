@@ -59,6 +59,9 @@ export const VerifyJson = z.object({
     .optional(),
   compared: z.array(z.object({ with: z.string(), chains: z.array(Head) })).optional(),
   remembered: z.object({ file: z.string(), written: z.boolean() }).optional(),
+  /** Whether the result is recorded in the vault. `unrecorded` says why that was not possible. */
+  recorded: z.boolean(),
+  unrecorded: z.string().optional(),
 });
 
 export function toVerifyJson({
@@ -67,6 +70,7 @@ export function toVerifyJson({
   compared,
   remembered,
   secondVault,
+  recorded,
 }: VerifyResult): Json<typeof VerifyJson> {
   const { status, heads, sets, chains, members, findings, claimed, skipped, checkpoint = null } = report;
   return {
@@ -83,5 +87,7 @@ export function toVerifyJson({
     ...(compared.length > 0 && { compared }),
     ...(secondVault && { secondVault }),
     ...(remembered && { remembered }),
+    recorded: recorded?.isRecorded === true,
+    ...(recorded?.isRecorded === false && { unrecorded: recorded.why }),
   };
 }

@@ -3,6 +3,7 @@ import { createViolation, type Finding, getWorstFindingStatus } from '../../core
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
 import { listNamesInFolders } from '../../vault/copies/copy-vault.ts';
+import { reportDamagedFiles } from '../../vault/evidence/reports.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { compareLog, getNodeLogs, isBehindOrForked, VaultOutdated } from '../../vault/members/compare-logs.ts';
 import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
@@ -28,7 +29,8 @@ export async function verifySecondVault(
   const loaded = ctx.access.vault === undefined ? ctx.findConfig() : undefined;
   const location = loaded?.config.secondVault;
   if (loaded === undefined || location === undefined) return undefined;
-  const second = await openVault(location, loaded.path);
+  const opened = await openVault(location, loaded.path);
+  const second = ctx.watchVault?.(opened) ?? opened;
   const about = second.url;
   const skip = (level: Finding['level'], code: string, text: string): SecondVaultReport => {
     return { vault: about, status: 'unknown', bytes: 0, findings: [{ level, code, about, text }] };
@@ -42,6 +44,7 @@ export async function verifySecondVault(
     const endorsed = await loadPinnedAndEndorsedKeys(options.vault, options.publicKeys);
     const publicKeys = [...options.publicKeys, ...endorsed.values()];
     const { findings, sets, chains, members } = await verifyVault({ ...options, vault: second, publicKeys });
+    reportDamagedFiles(second, { sets, chains });
     const inSecond = [findings, ...[...sets, ...chains, ...members].map((each) => each.findings)].flat();
     const all = [
       ...inSecond

@@ -1,5 +1,6 @@
 import type { Vault } from '../../core/vault.ts';
 import { getProtocol } from '../../protocols/registry.ts';
+import { reportDamagedFiles } from '../../vault/evidence/reports.ts';
 import { listVaultSubfolderNames, requireSetBySelector } from '../../vault/manifests.ts';
 import { verifyVaultUsingCheckpoints } from '../../vault/verify/checkpoint.ts';
 import { verifySetContents } from '../../vault/verify/deep.ts';
@@ -11,6 +12,8 @@ import {
 } from '../../vault/verify/verify.ts';
 import type { BaseContext, VaultContext } from '../shared/context.ts';
 import { openDecryption } from '../shared/decryption.ts';
+import type { Recorded } from '../shared/evidence.ts';
+import { startRecording } from '../shared/recording.ts';
 import { createChainVerifier } from './chain-verifier.ts';
 import { openCheckpointsIfOwnVault } from './checkpoints.ts';
 import {
@@ -56,10 +59,22 @@ export interface VerifyResult extends ComparisonSummary {
   readonly report: VerifyReport;
   /** Its findings are also in `report`. */
   readonly secondVault?: SecondVaultReport;
+  /** Absent if no file was read, or no record was wanted. */
+  readonly recorded?: Recorded;
 }
 
 /** Verifies the sets, chains and member deliveries in a vault. Damage is a finding in the report, not an error. */
-export async function verifyBackups(ctx: VaultContext, request: VerifyRequest): Promise<VerifyResult> {
+export async function verifyBackups(base: VaultContext, request: VerifyRequest): Promise<VerifyResult> {
+  const recording = startRecording(base, 'verify');
+  const result = await verifyBothVaults(recording.ctx, request).catch(async (error: unknown) => {
+    await recording.finish();
+    throw error;
+  });
+  const recorded = await recording.finish();
+  return { ...result, ...(recorded && { recorded }) };
+}
+
+async function verifyBothVaults(ctx: VaultContext, request: VerifyRequest): Promise<VerifyResult> {
   const { sets, mode, genesis, expectHead } = request;
   const hasNamedSets = typeof sets !== 'string';
   const vault = await ctx.openVault();
@@ -82,6 +97,7 @@ export async function verifyBackups(ctx: VaultContext, request: VerifyRequest): 
   const canCheckpoint = !hasNamedSets && mode !== 'without-chain-files';
   const checkpoints = canCheckpoint ? await openCheckpointsIfOwnVault(ctx, vault, { resume }) : undefined;
   const verified = await (checkpoints ? verifyVaultUsingCheckpoints(options, checkpoints) : verifyVault(options));
+  reportDamagedFiles(vault, verified);
   const { findings, ...summary } = await compareWithBaselinesAndSaveState(ctx, baselines, verified);
   const secondVault = await verifySecondVault(ctx, options);
   const report = addFindingsAndRecomputeStatus(verified, [

@@ -20,8 +20,8 @@ import {
 import { findNewestNumber } from '../numbered.ts';
 import { findNewestTrustedManifest } from '../sets/newest.ts';
 import { readOrAddFinding } from '../verify-log.ts';
-import { verifySize } from '../verify-size.ts';
-import type { NodeBackups, VaultCheckPorts } from './ports.ts';
+import { describeArchived, verifySize } from '../verify-size.ts';
+import type { InspectorPorts, NodeBackups, VaultCheckPorts } from './ports.ts';
 
 /** The name of a chain's only component in metrics. */
 export const CHAIN_COMPONENT = 'history';
@@ -29,7 +29,7 @@ export const CHAIN_COMPONENT = 'history';
 const EPOCH = new Date(0);
 
 /** A chain can be restored only from genesis on, so every file counts, not only the newest. */
-export async function readChainBackups(node: string, ports: VaultCheckPorts): Promise<NodeBackups> {
+export async function readChainBackups(node: string, ports: InspectorPorts): Promise<NodeBackups> {
   const { vault, now } = ports;
   const trust = await ports.readTrust();
   const findings: Finding[] = [];
@@ -44,7 +44,8 @@ export async function readChainBackups(node: string, ports: VaultCheckPorts): Pr
     const key = getChainManifestKey(node, newestSeq);
     findings.push(createViolation('SIGNATURE_WRONG', key, `${key} is damaged, or not signed by a trusted key`));
   }
-  const damage = signed === undefined ? findings : await findChainDamage(ports, signed.value);
+  const archived: string[] = [];
+  const damage = signed === undefined ? findings : await findChainDamage(ports, signed.value, archived);
   const id = formatSetId(node, signed?.value.seq ?? newestSeq);
   const newest = {
     id: formatSetId(node, newestSeq),
@@ -53,6 +54,11 @@ export async function readChainBackups(node: string, ports: VaultCheckPorts): Pr
   };
   if (signed === undefined || damage.length > 0)
     return { newest, rejections: damage.map(({ text }) => ({ cause: 'damaged', text: `${id}: ${text}` })) };
+  const recorded = (await ports.readEvidence({ name: node })).damage.find(({ vault: role }) => role === 'first');
+  if (recorded !== undefined) return { newest, rejections: [{ cause: 'damaged', text: `${id}: ${recorded.text}` }] };
+  if (archived[0] !== undefined)
+    return { newest, rejections: [{ cause: 'archived', text: `${id}: ${describeArchived(archived[0])}` }] };
+  const { head } = signed.value;
   const isCredible = ({ sealedAt }: ChainManifest) => !isInFuture(new Date(sealedAt), now);
   const dated = isCredible(signed.value)
     ? signed
@@ -60,20 +66,28 @@ export async function readChainBackups(node: string, ports: VaultCheckPorts): Pr
   const recoveryPoint = dated && new Date(await readRecoveryPoint(vault, dated.value));
   return {
     newest,
-    usable: { id, capturedAt: new Map(recoveryPoint && [[CHAIN_COMPONENT, recoveryPoint]]) },
+    usable: {
+      id,
+      ...(head && { head: head.number }),
+      capturedAt: new Map(recoveryPoint && [[CHAIN_COMPONENT, recoveryPoint]]),
+    },
     rejections: [],
     isCatchingUp: hasReachedFilesPerRunLimit(signed.value),
   };
 }
 
 /** Reads the documents of the newest run, and a summary of the older ones. Files are only listed: `verify` reads them. */
-async function findChainDamage(ports: VaultCheckPorts, manifest: ChainManifest): Promise<Finding[]> {
+async function findChainDamage(
+  ports: VaultCheckPorts,
+  manifest: ChainManifest,
+  archived: string[],
+): Promise<Finding[]> {
   const { vault } = ports;
   const { node, records } = manifest;
   const findings = [...(await verifyAgreement(vault, manifest)).findings];
   // Before the files, because a run stores a file before its record.
   const state = await readStateOrDamage(ports, manifest);
-  const sizes = await listChainFileSizes(vault, node);
+  const sizes = await listChainFileSizes(vault, node, archived);
   for (const { key, sha256 } of records) {
     const record = await readOrAddFinding(findings, key, () => readDocument(vault, key, ChainRecord));
     if (record?.sha256 === sha256) {
@@ -124,14 +138,15 @@ function describeSizeMismatch(node: string, { files, bytes }: ChainState, fileSi
 }
 
 /** Lists the files directly in the chain's folder, and jumps over its subfolders, which have several objects a run. */
-async function listChainFileSizes(vault: Vault, node: string): Promise<Map<string, number>> {
+async function listChainFileSizes(vault: Vault, node: string, archived: string[]): Promise<Map<string, number>> {
   const prefix = getChainPrefix(node);
   const sizes = new Map<string, number>();
   let startAfter: string | undefined;
   do {
     const objects = vault.list(prefix, startAfter);
     startAfter = undefined;
-    for await (const { key, size } of objects) {
+    for await (const { key, size, isArchived } of objects) {
+      if (isArchived === true && CHAIN_FILE.test(key)) archived.push(key);
       const slash = key.indexOf('/', prefix.length);
       if (slash !== -1) {
         startAfter = `${key.slice(0, slash)}/~~~~`;

@@ -1,4 +1,5 @@
 import { getMaxLossSeconds } from '../../core/alarms/alarms.ts';
+import type { CheckFinding, CheckInfo } from '../../core/checks/results.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Recovery } from '../../core/findings.ts';
 import type { Invariant } from '../../core/sets/positions.ts';
@@ -8,17 +9,20 @@ import type { Vault } from '../../core/vault.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { readNewestStoredSettings } from '../chain/settings.ts';
 import { mapConcurrent } from '../concurrency.ts';
+import { readEvidence } from '../evidence/records.ts';
 import { readNewestDrill, type StoredDrill } from '../sets/drills.ts';
 import type { NewestAttempt } from '../sets/newest-attempt.ts';
 import { findNewestAttemptSinceSlot } from '../sets/newest-attempt.ts';
 import type { Trust } from '../trust.ts';
 import { listKeyFingerprints, loadPinnedAndEndorsedKeys } from '../trust.ts';
 import { readChainBackups } from './chain.ts';
+import { addConfirmations, addPassedDrill } from './confirmations.ts';
 import type { SourceSet } from './fit.ts';
 import { createSourceComparison, listReaderInvariants } from './fit.ts';
 import type {
   CheckedNode,
   ConfiguredSchedule,
+  InspectorPorts,
   NodeBackups,
   Rejection,
   UsableBackup,
@@ -34,7 +38,7 @@ export interface NodeSchedule extends ConfiguredSchedule {
 }
 
 /** Reads what the checks need of each node, and each thing once. Make a new one for each pass over the checks. */
-export interface Inspector extends VaultCheckPorts {
+export interface Inspector extends InspectorPorts {
   readSchedule(node: CheckedNode): Promise<NodeSchedule | undefined>;
   readBackups(node: CheckedNode): Promise<NodeBackups>;
   /** The newest attempt at a scheduled run in the last two intervals. */
@@ -42,6 +46,12 @@ export interface Inspector extends VaultCheckPorts {
   readDrill(node: CheckedNode): Promise<StoredDrill | undefined>;
   /** Can the node be restored now, and how much would be lost? */
   readRecovery(node: CheckedNode): Promise<Recovery>;
+}
+
+/** A check of one node that needs no config, so that the watchdog on AWS runs it too. */
+export interface VaultCheck extends CheckInfo {
+  appliesTo?(node: CheckedNode): boolean;
+  run(node: CheckedNode, inspector: Inspector): Promise<readonly CheckFinding[]>;
 }
 
 export const NO_PUBLIC_KEY = 'its signature cannot be verified without a public key: give one with --public-key';
@@ -55,7 +65,12 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
     const trust = await readGivenTrust();
     return trust.size > 0 ? trust : loadPinnedAndEndorsedKeys(vault, await listKeyFingerprints(vault));
   });
-  const ports = { ...given, readTrust };
+  const readDrill = memoize(async (name: string) => readNewestDrill(vault, name, await readTrust()));
+  const readNodeEvidence = memoize(async (name: string) => {
+    const evidence = await readEvidence({ vault, network: undefined, trust: await readTrust() }, name, now);
+    return addPassedDrill(evidence, (await readDrill(name))?.record, now);
+  });
+  const ports: InspectorPorts = { ...given, readTrust, readEvidence: ({ name }) => readNodeEvidence(name) };
   const getSets = memoize((node: CheckedNode) => openCandidates(node, ports));
   const readSchedule = memoize((node: CheckedNode) => readScheduleInForce(vault, node));
   const readSources = async (reader: CheckedNode, invariants: readonly Invariant[]) => {
@@ -79,13 +94,15 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
       const since = new Date(now.getTime() - 2 * schedule.everySeconds * 1000);
       return findNewestAttemptSinceSlot(vault, node.name, toSlot(since), now);
     }),
-    readDrill: memoize(async ({ name }: CheckedNode) => readNewestDrill(vault, name, await readTrust())),
+    readDrill: ({ name }) => readDrill(name),
     readRecovery: async (node) => {
       const backups = await readBackups(node);
       const sources = nodes.filter(({ name }) => backups.fitting?.sourceNodes.includes(name));
       const sourceSchedules = await Promise.all(sources.map(readSchedule));
       const waitSeconds = Math.max(0, ...sourceSchedules.map((each) => each?.everySeconds ?? 0));
-      return toRecovery(node.name, backups, await readSchedule(node), waitSeconds, now);
+      const recovery = toRecovery(node.name, backups, await readSchedule(node), waitSeconds, now);
+      const backup = backups.fitting ?? backups.usable;
+      return backup ? addConfirmations(recovery, node, backup, await ports.readEvidence(node), now) : recovery;
     },
   };
 }

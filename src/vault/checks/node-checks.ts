@@ -1,12 +1,11 @@
 import type { AlarmName } from '../../core/alarms/alarms.ts';
 import { ALARMS, getMaxLossSeconds, getRunbookPath } from '../../core/alarms/alarms.ts';
 import { describeReplacedFinalBlocks } from '../../core/chain/observations.ts';
-import type { CheckFinding, CheckInfo } from '../../core/checks/results.ts';
+import type { CheckFinding } from '../../core/checks/results.ts';
 import { toFailFinding, toOkFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
 import type { Finding } from '../../core/proof.ts';
 import { assertBackupAllowed, listPossiblyReplacedSources } from '../../core/restore/backup-guard.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
-import { findFirstWorstOrLastStep } from '../../core/sets/drill.ts';
 import { describeRollback } from '../../core/sets/rollback.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { findLastCronStart } from '../../core/time/cron.ts';
@@ -16,16 +15,11 @@ import { createSchedule, toSlot } from '../../core/time/schedule.ts';
 import { findRecentFinalBlockReplacement } from '../chain/observations.ts';
 import { readOpenRollbacks } from '../rollbacks.ts';
 import { buildBackupGuardFromRestoreLog } from '../sets/backup-guard.ts';
-import type { Inspector } from './inspect.ts';
+import { confirmationsCheck, damageCheck, keyCheck, restoreTestCheck, tasksCheck } from './evidence.ts';
+import type { Inspector, VaultCheck } from './inspect.ts';
 import { getLossSeconds } from './inspect.ts';
 import type { CheckedNode, Rejection } from './ports.ts';
 import type { CheckJob } from './run.ts';
-
-/** A check of one node that needs no config, so that the watchdog on AWS runs it too. */
-export interface VaultCheck extends CheckInfo {
-  appliesTo?(node: CheckedNode): boolean;
-  run(node: CheckedNode, inspector: Inspector): Promise<readonly CheckFinding[]>;
-}
 
 const formatBackupRemedy = (node: string): string =>
   `Run \`ledgerhold backup --node ${node}\`, and check that its schedule runs.`;
@@ -33,6 +27,7 @@ const formatBackupRemedy = (node: string): string =>
 /** A new run mends neither a chain's history nor a fork. */
 function formatRejectionRemedy({ name, kind }: CheckedNode, rejection: Rejection | undefined): string {
   if (kind === 'chain' && rejection?.cause === 'damaged') return VERIFY_REMEDY;
+  if (rejection?.cause === 'archived') return ARCHIVE_REMEDY;
   if (rejection?.cause !== 'conflict') return formatBackupRemedy(name);
   return `Check that this machine’s clock is right. If ${name} has forked, run \`ledgerhold restore plan --lost ${name}\`. Then run \`ledgerhold backup --node ${name}\`.`;
 }
@@ -78,6 +73,7 @@ export const restorableCheck: VaultCheck = {
         ? toProblem(Number.isFinite(limit) ? `${text}; the limit is ${formatSeconds(limit)}` : text)
         : toOkFinding(text),
       ...(rejection?.cause === 'other-source' ? [toOtherSourceFinding(name, rejection.text)] : []),
+      ...(rejection?.cause === 'archived' ? [toWarnFinding(rejection.text, remedy)] : []),
       ...(doubt === undefined ? [] : [toDoubtFinding(`${usable.id}: ${doubt}`, schedule?.enabled === true)]),
       ...(isOverdue ? [] : await checkLossWithSources(node, inspector)),
       ...(unfit === undefined
@@ -110,6 +106,8 @@ const toOtherSourceFinding = (node: string, text: string): CheckFinding => ({
   ),
   code: 'OTHER_SOURCE',
 });
+const ARCHIVE_REMEDY =
+  'Bring it back with `aws s3api restore-object`, and change the lifecycle rule that archives kept backups.';
 const FIT_REMEDY = 'Back up the source now: its backup must be newer than those of its readers.';
 const VERIFY_REMEDY = 'Run `ledgerhold verify --all`, and put back what it names from another copy of the vault.';
 
@@ -270,30 +268,6 @@ async function isSecretOutdated(node: CheckedNode, current: string | undefined, 
   return stored !== undefined && stored !== current;
 }
 
-const drillCheck: VaultCheck = {
-  id: 'restore-test',
-  title: 'restore test',
-  needs: 'vault',
-  run: async (node, inspector) => {
-    const stored = await inspector.readDrill(node);
-    if (stored === undefined) return [];
-    const { key, record: drill } = stored;
-    if (drill === undefined) {
-      const text = `the result of the newest restore test is unknown: ${key} is unreadable, or not signed by a trusted key`;
-      return [
-        toWarnFinding(text, `Run \`ledgerhold drill --node ${node.name}\`. \`ledgerhold verify\` shows the cause.`),
-      ];
-    }
-    if (drill.outcome === 'passed') return [];
-    const { name = 'no step', text = '' } = findFirstWorstOrLastStep(drill.steps) ?? {};
-    const finding = toWarnFinding(
-      `the restore test of ${drill.set} did not pass: ${name}: ${text}`,
-      `Mend the cause, then run \`ledgerhold drill --node ${node.name}\`.`,
-    );
-    return [drill.outcome === 'failed' ? { ...finding, alarm: 'DRILL_FAILED', code: drill.endedAt } : finding];
-  },
-};
-
 const replacedBlocksCheck: VaultCheck = {
   id: 'replaced-blocks',
   title: 'final blocks',
@@ -344,13 +318,17 @@ const rollbackCheck: VaultCheck = {
 export const VAULT_CHECKS: readonly VaultCheck[] = [
   restorableCheck,
   newestBackupCheck,
+  damageCheck,
+  keyCheck,
   clockCheck,
   rollbackCheck,
   lastRunCheck,
   scheduleCheck,
   identitiesCheck,
   secretsCheck,
-  drillCheck,
+  restoreTestCheck,
+  confirmationsCheck,
+  tasksCheck,
   replacedBlocksCheck,
   restoreLogCheck,
 ];

@@ -5,6 +5,7 @@ import type { Reading } from '../../core/sets/positions.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import type { ListedChainState } from '../chain/state.ts';
+import type { StoredEvidence } from '../evidence/records.ts';
 import type { SetStatus } from '../sets/status.ts';
 import type { Trust } from '../trust.ts';
 
@@ -15,6 +16,10 @@ export interface CheckedNode {
   readonly schedule?: ConfiguredSchedule;
   /** Reads the addresses that the config names now, by component. */
   readonly readSources?: () => Promise<ReadonlyMap<string, string>>;
+  /** The databases that the config names now. A backup without one of them does not restore the node. */
+  readonly databases?: readonly string[];
+  /** The interval of the restore tests that `serve` runs. */
+  readonly testEverySeconds?: number;
   /** Default: the ledger's limit. */
   readonly ageLimit?: ChooseSetOptions['policy'];
   /** The secrets in Secrets Manager with the captures' logins, and with the node's identities. */
@@ -55,6 +60,10 @@ export interface VaultCheckPorts {
   readonly inspectSecret: (id: string) => Promise<{ readonly fault?: string; readonly current?: string }>;
 }
 
+export interface InspectorPorts extends VaultCheckPorts {
+  readonly readEvidence: (node: Pick<CheckedNode, 'name'>) => Promise<StoredEvidence>;
+}
+
 /** What the vault holds for a node. The checks and the answer of `status` are derived from it. */
 export interface NodeBackups {
   /** The newest backup, whatever its state. */
@@ -81,9 +90,21 @@ export interface UsableBackup {
   readonly id: string;
   /** By component: the time from which on changes may be missing. Empty if all dates are in the future. */
   readonly capturedAt: ReadonlyMap<string, Date>;
+  /** A chain's last block. */
+  readonly head?: number;
+  /** Absent for a chain. */
+  readonly set?: SetStatus;
 }
 
 export interface Rejection {
-  readonly cause: 'damaged' | 'unverified' | 'other-source' | 'too-old' | 'conflict' | 'not-fitting';
+  readonly cause:
+    | 'damaged'
+    | 'archived'
+    | 'test-failed'
+    | 'unverified'
+    | 'other-source'
+    | 'too-old'
+    | 'conflict'
+    | 'not-fitting';
   readonly text: string;
 }

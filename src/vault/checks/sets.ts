@@ -1,3 +1,4 @@
+import { findRestoreTest, listDamage } from '../../core/evidence/queries.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import { areAddressesKnownToDiffer } from '../../core/restore/backup-guard.ts';
@@ -15,7 +16,8 @@ import { listKeptSeqs } from '../sets/kept.ts';
 import type { SetStatus } from '../sets/status.ts';
 import { verifySetWithoutReadingArtifacts } from '../sets/status.ts';
 import { readOrAddFinding } from '../verify-log.ts';
-import type { CheckedNode, Rejection, UsableBackup, VaultCheckPorts } from './ports.ts';
+import { describeArchived } from '../verify-size.ts';
+import type { CheckedNode, InspectorPorts, Rejection, UsableBackup } from './ports.ts';
 
 /** Limits the search for a usable backup, because each costs about ten requests. */
 const MAX_SETS_SEARCHED = 25;
@@ -35,7 +37,7 @@ export interface Candidates extends AsyncIterable<Candidate> {
   readRestoreLog(): Promise<RestoreEntry[]>;
 }
 
-export function openCandidates(node: CheckedNode, ports: VaultCheckPorts): Candidates {
+export function openCandidates(node: CheckedNode, ports: InspectorPorts): Candidates {
   const { vault } = ports;
   const { name } = node;
   const read = memoize((seq: number) => checkSet(node, seq, ports));
@@ -60,7 +62,7 @@ export function openCandidates(node: CheckedNode, ports: VaultCheckPorts): Candi
   };
 }
 
-async function checkSet(node: CheckedNode, seq: number, ports: VaultCheckPorts): Promise<Candidate> {
+async function checkSet(node: CheckedNode, seq: number, ports: InspectorPorts): Promise<Candidate> {
   const { vault, network, lookupProtocol } = ports;
   const id = formatSetId(node.name, seq);
   const options = { network, lookupProtocol, trust: await ports.readTrust() };
@@ -82,17 +84,28 @@ async function checkSet(node: CheckedNode, seq: number, ports: VaultCheckPorts):
 const isViolation = ({ level }: Finding): boolean => level === 'violation';
 
 async function findRejection(
-  { readSources, ageLimit }: CheckedNode,
+  node: CheckedNode,
   status: SetStatus,
-  { vault, now, lookupProtocol }: VaultCheckPorts,
+  { vault, now, lookupProtocol, readEvidence }: InspectorPorts,
 ): Promise<Rejection | undefined> {
-  const { manifest, findings } = status;
+  const { readSources, ageLimit, databases = [] } = node;
+  const { manifest, findings, archived } = status;
   const violation = findings.find(isViolation);
   if (violation !== undefined) return { cause: 'damaged', text: violation.text };
   const unknown = findings.find(({ level }) => level === 'unknown');
   if (unknown !== undefined || manifest === undefined)
     return { cause: 'unverified', text: unknown?.text ?? 'its manifest cannot be read' };
-  const changes = readSources === undefined ? [] : await listSourceChanges(vault, manifest, await readSources());
+  const evidence = await readEvidence(node);
+  const [damage] = listDamage(evidence, status);
+  if (damage !== undefined) return { cause: 'damaged', text: damage.text };
+  const { failure } = findRestoreTest(evidence, status.seq) ?? {};
+  if (failure !== undefined) return { cause: 'test-failed', text: `its restore test failed: ${failure}` };
+  if (archived[0] !== undefined) return { cause: 'archived', text: describeArchived(archived[0]) };
+  const lacking = databases.filter((name) => !manifest.components.some(({ component }) => component === name));
+  const changes = [
+    ...lacking.map((name) => `it has no ${name}`),
+    ...(readSources === undefined ? [] : await listSourceChanges(vault, manifest, await readSources())),
+  ];
   if (changes.length > 0) return { cause: 'other-source', text: changes.join('; ') };
   const takenAt = getOldestTime(getCaptureTimes(status)) ?? new Date(manifest.sealedAt);
   const tooOld = findTooOldObjection(takenAt.toISOString(), now, ageLimit ?? lookupProtocol(manifest.protocol).restore);
@@ -137,7 +150,7 @@ export async function toUsableBackup({ id, status }: Candidate, sets: Candidates
   for await (const { status: earlier } of sets) {
     const capturedAt = getCaptureTimes(earlier);
     const isCredible = capturedAt.size > 0 && ![...capturedAt.values()].some((at) => isInFuture(at, now));
-    if (earlier.seq <= status.seq && isCredible) return { id, capturedAt };
+    if (earlier.seq <= status.seq && isCredible) return { id, set: status, capturedAt };
   }
-  return { id, capturedAt: new Map() };
+  return { id, set: status, capturedAt: new Map() };
 }

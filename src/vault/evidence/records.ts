@@ -11,15 +11,17 @@ import { mapConcurrent } from '../concurrency.ts';
 import { putSigned } from '../documents.ts';
 import { getEvidenceKey, getEvidencePrefix, getTombstoneKey, parseEvidenceNumber } from '../layout.ts';
 import { isSignedByTrustedKey, readIfIntact } from '../summaries.ts';
-import { storeSignerPublicKey, type Trust } from '../trust.ts';
+import { listKeyFingerprints, loadPinnedAndEndorsedKeys, storeSignerPublicKey, type Trust } from '../trust.ts';
 
 export interface EvidenceReader {
   readonly vault: Vault;
-  readonly network: string;
+  /** Undefined: any. */
+  readonly network: string | undefined;
   readonly trust: Trust;
 }
 
 export interface EvidenceWriter extends EvidenceReader {
+  readonly network: string;
   readonly signer: Signer;
   readonly clock: Clock;
   /** The command or task, such as `verify` or `read-back`. */
@@ -40,6 +42,12 @@ export async function readEvidence(reader: EvidenceReader, node: string, now: Da
   return { ...omitFutureResults(evidence, now), ...(unreadable !== undefined && { unreadable }) };
 }
 
+/** Like `readEvidence`, for a reader that has only public keys. Without any, the vault's own still show damage. */
+export async function readEvidenceWithKeys(vault: Vault, publicKeys: readonly string[], node: string, now: Date) {
+  const keys = publicKeys.length > 0 ? publicKeys : await listKeyFingerprints(vault);
+  return readEvidence({ vault, network: undefined, trust: await loadPinnedAndEndorsedKeys(vault, keys) }, node, now);
+}
+
 /** Signs and stores what was learned about a node's backups. Resolves to the key, or to undefined if nothing is new. */
 export async function recordResults(
   writer: EvidenceWriter,
@@ -52,10 +60,10 @@ export async function recordResults(
   const trust = new Map([...writer.trust, [fingerprint, await signer.publicKeyPem()]]);
   // If another writer takes the number first, its results are read and included.
   for (;;) {
-    const { newest, evidence: before, unreadable } = await readNewestRecord({ ...writer, trust }, node);
+    const { newest, evidence: before } = await readNewestRecord({ ...writer, trust }, node);
     const at = toInstant(clock.now());
     const evidence = addResults(before, results, at);
-    if (unreadable === undefined && isDeepStrictEqual(evidence, before)) return undefined;
+    if (isDeepStrictEqual(evidence, addResults(before, [], at))) return undefined;
     if (newest === MAX_SEQ) throw new EvidenceBlocked(getEvidenceKey(node, newest));
     if (newest === 0 || !writer.trust.has(fingerprint)) await storeSignerPublicKey(vault, signer);
     const n = newest + 1;
@@ -78,7 +86,8 @@ async function readNewestRecord({ vault, network, trust }: EvidenceReader, node:
     if (n === undefined) continue;
     tried.push(n);
     const record = await readIfIntact(vault, key, EvidenceRecord);
-    const isInPlace = record?.value.n === n && record.value.node === node && record.value.network === network;
+    const isInPlace =
+      record?.value.n === n && record.value.node === node && record.value.network === (network ?? record.value.network);
     if (isInPlace && (await isSignedByTrustedKey(vault, trust, record))) evidence = record.value.evidence;
     if (evidence !== undefined || tried.length === MAX_RECORDS_TRIED) break;
   }

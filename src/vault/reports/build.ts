@@ -36,7 +36,7 @@ export async function buildVaultReport(options: ReportOptions): Promise<Report> 
   const formatTime = createTimeFormatter(timeZone);
   const facts: ReportFacts = { ...options, period, now: now.getTime(), trust, formatTime, verified, nodes };
   const assessed = [
-    assessIntegrity(facts),
+    await assessIntegrity(facts),
     await assessRpo(facts),
     await assessEncryption(facts),
     await assessSecondCopy(facts, options.second),
@@ -81,7 +81,7 @@ function skipEmptyStart(period: Period, nodes: readonly NodeBackups[]): Period {
 function listLimits({ claimed, skipped }: VerifyReport, policy: ReportPolicy | undefined): string[] {
   const codes = new Set([...claimed, ...skipped].map(({ code }) => code));
   const limits: readonly (readonly [applies: boolean, text: string])[] = [
-    [true, 'The contents of dumps and chain files were not read. `ledgerhold verify --all` reads every byte.'],
+    [true, 'This report read no dump or chain file itself: it relies on the signed records of earlier reads.'],
     [
       true,
       'A signature shows who made a statement. Dates, encryption and the results of tests are statements of the operator’s machines.',

@@ -1,13 +1,19 @@
+import { getReadAt } from '../../core/evidence/queries.ts';
+import type { Evidence } from '../../core/evidence/record.ts';
 import { formatCount } from '../../core/format-count.ts';
+import { parseSetSeq } from '../../core/names.ts';
 import { type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import { buildControl, buildRow, type Control, type Row, type RowParts } from '../../core/report/report.ts';
+import { mapConcurrent } from '../concurrency.ts';
+import { readEvidenceWithKeys } from '../evidence/records.ts';
+import { toDamageFinding } from '../evidence/reports.ts';
 import { citeEnds, listProblems, type NodeBackups, type ReportFacts } from './backups.ts';
 
 const HEADING = {
   id: 'integrity',
   title: 'Backups are intact',
   criterion:
-    'When this report is made, every manifest in the vault is signed by a trusted key and cites the one before it, the parts of each backup fit together, and each file has its sealed size.',
+    'When this report is made, every manifest in the vault is signed by a trusted key and cites the one before it, the parts of each backup fit together, each file has its sealed size, and no earlier read has found damage that is still there.',
 } as const;
 
 const WITHOUT_KEY = {
@@ -16,7 +22,9 @@ const WITHOUT_KEY = {
   text: 'Without a public key, no signature was verified.',
 } as const;
 
-export function assessIntegrity({ verified, nodes, trust }: ReportFacts): Control {
+export async function assessIntegrity(facts: ReportFacts): Promise<Control> {
+  const { verified, nodes, trust } = facts;
+  const stored = nodes.filter(({ manifests, findings }) => manifests.length + findings.length > 0);
   const problems = listProblems([...verified.findings, ...verified.members.flatMap(({ findings }) => findings)]);
   const text =
     problems.length === 0
@@ -24,7 +32,7 @@ export function assessIntegrity({ verified, nodes, trust }: ReportFacts): Contro
       : `Verification of the vault as a whole found ${formatCount(problems.length, 'problem')}.`;
   const evidence = nodes.map(({ manifests }) => manifests.at(-1));
   return buildControl(HEADING, [
-    ...nodes.filter(({ manifests, findings }) => manifests.length + findings.length > 0).map(buildNodeRow),
+    ...(await mapConcurrent(stored, (node) => buildNodeRow(facts, node))),
     buildRow('vault', {
       ...judgeFindings(problems),
       text,
@@ -34,16 +42,44 @@ export function assessIntegrity({ verified, nodes, trust }: ReportFacts): Contro
   ]);
 }
 
-function buildNodeRow({ node, isChain, inPeriod, manifests, findings }: NodeBackups): Row {
+async function buildNodeRow(facts: ReportFacts, backups: NodeBackups): Promise<Row> {
+  const { node, isChain, inPeriod, manifests } = backups;
+  const evidence = await readEvidenceWithKeys(facts.vault, facts.publicKeys, node, new Date(facts.now));
+  const recorded = evidence.damage.filter(({ vault }) => vault === 'first').map(toDamageFinding);
+  const unreadable = evidence.unreadable === undefined ? [] : [toUnreadableFinding(evidence.unreadable)];
+  const isNew = ({ about }: Finding) => !backups.findings.some((each) => each.about === about);
+  const findings = [...backups.findings, ...recorded.filter(isNew), ...unreadable];
   const counts = `${formatCount(inPeriod.length, isChain ? 'run' : 'backup')} in the period, ${manifests.length} in all.`;
   const outcome = findings.length === 0 ? 'All passed verification.' : `${formatCount(findings.length, 'problem')}.`;
   const damaged = isChain ? [] : inPeriod.filter(({ status }) => status === 'violated');
   return buildRow(node, {
     ...judgeFindings(findings),
-    text: `${counts} ${outcome}`,
+    text: `${counts} ${outcome} ${describeReads(facts, node, evidence)}`,
     figures: { inPeriod: inPeriod.length, total: manifests.length, problems: findings.length },
     evidence: [manifests.at(-1), ...damaged, ...citeEnds(inPeriod)],
   });
+}
+
+const toUnreadableFinding = (key: string): Finding => ({
+  level: 'unknown',
+  code: 'EVIDENCE_UNREADABLE',
+  about: key,
+  text: `${key}, the record of earlier reads, is damaged or not signed by a trusted key`,
+});
+
+/** Says next to the verdict how much of it rests on the bytes themselves. */
+function describeReads({ verified, formatTime }: ReportFacts, node: string, evidence: Evidence): string {
+  const { head } = verified.chains.find((chain) => chain.node === node) ?? {};
+  if (head) {
+    const at = getReadAt(evidence, { blocks: [0, head.number] });
+    return at
+      ? `Every file was read back on or after ${formatTime(at.toISOString())}.`
+      : 'Not all files were read back.';
+  }
+  const kept = verified.sets.filter(({ set, expired }) => set.startsWith(`${node}/`) && !expired);
+  const times = kept.flatMap(({ set }) => getReadAt(evidence, { seq: parseSetSeq(set) })?.toISOString() ?? []).sort();
+  const since = times[0] === undefined ? '' : `, on or after ${formatTime(times[0])}`;
+  return `Read back: ${times.length} of ${kept.length} kept${since}.`;
 }
 
 function judgeFindings(findings: readonly Finding[]): Omit<RowParts, 'text'> {

@@ -1,20 +1,29 @@
 import type { Signer } from '../../core/ports.ts';
-import { DrillRecord } from '../../core/sets/drill.ts';
+import { DrillRecord, toRestoreResults } from '../../core/sets/drill.ts';
 import type { Vault } from '../../core/vault.ts';
 import { putSigned, readDocument } from '../documents.ts';
+import { recordResults } from '../evidence/records.ts';
 import { getDrillKey, getDrillsPrefix, getSignatureKey } from '../layout.ts';
 import { findNewestNumber } from '../numbered.ts';
-import { checkTrustedSignature, storeSignerPublicKey, type Trust } from '../trust.ts';
+import { checkTrustedSignature, loadPinnedAndEndorsedKeys, storeSignerPublicKey, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
-/** Signs a drill's record and stores it after the newest one. Resolves to its key. */
-export async function recordDrill(vault: Vault, signer: Signer, drill: Omit<DrillRecord, 'signer'>): Promise<string> {
+/** Signs a drill's record, stores it after the newest one, and adds its outcome to the evidence. Resolves to its key. */
+export async function recordDrill(
+  vault: Vault,
+  signer: Signer,
+  drill: Omit<DrillRecord, 'signer'>,
+  publicKeys: readonly string[] = [],
+): Promise<string> {
+  const { network, node, endedAt } = drill;
   const record: DrillRecord = { ...drill, signer: await storeSignerPublicKey(vault, signer) };
+  let n = (await findNewestDrillNumber(vault, node)) + 1;
   // If another drill takes the number first, try the next one.
-  for (let n = (await findNewestDrillNumber(vault, drill.node)) + 1; ; n += 1) {
-    const key = getDrillKey(drill.node, n);
-    if ((await putSigned(vault, signer, key, record)).won) return key;
-  }
+  while (!(await putSigned(vault, signer, getDrillKey(node, n), record)).won) n += 1;
+  const trust = await loadPinnedAndEndorsedKeys(vault, [await signer.publicKeyPem(), ...publicKeys]);
+  const clock = { now: () => new Date(endedAt) };
+  await recordResults({ vault, network, trust, signer, clock, by: 'restore test' }, node, toRestoreResults(drill));
+  return getDrillKey(node, n);
 }
 
 const findNewestDrillNumber = (vault: Vault, node: string): Promise<number> =>

@@ -1,5 +1,6 @@
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import { defineError } from '../../core/errors.ts';
+import { buildRecipientsChangeFact } from '../../core/evidence/recipients.ts';
 import { type Fence, formatSetId, toInstant } from '../../core/names.ts';
 import type { Clock, Signer } from '../../core/ports.ts';
 import { verifyCaptureOrder } from '../../core/proof.ts';
@@ -105,7 +106,13 @@ async function appendManifestUnlessSlotSealed(
     const head = await readHeadManifest(vault, SETS, unnumbered.node);
     await assertNoIdentityChangeOrDataLoss(unnumbered, captured, vault);
     await recordRollbackIfPositionFell({ vault, clock }, unnumbered, newestSeqAtClaim);
-    const manifest = Manifest.parse({ ...unnumbered, seq: (head?.value.seq ?? 0) + 1, previous: head?.sha256 ?? null });
+    const facts = { ...unnumbered.facts, ...buildRecipientsChangeFact(unnumbered, head?.value) };
+    const manifest = Manifest.parse({
+      ...unnumbered,
+      facts,
+      seq: (head?.value.seq ?? 0) + 1,
+      previous: head?.sha256 ?? null,
+    });
     const key = getManifestKey(manifest.node, manifest.seq);
     const { won, sha256 } = await putSigned(vault, signer, key, manifest);
     if (won) return { key, value: manifest, sha256, bytes: toCanonicalBytes(manifest) };

@@ -12,7 +12,7 @@ import { readManifest, type StoredManifest } from '../manifests.ts';
 import type { Trust } from '../trust.ts';
 import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
 import { readOrAddFinding, type VerifyContext, verifyLogEntry } from '../verify-log.ts';
-import { listObjectSizes, verifySize } from '../verify-size.ts';
+import { verifySize } from '../verify-size.ts';
 import { type SetVerification, verifySetReceiptsOrderAndPositions } from './verify-set.ts';
 
 /** The status of one set, from its documents, its link in the manifest log, and whether its artifacts exist. */
@@ -24,6 +24,9 @@ export interface SetStatus {
   readonly findings: readonly Finding[];
   /** Whether retention has removed the set's artifacts. */
   readonly expired: boolean;
+  /** The keys of its artifacts and chunks, and of those among them that are in an archive class. */
+  readonly files: readonly string[];
+  readonly archived: readonly string[];
   /** End receipts, by component. */
   readonly receipts: ReadonlyMap<string, EndReceipt>;
 }
@@ -52,32 +55,42 @@ export async function verifySetWithoutReadingArtifacts(
   }
   const { manifest, tombstone, findings: ofEntry } = await verifyLogEntry(context, seq, before);
   findings.push(...ofEntry);
-  if (manifest === undefined)
-    return { seq, manifest, sealedAt: undefined, findings, expired: tombstone !== undefined, receipts: new Map() };
+  if (manifest === undefined) {
+    const expired = tombstone !== undefined;
+    return { seq, manifest, sealedAt: undefined, findings, expired, files: [], archived: [], receipts: new Map() };
+  }
   const proof = await verifySetReceiptsOrderAndPositions(vault, manifest, lookupProtocol);
-  const missing = await findMissingArtifacts(vault, manifest, proof);
+  const { missing, ...files } = await findFiles(vault, manifest, proof);
   // A second vault may still have all files of a set that has expired in the first.
   const expired = tombstone !== undefined && missing.length > 0;
   findings.push(...proof.findings, ...(expired ? [] : missing));
   const ended = [...proof.receipts].flatMap(([component, { end }]) => (end ? [[component, end.value] as const] : []));
   const { value } = manifest;
-  return { seq, manifest: value, sealedAt: new Date(value.sealedAt), findings, expired, receipts: new Map(ended) };
+  return {
+    seq,
+    manifest: value,
+    sealedAt: new Date(value.sealedAt),
+    findings,
+    expired,
+    ...files,
+    receipts: new Map(ended),
+  };
 }
 
-/** Finds missing or incomplete artifacts. */
-async function findMissingArtifacts(
-  vault: Vault,
-  { value }: StoredManifest,
-  { artifacts }: SetVerification,
-): Promise<Finding[]> {
-  const sizes = new Map(await listObjectSizes(vault, getAttemptPrefix(value.node, value.slot, value.fence)));
-  if (artifacts.some(({ artifact }) => isChunked(artifact))) {
-    for (const [key, size] of await listObjectSizes(vault, getChunksPrefix(value.node))) sizes.set(key, size);
-  }
-  const found: Finding[] = [];
-  const parts = await listArtifactsWithTheirChunks(vault, artifacts, found);
-  found.push(...parts.flatMap(({ artifact }) => verifySize(artifact, sizes)));
-  return found;
+/** Lists a set's files, and finds those that are missing or incomplete. */
+async function findFiles(vault: Vault, { value }: StoredManifest, { artifacts }: SetVerification) {
+  const hasChunks = artifacts.some(({ artifact }) => isChunked(artifact));
+  const stored = [
+    ...(await Array.fromAsync(vault.list(getAttemptPrefix(value.node, value.slot, value.fence)))),
+    ...(hasChunks ? await Array.fromAsync(vault.list(getChunksPrefix(value.node))) : []),
+  ];
+  const sizes = new Map(stored.map(({ key, size }) => [key, size]));
+  const missing: Finding[] = [];
+  const parts = await listArtifactsWithTheirChunks(vault, artifacts, missing);
+  missing.push(...parts.flatMap(({ artifact }) => verifySize(artifact, sizes)));
+  const files = parts.map(({ artifact }) => artifact.key);
+  const archived = new Set(stored.flatMap(({ key, isArchived }) => (isArchived === true ? key : [])));
+  return { files, missing, archived: files.filter((key) => archived.has(key)) };
 }
 
 /** Finds the RDS snapshots of a set whose ids are not among the available ones. */

@@ -3,6 +3,7 @@ import type { Checkpoint } from '../../core/checkpoint.ts';
 import { Sha256, toInstant } from '../../core/names.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../concurrency.ts';
+import { forwardVault } from '../forward.ts';
 import {
   getChainManifestsPrefix,
   getChainPrefix,
@@ -82,12 +83,7 @@ function withCachedListing(vault: Vault, objects: readonly StoredObject[]): Vaul
     }
   }
   return {
-    url: vault.url,
-    putOnce: (...args) => vault.putOnce(...args),
-    writeOnce: (...args) => vault.writeOnce(...args),
-    get: (...args) => vault.get(...args),
-    read: (...args) => vault.read(...args),
-    stat: (...args) => vault.stat(...args),
+    ...forwardVault(vault),
     list: (prefix, startAfter) => (LISTED.test(prefix) ? list(prefix, startAfter) : vault.list(prefix, startAfter)),
   };
 }

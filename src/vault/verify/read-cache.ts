@@ -1,12 +1,11 @@
 import type { Vault } from '../../core/vault.ts';
+import { forwardVault } from '../forward.ts';
 
 /** Wraps a vault so that each small object is read only once. For short-lived use: later changes are not seen. */
 export function withReadCache(vault: Vault): Vault {
   const read = new Map<string, Promise<Uint8Array | undefined>>();
   return {
-    url: vault.url,
-    putOnce: (...args) => vault.putOnce(...args),
-    writeOnce: (...args) => vault.writeOnce(...args),
+    ...forwardVault(vault),
     get: (key, limit) => {
       if (limit !== undefined) return vault.get(key, limit);
       const known = read.get(key);
@@ -16,8 +15,5 @@ export function withReadCache(vault: Vault): Vault {
       found.catch(() => read.delete(key));
       return found;
     },
-    read: (...args) => vault.read(...args),
-    stat: (...args) => vault.stat(...args),
-    list: (...args) => vault.list(...args),
   };
 }

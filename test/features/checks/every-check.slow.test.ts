@@ -88,11 +88,12 @@ async function expectInServe(site: Site, row: Row): Promise<void> {
   if (ctx.config.notify?.deadMansSwitch !== undefined) expect(site.pings).toHaveLength(needsPerson(row) ? 0 : 1);
 }
 
-async function expectInWatchdog(site: Site, { id, gauge, alarm }: Row): Promise<void> {
+async function expectInWatchdog(site: Site, { id, gauge, alarm, isOnlyLogged }: Row): Promise<void> {
   const { gauges, log } = await runWatchdog(site);
   if (gauge !== undefined) return expect(gauges.get(gauge[0])).toBeGreaterThan(gauge[1]);
   // CloudWatch has failed runs from Step Functions.
   if (alarm === 'RUN_FAILED') return expect(log).toContainEqual(expect.objectContaining({ check: id, alarm }));
+  if (isOnlyLogged === true) return expect(log).toContainEqual(expect.objectContaining({ check: id }));
   const except = log.findLast(({ message }) => message === 'not checked')?.['except'];
   expect(except).toEqual(expect.any(String));
   expect(String(except).split(' ')).not.toContain(id);

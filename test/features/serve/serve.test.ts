@@ -391,16 +391,6 @@ describe('serving', () => {
     expect(done.filter((line) => line.endsWith('copied'))).toHaveLength(3);
     expect(told()).toEqual(['11-21T00:00 RETENTION_FAILED raised', '11-21T00:03 RETENTION_FAILED cleared']);
   });
-
-  test('raises an alarm of its own for what retention finds damaged', async () => {
-    const { time, ports, told, done } = server('2026-11-21T00:00Z', {
-      retain: async () => ({ done: [], damaged: ['a/3: x is missing'] }),
-    });
-    start([node('a')], ports);
-    await time.pass('2026-11-21T04:30Z');
-    expect(told()).toEqual(['11-21T00:00 SET_DAMAGED raised']);
-    expect(done.filter((line) => line.endsWith('ping'))).toEqual([]);
-  });
 });
 
 describe('serving once', () => {

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { appendFile, cp, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
+import { appendFile, cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { AlarmName } from '../../../src/core/alarms/alarms.ts';
 import type { GaugeName } from '../../../src/core/alarms/gauges.ts';
@@ -8,10 +8,13 @@ import { Captured } from '../../../src/core/sets/receipts.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../../../src/features/lightning/identity.ts';
 import { writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
 import { Spool } from '../../../src/features/lightning/plugin/spool.ts';
+import { tryRecordResults } from '../../../src/features/shared/evidence.ts';
 import { readNewestManifest } from '../../../src/features/shared/newest-manifest.ts';
+import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { deriveNodeId } from '../../../src/protocols/lightning/secret.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
+import { toRetentionFailure } from '../../../src/vault/evidence/retention.ts';
 import { appendRestoreEntry } from '../../../src/vault/restores.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { recordTakeover } from '../../../src/vault/takeovers.ts';
@@ -41,6 +44,8 @@ export interface Fault {
   readonly follows?: readonly string[];
   /** The watchdog's gauge, and the value that it exceeds. */
   readonly gauge?: readonly [GaugeName, number];
+  /** The watchdog has no gauge for it: it is a warning, or CloudWatch has the alarm from AWS's own metrics. */
+  readonly isOnlyLogged?: boolean;
   /** Why `serve` does not start. */
   readonly refusal?: RegExp;
   /** The node has no backup yet, so a person is needed without an alarm. */
@@ -62,6 +67,16 @@ const addKeys = (node: string, keys: string): string => node.replace(/ }$/, `, $
 export async function findVaultFile(site: Site, pattern: RegExp): Promise<string> {
   const names = (await readdir(site.resolve('vault'), { recursive: true })).filter((name) => pattern.test(name));
   return site.resolve('vault', names.sort().at(-1) ?? `nothing matches ${pattern}`);
+}
+
+/** Changes one byte of the newest backup of `users`, and keeps its size. Resolves to what puts the file back. */
+export async function changeNewestFile(site: Site): Promise<() => Promise<void>> {
+  const { key = '' } = (await readNewestManifest(site.vault, 'users'))?.components[0]?.artifacts[0] ?? {};
+  const path = site.resolve('vault', key);
+  const bytes = await readFile(path);
+  const replace = (content: Uint8Array) => rm(path).then(() => writeFile(path, content));
+  await replace(bytes.map((byte, at) => (at === bytes.length - 1 ? byte ^ 1 : byte)));
+  return () => replace(bytes);
 }
 
 const afterUsers =
@@ -195,6 +210,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     },
     message: /every run of that node fails on AWS/,
     alarm: 'CHECK_FAILED',
+    follows: ['restorable'],
     refusal: /AWS|RDS/,
   },
   state: {
@@ -547,7 +563,38 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     }),
     message: /did not pass: open users/,
     alarm: 'DRILL_FAILED',
+    follows: ['restorable'],
     gauge: ['DrillFailed', 0],
+  },
+  damage: {
+    cause: afterUsers(async (site, { node }) => {
+      await site.backUpNodes(node);
+      await changeNewestFile(site);
+      await site.cli('verify');
+    }),
+    message: /users\/2 is damaged/,
+    alarm: 'SET_DAMAGED',
+    gauge: ['Damages', 0],
+  },
+  key: {
+    cause: afterUsers(async (site, { node }) => {
+      for (const { recipient } of [await generateAgeIdentity(), await generateAgeIdentity()]) {
+        await site.configure({ encryption: `{ recipients: [${recipient}] }` });
+        await site.backUpNodes(node);
+      }
+    }),
+    message: /recipients changed with users\/3/,
+    alarm: 'KEY_UNCONFIRMED',
+    gauge: ['FailedChecks', 0],
+  },
+  confirmations: { cause: afterUsers(() => {}), message: /restore never tested/, isOnlyLogged: true },
+  tasks: {
+    cause: afterUsers(async (site) =>
+      tryRecordResults(await site.load(), 'prune', new Map([['users', [toRetentionFailure(new Error('no right'))]]])),
+    ),
+    message: /retention failed: Error: no right/,
+    alarm: 'RETENTION_FAILED',
+    isOnlyLogged: true,
   },
   'replaced-blocks': {
     cause: async (site) => (await backUpChain(site)).grow(5),

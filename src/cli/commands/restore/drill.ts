@@ -10,7 +10,7 @@ import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadVaultContext } from '../../context.ts';
 import { type ExitCode, KIND_EXIT_CODES, pickWorstExitCode } from '../../exit-codes.ts';
-import { IDENTITY_OPTION, JOBS_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
+import { IDENTITY_OPTION, JOBS_OPTION, NO_RECORD_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
 import { formatDrillReport } from '../../render/restore/drill.ts';
 import { createDrillProgress } from '../../render/restore/drill-progress.ts';
 import { BINARY_OPTION, CLIENT_OPTION, GENESIS_OPTION } from './client-options.ts';
@@ -37,6 +37,7 @@ export function define(command: Command, act: HandlerFactory): void {
     .option('--dir <folder>', 'for the restored data; default: the system’s folder for temporary files')
     .option(...JOBS_OPTION)
     .option(...IDENTITY_OPTION)
+    .option(...NO_RECORD_OPTION)
     .option(...VAULT_OPTION)
     .option(...PUBLIC_KEY_OPTION)
     .addOption(CLIENT_OPTION)

@@ -5,7 +5,7 @@ import type { VaultAccess } from '../../../features/shared/context.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadVaultContext } from '../../context.ts';
-import { IDENTITY_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
+import { IDENTITY_OPTION, NO_RECORD_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
 import { formatExtractedComponent } from '../../render/restore/only.ts';
 import { BINARY_OPTION, GENESIS_OPTION } from './client-options.ts';
 import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-options.ts';
@@ -34,6 +34,7 @@ export function defineExtractComponentCommand(command: Command, act: HandlerFact
     .option('--set <set>', 'node/number, a number, a slot, or latest; default: the newest good one')
     .option('--node <name>', 'the node, if there are several')
     .option(...IDENTITY_OPTION)
+    .option(...NO_RECORD_OPTION)
     .option(...VAULT_OPTION)
     .option(...PUBLIC_KEY_OPTION)
     .option(...GENESIS_OPTION)

@@ -57,7 +57,7 @@ export function definePlan(command: Command, act: HandlerFactory): void {
 
 export async function runRestorePlan(
   cli: CliContext,
-  { vault, publicKey, ...request }: PlanFlags,
+  { vault, publicKey, record = true, ...request }: PlanFlags,
 ): Promise<CommandResult> {
   assertSetBelongsToNode(request.node, request.set);
   if (request.apart !== undefined && request.at === undefined) {
@@ -66,7 +66,7 @@ export async function runRestorePlan(
       'Add --at latest, or leave --apart out.',
     );
   }
-  const access = { ...(vault !== undefined && { vault }), ...(publicKey !== undefined && { publicKey }) };
+  const access = { ...(vault !== undefined && { vault }), ...(publicKey !== undefined && { publicKey }), record };
   const needsConfig = request.at !== undefined || (request.lost !== undefined && vault === undefined);
   const ctx = needsConfig ? await loadContext(cli, access) : await loadVaultContext(cli, access);
   const { result, assessment } = await planRestoreAndAssess(ctx, request);

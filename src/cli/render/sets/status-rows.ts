@@ -2,7 +2,7 @@ import { type DrillRecord, findFirstWorstOrLastStep, listUnopenedComponents } fr
 import type { Lease } from '../../../core/sets/manifest.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { NodeStatus } from '../../../features/status/network/node-status.ts';
-import { formatNextRun, formatRecovery } from '../assessment.ts';
+import { formatConfirmations, formatNextRun, formatRecovery } from '../assessment.ts';
 
 /** A label and its text. A row without text is left out. */
 export type StatusRow = readonly (string | undefined)[];
@@ -42,5 +42,6 @@ export function formatDrill(drill: DrillRecord, now: Date): string {
 
 export const buildRecoveryRows = ({ recovery }: Pick<NodeStatus, 'recovery'>, now: Date): StatusRow[] => [
   ['restorable', recovery && formatRecovery(recovery)],
+  ['evidence', recovery && formatConfirmations(recovery)],
   ['next run', recovery && formatNextRun(recovery, now)],
 ];

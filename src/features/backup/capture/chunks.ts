@@ -9,6 +9,7 @@ import type { ArtifactChunk } from '../../../protocols/fetched.ts';
 import { storeArtifact } from '../../../vault/artifact.ts';
 import { mapConcurrent } from '../../../vault/concurrency.ts';
 import { parseCanonicalDocument } from '../../../vault/documents.ts';
+import { readEvidenceWithKeys } from '../../../vault/evidence/records.ts';
 import { getChunkKey, getChunksPrefix } from '../../../vault/layout.ts';
 import { readTombstone } from '../../../vault/manifests.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
@@ -27,7 +28,7 @@ export type ReusableChunks = ReadonlyMap<string, StoredChunk>;
 
 /**
  * Reads the chunks that a new set can reuse. They must be encrypted to the same `recipients`, and still be in the
- * vault.
+ * vault, undamaged.
  */
 export async function readReusableChunks(
   vault: Vault,
@@ -38,6 +39,8 @@ export async function readReusableChunks(
   if (list?.recipients !== recipients) return new Map();
   const sizes = new Map<string, number>();
   for await (const { key, size } of vault.list(getChunksPrefix(node))) sizes.set(key, size);
+  // Damage only keeps a chunk from being reused, so a record by any key of the vault will do.
+  for (const { file } of (await readEvidenceWithKeys(vault, [], node, new Date(0))).damage) sizes.delete(file);
   const isStoredWithSameSize = ({ key, size }: StoredChunk) => sizes.get(key) === size;
   return new Map(
     list.pieces.flatMap((chunk) =>

@@ -10,6 +10,7 @@ import { withSetProtectedFromRetention } from '../../backup/hold-set.ts';
 import { openSigner } from '../../shared/config.ts';
 import type { BaseContext, VaultContext } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
+import { withRecording } from '../../shared/recording.ts';
 import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../../shared/usage-error.ts';
 import { findNamedOrOnlyChain, requireGenesis, resolveClientSettings } from '../chain-settings.ts';
 import { applyDefaultNode, assertSetBelongsToNode, listRestorableNodes } from '../plan/choose-set.ts';
@@ -44,7 +45,10 @@ export interface DrillReport {
 }
 
 /** Restores a set or a chain in isolation, checks and times it, and writes a signed record of the result. */
-export async function runDrill(ctx: VaultContext, request: DrillRequest): Promise<DrillReport> {
+export const runDrill = (base: VaultContext, request: DrillRequest): Promise<DrillReport> =>
+  withRecording(base, 'restore test', (ctx) => runAndRecordDrill(ctx, request));
+
+async function runAndRecordDrill(ctx: VaultContext, request: DrillRequest): Promise<DrillReport> {
   const { set, start, healthy, stay, jobs, identity, client, binary, genesis } = request;
   assertSetBelongsToNode(request.node, set);
   const localOptions = { start, healthy, stay, jobs, dir: request.dir, identity, client, binary, genesis };
@@ -137,10 +141,13 @@ async function tryWriteSignedDrillRecord(
   ctx: VaultContext,
   result: DrillResult,
 ): Promise<Pick<DrillReport, 'record' | 'unrecorded'>> {
+  if (ctx.access.record === false) return { record: null, unrecorded: { reason: '--no-record was given' } };
   const config = ctx.access.vault === undefined ? ctx.findConfig() : undefined;
   if (config === undefined) return { record: null, unrecorded: { reason: 'only the config’s key can sign it' } };
   try {
-    return { record: await recordDrill(await ctx.openVault(), await openSigner(config), result) };
+    return {
+      record: await recordDrill(await ctx.openVault(), await openSigner(config), result, await ctx.readTrustedKeys()),
+    };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     const reason = `${error.name}: ${error.message}. ${error.remedy}`;

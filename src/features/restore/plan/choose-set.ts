@@ -1,5 +1,4 @@
-import { formatSetId } from '../../../core/names.ts';
-import type { Finding } from '../../../core/proof.ts';
+import { formatSetId, parseSetSeq } from '../../../core/names.ts';
 import {
   type AcceptableHazard,
   type Candidate,
@@ -14,6 +13,7 @@ import type { RdsLocation } from '../../../core/restore/other-region.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { findSnapshotsRestorableInLocation } from '../../../vault/copies/usable-copy.ts';
+import { getAttemptPrefix } from '../../../vault/layout.ts';
 import {
   findNewestSetSeq,
   listManifestSeqsNewestFirst,
@@ -24,11 +24,12 @@ import {
 import { describeNestedVaults } from '../../../vault/uncited.ts';
 import { type VerifySetOptions, verifySetStructureAndLoad } from '../../../vault/verify/verified-set.ts';
 import { type SetReport, verifySets } from '../../../vault/verify/verify.ts';
-import { SIGNER_UNTRUSTED } from '../../../vault/verify-log.ts';
+import { describeArchived } from '../../../vault/verify-size.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { getEarliestCaptureStart } from '../apply/age.ts';
 import { assertKnownSigner } from '../apply/errors.ts';
+import { addEvidence, toCandidate } from './candidates.ts';
 
 export interface SetCriteria {
   /** The set's id. Default: the newest usable set. */
@@ -65,7 +66,9 @@ export async function chooseStoredSet(
   if (criteria.set !== undefined && !reports.some(({ set }) => set === criteria.set))
     reports.unshift(...(await verifySets({ ...options, sets: [criteria.set], depth: 'structure' })));
   const policy = await readAgePolicy(node, reports, options);
-  const candidates = new Map(reports.map((report) => [report.set, toCandidate(report)]));
+  const rereads = (id: string) => options.full || id === criteria.set;
+  const known = await addEvidence(node, reports, { ...options, now, rereads });
+  const candidates = new Map<string, Candidate>(known.map(({ candidate }) => [candidate.id, candidate]));
   // Each iteration verifies the best remaining set in detail, until one passes or none is left.
   for (;;) {
     const all = [...candidates.values()].map((each) => ({ ...each, ...options.compared?.get(each.id) }));
@@ -90,7 +93,7 @@ async function readAgePolicy(
   options: VerifySetOptions,
 ): Promise<ChooseSetOptions['policy']> {
   const newestValid = reports.findLast(({ sealedAt, status }) => sealedAt !== undefined && status !== 'violated');
-  const manifest = newestValid && (await readManifest(options.vault, node, getSeq(newestValid)));
+  const manifest = newestValid && (await readManifest(options.vault, node, parseSetSeq(newestValid.set)));
   return manifest === undefined ? NO_LIMIT : options.lookupProtocol(manifest.value.protocol).restore;
 }
 
@@ -100,8 +103,12 @@ async function verifyCandidateInDetail(node: string, chosen: Candidate, options:
   const { uncopied } =
     place === undefined ? chosen : await findSnapshotsRestorableInLocation(options.vault, set.manifest, place);
   const gone = await listMissingSnapshots(set.manifest.value, options);
-  const details = { ...(uncopied && { uncopied }), ...gone, takenAt: getEarliestCaptureStart(set) };
-  if (!options.full) return { ...chosen, ...details };
+  const { slot, fence } = set.manifest.value;
+  const stored = await Array.fromAsync(options.vault.list(getAttemptPrefix(node, slot, fence)));
+  const archived = stored.flatMap(({ key, isArchived }) => (isArchived === true ? describeArchived(key) : []));
+  const doubts = [...(chosen.doubts ?? []), ...archived];
+  const details = { doubts, ...(uncopied && { uncopied }), ...gone, takenAt: getEarliestCaptureStart(set) };
+  if (!options.full || archived.length > 0) return { ...chosen, ...details };
   options.note(`reading every byte of ${chosen.id}`);
   const [report = set.report] = await verifySets({ ...options, sets: [chosen.id], depth: 'bytes' });
   return { ...toCandidate(report), ...details };
@@ -133,7 +140,8 @@ export async function findNewestUsableSet(
     if (seq > upTo) continue;
     const id = formatSetId(node, seq);
     const sets = await verifySets({ ...options, sets: [id], depth: 'structure' });
-    const objections = sets.flatMap((report) => listObjections(toCandidate(report), { now, policy: NO_LIMIT }));
+    const known = await addEvidence(node, sets, { ...options, now });
+    const objections = known.flatMap(({ candidate }) => listObjections(candidate, { now, policy: NO_LIMIT }));
     const why = objections.filter(({ hazard }) => hazard !== 'unproven').map((objection) => objection.why);
     if (why.length === 0) return { node, seq, passedOver };
     passedOver.push({ id, why });
@@ -199,37 +207,3 @@ export async function applyDefaultNode<Request extends { readonly node?: string 
   const isDefault = only !== undefined && another === undefined && storedNodes.includes(only.name);
   return isDefault ? { ...request, node: only.name } : request;
 }
-
-const ORDER_CODES = ['ORDER_VIOLATED', 'POSITIONS_VIOLATED'];
-
-/** Converts a set's report to a candidate, sorting its violations into missing artifacts, wrong order, and damage. */
-export function toCandidate(report: SetReport): Candidate {
-  const { set, sealedAt, expired, findings } = report;
-  const violations = findings.filter(({ level }) => level === 'violation');
-  const missing = violations.filter(({ code }) => code === 'ARTIFACT_MISSING');
-  const order = violations.filter(({ code }) => ORDER_CODES.includes(code));
-  const rest = violations.filter((finding) => !missing.includes(finding) && !order.includes(finding));
-  const isIntact = rest.every(({ code }) => code === SIGNER_UNTRUSTED);
-  const damage =
-    rest.length > 0
-      ? `${isIntact ? '' : 'damaged: '}${joinFindings(rest)}`
-      : sealedAt === undefined
-        ? joinFindings(findings)
-        : undefined;
-  return {
-    id: set,
-    seq: getSeq(report),
-    sealedAt: sealedAt ?? 'never',
-    expired,
-    verdict: order.length > 0 ? 'violated' : findings.some(isUnverified) ? 'unknown' : 'proven',
-    missing: missing.map(({ about }) => about),
-    // `damage` also covers a manifest in a newer format, which this version cannot restore.
-    ...(damage === undefined ? {} : { damage }),
-  };
-}
-
-const joinFindings = (findings: readonly Finding[]): string => findings.map(({ text }) => text).join('; ');
-
-const isUnverified = ({ level }: Finding): boolean => level === 'unknown';
-
-const getSeq = ({ set }: SetReport): number => Number(set.split('/')[1]);

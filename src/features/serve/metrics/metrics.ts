@@ -87,8 +87,18 @@ export function createServeMetrics(network: string, clock: Clock): ServeMetrics 
 }
 
 function addAssessment(add: AddSample, { checkedAt, recovery, findings, notChecked }: Assessment): void {
-  for (const { node, restorable, lossSeconds, maxLossSeconds, nextRunAt } of recovery) {
+  for (const { node, restorable, lossSeconds, maxLossSeconds, nextRunAt, ...known } of recovery) {
     addRestorable(add, node, restorable);
+    for (const [kind, each] of Object.entries({
+      read: known.read,
+      restore: known.restoreTested,
+      key: known.keyConfirmed,
+    }))
+      add(
+        'evidence_timestamp_seconds',
+        { node, kind },
+        each && (each.at && each.state !== 'bad' ? toSeconds(each.at) : 0),
+      );
     // A time instead of an age, so that the age is also right between two assessments.
     if (lossSeconds !== undefined)
       add('recovery_point_timestamp_seconds', { node }, toSeconds(checkedAt) - lossSeconds);

@@ -16,6 +16,10 @@ export const METRICS = {
     labels: ['node', 'state'],
   },
   recovery_point_timestamp_seconds: { help: 'The time to which a restore would take the node back.', labels: ['node'] },
+  evidence_timestamp_seconds: {
+    help: 'When the backup was read, a restore passed or the key was confirmed: kind is read, restore or key. 0 if not.',
+    labels: ['node', 'kind'],
+  },
   max_loss_seconds: { help: 'The age of the recovery point above which RPO_EXCEEDED is raised.', labels: ['node'] },
   next_run_timestamp_seconds: { help: 'When the next backup is due.', labels: ['node'] },
   findings: { help: 'The problems that a check has found.', labels: ['check', 'subject', 'severity'] },

@@ -21,6 +21,7 @@ import {
 } from '../../../../protocols/ethereum/restore/private-state.ts';
 import { groupImportBatches } from '../../../../protocols/ethereum/restore/restore.ts';
 import { isFileContentError } from '../../../../protocols/ethereum/verify-file.ts';
+import { reportIfDamaged } from '../../../../vault/artifact.ts';
 import { createDamagedChainFileError, openChainFile } from '../../../../vault/chain/file.ts';
 import { getChainFileKey } from '../../../../vault/layout.ts';
 import { readGenesisJson } from '../../../verify/genesis.ts';
@@ -204,7 +205,14 @@ async function verifyAndImportBatch(
   try {
     const target = await open(path, 'w', 0o600);
     try {
-      for (const record of records) await writeVerifiedBlocks(record, job, target, scanBlockBytes);
+      for (const record of records) {
+        const file = getChainFileKey(record.node, record.file.name);
+        await writeVerifiedBlocks(record, job, target, scanBlockBytes).catch((error: unknown) => {
+          reportIfDamaged(job.vault, file, error);
+          throw error;
+        });
+        job.vault.onFileCheck?.({ file, outcome: 'whole' });
+      }
     } finally {
       await target.close();
     }

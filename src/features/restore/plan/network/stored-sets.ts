@@ -24,7 +24,8 @@ import { readRetentionSummary } from '../../../../vault/sets/summary.ts';
 import { loadPinnedAndEndorsedKeys } from '../../../../vault/trust.ts';
 import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
 import { type SetReport, verifySets } from '../../../../vault/verify/verify.ts';
-import { listMissingSnapshots, toCandidate } from '../choose-set.ts';
+import { addEvidence } from '../candidates.ts';
+import { listMissingSnapshots } from '../choose-set.ts';
 
 export interface SurveyOptions extends VerifySetOptions {
   readonly accept: readonly AcceptableHazard[];
@@ -42,7 +43,8 @@ export async function readStoredSets(
   const readSetsOfNode = async (node: string) => {
     const sets = await listSetsToCompare(node, options);
     const reports = await verifySets({ ...options, ...(sets && { sets }), depth: 'structure' }, [node]);
-    return [node, await mapConcurrent(reports, (report) => readStoredSet(options, report, rdsLocation))] as const;
+    const known = await addEvidence(node, reports, options);
+    return [node, await mapConcurrent(known, (each) => readStoredSet(options, each, rdsLocation))] as const;
   };
   return new Map(await mapConcurrent(nodes, readSetsOfNode, NODE_CONCURRENCY));
 }
@@ -69,11 +71,10 @@ export interface StoredSet {
 
 async function readStoredSet(
   options: SurveyOptions,
-  report: SetReport,
+  { report, candidate }: Omit<StoredSet, 'ends'>,
   rdsLocation: RdsLocation | undefined,
 ): Promise<StoredSet> {
   const { vault } = options;
-  const candidate = toCandidate(report);
   const [node = ''] = report.set.split('/');
   const ends = new Map<string, EndReceipt>();
   // A damaged set is not chosen, so its receipts do not count.

@@ -1,0 +1,54 @@
+import type { Confirmation } from '../findings.ts';
+import { formatSetId } from '../names.ts';
+import type { Manifest } from '../sets/manifest.ts';
+import { getAgeSeconds } from '../time/age.ts';
+import { formatSeconds } from '../time/format-seconds.ts';
+import { findKeyTest, findLastGoodRestore, getReadAt, STALE_SECONDS } from './queries.ts';
+import { getRecipients, RECIPIENTS_CHANGED_IN } from './recipients.ts';
+import type { Evidence, Extent } from './record.ts';
+
+const formatAgo = (at: string, now: Date): string => `${formatSeconds(Math.floor(getAgeSeconds(at, now)))} ago`;
+
+const confirm = (what: string, at: string, now: Date, staleSeconds: number): Confirmation => ({
+  state: getAgeSeconds(at, now) > staleSeconds ? 'stale' : 'good',
+  text: `${what} ${formatAgo(at, now)}`,
+  at,
+});
+
+export function judgeRead(evidence: Evidence, extent: Extent, now: Date): Confirmation {
+  const at = getReadAt(evidence, extent)?.toISOString();
+  if (at === undefined) return { state: 'never', text: 'seq' in extent ? 'not read yet' : 'not all files read yet' };
+  return confirm('read', at, now, 'seq' in extent ? STALE_SECONDS.read : STALE_SECONDS.chainRead);
+}
+
+export function judgeRestore(evidence: Evidence, node: string, now: Date, staleSeconds: number): Confirmation {
+  const last = evidence.restores.at(-1);
+  const test = last?.failure === undefined ? findLastGoodRestore(evidence) : last;
+  if (test === undefined) return { state: 'never', text: 'restore never tested' };
+  const { at, seq, failure } = test;
+  const backup = formatSetId(node, seq);
+  if (failure !== undefined)
+    return { state: 'bad', text: `restore test failed ${formatAgo(at, now)} (${backup})`, at, backup };
+  const confirmed = confirm('restore tested', at, now, staleSeconds);
+  return { ...confirmed, text: `${confirmed.text} (${backup})`, backup };
+}
+
+/** For a backup that is encrypted with age. */
+export function judgeKey(evidence: Evidence, manifest: Manifest, now: Date): Confirmation {
+  const { node, seq, facts } = manifest;
+  const recipients = getRecipients(manifest);
+  const test = findKeyTest(evidence, { seq, recipients });
+  if (test !== undefined) {
+    const { at, opened } = test;
+    const backup = formatSetId(node, test.seq);
+    if (opened) return { ...confirm('key confirmed', at, now, STALE_SECONDS.key), backup };
+    return { state: 'bad', text: `the key that was tried ${formatAgo(at, now)} does not open ${backup}`, at, backup };
+  }
+  // An older backup names no recipients, but the key that has opened it does.
+  const known = evidence.keys.findLast((each) => each.opened && each.recipients !== undefined && each.seq < seq);
+  const isKnownLeftOut = known?.recipients?.split(' ').every((each) => recipients?.split(' ').includes(each) === false);
+  const changedIn = facts[RECIPIENTS_CHANGED_IN];
+  if (changedIn === undefined && isKnownLeftOut !== true) return { state: 'never', text: 'key never confirmed' };
+  const when = changedIn === undefined ? `after ${formatSetId(node, known?.seq ?? 0)}` : `with ${node}/${changedIn}`;
+  return { state: 'bad', text: `the recipients changed ${when}, and no key has opened a backup since` };
+}

@@ -1,0 +1,70 @@
+import { findRestoreTest } from '../../../core/evidence/queries.ts';
+import type { Damage } from '../../../core/evidence/record.ts';
+import { parseSetSeq } from '../../../core/names.ts';
+import type { Finding } from '../../../core/proof.ts';
+import type { Candidate } from '../../../core/restore/choose-set.ts';
+import { mapConcurrent } from '../../../vault/concurrency.ts';
+import { readEvidenceWithKeys } from '../../../vault/evidence/records.ts';
+import { listRecordedDamage, toDamageFinding } from '../../../vault/evidence/reports.ts';
+import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
+import { type SetReport, verifySets } from '../../../vault/verify/verify.ts';
+import { SIGNER_UNTRUSTED } from '../../../vault/verify-log.ts';
+
+interface EvidenceOptions extends VerifySetOptions {
+  readonly now: Date;
+  /** The backups that are read again if damage is on record. So are those whose damaged files were all replaced. */
+  readonly rereads?: (id: string) => boolean;
+}
+
+/** Adds what earlier reads and restore tests have found to the reports on a node's backups. */
+export async function addEvidence(node: string, reports: readonly SetReport[], options: EvidenceOptions) {
+  const { vault, now, rereads } = options;
+  const evidence = await readEvidenceWithKeys(vault, options.publicKeys, node, now);
+  const isReplaced = async ({ file, at }: Damage) => ((await vault.stat(file))?.modifiedAt ?? 0) > new Date(at);
+  const addDamage = async (report: SetReport): Promise<SetReport> => {
+    const damage = await listRecordedDamage(vault, evidence, report);
+    if (damage.length === 0) return report;
+    if (rereads?.(report.set) === true || (await Promise.all(damage.map(isReplaced))).every(Boolean))
+      return (await verifySets({ ...options, sets: [report.set], depth: 'bytes' }))[0] ?? report;
+    return { ...report, status: 'violated', findings: [...report.findings, ...damage.map(toDamageFinding)] };
+  };
+  return mapConcurrent(reports, async (stored) => {
+    const report = await addDamage(stored);
+    const candidate = toCandidate(report);
+    const { failure } = findRestoreTest(evidence, candidate.seq) ?? {};
+    const doubts = failure === undefined ? [] : [`its restore test failed: ${failure}`];
+    return { report, candidate: { ...candidate, doubts } satisfies Candidate };
+  });
+}
+
+const ORDER_CODES = ['ORDER_VIOLATED', 'POSITIONS_VIOLATED'];
+
+/** Converts a set's report to a candidate, sorting its violations into missing artifacts, wrong order, and damage. */
+export function toCandidate(report: SetReport): Candidate {
+  const { set, sealedAt, expired, findings } = report;
+  const violations = findings.filter(({ level }) => level === 'violation');
+  const missing = violations.filter(({ code }) => code === 'ARTIFACT_MISSING');
+  const order = violations.filter(({ code }) => ORDER_CODES.includes(code));
+  const rest = violations.filter((finding) => !missing.includes(finding) && !order.includes(finding));
+  const isIntact = rest.every(({ code }) => code === SIGNER_UNTRUSTED);
+  const damage =
+    rest.length > 0
+      ? `${isIntact ? '' : 'damaged: '}${joinFindings(rest)}`
+      : sealedAt === undefined
+        ? joinFindings(findings)
+        : undefined;
+  return {
+    id: set,
+    seq: parseSetSeq(set),
+    sealedAt: sealedAt ?? 'never',
+    expired,
+    verdict: order.length > 0 ? 'violated' : findings.some(isUnverified) ? 'unknown' : 'proven',
+    missing: missing.map(({ about }) => about),
+    // `damage` also covers a manifest in a newer format, which this version cannot restore.
+    ...(damage === undefined ? {} : { damage }),
+  };
+}
+
+const joinFindings = (findings: readonly Finding[]): string => findings.map(({ text }) => text).join('; ');
+
+const isUnverified = ({ level }: Finding): boolean => level === 'unknown';

@@ -1,0 +1,61 @@
+import { judgeKey, judgeRead, judgeRestore } from '../../core/evidence/confirmations.ts';
+import { findRestoreTest, STALE_SECONDS } from '../../core/evidence/queries.ts';
+import { getRecipients } from '../../core/evidence/recipients.ts';
+import type { Recovery } from '../../core/findings.ts';
+import { parseSetSeq } from '../../core/names.ts';
+import { type DrillRecord, toRestoreResults } from '../../core/sets/drill.ts';
+import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
+import { isInFuture } from '../../core/time/future.ts';
+import { DAY_SECONDS } from '../../core/time/schedule.ts';
+import type { StoredEvidence } from '../evidence/records.ts';
+import type { CheckedNode, UsableBackup } from './ports.ts';
+
+/** A passed drill counts also without an evidence record: a release before these wrote none. */
+export function addPassedDrill(evidence: StoredEvidence, drill: DrillRecord | undefined, now: Date): StoredEvidence {
+  if (drill?.outcome !== 'passed' || evidence.restores.length > 0 || isInFuture(new Date(drill.endedAt), now))
+    return evidence;
+  return { ...evidence, restores: toRestoreResults(drill).map(({ seq }) => ({ seq, at: drill.endedAt })) };
+}
+
+/** A scheduled test waits for a backup, and takes time itself. */
+export const getTestGraceSeconds = ({ schedule }: CheckedNode): number => DAY_SECONDS + (schedule?.everySeconds ?? 0);
+
+/** Adds what an answer rests on. Bad evidence that rules out no backup makes a `yes` unknown. */
+export function addConfirmations(
+  recovery: Recovery,
+  node: CheckedNode,
+  { id, set, head }: UsableBackup,
+  evidence: StoredEvidence,
+  now: Date,
+): Recovery {
+  const { testEverySeconds } = node;
+  const staleSeconds =
+    testEverySeconds === undefined ? STALE_SECONDS.restore : testEverySeconds + getTestGraceSeconds(node);
+  const restoreTested = judgeRestore(evidence, node.name, now, staleSeconds);
+  const artifacts = [...(set?.receipts.values() ?? [])].flatMap((receipt) => receipt.artifacts);
+  const { manifest } = set ?? {};
+  const needsKey =
+    manifest && (getRecipients(manifest) ?? artifacts.find(({ encodings }) => encodings.includes('age')));
+  const keyConfirmed = needsKey ? judgeKey(evidence, manifest, now) : undefined;
+  // Snapshots in RDS are not in the vault: only a restore reads them.
+  const extent = set
+    ? !artifacts.every(isSnapshotReferenceKey) && { seq: set.seq }
+    : head !== undefined && { blocks: [0, head] as const };
+  // What keeps one backup from loading is usually in its neighbours too.
+  const own = findRestoreTest(evidence, parseSetSeq(id));
+  const isTested = own !== undefined && own.failure === undefined;
+  const doubt = [
+    evidence.unreadable && describeUnreadable(evidence.unreadable),
+    keyConfirmed?.state === 'bad' && keyConfirmed.text,
+    restoreTested.state === 'bad' && !isTested && `${restoreTested.text}, and none has passed since`,
+  ].find((text) => typeof text === 'string');
+  return {
+    ...recovery,
+    ...(doubt !== undefined && recovery.restorable === 'yes' && { restorable: 'unknown', reason: doubt }),
+    ...(extent && { read: judgeRead(evidence, extent, now) }),
+    restoreTested,
+    ...(keyConfirmed && { keyConfirmed }),
+  };
+}
+
+export const describeUnreadable = (key: string): string => `${key} is damaged, or not signed by a trusted key`;

@@ -1,0 +1,150 @@
+import type { CheckFinding } from '../../core/checks/results.ts';
+import { toFailFinding, toOkFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
+import { findLastGoodRestore } from '../../core/evidence/queries.ts';
+import type { Damage, Evidence, TaskFailure } from '../../core/evidence/record.ts';
+import type { Recovery } from '../../core/findings.ts';
+import { formatSetId } from '../../core/names.ts';
+import { findFirstWorstOrLastStep } from '../../core/sets/drill.ts';
+import { getAgeSeconds } from '../../core/time/age.ts';
+import { formatSeconds } from '../../core/time/format-seconds.ts';
+import { describeUnreadable, getTestGraceSeconds } from './confirmations.ts';
+import type { Inspector, VaultCheck } from './inspect.ts';
+import type { CheckedNode } from './ports.ts';
+
+const formatTestCommand = ({ name }: CheckedNode, { keyConfirmed }: Recovery): string =>
+  `\`ledgerhold restore test --node ${name}${keyConfirmed === undefined ? '' : ' --identity FILE'}\``;
+
+/** Each backup's first damaged file, or a chain's first few. */
+const MAX_DAMAGES_SHOWN = 20;
+
+export const damageCheck: VaultCheck = {
+  id: 'damage',
+  title: 'files that were read',
+  needs: 'vault',
+  alarm: 'SET_DAMAGED',
+  run: async (node, inspector) => {
+    const { damage, unreadable } = await inspector.readEvidence(node);
+    const byBackup = Map.groupBy(damage, ({ vault, seq, file }) => `${vault} ${seq ?? file}`);
+    const found = [...byBackup.values()].flatMap((files) => files.slice(0, 1)).slice(-MAX_DAMAGES_SHOWN);
+    return [
+      ...found.map((each) => toDamageFinding(node.name, each)),
+      ...(unreadable === undefined ? [] : [toUnreadableFinding(unreadable)]),
+    ];
+  },
+};
+
+function toDamageFinding(node: string, { vault, seq, file, text }: Damage): CheckFinding {
+  const what = `${seq === undefined ? node : formatSetId(node, seq)} is damaged${vault === 'first' ? '' : ' in the second vault'}`;
+  const otherwise = seq === undefined ? '' : ' If there is none, run `ledgerhold prune --damaged`.';
+  const remedy = `Put the file back from another copy of the vault, and run \`ledgerhold verify --all\`.${otherwise}`;
+  return { ...toFailFinding(`${what}: ${text}`, remedy), code: `${vault} ${file}` };
+}
+
+const toUnreadableFinding = (key: string): CheckFinding => ({
+  ...toUnknownFinding(
+    `what was found in the backups is not known: ${describeUnreadable(key)}`,
+    'Find out who can write to the vault. Then run `ledgerhold verify --all`, which writes a new record.',
+  ),
+  alarm: 'SET_UNPROVEN',
+});
+
+export const keyCheck: VaultCheck = {
+  id: 'key',
+  title: 'decryption key',
+  needs: 'vault',
+  alarm: 'KEY_UNCONFIRMED',
+  appliesTo: ({ kind }) => kind === 'sets',
+  run: async (node, inspector) => {
+    const { keyConfirmed } = await inspector.readRecovery(node);
+    if (keyConfirmed?.state !== 'bad') return [];
+    const remedy = `Run \`ledgerhold doctor --node ${node.name} --identity FILE\` with the key that you keep. If it fails, put that key’s recipient into encryption.recipients, and back up.`;
+    // Only a warning, because `doctor --identity` is what ends it.
+    return [{ ...toWarnFinding(`${node.name}: ${keyConfirmed.text}`, remedy), alarm: 'KEY_UNCONFIRMED' }];
+  },
+};
+
+/** Warns of what was never done, or long ago. */
+export const confirmationsCheck: VaultCheck = {
+  id: 'confirmations',
+  title: 'evidence',
+  needs: 'vault',
+  run: async (node, inspector) => {
+    const recovery = await inspector.readRecovery(node);
+    const { read, restoreTested, keyConfirmed } = recovery;
+    const known = [read, restoreTested, keyConfirmed].flatMap((each) => each ?? []);
+    const open = known.filter(({ state }) => state === 'never' || state === 'stale');
+    const describe = (some: typeof known) => `${node.name}: ${some.map(({ text }) => text).join(', ')}`;
+    if (open.length === 0) return known.some(({ state }) => state === 'good') ? [toOkFinding(describe(known))] : [];
+    const command = open.some((each) => each === restoreTested)
+      ? formatTestCommand(node, recovery)
+      : open.some((each) => each === keyConfirmed)
+        ? `\`ledgerhold verify --deep --identity FILE\``
+        : `\`ledgerhold verify${node.kind === 'chain' ? ' --all' : ''}\``;
+    return [{ ...toWarnFinding(describe(open), `Run ${command}.`), code: 'UNCONFIRMED' }];
+  },
+};
+
+export const restoreTestCheck: VaultCheck = {
+  id: 'restore-test',
+  title: 'restore test',
+  needs: 'vault',
+  run: async (node, inspector) => [
+    ...(await checkNewestTest(node, inspector)),
+    ...(await checkTestDue(node, inspector)),
+  ],
+};
+
+async function checkNewestTest(node: CheckedNode, inspector: Inspector): Promise<CheckFinding[]> {
+  const { key, record: drill } = (await inspector.readDrill(node)) ?? {};
+  const { seq = 0, failure, at = '' } = (await inspector.readEvidence(node)).restores.at(-1) ?? {};
+  const command = formatTestCommand(node, await inspector.readRecovery(node));
+  const toFinding = (set: string, why: string) =>
+    toWarnFinding(`the restore test of ${set} did not pass: ${why}`, `Mend the cause, then run ${command}.`);
+  const { name = 'no step', text = '' } = findFirstWorstOrLastStep(drill?.steps ?? []) ?? {};
+  if (drill?.outcome === 'failed')
+    return [{ ...toFinding(drill.set, `${name}: ${text}`), alarm: 'DRILL_FAILED', code: drill.endedAt }];
+  // A later test that could not run does not end the alarm.
+  if (failure !== undefined)
+    return [{ ...toFinding(formatSetId(node.name, seq), failure), alarm: 'DRILL_FAILED', code: at }];
+  if (drill?.outcome === 'unknown') return [toFinding(drill.set, `${name}: ${text}`)];
+  if (key === undefined || drill !== undefined) return [];
+  const unknown = `the result of the newest restore test is unknown: ${key} is unreadable, or not signed by a trusted key`;
+  return [toWarnFinding(unknown, `Run ${command}. \`ledgerhold verify\` shows the cause.`)];
+}
+
+/** Tests that were just turned on get the time for their first run. */
+async function checkTestDue(node: CheckedNode, inspector: Inspector): Promise<CheckFinding[]> {
+  const { name, testEverySeconds, schedule } = node;
+  const { restoreTested } = await inspector.readRecovery(node);
+  const isDue = restoreTested?.state === 'never' || restoreTested?.state === 'stale';
+  if (testEverySeconds === undefined || schedule?.enabled !== true || !isDue) return [];
+  const evidence = await inspector.readEvidence(node);
+  const starts = [schedule.since, evidence.failures.find(({ task }) => task === 'restore-test')?.at];
+  if (!starts.some((at) => at !== undefined && getAgeSeconds(at, inspector.now) > getTestGraceSeconds(node))) return [];
+  const text = `${name}: a restore test is due every ${formatSeconds(testEverySeconds)}, but ${describeLastTest(evidence)}`;
+  const remedy = 'Check that `ledgerhold serve` runs, and see its log for why the test does not.';
+  return [{ ...toWarnFinding(text, remedy), alarm: 'DRILL_OVERDUE' }];
+}
+
+function describeLastTest(evidence: Evidence): string {
+  const at = findLastGoodRestore(evidence)?.at;
+  return at === undefined ? 'none has passed' : `the last one passed on ${at.slice(0, 10)}`;
+}
+
+const TASK_TEXTS: Readonly<Record<TaskFailure['task'], string>> = {
+  retention: 'retention failed',
+  'read-back': 'backups were not read back',
+  'restore-test': 'the restore test did not run',
+};
+
+export const tasksCheck: VaultCheck = {
+  id: 'tasks',
+  title: 'scheduled tasks',
+  needs: 'vault',
+  run: async (node, inspector) =>
+    (await inspector.readEvidence(node)).failures.map(({ task, name, message, remedy }) => ({
+      ...toWarnFinding(`${node.name}: ${TASK_TEXTS[task]}: ${name}: ${message}`, remedy ?? 'See the log of `serve`.'),
+      code: name,
+      ...(task === 'retention' && { alarm: 'RETENTION_FAILED' }),
+    })),
+};

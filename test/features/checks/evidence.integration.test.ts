@@ -1,0 +1,96 @@
+import { readdir, rm, writeFile } from 'node:fs/promises';
+import { describe, expect, test } from '@jest/globals';
+import { Assessment } from '../../../src/core/findings.ts';
+import { generateAgeIdentity } from '../../../src/io/age.ts';
+import { changeNewestFile, findVaultFile } from '../../support/checks/faults.ts';
+import { openSite, type Site } from '../../support/checks/site.ts';
+import '../../support/no-pauses.ts';
+
+async function readStatus(site: Site) {
+  const { exit, json } = await site.cli('status', '--check', '--json');
+  const { recovery, findings } = Assessment.parse(json()['assessment']);
+  return { exit, ...recovery[0], alarms: findings.flatMap(({ alarm }) => alarm ?? []) };
+}
+
+/** Makes a key, and encrypts the next backups for it alone. */
+async function useKey(site: Site, file: string): Promise<void> {
+  const { identity, recipient } = await generateAgeIdentity();
+  await writeFile(site.resolve(file), identity);
+  await site.configure({ encryption: `{ recipients: [${recipient}] }` });
+}
+
+const extract = (site: Site, ...args: string[]) => site.cli('restore', '--only', 'users', '--json', ...args);
+const listVault = (site: Site) => readdir(site.resolve('vault'), { recursive: true });
+
+describe('what a command has learned', () => {
+  test('is missing at first, which is a warning; a restore test confirms all three', async () => {
+    await using site = await openSite();
+    await useKey(site, 'key.txt');
+    await site.backUpUsers();
+    const never = { state: 'never' };
+    expect(await readStatus(site)).toMatchObject({ exit: 0, restoreTested: never, keyConfirmed: never });
+    await site.run('restore', 'test', '--identity', 'key.txt');
+    const good = { state: 'good' };
+    expect(await readStatus(site)).toMatchObject({ exit: 0, read: good, restoreTested: good, keyConfirmed: good });
+    expect((await site.cli('status')).stdout).toMatch(/read .* ago · restore tested .* \(users\/1\) · key confirmed/);
+  });
+
+  test('keeps a damaged backup from being chosen, until its file is put back', async () => {
+    await using site = await openSite();
+    await site.backUpNodes((await site.backUpUsers()).node);
+    const putBack = await changeNewestFile(site);
+    expect((await extract(site, '--to', 'first')).exit).toBe(1);
+    expect(await readStatus(site)).toMatchObject({ exit: 1, backup: 'users/1', alarms: ['SET_DAMAGED'] });
+    expect((await extract(site, '--to', 'second')).json()).toMatchObject({ set: 'users/1' });
+    expect((await site.cli('report', '--out', 'audit')).stdout).toMatch(/not met +Backups are intact/i);
+    await putBack();
+    await site.run('verify');
+    expect(await readStatus(site)).toMatchObject({ exit: 0, backup: 'users/2' });
+  });
+
+  test('raises an alarm for other recipients until a key opens a new backup, and again for a wrong key', async () => {
+    await using site = await openSite();
+    await useKey(site, 'old.txt');
+    const { node } = await site.backUpUsers();
+    await useKey(site, 'new.txt');
+    await site.backUpNodes(node);
+    await site.backUpNodes(node);
+    const unconfirmed = { exit: 1, restorable: 'unknown', alarms: ['KEY_UNCONFIRMED'] };
+    expect(await readStatus(site)).toMatchObject(unconfirmed);
+    await site.run('verify', '1', '--deep', '--identity', 'old.txt');
+    expect(await readStatus(site)).toMatchObject(unconfirmed);
+    await site.cli('doctor', '--identity', 'new.txt');
+    expect(await readStatus(site)).toMatchObject({ exit: 0, restorable: 'yes' });
+    await site.cli('restore', 'test', '--identity', 'old.txt');
+    expect(await readStatus(site)).toMatchObject(unconfirmed);
+  });
+
+  test('is not written with --no-record, for a named vault, or without the signing key', async () => {
+    await using site = await openSite();
+    await site.backUpUsers();
+    const before = await listVault(site);
+    await site.run('verify', '--no-record');
+    await site.run('restore', '--only', 'users', '--to', 'users.json', '--no-record');
+    const unrecorded = { recorded: false, unrecorded: expect.stringContaining('signing key and write access') };
+    const key = ['--public-key', 'public-key.pem', '--json'];
+    expect((await site.cli('verify', '--vault', 'vault', ...key)).json()).toMatchObject({ ok: true, ...unrecorded });
+    expect(await listVault(site)).toEqual(before);
+    await site.run('restore', 'test', '--no-record');
+    await rm(site.resolve('signing-key.pem'));
+    expect((await site.cli('verify', ...key)).json()).toMatchObject({ ok: true, ...unrecorded });
+    expect((await listVault(site)).filter((name) => /^(?:evidence|drills)/.test(name))).toEqual([]);
+  });
+
+  test('is unknown, not good, if its record is damaged', async () => {
+    await using site = await openSite();
+    await site.backUpUsers();
+    await changeNewestFile(site);
+    await site.cli('verify');
+    const record = await findVaultFile(site, /^evidence.*\.json$/);
+    await rm(record);
+    await writeFile(record, '{}');
+    expect(await readStatus(site)).toMatchObject({ exit: 3, restorable: 'unknown', alarms: ['SET_UNPROVEN'] });
+    await site.cli('verify');
+    expect(await readStatus(site)).toMatchObject({ exit: 1, restorable: 'no' });
+  });
+});
