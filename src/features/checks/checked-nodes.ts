@@ -8,6 +8,7 @@ import type { AnyNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
 import { getRestoreAgeLimit } from '../../config/restore-policy.ts';
+import { explainUntestable, getRestoreTestSeconds, RESTORE_TESTS_LINE } from '../../config/restore-tests.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { EthereumNode } from '../../protocols/ethereum/schema.ts';
 import type { SetNode } from '../../protocols/node-schema.ts';
@@ -45,7 +46,11 @@ export async function listConfiguredCheckedNodes(
   };
   return [...config.nodes, ...listChainCompanionNodes(config)].map((node): CheckedNode => {
     const { name } = node;
-    if (isChainNode(node)) return { name, kind: 'chain', schedule: toSchedule(node, node) };
+    const tests = {
+      testEverySeconds: getRestoreTestSeconds(config, node),
+      testsLine: config.restoreTests === undefined && !explainUntestable(config, node) ? RESTORE_TESTS_LINE : undefined,
+    };
+    if (isChainNode(node)) return { name, kind: 'chain', schedule: toSchedule(node, node), ...tests };
     const secrets = runsOnAws(config, node) ? deployed.find((each) => each.node === name) : undefined;
     return {
       name,
@@ -53,6 +58,7 @@ export async function listConfiguredCheckedNodes(
       schedule: toSchedule(node, node.chain),
       readSources: () => readSources(node),
       databases: Object.keys(node.components),
+      ...tests,
       ageLimit: getRestoreAgeLimit(node),
       ...(secrets && { secrets }),
     };

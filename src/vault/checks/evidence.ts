@@ -80,7 +80,8 @@ export const confirmationsCheck: VaultCheck = {
       : open.some((each) => each === keyConfirmed)
         ? `\`ledgerhold verify --deep --identity FILE\``
         : `\`ledgerhold verify${node.kind === 'chain' ? ' --all' : ''}\``;
-    return [{ ...toWarnFinding(describe(open), `Run ${command}.`), code: 'UNCONFIRMED' }];
+    const offer = node.testsLine ? ` For tests by \`serve\`, add \`${node.testsLine}\` to the config.` : '';
+    return [{ ...toWarnFinding(describe(open), `Run ${command}.${offer}`), code: 'UNCONFIRMED' }];
   },
 };
 

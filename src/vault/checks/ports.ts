@@ -19,7 +19,9 @@ export interface CheckedNode {
   /** The databases that the config names now. A backup without one of them does not restore the node. */
   readonly databases?: readonly string[];
   /** The interval of the restore tests that `serve` runs. */
-  readonly testEverySeconds?: number;
+  readonly testEverySeconds?: number | undefined;
+  /** The config's line that turns them on, if they are off but could run. */
+  readonly testsLine?: string | undefined;
   /** Default: the ledger's limit. */
   readonly ageLimit?: ChooseSetOptions['policy'];
   /** The secrets in Secrets Manager with the captures' logins, and with the node's identities. */

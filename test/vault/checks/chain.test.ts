@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals';
+import { NO_EVIDENCE } from '../../../src/core/evidence/record.ts';
 import { readValidHistory } from '../../../src/features/restore/apply/chain/valid-history.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { readChainState } from '../../../src/vault/chain/state.ts';
@@ -25,6 +26,7 @@ async function buildPorts() {
     readTrust: () => loadPinnedAndEndorsedKeys(vault, publicKeys),
     verifySnapshots: async () => [],
     inspectSecret: async () => ({}),
+    readEvidence: async () => NO_EVIDENCE,
   };
 }
 

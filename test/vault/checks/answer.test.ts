@@ -1,0 +1,118 @@
+import { describe, expect, test } from '@jest/globals';
+import { toAssessment } from '../../../src/core/checks/results.ts';
+import type { Result } from '../../../src/core/evidence/record.ts';
+import { toSlot } from '../../../src/core/time/schedule.ts';
+import type { Vault } from '../../../src/core/vault.ts';
+import { createInspector } from '../../../src/vault/checks/inspect.ts';
+import { createVaultCheckJobs } from '../../../src/vault/checks/node-checks.ts';
+import type { CheckedNode } from '../../../src/vault/checks/ports.ts';
+import { recordResults } from '../../../src/vault/evidence/records.ts';
+import { forwardVault } from '../../../src/vault/forward.ts';
+import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import { MemoryVault } from '../../fakes/memory-vault.ts';
+import { buildToyRun, generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
+
+const keys = generateKeys();
+const { network, node: name } = buildToyRun('any');
+const HOUR = 3600;
+const hour = (n: number): Date => new Date(Date.UTC(2026, 10, 1, n));
+const schedule = { enabled: true, everySeconds: 4 * HOUR, timeZone: 'UTC', isOnAws: false, since: hour(0) };
+
+async function createVault(...hours: number[]): Promise<MemoryVault> {
+  const vault = new MemoryVault();
+  for (const n of hours) await runToyBackup({ vault, keys, now: () => hour(n) }, toSlot(hour(n)));
+  return vault;
+}
+
+const readTrust = (vault: Vault) => loadPinnedAndEndorsedKeys(vault, [keys.publicKey]);
+
+async function record(vault: Vault, n: number, result: Result) {
+  const writer = { vault, network, trust: await readTrust(vault), signer: keys.signer, by: 'test' };
+  await recordResults({ ...writer, clock: { now: () => hour(n) } }, name, [result]);
+}
+
+async function answer(vault: Vault, now: Date, changes: Partial<CheckedNode> = {}) {
+  const node: CheckedNode = { name, kind: 'sets', schedule, ...changes };
+  const inspector = createInspector([node], {
+    vault,
+    now,
+    network,
+    lookupProtocol: () => toyProtocol,
+    readTrust: () => readTrust(vault),
+    verifySnapshots: async () => [],
+    inspectSecret: async () => ({}),
+  });
+  const found = await Promise.all(createVaultCheckJobs(node, inspector).map(({ run }) => run(AbortSignal.any([]))));
+  return { ...(await inspector.readRecovery(node)), alarms: found.flat().flatMap(({ alarm }) => alarm ?? []) };
+}
+
+describe('the answer', () => {
+  test('counts the loss from the oldest dump of a backup', async () => {
+    const vault = new MemoryVault();
+    const hasDump = () => [...vault.objects.keys()].some((key) => key.endsWith('.end.json'));
+    const now = () => new Date(hour(0).getTime() + (hasDump() ? 60_000 : 0));
+    await runToyBackup({ vault, keys, now }, toSlot(hour(0)));
+    expect(await answer(vault, hour(2))).toMatchObject({ restorable: 'yes', lossSeconds: 2 * HOUR });
+  });
+
+  test('is no once the backup is older than the ledger’s limit', async () => {
+    const vault = await createVault(0);
+    const limit = 24 * toyProtocol.restore.maxAgeDays;
+    expect(await answer(vault, hour(limit))).toMatchObject({ restorable: 'yes' });
+    expect(await answer(vault, hour(limit + 1))).toMatchObject({ restorable: 'no' });
+  });
+
+  test('needs a person if it is unknown, even without a finding', () => {
+    const recovery = [{ node: name, restorable: 'unknown' as const, maxLossSeconds: HOUR }];
+    expect(toAssessment({ now: hour(0), results: [], skipped: [], recovery }).needsAttention).toBe(true);
+  });
+
+  test('skips a backup with a file in an archive class', async () => {
+    const stored = await createVault(0, 1);
+    async function* list(prefix: string, after?: string) {
+      for await (const each of stored.list(prefix, after))
+        yield { ...each, isArchived: each.key.includes(toSlot(hour(1))) && each.key.endsWith('app.bin') };
+    }
+    const skipped = { backup: `${name}/1`, reason: expect.stringContaining('archive class') };
+    expect(await answer({ ...forwardVault(stored), list }, hour(2))).toMatchObject(skipped);
+  });
+
+  test('is no while no backup has a database of the config', async () => {
+    const lacking = { restorable: 'no', reason: expect.stringContaining('has no added'), alarms: ['RPO_EXCEEDED'] };
+    expect(await answer(await createVault(0), hour(1), { databases: ['app', 'added'] })).toMatchObject(lacking);
+  });
+
+  test('is yes after a failed restore test only for a backup that has passed one', async () => {
+    const vault = await createVault(0, 1);
+    await record(vault, 1, { kind: 'restore', seq: 2, failure: 'restore app: no such type' });
+    const older = { backup: `${name}/1`, alarms: ['DRILL_FAILED'] };
+    expect(await answer(vault, hour(2))).toMatchObject({ ...older, restorable: 'unknown' });
+    await record(vault, 2, { kind: 'restore', seq: 1 });
+    expect(await answer(vault, hour(2))).toMatchObject({ backup: `${name}/1`, restorable: 'yes' });
+  });
+
+  test('raises an alarm for a missing restore test only if tests are configured and overdue', async () => {
+    const vault = await createVault(100);
+    const tests = { testEverySeconds: 24 * HOUR };
+    expect((await answer(vault, hour(100))).alarms).toEqual([]);
+    expect((await answer(vault, hour(100), { ...tests, schedule: { ...schedule, since: hour(99) } })).alarms).toEqual(
+      [],
+    );
+    expect((await answer(vault, hour(100), tests)).alarms).toEqual(['DRILL_OVERDUE']);
+    await record(vault, 60, { kind: 'restore', seq: 1 });
+    expect((await answer(vault, hour(100), tests)).alarms).toEqual([]);
+  });
+});
+
+test('a changed receipt fails verification, even if nothing cites it but the manifest', async () => {
+  const vault = await createVault(0);
+  for (const [key, bytes] of [...vault.objects].filter(([each]) => each.endsWith('.end.json'))) {
+    vault.objects.set(key, Buffer.from(Buffer.from(bytes).toString().replace('"notes":{}', '"notes":{"a":"b"}')));
+    const options = { vault, publicKeys: [keys.publicKey], lookupProtocol: () => toyProtocol, depth: 'bytes' } as const;
+    expect((await verifyVault(options)).sets[0]?.findings).toContainEqual(
+      expect.objectContaining({ code: 'RECEIPT_CHANGED', about: key }),
+    );
+    vault.objects.set(key, bytes);
+  }
+});
