@@ -1,9 +1,8 @@
-import { setImmediate } from 'node:timers/promises';
 import type { Page } from 'playwright-core';
 import { launchChromium } from '../test/support/console/browser.ts';
 import { startConsoleProgram } from '../test/support/console/program.ts';
-import { openToyConsole } from '../test/support/console/service.ts';
-import { buildToyVault, type ToyVault, writeToyFolder } from '../test/support/console/toy-vault.ts';
+import { countViewersRequests } from '../test/support/console/service.ts';
+import { buildToyVault, writeToyFolder } from '../test/support/console/toy-vault.ts';
 import type { BenchResult } from './result.ts';
 
 const SIZE = { backups: 10_000, chainBackups: 120, members: 50 };
@@ -25,7 +24,9 @@ const VIEWS = {
 export async function run(): Promise<BenchResult> {
   const now = new Date();
   const toy = await buildToyVault({ ...SIZE, now });
-  console.log(`requests of a poll, and of a minute of polls: ${(await countRequests(toy, now)).join(', ')}`);
+  const one = await countViewersRequests(toy, now, 1);
+  const twenty = await countViewersRequests(toy, now, 20);
+  console.log(`requests in two minutes: ${one} for one viewer, ${twenty} for twenty`);
   await using folder = await writeToyFolder(toy);
   await using browser = await launchChromium();
   const page = await browser.newPage();
@@ -59,18 +60,3 @@ const measureUntilShown = (page: Page, text: string, view?: string): Promise<num
       : requestAnimationFrame(check);
     requestAnimationFrame(check);
   })`);
-
-async function countRequests(toy: ToyVault, now: Date): Promise<number[]> {
-  const { service, read, wait } = await openToyConsole(toy, now);
-  const poll = async (times: number) => {
-    for (let n = 0; n < times; n += 1) {
-      wait(5);
-      await service.readState();
-      await Promise.all([read('overview'), read('days')]);
-      // Waits for what is read in the background.
-      for (let seen = -1; seen !== toy.vault.requests; await setImmediate()) seen = toy.vault.requests;
-    }
-  };
-  await poll(1);
-  return [await toy.vault.count(() => poll(1)), await toy.vault.count(() => poll(12))];
-}

@@ -32,7 +32,11 @@ prometheusRule: { enabled: false, labels: {} }
 # A ConfigMap for Grafana's sidecar.
 dashboard: { enabled: false, labels: { grafana_dashboard: '1' } }
 
+# Of the metrics. If the config has `console`, the Service also has port 7780.
 port: 9464
+
+# Leads the host and path of the config's console.url to the console. The metrics stay inside the cluster.
+ingress: { enabled: false, className: '', annotations: {}, tlsSecret: '' }
 
 serviceAccount:
   # Such as eks.amazonaws.com/role-arn, for a vault in S3.

@@ -4,6 +4,7 @@ import { NetworkName } from '../core/names.ts';
 import { KEY_ARN, REGION_NAME } from '../core/partitions.ts';
 import { RegionNameMap } from '../core/restore/other-region.ts';
 import { Bytes, defineExactlyOneSchema, Seconds, Secret, ServiceUrl, TimeZone } from '../protocols/values.ts';
+import { ConsoleConfig } from './console.ts';
 import { Node } from './nodes.ts';
 import { explainAwsUnsupported } from './not-on-aws.ts';
 import { isChainNode } from './order.ts';
@@ -251,6 +252,7 @@ const Parts = z.strictObject({
     })
     .optional(),
   notify: Notify.optional(),
+  console: ConsoleConfig.optional().describe('Makes `serve` host the web console for a team'),
 });
 
 /** IAM's limit for the length of a role name. */

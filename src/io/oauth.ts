@@ -2,6 +2,7 @@ import { createHmac, createPrivateKey, type KeyObject } from 'node:crypto';
 import * as oauth from 'oauth4webapi';
 import * as z from 'zod';
 import { defineError, type LedgerholdError } from '../core/errors.ts';
+import { isLoopbackHost } from '../core/loopback.ts';
 import type { Http, HttpResponse } from './http.ts';
 
 /**
@@ -148,7 +149,7 @@ function importSigningKey(pem: string): oauth.CryptoKey {
 
 const hasDefinedValue = (entry: [string, string | undefined]): entry is [string, string] => entry[1] !== undefined;
 
-function toFetchResponseAndWipeBody({ status, headers, body }: HttpResponse): Response {
+export function toFetchResponseAndWipeBody({ status, headers, body }: HttpResponse): Response {
   const text = body.toString();
   body.fill(0);
   return new Response([204, 205].includes(status) ? null : text, { status, headers: [...headers] });
@@ -172,11 +173,6 @@ function toTokenError(tokenEndpointLabel: string, clientId: string, status: numb
   if (status === 429 || status >= 500) return new TokenServerFailed(tokenEndpointLabel, status);
   const reason = ErrorResponse.safeParse(body).data?.error ?? 'unknown reason';
   return new CredentialsRefused(`${tokenEndpointLabel} refused client '${clientId}' (HTTP ${status}, ${reason})`);
-}
-
-/** Whether a host name means this machine. Forgeable test tokens are accepted only for such hosts. */
-function isLoopbackHost(hostname: string): boolean {
-  return /^(?:(?:.+\.)?localhost|127(?:\.\d+){3}|\[::1\])$/.test(hostname);
 }
 
 /**

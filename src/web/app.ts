@@ -2,18 +2,23 @@ import { type Context, Hono, type MiddlewareHandler } from 'hono';
 import { bodyLimit } from 'hono/body-limit';
 import { secureHeaders } from 'hono/secure-headers';
 import type { ContentfulStatusCode } from 'hono/utils/http-status';
-import * as z from 'zod';
 import { type ErrorKind, LedgerholdError } from '../core/errors.ts';
 import type { ConsoleService } from '../features/console/service.ts';
 import { UsageError } from '../features/shared/usage-error.ts';
 import type { Assets } from './assets.ts';
-import type { Sessions } from './sessions.ts';
+import type { Session } from './sessions.ts';
+
+/** A way to sign in. */
+export interface SignIn {
+  /** Its own routes, and guards that refuse requests from other sites. */
+  readonly routes: Hono;
+  findSession(c: Context): Session | undefined;
+  /** Answers a request without a session. */
+  refuseStranger(c: Context): Response;
+  signOut(c: Context): void;
+}
 
 const MAX_BODY_BYTES = 8192;
-/** Any port, because a tunnel may use another one. Another name means that a foreign site's DNS points here. */
-const LOOPBACK_HOST = /^(127\.0\.0\.1|localhost|\[::1\])(:\d{1,5})?$/;
-
-const SignIn = z.object({ code: z.string() });
 
 const STATUSES: Readonly<Record<ErrorKind, ContentfulStatusCode>> = {
   usage: 400,
@@ -38,20 +43,13 @@ const SECURE_HEADERS = secureHeaders({
   xFrameOptions: 'DENY',
 });
 
-const refuse = (c: Context, status: ContentfulStatusCode, message: string, remedy: string): Response =>
-  c.json({ error: { name: 'RequestRefused', message, remedy } }, status);
-
-const OPEN_LINK = 'Open the newest link that `ledgerhold console` has printed in its terminal.';
-
-const requireOwnOrigin: MiddlewareHandler = async (c, next) => {
-  c.header('cache-control', 'no-store');
-  const host = c.req.header('host') ?? '';
-  const origin = c.req.header('origin');
-  if (!LOOPBACK_HOST.test(host)) return refuse(c, 403, 'the console answers only at 127.0.0.1', OPEN_LINK);
-  if (origin !== undefined && origin !== `http://${host}`)
-    return refuse(c, 403, 'the request comes from another site', OPEN_LINK);
-  return next();
-};
+export const refuse = (
+  c: Context,
+  status: ContentfulStatusCode,
+  message: string,
+  remedy: string,
+  name = 'RequestRefused',
+): Response => c.json({ error: { name, message, remedy } }, status);
 
 const refuseLargeBody = bodyLimit({
   maxSize: MAX_BODY_BYTES,
@@ -65,43 +63,52 @@ const limitBody: MiddlewareHandler = (c, next) => {
   return refuseLargeBody(c, next);
 };
 
-/** The token is sent in a header, not as a cookie, so a browser never adds it to another site's request. */
-const getToken = (c: Context): string => /^Bearer (\S+)$/.exec(c.req.header('authorization') ?? '')?.[1] ?? '';
-
-const readJsonBody = (c: Context): Promise<unknown> =>
+export const readJsonBody = (c: Context): Promise<unknown> =>
   c.req.json().catch(() => {
     throw new UsageError('the request is not JSON', 'Reload the page.');
   });
 
-export function createConsoleApp(service: ConsoleService, sessions: Sessions, assets: Assets): Hono {
-  const app = new Hono();
-  app.use(SECURE_HEADERS, requireOwnOrigin);
-  app.use(limitBody);
+/** A proxy may pass on the path below which the console is, or remove it. */
+function getPathBelow(base: string, { url }: Request): string {
+  const path = new URL(url).pathname.replace(/\/+/g, '/');
+  return `${path}/`.startsWith(`${base}/`) ? path.slice(base.length) || '/' : path;
+}
+
+/** `base`: the path of the console's public address, without a slash at its end. */
+export function createConsoleApp(service: ConsoleService, signIn: SignIn, assets: Assets, base = '') {
+  const app = new Hono<{ Variables: Session }>({ getPath: (request) => getPathBelow(base, request) });
+  app.use(SECURE_HEADERS, limitBody, (c, next) => {
+    c.header('cache-control', 'no-store');
+    return next();
+  });
+  app.route('/', signIn.routes);
   for (const [path, { type, text }] of assets)
     app.get(path, (c) => c.body(text, 200, { 'content-type': `${type}; charset=utf-8` }));
 
-  app.post('/api/session', async (c) => {
-    const token = sessions.signIn(SignIn.safeParse(await readJsonBody(c)).data?.code ?? '');
-    return token === undefined
-      ? refuse(c, 401, 'this link was used, or is of an earlier start', OPEN_LINK)
-      : c.json({ token });
+  app.use('/api/*', async (c, next) => {
+    const session = signIn.findSession(c);
+    if (session === undefined) return signIn.refuseStranger(c);
+    c.set('person', session.person);
+    return next();
   });
-  app.use('/api/*', async (c, next) =>
-    sessions.isValid(getToken(c)) ? next() : refuse(c, 401, 'you are not signed in', OPEN_LINK),
-  );
   app.delete('/api/session', (c) => {
-    sessions.signOut(getToken(c));
+    signIn.signOut(c);
     return c.json({});
   });
-  app.get('/api/state', async (c) => c.json(await service.readState()));
+  app.get('/api/state', async (c) => c.json(await service.readState(c.var.person)));
   app.get('/api/views/:name', async (c) => c.json(await service.readView(c.req.param('name'), c.req.query())));
-  app.post('/api/actions', async (c) => c.json(service.startAction(await readJsonBody(c)), 202));
+  app.get('/api/chain-file', async (c) => {
+    const { size, body } = await service.openChainFile(c.req.query(), c.var.person);
+    const headers = { 'content-type': 'application/octet-stream', 'content-length': String(size) };
+    return c.body(ReadableStream.from(body), 200, headers);
+  });
+  app.post('/api/actions', async (c) => c.json(service.startAction(await readJsonBody(c), c.var.person), 202));
   app.post('/api/refresh', (c) => {
-    service.refresh();
+    service.refresh(c.var.person);
     return c.json({});
   });
 
-  app.notFound((c) => refuse(c, 404, 'there is no such page', OPEN_LINK));
+  app.notFound((c) => refuse(c, 404, 'there is no such page', `Open ${base}/.`));
   app.onError((error, c) =>
     c.json({ error: service.describeProblem(error) }, error instanceof LedgerholdError ? STATUSES[error.kind] : 500),
   );

@@ -8,7 +8,7 @@ import type { ConsoleService } from '../features/console/service.ts';
 import { UsageError } from '../features/shared/usage-error.ts';
 import { createConsoleApp } from './app.ts';
 import { loadAssets } from './assets.ts';
-import { createSessions } from './sessions.ts';
+import { createLinkSignIn } from './link-sign-in.ts';
 
 const HOST = '127.0.0.1';
 
@@ -38,9 +38,9 @@ export async function startConsoleServer(
   });
   const url = `http://${HOST}:${(server.address() as AddressInfo).port}`;
   // The code is in the fragment, which browsers do not send and proxies do not log.
-  const sessions = createSessions(clock, (code) => onLink(`${url}/#code=${code}`));
+  const signIn = createLinkSignIn(clock, (code) => onLink(`${url}/#code=${code}`));
   // The adapter would otherwise replace `Request` and `Response`, which the actions' HTTP clients use too.
-  const listener = getRequestListener(createConsoleApp(service, sessions, assets).fetch, {
+  const listener = getRequestListener(createConsoleApp(service, signIn, assets).fetch, {
     overrideGlobalObjects: false,
   });
   server.on('request', (request, response) => void listener(request, response));

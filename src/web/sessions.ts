@@ -1,39 +1,39 @@
 import { createHash, randomBytes } from 'node:crypto';
 import type { Clock } from '../core/ports.ts';
+import type { PersonJson } from '../features/console/contract.ts';
 
-const SESSION_LIFETIME_MS = 12 * 3_600_000;
-
-/** Sign-in without accounts: whoever can read the terminal gets a code, and exchanges it once for a session. */
-export interface Sessions {
-  /** Returns a session token, or undefined if the code is wrong or used. */
-  signIn(code: string): string | undefined;
-  isValid(token: string): boolean;
-  signOut(token: string): void;
+export interface Session {
+  /** Absent for whoever has started `ledgerhold console`. */
+  readonly person?: PersonJson;
 }
 
-const createToken = (): string => randomBytes(32).toString('base64url');
-/** Only digests are compared, so the time of a comparison says nothing about a token. */
-const digest = (token: string): string => createHash('sha256').update(token).digest('hex');
+/** Sessions are in memory, so a restart ends them all. */
+export interface Sessions {
+  /** Returns the new session's token. */
+  open(session: Session): string;
+  /** Undefined if the token is wrong, or its session has ended. */
+  find(token: string): Session | undefined;
+  close(token: string): void;
+}
 
-/** There is one code at a time. `onCode` gets the first, and the next whenever one is used. */
-export function createSessions(clock: Clock, onCode: (code: string) => void): Sessions {
+export const createToken = (): string => randomBytes(32).toString('base64url');
+/** Only digests are compared, so the time of a comparison says nothing about a token. */
+export const digestToken = (token: string): string => createHash('sha256').update(token).digest('hex');
+
+export function createSessions(clock: Clock, lifetimeSeconds: number): Sessions {
   const now = () => clock.now().getTime();
-  const expiries = new Map<string, number>();
-  const issueCode = () => {
-    const code = createToken();
-    onCode(code);
-    return digest(code);
-  };
-  let current = issueCode();
+  const open = new Map<string, Session & { readonly expiresAt: number }>();
   return {
-    signIn(code) {
-      if (digest(code) !== current) return undefined;
-      current = issueCode();
+    open(session) {
+      for (const [digest, { expiresAt }] of open) if (expiresAt <= now()) open.delete(digest);
       const token = createToken();
-      expiries.set(digest(token), now() + SESSION_LIFETIME_MS);
+      open.set(digestToken(token), { ...session, expiresAt: now() + lifetimeSeconds * 1000 });
       return token;
     },
-    isValid: (token) => (expiries.get(digest(token)) ?? 0) > now(),
-    signOut: (token) => void expiries.delete(digest(token)),
+    find(token) {
+      const session = open.get(digestToken(token));
+      return session !== undefined && session.expiresAt > now() ? session : undefined;
+    },
+    close: (token) => void open.delete(digestToken(token)),
   };
 }

@@ -15,7 +15,8 @@ const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
 const EVERYTHING = {
   image: { repository: 'example.test/ledgerhold', tag: '1' },
   imagePullSecrets: [{ name: 'pull' }],
-  config: { network: 'acme' },
+  config: { network: 'acme', console: { url: 'https://tools.example.test/backups/' } },
+  ingress: { enabled: true, className: 'nginx', annotations: { a: 'b' }, tlsSecret: 'tls' },
   secrets: ['keys', 'databases'],
   persistence: { storageClass: 'fast' },
   restore: { args: ['plan', '--set', 3], identitySecret: 'identity' },
@@ -94,8 +95,25 @@ describeWithPrograms(['helm', 'kubernetes-validate', 'promtool'], 'the chart', (
     expect(renderChart({ config: 'network: acme' }).map(({ kind }) => kind)).not.toContain('Job');
   });
 
+  test('leads the config’s console.url to the console, and opens no such port without one', () => {
+    expect(findResource(resources, 'Ingress').spec).toMatchObject({
+      tls: [{ hosts: ['tools.example.test'] }],
+      rules: [
+        {
+          host: 'tools.example.test',
+          http: { paths: [{ path: '/backups', backend: { service: { port: { name: 'console' } } } }] },
+        },
+      ],
+    });
+    const ofText = renderChart({ config: 'console: { url: "https://backups.example.test" }' });
+    expect(findResource(ofText, 'Service').spec).toMatchObject({ ports: [{}, { name: 'console', port: 7780 }] });
+    expect(JSON.stringify(findResource(ofText, 'Deployment'))).toContain('"--console-listen",":7780"');
+    expect(JSON.stringify(renderChart({ config: 'network: acme' }))).not.toContain('console');
+  });
+
   test.each([
     [{}, 'config is missing'],
+    [{ config: 'network: acme', ingress: { enabled: true } }, 'ingress needs `console` in the config'],
     [{ config: 'network: acme', image: {} }, 'image.repository is missing'],
     [{ config: 'network: acme', secret: ['keys'] }, 'secret'],
   ])('refuses the values %j', (values, message) => {

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { createConsoleApp } from '../../src/web/app.ts';
-import { createSessions } from '../../src/web/sessions.ts';
+import { createLinkSignIn } from '../../src/web/link-sign-in.ts';
 import { openToyConsole } from '../support/console/service.ts';
 import { buildToyVault, type ToyVault } from '../support/console/toy-vault.ts';
 
@@ -16,8 +16,8 @@ beforeAll(async () => {
 async function startApp(allowActions = true) {
   const { service, clock, wait } = await openToyConsole(toy, NOW, allowActions);
   const codes: string[] = [];
-  const sessions = createSessions(clock, (code) => codes.push(code));
-  const app = createConsoleApp(service, sessions, new Map([['/', { type: 'text/html', text: 'the page' }]]));
+  const links = createLinkSignIn(clock, (code) => codes.push(code));
+  const app = createConsoleApp(service, links, new Map([['/', { type: 'text/html', text: 'the page' }]]));
   const send = (method: string, path: string, headers: Record<string, string> = {}, body?: unknown) =>
     Promise.resolve(
       app.request(`http://${HOST}${path}`, {
@@ -105,6 +105,8 @@ describe('a request with a session', () => {
     ['/api/views/backup?node=validator-1&seq=../1', 400],
     ['/api/views/backup?node=validator-1&seq=2', 400],
     ['/api/views/history?node=../sets&format=json', 400],
+    ['/api/chain-file?node=settlement&seq=1&name=../../format.json', 400],
+    ['/api/chain-file?node=validator-1&seq=1&name=participant.dump.age', 400],
     ['/api/views/report?from=2026-11-21&to=2026-11-01', 400],
   ])('for %s is answered with %d and a remedy', async (path, status) => {
     const { send, session } = await startApp();

@@ -26,6 +26,20 @@ test('with --vault, no action writes to the vault of a config that happens to be
     const service = await openVaultConsole(await loadTestContext({ cwd: chain.cwd }, access), { allowActions: true });
     return (await service.readState()).actions;
   };
-  expect(await listActions({})).toEqual(['verify', 'backup', 'schedule', 'deliver', 'check', 'suspend', 'resume']);
+  expect(await listActions({})).toEqual([
+    'verify',
+    'backup',
+    'schedule',
+    'deliver',
+    'add-member',
+    'check',
+    'suspend',
+    'resume',
+  ]);
   expect(await listActions({ vault: 'another' })).toEqual(['verify']);
+});
+
+test('serve hosts no console without sign-in', async () => {
+  const { exit, json } = await chain.cli('serve', '--console-listen', '127.0.0.1:0');
+  expect([exit, json()]).toMatchObject([2, { error: { message: expect.stringMatching(/needs sign-in/) } }]);
 });

@@ -116,12 +116,14 @@ describeWithChromium('the page', (getBrowser) => {
     await symlink(vault, vault);
     await expectShown('The vault is unreachable');
     expect(await findAccessibilityViolations(page)).toEqual([]);
-    await rm(vault);
-    await mkdir(vault);
+    expect(view.faults).toEqual([]);
+
+    await mkdir(join(folder.cwd, 'empty'));
+    await using ofEmpty = await startConsoleProgram(folder.args.with(1, 'empty'), folder);
+    await page.goto(await ofEmpty.takeLink());
     await expectShown('The vault is empty');
     await view.open('Backups');
     await page.getByText('No backups of databases or keys').waitFor();
-    expect(view.faults).toEqual([]);
   });
 
   test('turns grey when the console stops, and lets nobody in with a used link', async () => {

@@ -3,7 +3,7 @@ import { type IncomingMessage, request } from 'node:http';
 import { getRequestListener } from '@hono/node-server';
 import { expect, test } from '@jest/globals';
 import { createConsoleApp } from '../../src/web/app.ts';
-import { createSessions } from '../../src/web/sessions.ts';
+import { createLinkSignIn } from '../../src/web/link-sign-in.ts';
 import { openToyConsole } from '../support/console/service.ts';
 import { buildToyVault } from '../support/console/toy-vault.ts';
 import { serve } from '../support/loopback.ts';
@@ -13,10 +13,14 @@ test('requests without Content-Length work over a socket: signing out, and a bod
   const toy = await buildToyVault({ backups: 1, chainBackups: 1, members: 0, now });
   const { service, clock } = await openToyConsole(toy, now, true);
   const codes: string[] = [];
-  const sessions = createSessions(clock, (code) => codes.push(code));
-  const app = createConsoleApp(service, sessions, new Map());
+  const links = createLinkSignIn(clock, (code) => codes.push(code));
+  const app = createConsoleApp(service, links, new Map());
   await using server = await serve(getRequestListener(app.fetch, { overrideGlobalObjects: false }));
-  const headers = { authorization: `Bearer ${sessions.signIn(codes[0] ?? '')}` };
+  const answer = await fetch(`${server.origin}/api/session`, {
+    method: 'POST',
+    body: JSON.stringify({ code: codes[0] }),
+  });
+  const headers = { authorization: `Bearer ${((await answer.json()) as { token: string }).token}` };
   const send = async (method: string, path: string, ...chunks: string[]) => {
     const call = request(`${server.origin}/api/${path}`, { method, headers });
     for (const chunk of chunks) call.write(chunk);

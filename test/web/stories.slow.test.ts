@@ -139,6 +139,15 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
     await panel('Nodes').getByText('from validator-1/2').waitFor();
 
     await view.open('Backups');
+    await panel('1 failed run').locator('summary').click();
+    await panel('1 failed run')
+      .getByText(/password authentication failed/)
+      .waitFor();
+    await panel('1 failed run')
+      .getByRole('row', { name: /^participant/ })
+      .getByText(/did not finish|Not captured/)
+      .waitFor();
+    expect(await findAccessibilityViolations(page)).toEqual([]);
     await page.getByRole('button', { name: 'Why is each kept?' }).click();
     await page.getByText(/the newest (proven|verified)/).waitFor();
     await page.getByRole('link', { name: 'validator-1/2' }).click();

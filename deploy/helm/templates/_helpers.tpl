@@ -19,6 +19,11 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- if kindIs "string" $config }}{{ $config }}{{ else }}{{ toYaml $config }}{{ end -}}
 {{- end -}}
 
+{{/* The console's public address. Empty if the config has no console. */}}
+{{- define "ledgerhold.consoleUrl" -}}
+{{- include "ledgerhold.config" . | fromYaml | dig "console" "url" "" -}}
+{{- end -}}
+
 {{/* The pod of serve or of a restore. Takes root, component, args and, for a restore, identitySecret. */}}
 {{- define "ledgerhold.pod" -}}
 {{- $values := .root.Values -}}
@@ -55,6 +60,9 @@ spec:
       {{- if eq .component "serve" }}
       ports:
         - { name: metrics, containerPort: {{ $values.port }} }
+        {{- if include "ledgerhold.consoleUrl" .root }}
+        - { name: console, containerPort: 7780 }
+        {{- end }}
       readinessProbe:
         httpGet: { path: /healthz, port: metrics }
         timeoutSeconds: 10

@@ -16,4 +16,7 @@ spec:
       app.kubernetes.io/component: serve
   template:
     {{- $args := list "serve" "--listen" (printf ":%d" (int .Values.port)) "--log-format" "json" }}
+    {{- if include "ledgerhold.consoleUrl" . }}
+    {{- $args = concat $args (list "--console-listen" ":7780") }}
+    {{- end }}
     {{- include "ledgerhold.pod" (dict "root" . "component" "serve" "args" $args) | nindent 4 }}

@@ -11,3 +11,6 @@ spec:
     app.kubernetes.io/component: serve
   ports:
     - { name: metrics, port: {{ .Values.port }}, targetPort: metrics }
+    {{- if include "ledgerhold.consoleUrl" . }}
+    - { name: console, port: 7780, targetPort: console }
+    {{- end }}

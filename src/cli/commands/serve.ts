@@ -1,9 +1,10 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { toSlot } from '../../core/time/schedule.ts';
 import { ServeJson, toServeJson } from '../../features/serve/json.ts';
-import type { ListenAddress } from '../../features/serve/metrics/server.ts';
+import type { ListenAddress } from '../../features/serve/listener.ts';
 import { serveOnce, serveUntilAborted } from '../../features/serve/serve.ts';
 import type { Context } from '../../features/shared/context.ts';
+import { UsageError } from '../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
 import { getExitCode, pickWorstExitCode } from '../exit-codes.ts';
@@ -17,6 +18,7 @@ import { BACKUP_EXITS } from './sets/backup.ts';
 interface Options {
   readonly once?: boolean;
   readonly listen?: ListenAddress;
+  readonly consoleListen?: ListenAddress;
   readonly logFormat?: 'text' | 'json';
 }
 
@@ -25,6 +27,11 @@ export function define(command: Command, act: HandlerFactory): void {
     .option('--once', 'do only what is due now, for cron')
     .addOption(
       new Option('--listen <address>', 'serve /metrics and /healthz at HOST:PORT; at :PORT on all interfaces')
+        .argParser(parseListenAddress)
+        .conflicts('once'),
+    )
+    .addOption(
+      new Option('--console-listen <address>', 'where the config’s `console` listens; default: 127.0.0.1:7780')
         .argParser(parseListenAddress)
         .conflicts('once'),
     )
@@ -44,10 +51,11 @@ function parseListenAddress(text: string): ListenAddress {
   return { ...(host !== undefined && { host }), port: Number(port) };
 }
 
-async function runServe(cli: CliContext, { once, listen, logFormat }: Options): Promise<CommandResult> {
+async function runServe(cli: CliContext, options: Options): Promise<CommandResult> {
+  const { once, logFormat } = options;
   const isJsonLog = logFormat === undefined ? cli.flags.json : logFormat === 'json';
   const ctx = await (isJsonLog ? loadContextWithJsonLog(cli) : loadContext(withTimestampedLogLines(cli)));
-  if (once !== true) return serveUntilAborted(ctx, listen);
+  if (once !== true) return serveWithConsole(ctx, options);
   const result = await serveOnce(ctx);
   const { errors, shortcomings, assessment } = result;
   const alarming = assessment.findings.filter(({ alarm }) => alarm !== undefined);
@@ -63,6 +71,18 @@ async function runServe(cli: CliContext, { once, listen, logFormat }: Options): 
     schema: ServeJson,
     text: [...formatServedSlots(result.slots), ...formatServeFailures(result.failures), ...formatFindings(alarming)],
   };
+}
+
+async function serveWithConsole(ctx: Context, { listen, consoleListen }: Options): Promise<never> {
+  const { console: config } = ctx.config;
+  if (config === undefined) {
+    if (consoleListen === undefined) return serveUntilAborted(ctx, listen);
+    const remedy = 'Add `console` to the config (docs/console.md), or run `ledgerhold console` for yourself.';
+    throw new UsageError('--console-listen needs sign-in, which the config does not set up', remedy);
+  }
+  const { startSharedConsole } = await import('../../web/shared-server.ts');
+  const starting = startSharedConsole(ctx, config, consoleListen ?? { host: '127.0.0.1', port: 7780 });
+  return serveUntilAborted(ctx, listen).finally(async () => (await starting)?.close());
 }
 
 async function loadContextWithJsonLog(cli: CliContext): Promise<Context> {

@@ -97,14 +97,7 @@ export async function readNewestAttempts(
   { now, sealedAt }: { readonly now: Date; readonly sealedAt: string | undefined },
   damaged: Finding[],
 ): Promise<Pick<NodeBackupStatus, 'running' | 'failed' | 'lastFailure'>> {
-  const found = await mapConcurrent(await listNewestLeaseKeys(vault, node, now, NEWEST_SLOTS), async (key) => {
-    const lease = await readOrAddFinding(damaged, key, () => readLease(vault, key));
-    return lease === undefined ? [] : [await correctStaleHeldLease(vault, node, lease.value, damaged)];
-  });
-  const leases = found
-    .flat()
-    .filter(({ at }) => !isInFuture(new Date(at), now))
-    .sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
+  const leases = await readNewestLeases(vault, node, now, damaged);
   const since = sealedAt === undefined || isInFuture(new Date(sealedAt), now) ? 0 : Date.parse(sealedAt);
   const lastFailure = leases.find(({ state, at }) => state === 'failed' && Date.parse(at) > since);
   return {
@@ -112,6 +105,18 @@ export async function readNewestAttempts(
     failed: lastFailure === leases[0] ? lastFailure : undefined,
     lastFailure,
   };
+}
+
+/** Reads the last attempt of each of the newest slots, newest first. */
+export async function readNewestLeases(vault: Vault, node: string, now: Date, damaged: Finding[]): Promise<Lease[]> {
+  const found = await mapConcurrent(await listNewestLeaseKeys(vault, node, now, NEWEST_SLOTS), async (key) => {
+    const lease = await readOrAddFinding(damaged, key, () => readLease(vault, key));
+    return lease === undefined ? [] : [await correctStaleHeldLease(vault, node, lease.value, damaged)];
+  });
+  return found
+    .flat()
+    .filter(({ at }) => !isInFuture(new Date(at), now))
+    .sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
 }
 
 /** The error name for a run whose process was killed. */

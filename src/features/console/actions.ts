@@ -1,14 +1,17 @@
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { formatSetId } from '../../core/names.ts';
+import { readMember } from '../../vault/members/members.ts';
 import { backUpNode, type NodeBackup } from '../backup/back-up-node.ts';
 import { setChainSchedule } from '../backup/chain/schedules.ts';
+import { type AddMemberRequest, registerAndCheckMember } from '../members/add.ts';
 import { testMemberDestinations } from '../members/check.ts';
 import { type DeliverResult, deliverToMembers } from '../members/deliver.ts';
-import type { MemberResult } from '../members/member-result.ts';
+import { hasPassedCheck, type MemberResult } from '../members/member-result.ts';
 import { resumeMemberIfCheckPasses } from '../members/resume.ts';
 import { suspendMember } from '../members/update.ts';
 import type { Context, VaultContext } from '../shared/context.ts';
+import { UsageError } from '../shared/usage-error.ts';
 import { type VerifyResult, verifyBackups } from '../verify/verify-backups.ts';
 import type { OutcomeJson, ProblemJson } from './contract.ts';
 import type { Task } from './jobs.ts';
@@ -19,7 +22,7 @@ import type { Verifications } from './vault-reader.ts';
 export function createOperatorActions(base: Context): ConsoleSource['actions'] {
   const createTask = (title: string, run: (ctx: Context) => Promise<OutcomeJson>): Task => ({
     title,
-    run: (report) => run({ ...base, report }),
+    run: (caller) => run({ ...base, ...caller }),
   });
   return {
     backup: ({ node }) =>
@@ -36,6 +39,8 @@ export function createOperatorActions(base: Context): ConsoleSource['actions'] {
       createTask(`Deliver to ${member ?? 'all members'}`, async (ctx) =>
         describeDelivery(await deliverToMembers(ctx, member === undefined ? {} : { member })),
       ),
+    'add-member': ({ kind: _kind, ...request }) =>
+      createTask(`Add ${request.member}`, (ctx) => addMember(ctx, request)),
     check: ({ member }) =>
       createTask(`Check ${member}`, async (ctx) => {
         const { status, checked } = await testMemberDestinations(ctx, { member });
@@ -55,6 +60,23 @@ export function createOperatorActions(base: Context): ConsoleSource['actions'] {
   };
 }
 
+/** Registers a new member, checks its destination, and delivers to it. */
+async function addMember(ctx: Context, request: AddMemberRequest): Promise<OutcomeJson> {
+  const known = (await readMember(await ctx.openVault(), request.member))?.value;
+  if (known !== undefined && known.state !== 'left' && hasPassedCheck(known)) {
+    const remedy = `To change its destination, run \`${ctx.formatCommand(['members', 'add', known.member])}\` with the new one.`;
+    throw new UsageError(`${known.member} is a member already`, remedy);
+  }
+  const { status, member } = await registerAndCheckMember(ctx, { ...request, deliver: true });
+  if (status === 'CHECK_ASKED') return succeed('Added. The check and the first delivery were started on AWS');
+  if (!hasPassedCheck(member)) {
+    const details = (member.check?.faults ?? []).map(formatFault);
+    return { severity: 'fail', message: 'Registered, but the destination failed the check', details };
+  }
+  ctx.report({ type: 'progress', message: 'The destination passed the check. Delivering' });
+  return describeDelivery(await deliverToMembers(ctx, { member: member.member }));
+}
+
 /** Verifies one backup, or else each node's newest and all chains. Notes the results in `verifications`. */
 export const createVerifyTask = (
   ctx: VaultContext,
@@ -62,11 +84,11 @@ export const createVerifyTask = (
   verifications: Verifications,
 ): Task => ({
   title: `Verify ${backup ?? 'the newest backups'}`,
-  async run(report) {
+  async run(caller) {
     const at = ctx.clock.now().toISOString();
     // Without the checkpoint, because the page says that the bytes were read at this time.
     const request = { sets: backup === undefined ? 'newest' : [backup], mode: 'bytes', checkpoint: false } as const;
-    const result = await verifyBackups({ ...ctx, report }, request);
+    const result = await verifyBackups({ ...ctx, ...caller }, request);
     for (const { set, status, findings } of result.report.sets)
       verifications.set(set, { at, status, findings, lastBlock: null });
     for (const { node, status, findings, head } of result.report.chains)

@@ -62,7 +62,7 @@ export async function readNodeActivity(
     isChain,
     isConfigured: config !== undefined,
     newest,
-    run: isRunning ? await (isChain ? readChainRun(vault, held) : readRun(vault, held, config)) : null,
+    run: isRunning ? await readRun(vault, held, node) : null,
     lastFailure: lastFailure
       ? { at: lastFailure.at, message: lastFailure.error?.message ?? 'no reason was recorded' }
       : null,
@@ -79,7 +79,11 @@ async function wasExecutionStopped(configured: Context | undefined, { node, hold
   return answer;
 }
 
-async function readRun(vault: Vault, lease: Lease, config: AnyNode | undefined): Promise<RunJson> {
+/** Reads how far an attempt has got. */
+export const readRun = (vault: Vault, lease: Lease, node: Pick<KnownNode, 'isChain' | 'config'>): Promise<RunJson> =>
+  node.isChain ? readChainRun(vault, lease) : readSetRun(vault, lease, node.config);
+
+async function readSetRun(vault: Vault, lease: Lease, config: AnyNode | undefined): Promise<RunJson> {
   const components = new Set(config === undefined || isChainNode(config) ? [] : Object.keys(config.components));
   for await (const { key } of vault.list(`${getAttemptPrefix(lease.node, lease.slot, lease.fence)}receipts/`)) {
     const [, component] = /([^/]+)\.start\.json$/.exec(key) ?? [];

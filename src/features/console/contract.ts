@@ -55,6 +55,18 @@ const NodeActivity = z.object({
   lastFailure: z.object({ at: z.string(), message: z.string() }).nullable(),
 });
 
+const FailedRun = Run.extend({
+  failedAt: z.string(),
+  /** Whether no later run has succeeded. */
+  isUnresolved: z.boolean(),
+  error: Problem.partial({ remedy: true }),
+  /** The ARN of its execution, if it ran on AWS. */
+  execution: z.string().nullable(),
+});
+
+const Person = z.object({ name: z.string(), role: z.enum(['viewer', 'operator']) });
+
+const Field = z.string().min(1).max(1000).exactOptional();
 const BackupId = z.string().regex(/^[a-z0-9-]{1,24}\/\d{1,8}$/);
 
 export const Action = z.discriminatedUnion('kind', [
@@ -62,6 +74,16 @@ export const Action = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('verify'), backup: BackupId.optional() }),
   z.strictObject({ kind: z.literal('schedule'), node: NodeName, ...ChainSettings.shape }),
   z.strictObject({ kind: z.literal('deliver'), member: MemberId.optional() }),
+  // Without `endpoint`: nobody may make the server send its credentials to an address of their choice.
+  z.strictObject({
+    kind: z.literal('add-member'),
+    member: MemberId,
+    folder: Field,
+    bucket: Field,
+    region: Field,
+    account: Field,
+    kmsKey: Field,
+  }),
   z.strictObject({ kind: z.literal('check'), member: MemberId }),
   z.strictObject({ kind: z.literal('suspend'), member: MemberId, reason: z.string().optional() }),
   z.strictObject({ kind: z.literal('resume'), member: MemberId }),
@@ -85,6 +107,8 @@ export const Job = z.object({
   id: z.int(),
   action: Action,
   title: z.string(),
+  /** The person who started it, in a shared console. */
+  by: z.string().nullable(),
   /** The last line of progress. */
   progress: z.string().nullable(),
   /** Null while the action runs. */
@@ -94,6 +118,10 @@ export const Job = z.object({
 /** What every view shows around its content. The page polls it. */
 export const ConsoleState = z.object({
   now: z.string(),
+  /** When to poll again. The server has nothing newer before that. */
+  pollMs: z.int(),
+  /** Who is signed in to a shared console. */
+  person: Person.nullable(),
   network: z.string().nullable(),
   /** The URL of the vault, or of the members' API. */
   location: z.string(),
@@ -195,7 +223,16 @@ const Lag = StatusView.shape.behind;
 const Members = z.object({
   members: z.array(
     z.object({
-      ...Member.pick({ member: true, state: true, destination: true, check: true, fault: true, retry: true }).shape,
+      ...Member.pick({
+        member: true,
+        at: true,
+        by: true,
+        state: true,
+        destination: true,
+        check: true,
+        fault: true,
+        retry: true,
+      }).shape,
       isTarget: z.boolean(),
       isDisabled: z.boolean(),
       totals: DeliveryTotals,
@@ -272,6 +309,7 @@ export const VIEWS = {
   },
   chain: { query: OfNode.extend({ backups: Seq.max(MAX_CHAIN_BACKUPS).optional() }), data: Chain },
   history: { query: OfNode.extend({ format: z.enum(['json', 'kaleido']) }), data: Download },
+  failures: { query: OfNode, data: z.array(FailedRun) },
   members: { query: None, data: Members },
   recovery: { query: OfNode, data: Recovery },
   report: { query: Period, data: z.object({ report: Report, html: Download, command: z.string() }) },
@@ -287,6 +325,10 @@ export const VIEWS = {
     data: Download,
   },
 } as const;
+
+/** `GET /api/chain-file` takes this, and returns the file's bytes. */
+export const ChainFileQuery = OfNode.extend({ seq: Seq, name: z.string().max(300) });
+export type ChainFileQuery = z.infer<typeof ChainFileQuery>;
 
 export type ViewName = keyof typeof VIEWS;
 export type ViewQuery<Name extends ViewName> = z.infer<(typeof VIEWS)[Name]['query']>;
@@ -305,6 +347,7 @@ export type ConsoleStateJson = Json<typeof ConsoleState>;
 export type JobJson = Json<typeof Job>;
 export type NodeActivityJson = Json<typeof NodeActivity>;
 export type OutcomeJson = Json<typeof Outcome>;
+export type PersonJson = Json<typeof Person>;
 export type ProblemJson = Json<typeof Problem>;
 export type RestoreTestJson = Json<typeof RestoreTest>;
 export type RunJson = Json<typeof Run>;

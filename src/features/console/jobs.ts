@@ -2,15 +2,18 @@ import type { BaseContext } from '../shared/context.ts';
 import { describeError } from '../shared/describe-error.ts';
 import type { ActionJson, JobJson, OutcomeJson } from './contract.ts';
 
+/** Who runs a task, and where its progress goes. */
+export type Caller = Pick<BaseContext, 'actor' | 'report'>;
+
 export interface Task {
   readonly title: string;
-  readonly run: (report: BaseContext['report']) => Promise<OutcomeJson>;
+  readonly run: (caller: Caller) => Promise<OutcomeJson>;
 }
 
 /** Runs actions in the background, because a backup outlasts any request. */
 export interface JobRunner {
-  /** Starts the task, unless the same action is still running. */
-  start(action: ActionJson, task: Task): JobJson;
+  /** Starts the task, unless the same action is still running. `by` is the person of a shared console. */
+  start(action: ActionJson, task: Task, by: string | null): JobJson;
   /** The running jobs and the newest finished ones, oldest first. */
   list(): JobJson[];
   waitUntilIdle(): Promise<void>;
@@ -19,19 +22,23 @@ export interface JobRunner {
 const MAX_FINISHED_JOBS = 20;
 const MAX_DETAILS = 20;
 
-export function createJobRunner(onFinished: () => void): JobRunner {
+/** `owner` has started the console. Its log gets what other people do. */
+export function createJobRunner(owner: Caller, onFinished: () => void): JobRunner {
   const jobs = new Map<number, JobJson>();
   const running = new Set<Promise<void>>();
   let lastId = 0;
 
   async function runJob(job: JobJson, task: Task): Promise<void> {
     const warnings: string[] = [];
-    const outcome = await task
-      .run(({ type, message }) => {
-        if (type === 'warning') warnings.push(message);
-        else if (jobs.get(job.id)?.outcome === null) jobs.set(job.id, { ...job, progress: message });
-      })
-      .catch(toFailure);
+    const log = (text: string) =>
+      job.by !== null && owner.report({ type: 'progress', message: `console: ${job.by}: ${job.title}: ${text}` });
+    const report: Caller['report'] = ({ type, message }) => {
+      if (type === 'warning') warnings.push(message);
+      else if (jobs.get(job.id)?.outcome === null) jobs.set(job.id, { ...job, progress: message });
+    };
+    log('started');
+    const outcome = await task.run({ actor: job.by ?? owner.actor, report }).catch(toFailure);
+    log(outcome.message);
     onFinished();
     jobs.set(job.id, { ...job, outcome: addWarnings(outcome, warnings) });
     const finished = [...jobs.values()].filter((each) => each.outcome !== null);
@@ -39,13 +46,13 @@ export function createJobRunner(onFinished: () => void): JobRunner {
   }
 
   return {
-    start(action, task) {
+    start(action, task, by) {
       const same = [...jobs.values()].find(
         (each) => each.outcome === null && JSON.stringify(each.action) === JSON.stringify(action),
       );
       if (same !== undefined) return same;
       lastId += 1;
-      const job = { id: lastId, action, title: task.title, progress: null, outcome: null };
+      const job = { id: lastId, action, title: task.title, by, progress: null, outcome: null };
       jobs.set(job.id, job);
       const done: Promise<void> = runJob(job, task).finally(() => running.delete(done));
       running.add(done);

@@ -10,7 +10,13 @@ import { describeVerification, succeed } from './actions.ts';
 import type { OutcomeJson, ViewData } from './contract.ts';
 import type { Task } from './jobs.ts';
 import { listKnownSecrets } from './redact.ts';
-import { type ConsoleOptions, type ConsoleService, type ConsoleSource, createConsoleService } from './service.ts';
+import {
+  type ConsoleOptions,
+  type ConsoleService,
+  type ConsoleSource,
+  createConsoleService,
+  POLL_MS,
+} from './service.ts';
 import { readRunbook } from './views/runbook.ts';
 
 export interface MemberConsoleOptions extends ConsoleOptions, MemberAddress {
@@ -19,7 +25,6 @@ export interface MemberConsoleOptions extends ConsoleOptions, MemberAddress {
   readonly remember?: string;
 }
 
-const MAX_AGE_MS = 4000;
 const MAX_FILES = 100;
 const TEMPLATE_FILES = {
   cdk: 'ledgerhold-bucket.ts',
@@ -39,7 +44,7 @@ export async function openMemberConsole(ctx: BaseContext, options: MemberConsole
 
   const createTask = (title: string, run: (client: own.MemberClient) => Promise<OutcomeJson>): Task => ({
     title,
-    run: (report) => run({ ...client, report }),
+    run: ({ report }) => run({ ...client, report }),
   });
   const createChange = (title: string, change: (client: own.MemberClient) => Promise<unknown>, done: string) =>
     createTask(title, (reporting) => change(reporting).then(() => succeed(done)));
@@ -55,7 +60,7 @@ export async function openMemberConsole(ctx: BaseContext, options: MemberConsole
 
   const source: ConsoleSource = {
     secrets: await listKnownSecrets(ctx.childEnv),
-    maxAgeMs: MAX_AGE_MS,
+    maxAgeMs: POLL_MS.idle,
     readState: async () => ({
       network: null,
       location: client.api,

@@ -6,9 +6,11 @@ import { describeError } from '../shared/describe-error.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import {
   Action,
+  ChainFileQuery,
   ConsoleState,
   type ConsoleStateJson,
   type JobJson,
+  type PersonJson,
   type ProblemJson,
   type Snapshot,
   VIEWS,
@@ -19,19 +21,29 @@ import {
 import { createJobRunner, type Task } from './jobs.ts';
 import { redactJson } from './redact.ts';
 
-/** What the web server offers. Requests are untrusted. Results fit their schema, and have no credentials. */
+/**
+ * What the web server offers. Requests are untrusted. Results fit their schema, and have no credentials. `person` is
+ * absent for whoever has started the console. What a viewer may not do throws `ActionNotAllowed`.
+ */
 export interface ConsoleService {
-  readState(): Promise<ConsoleStateJson>;
+  readState(person?: PersonJson): Promise<ConsoleStateJson>;
   readView(name: string, query: unknown): Promise<Snapshot<unknown>>;
-  /** Throws `ActionNotAllowed` or `UsageError`. */
-  startAction(request: unknown): JobJson;
+  startAction(request: unknown, person?: PersonJson): JobJson;
+  openChainFile(query: unknown, person?: PersonJson): Promise<OpenFile>;
   /** Begins to read the first view, while the user is still opening the link. */
   preload(): void;
   /** Makes the next requests read everything again. */
-  refresh(): void;
+  refresh(person?: PersonJson): void;
   describeProblem(error: unknown): ProblemJson;
   /** Resolves when no action is running. They stop when the context's signal aborts. */
   waitUntilIdle(): Promise<void>;
+}
+
+export interface OpenFile {
+  readonly name: string;
+  readonly size: number;
+  /** Throws before its last bytes if the file is damaged. */
+  readonly body: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 }
 
 export interface ConsoleOptions {
@@ -41,17 +53,27 @@ export interface ConsoleOptions {
 /** What a console shows and does: a vault for its operator, or the members' API for a member. */
 export interface ConsoleSource {
   readonly secrets: readonly string[];
-  readState(): Promise<Omit<ConsoleStateJson, 'now' | 'actions' | 'jobs'>>;
+  readState(): Promise<Omit<ConsoleStateJson, 'now' | 'pollMs' | 'person' | 'actions' | 'jobs'>>;
   /** Changes when the views must be read again at once. Rejects if the source is unreachable. */
   readVersion(): Promise<string>;
   /** How long a view is reused while the version is the same. */
   readonly maxAgeMs: number;
   readonly firstView: ViewName;
   readonly views: { readonly [Name in ViewName]?: (query: ViewQuery<Name>) => Promise<ViewData<Name>> };
+  readonly openChainFile?: (query: ChainFileQuery) => Promise<OpenFile>;
   readonly actions: { readonly [Kind in Action['kind']]?: (action: Extract<Action, { kind: Kind }>) => Task };
 }
 
 export const ActionNotAllowed = defineError('ActionNotAllowed', 'refused');
+
+/** How often a page polls. A reading is reused for as long, so that many pages cost no more requests than one. */
+export const POLL_MS = { idle: 5000, run: 2000, action: 700 };
+
+/** What a source gets from its service. */
+export interface SourceTools {
+  readonly cache: Cache;
+  readonly getPollMs: (nodes: ConsoleStateJson['nodes']) => number;
+}
 
 const MAX_CACHED_RESULTS = 200;
 /** For this long after its maximum age, a result is served while it is read again. */
@@ -60,22 +82,28 @@ export const GRACE_MS = 10_000;
 const STALE_AFTER_MS = 30_000;
 
 export function createConsoleService(
-  { clock }: BaseContext,
+  ctx: BaseContext,
   { allowActions }: ConsoleOptions,
-  createSource: (cache: Cache) => ConsoleSource,
+  createSource: (tools: SourceTools) => ConsoleSource,
 ): ConsoleService {
+  const { clock } = ctx;
   // All polls and browsers share the results, so that the vault is read no more often with many of them.
   const cache = createCache(clock, MAX_CACHED_RESULTS);
-  const source = createSource(cache);
-  const jobs = createJobRunner(cache.clear);
+  const jobs = createJobRunner(ctx, cache.clear);
+  const getPollMs: SourceTools['getPollMs'] = (nodes) => {
+    if (nodes.some(({ run }) => run !== null)) return POLL_MS.run;
+    return jobs.list().some(({ outcome }) => outcome === null) ? POLL_MS.action : POLL_MS.idle;
+  };
+  const source = createSource({ cache, getPollMs });
   const redact = <Value>(value: Value) => redactJson(value, source.secrets);
-  const actions = allowActions ? Object.keys(source.actions) : [];
   const service: ConsoleService = {
-    async readState() {
+    async readState(person) {
       // First the jobs: the state of a finished one must already show its effect.
       const listed = jobs.list();
       const state = await source.readState();
-      return redact(ConsoleState.parse({ ...state, now: clock.now().toISOString(), actions, jobs: listed }));
+      const actions = allowActions && person?.role !== 'viewer' ? Object.keys(source.actions) : [];
+      const timing = { now: clock.now().toISOString(), pollMs: getPollMs(state.nodes) };
+      return redact(ConsoleState.parse({ ...state, ...timing, person: person ?? null, actions, jobs: listed }));
     },
     async readView(name, request) {
       if (!Object.hasOwn(source.views, name))
@@ -83,15 +111,17 @@ export function createConsoleService(
       const view = name as ViewName;
       const query = parseRequest(VIEWS[view].query, request);
       const read = source.views[view] as (query: unknown) => Promise<unknown>;
-      const options = { version: await source.readVersion(), maxAgeMs: source.maxAgeMs, graceMs: GRACE_MS };
+      const { maxAgeMs } = source;
+      const options = { version: await source.readVersion(), maxAgeMs, graceMs: GRACE_MS, failureMs: POLL_MS.idle };
       return cache.read(`${view} ${JSON.stringify(query)}`, options, async () => {
         const readAt = clock.now().toISOString();
         const data = redact(VIEWS[view].data.parse(await read(query)));
-        const staleAt = new Date(clock.now().getTime() + source.maxAgeMs + STALE_AFTER_MS).toISOString();
+        const staleAt = new Date(clock.now().getTime() + maxAgeMs + STALE_AFTER_MS).toISOString();
         return { data, readAt, staleAt };
       });
     },
-    startAction(request) {
+    startAction(request, person) {
+      assertNotViewer(person);
       if (!allowActions)
         throw new ActionNotAllowed('this console is read-only', 'Start it again with --allow-actions.');
       const action = parseRequest(Action, request);
@@ -100,15 +130,31 @@ export function createConsoleService(
         const remedy = 'An operator’s actions need the config; verifying needs --public-key or the config.';
         throw new ActionNotAllowed(`this console cannot run the action ${action.kind}`, remedy);
       }
-      return redact(jobs.start(action, createTask(action)));
+      return redact(jobs.start(action, createTask(action), person?.name ?? null));
+    },
+    async openChainFile(request, person) {
+      assertNotViewer(person);
+      if (source.openChainFile === undefined)
+        throw new UsageError('this console has no files', 'Read them from your bucket.');
+      const file = await source.openChainFile(parseRequest(ChainFileQuery, request));
+      if (person !== undefined)
+        ctx.report({ type: 'progress', message: `console: ${person.name}: Download ${file.name}` });
+      return file;
     },
     // The page meets a failure itself.
     preload: () => void service.readView(source.firstView, {}).catch(() => {}),
-    refresh: cache.clear,
+    refresh(person) {
+      assertNotViewer(person);
+      cache.clear();
+    },
     describeProblem: (error) => redact(toProblem(error)),
     waitUntilIdle: jobs.waitUntilIdle,
   };
   return service;
+}
+
+function assertNotViewer(person: PersonJson | undefined): void {
+  if (person?.role === 'viewer') throw new ActionNotAllowed('a viewer cannot do this', 'Ask an operator.');
 }
 
 export function toProblem(error: unknown): ProblemJson {

@@ -1,11 +1,11 @@
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
-import type { Cache } from '../../io/async/cache.ts';
 import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
 import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';
 import { createOperatorActions, createVerifyTask } from './actions.ts';
 import { listKnownNodes, readNodeActivity, readVaultCondition, toVaultFault } from './activity.ts';
+import { openChainFile } from './chain-file.ts';
 import { listKnownSecrets } from './redact.ts';
 import {
   type ConsoleOptions,
@@ -13,11 +13,14 @@ import {
   type ConsoleSource,
   createConsoleService,
   GRACE_MS,
+  POLL_MS,
+  type SourceTools,
 } from './service.ts';
 import type { VaultReader, Verifications } from './vault-reader.ts';
 import { readBackup, readBackups, readRetention } from './views/backups.ts';
 import { readChain, readHistoryDownload } from './views/chain.ts';
 import { createDaysReader } from './views/days.ts';
+import { readFailures } from './views/failures.ts';
 import { readMembers } from './views/members.ts';
 import { createOverviewReader } from './views/overview.ts';
 import { readRecovery } from './views/recovery.ts';
@@ -25,9 +28,7 @@ import { readReport } from './views/report.ts';
 import { readRunbook } from './views/runbook.ts';
 
 /** How long a view is reused while no run starts or ends. Requests to a bucket cost money. */
-const MAX_AGE_MS = { folder: 4000, bucket: 60_000 };
-/** The requests of one poll share one reading of the activity. */
-const ACTIVITY_INTERVAL_MS = 1000;
+const MAX_AGE_MS = { folder: POLL_MS.idle, bucket: 60_000 };
 /** The S3 client retries for minutes, but the page should say soon that the vault is unreachable. */
 const VAULT_TIMEOUT_SECONDS = 20;
 
@@ -39,7 +40,7 @@ export async function openVaultConsole(ctx: VaultContext, options: ConsoleOption
   // A mistyped --public-key ends the command. The config's key may be out of reach, which the checks then report.
   if (ctx.access.publicKey !== undefined) await ctx.readTrustedKeys();
   const secrets = await listKnownSecrets(ctx.childEnv, loaded);
-  return createConsoleService(ctx, options, (cache) => createVaultSource({ ctx, configured, vault, secrets }, cache));
+  return createConsoleService(ctx, options, (tools) => createVaultSource({ ctx, configured, vault, secrets }, tools));
 }
 
 interface VaultDeps {
@@ -49,7 +50,10 @@ interface VaultDeps {
   readonly secrets: readonly string[];
 }
 
-function createVaultSource({ ctx, configured, vault, secrets }: VaultDeps, cache: Cache): ConsoleSource {
+function createVaultSource(
+  { ctx, configured, vault, secrets }: VaultDeps,
+  { cache, getPollMs }: SourceTools,
+): ConsoleSource {
   const maxAgeMs = vault.url.startsWith('file:') ? MAX_AGE_MS.folder : MAX_AGE_MS.bucket;
   const verifications: Verifications = new Map();
 
@@ -70,7 +74,11 @@ function createVaultSource({ ctx, configured, vault, secrets }: VaultDeps, cache
       const message = `${vault.url} has not answered within ${VAULT_TIMEOUT_SECONDS} s`;
       throw new VaultUnavailable(message, 'Check the network, or the disk. The console keeps trying.');
     });
-  const readSharedActivity = () => cache.read('activity', { maxAgeMs: ACTIVITY_INTERVAL_MS }, readActivityInTime);
+  const readSharedActivity = () => {
+    // The version changes when an action starts, so that its run appears at once.
+    const reuse = { version: String(getPollMs([])), failureMs: POLL_MS.idle };
+    return cache.read('activity', { ...reuse, maxAgeMs: ({ nodes }) => getPollMs(nodes) }, readActivityInTime);
+  };
   const withReader =
     <Query, Data>(read: (reader: VaultReader, query: Query) => Promise<Data>) =>
     async (query: Query) => {
@@ -104,11 +112,13 @@ function createVaultSource({ ctx, configured, vault, secrets }: VaultDeps, cache
       retention: withReader(readRetention),
       chain: withReader(readChain),
       history: withReader(readHistoryDownload),
+      failures: withReader(readFailures),
       members: withReader(readMembers),
       recovery: withReader(readRecovery),
       report: withReader(readReport),
       runbook: readRunbook,
     },
+    openChainFile: withReader(openChainFile),
     actions: {
       verify: (action) => createVerifyTask(ctx, action, verifications),
       ...(configured && createOperatorActions(configured)),

@@ -17,23 +17,30 @@ export class RequestFailed extends Error {
 const NO_ANSWER: ProblemJson = {
   name: 'NoAnswer',
   message: 'the console does not answer',
-  remedy: 'Check that `ledgerhold console` is still running, and your tunnel if you use one.',
+  remedy: 'Check that Ledgerhold is still running, and the tunnel or proxy in front of it.',
 };
 
 export const toProblem = (error: unknown): ProblemJson => (error instanceof RequestFailed ? error.problem : NO_ANSWER);
 
-export async function callApi<Answer>(method: string, path: string, body?: unknown): Promise<Answer> {
-  const response = await fetch(`/api/${path}`, {
+/** The console may be below a path, so addresses start where the script is. */
+export const toUrl = (path: string): string => new URL(path, import.meta.url).href;
+
+async function request(method: string, path: string, body?: unknown): Promise<Response> {
+  // A shared console has a cookie instead.
+  const token = localStorage.getItem(TOKEN_KEY);
+  const response = await fetch(toUrl(`api/${path}`), {
     method,
-    headers: { authorization: `Bearer ${localStorage.getItem(TOKEN_KEY)}`, 'content-type': 'application/json' },
+    headers: { ...(token !== null && { authorization: `Bearer ${token}` }), 'content-type': 'application/json' },
     ...(body !== undefined && { body: JSON.stringify(body) }),
   });
-  const answer: unknown = await response.json();
-  if (response.ok) return answer as Answer;
-  const { error } = answer as { error: ProblemJson };
-  if (response.status === 401 && path !== 'session') signedOut.value ??= error;
+  if (response.ok) return response;
+  const { error = NO_ANSWER } = (await response.json()) as { error?: ProblemJson };
+  if (response.status === 401 && !(method === 'POST' && path === 'session')) signedOut.value ??= error;
   throw new RequestFailed(error);
 }
+
+export const callApi = async <Answer>(method: string, path: string, body?: unknown): Promise<Answer> =>
+  (await request(method, path, body)).json() as Promise<Answer>;
 
 export type Query = Readonly<Record<string, string | number | undefined>>;
 
@@ -49,7 +56,7 @@ export const fetchView = <Name extends ViewName>(name: Name, query?: Query): Pro
 export async function signInIfLinked(): Promise<void> {
   const [, code] = /^#code=(.*)$/.exec(location.hash) ?? [];
   if (code === undefined) return;
-  history.replaceState(null, '', '/');
+  history.replaceState(null, '', location.pathname);
   try {
     localStorage.setItem(TOKEN_KEY, (await callApi<{ token: string }>('POST', 'session', { code })).token);
     signedOut.value = undefined;
@@ -68,7 +75,16 @@ export async function signOut(): Promise<void> {
   location.reload();
 }
 
-export function saveFile({ name, text }: { readonly name: string; readonly text: string }): void {
+export async function downloadChainFile(node: string, seq: number, name: string): Promise<void> {
+  const response = await request('GET', `chain-file?${new URLSearchParams({ node, seq: String(seq), name })}`);
+  const text = await response.blob().catch(() => {
+    const remedy = 'Try again. If it breaks off again, the file may be damaged: verify the chain.';
+    throw new RequestFailed({ name: 'DownloadFailed', message: `the download of ${name} broke off`, remedy });
+  });
+  saveFile({ name, text });
+}
+
+export function saveFile({ name, text }: { readonly name: string; readonly text: string | Blob }): void {
   const href = URL.createObjectURL(new Blob([text], { type: 'application/octet-stream' }));
   Object.assign(document.createElement('a'), { href, download: name }).click();
   setTimeout(() => URL.revokeObjectURL(href), 60_000);

@@ -2,11 +2,11 @@ import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useErrorBoundary } from 'preact/hooks';
 import type { ConsoleStateJson } from '../../features/console/contract.ts';
-import { signedOut, signOut } from './api.ts';
+import { signedOut, signOut, toUrl } from './api.ts';
 import { Icon, type IconName } from './components/icon.tsx';
 import { Jobs } from './components/jobs.tsx';
 import { Empty, Loading, Notice, Page, ProblemNotice } from './components/layout.tsx';
-import { Sentence } from './components/text.tsx';
+import { capitalize, Sentence } from './components/text.tsx';
 import { linkTo, route } from './route.ts';
 import { isOutOfTouch, prefetchView, refresh, showFailure, state } from './store.ts';
 import { BackupView } from './views/backup.tsx';
@@ -57,6 +57,11 @@ export function App() {
       <Gate title="Sign in">
         <Sentence text={signedOut.value.message} />
         <Sentence text={signedOut.value.remedy} />
+        {signedOut.value.name === 'SignInRequired' && (
+          <a class="button primary" href={toUrl(`auth/login?view=${encodeURIComponent(route.value.join('/'))}`)}>
+            Sign in
+          </a>
+        )}
       </Gate>
     );
   }
@@ -66,7 +71,7 @@ export function App() {
 
 const Brand = () => (
   <span class="brand">
-    <img src="/icon.svg" alt="" width="22" height="22" />
+    <img src={toUrl('icon.svg')} alt="" width="22" height="22" />
     Ledgerhold
   </span>
 );
@@ -80,7 +85,7 @@ const Gate = ({ title, children }: { title: string; children: ComponentChildren 
 );
 
 function Shell({ current }: { current: ConsoleStateJson }) {
-  const { member, network, location, actions, fault } = current;
+  const { member, network, location, actions, fault, person } = current;
   const { problem } = state.value;
   const menu = member === null ? OPERATOR_MENU : MEMBER_MENU;
   const [view = menu[0]?.[0]] = route.value;
@@ -105,7 +110,10 @@ function Shell({ current }: { current: ConsoleStateJson }) {
           ))}
         </nav>
         <div class="tools">
-          <span>{actions.length === 0 ? 'Read-only' : 'Actions allowed'}</span>
+          {person !== null && <strong title={person.name}>{person.name}</strong>}
+          <span>
+            {person === null ? (actions.length === 0 ? 'Read-only' : 'Actions allowed') : capitalize(person.role)}
+          </span>
           <Tool icon="refresh" label="Read again" onClick={() => void refresh()} />
           <Tool icon="theme" label="Switch between light and dark" onClick={toggleTheme} />
           <Tool

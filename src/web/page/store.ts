@@ -11,9 +11,7 @@ import type {
 } from '../../features/console/contract.ts';
 import { callApi, formatViewPath, type Query, signedOut, toProblem } from './api.ts';
 
-const POLL_MS = 5000;
-const RUN_POLL_MS = 2000;
-const ACTION_POLL_MS = 700;
+const RETRY_MS = 5000;
 /** Without an answer for this long, what the page shows counts as stale. */
 const MAX_SILENCE_MS = 30_000;
 
@@ -100,7 +98,7 @@ export async function poll(): Promise<void> {
     (error: unknown) => ({ value: state.peek().value, problem: toProblem(error) }),
   );
   if (thisPoll !== newestPoll) return;
-  const { jobs = [], nodes = [] } = resource.value ?? {};
+  const { jobs = [], pollMs = RETRY_MS } = resource.value ?? {};
   if (resource.problem === undefined && resource.value !== undefined) {
     clockOffset = Date.parse(resource.value.now) - Date.now();
     now.value = Date.now() + clockOffset;
@@ -112,9 +110,7 @@ export async function poll(): Promise<void> {
     ...jobs.filter((job) => job.outcome === null && !shown.some(({ id }) => id === job.id)),
   ];
   for (const { path } of polledPaths) void loadView(path);
-  const idleMs = jobs.some(({ outcome }) => outcome === null) ? ACTION_POLL_MS : POLL_MS;
-  if (!document.hidden)
-    timer = setTimeout(() => void poll(), nodes.some(({ run }) => run !== null) ? RUN_POLL_MS : idleMs);
+  if (!document.hidden) timer = setTimeout(() => void poll(), pollMs);
 }
 
 export function startPolling(): void {
@@ -126,7 +122,7 @@ export function startPolling(): void {
 }
 
 export async function refresh(): Promise<void> {
-  await callApi('POST', 'refresh').catch(() => {});
+  if (!isViewer()) await callApi('POST', 'refresh').catch(() => {});
   await poll();
 }
 
@@ -146,6 +142,8 @@ export async function startAction(action: ActionJson, title: string): Promise<vo
   await callApi<JobJson>('POST', 'actions', action).then(showJob, (error: unknown) => showFailure(title, error));
   await poll();
 }
+
+export const isViewer = (): boolean => state.value.value?.person?.role === 'viewer';
 
 export const isAllowed = (kind: ActionJson['kind']): boolean => state.value.value?.actions.includes(kind) === true;
 

@@ -3,7 +3,7 @@ import { Fence, NodeName } from '../../../src/core/names.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { countBackupsByDay } from '../../../src/features/console/views/days.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
-import { openToyConsole } from '../../support/console/service.ts';
+import { countViewersRequests, openToyConsole } from '../../support/console/service.ts';
 import { buildToyVault, type ToyVault } from '../../support/console/toy-vault.ts';
 import { sealBackups } from '../../support/growth/long-lives.ts';
 import { buildToyRun, createToySteps } from '../../support/sets/toy-sets.ts';
@@ -50,7 +50,7 @@ describe('the views', () => {
     await read('backups', NODE);
     await steps.claim();
     await steps.capture(Fence.parse(1));
-    wait(2);
+    wait(5);
     const { run } = (await service.readState()).nodes[0]!;
     expect(run?.captures).toMatchObject([
       { component: 'app', reading: { counters: [{ value: '5' }] } },
@@ -71,6 +71,33 @@ describe('the views', () => {
     expect(days.map(({ backups }) => backups)).toEqual([...Array.from({ length: 29 }, () => 288), 115]);
     expect(days.at(-1)?.day).toBe('2026-11-21');
     expect(read.size).toBeLessThan(350);
+  });
+});
+
+describe('a chain file', () => {
+  async function openFirstFile() {
+    const opened = await openCopy();
+    const { name, seq } = (await opened.read('chain', { node: 'settlement' })).files[0]!;
+    const download = async () => {
+      const { body } = await opened.service.openChainFile({ node: 'settlement', seq, name });
+      return Buffer.concat(await Array.fromAsync(body));
+    };
+    return { ...opened, download, key: `chain/settlement/${name}` };
+  }
+
+  test('is downloaded as it is stored, unless it has changed or is missing', async () => {
+    const { vault, key, download } = await openFirstFile();
+    expect(await download()).toEqual(Buffer.from(vault.objects.get(key)!));
+    vault.overwrite(key, vault.objects.get(key)!.toReversed());
+    await expect(download()).rejects.toThrow(/has changed since it was sealed/);
+    await vault.remove(key);
+    await expect(download()).rejects.toThrow(/has no object/);
+  });
+
+  test('is refused if its manifest is not signed', async () => {
+    const { vault, download } = await openFirstFile();
+    for (const key of vault.objects.keys()) if (/^chain.*\.sig$/.test(key)) vault.overwrite(key, Buffer.from('forged'));
+    await expect(download()).rejects.toThrow(/not signed/);
   });
 });
 
@@ -185,6 +212,12 @@ describe('polling an unchanged bucket', () => {
     await poll();
     return toy.vault.count(poll);
   }
+
+  test('costs no more requests with twenty viewers than with one', async () => {
+    const count = (viewers: number) =>
+      countViewersRequests({ ...original, vault: original.vault.copy() }, NOW, viewers);
+    expect(await count(20)).toBeLessThanOrEqual(await count(1));
+  });
 
   test('costs no more requests after many more backups', async () => {
     const small = await countPolls({ ...original, vault: original.vault.copy() });

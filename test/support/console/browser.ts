@@ -31,13 +31,25 @@ export interface ConsolePage extends AsyncDisposable {
   /** Waits until the result of an action has this text. */
   waitForResult(text: string | RegExp): Promise<void>;
   /** Clicks a button, and returns the file that the browser saves. */
-  download(button: string): Promise<{ name: string; text: string }>;
+  download(button: string | RegExp): Promise<{ name: string; text: string; bytes: Buffer }>;
 }
 
 /** Signs in with the program's link, in a browser profile of its own. */
 export async function openConsolePage(
   browser: Browser,
   program: ConsoleProgram,
+  options: BrowserContextOptions = {},
+): Promise<ConsolePage> {
+  const view = await openBlankPage(browser, [program.url], options);
+  await view.page.goto(await program.takeLink());
+  await view.page.getByRole('navigation', { name: 'Views' }).waitFor();
+  return view;
+}
+
+/** Opens a browser profile whose page may call only addresses below `urls`. */
+export async function openBlankPage(
+  browser: Browser,
+  urls: readonly string[],
   options: BrowserContextOptions = {},
 ): Promise<ConsolePage> {
   const context = await browser.newContext({
@@ -51,7 +63,16 @@ export async function openConsolePage(
   const answers: string[] = [];
   page.on('pageerror', (error) => faults.push(error.message));
   page.on('console', (message) => message.text().includes('Content Security Policy') && faults.push(message.text()));
-  page.on('request', (request) => request.url().includes(program.url) || faults.push(`request to ${request.url()}`));
+  page.on(
+    'request',
+    (request) =>
+      urls.some((url) =>
+        request
+          .url()
+          .replace(/^blob:.*/, url)
+          .startsWith(url),
+      ) || faults.push(`request to ${request.url()}`),
+  );
   page.on('response', (response) => {
     if (response.url().includes('/api/'))
       void response.text().then(
@@ -59,8 +80,6 @@ export async function openConsolePage(
         () => {},
       );
   });
-  await page.goto(await program.takeLink());
-  await page.getByRole('navigation', { name: 'Views' }).waitFor();
   return {
     page,
     faults,
@@ -76,7 +95,8 @@ export async function openConsolePage(
       const started = page.waitForEvent('download');
       await page.getByRole('button', { name: button }).click();
       const file = await started;
-      return { name: file.suggestedFilename(), text: await readFile(await file.path(), 'utf8') };
+      const bytes = await readFile(await file.path());
+      return { name: file.suggestedFilename(), text: bytes.toString(), bytes };
     },
     [Symbol.asyncDispose]: () => context.close(),
   };

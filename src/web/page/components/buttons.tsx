@@ -1,10 +1,9 @@
 import type { ComponentChildren } from 'preact';
 import { useId, useRef, useState } from 'preact/hooks';
-import type { ActionJson, ProblemJson } from '../../../features/console/contract.ts';
-import { fetchView, type Query, saveFile, toProblem } from '../api.ts';
-import { isAllowed, isRunning, startAction } from '../store.ts';
+import type { ActionJson } from '../../../features/console/contract.ts';
+import { fetchView, type Query, saveFile } from '../api.ts';
+import { isAllowed, isRunning, showFailure, startAction } from '../store.ts';
 import { Icon } from './icon.tsx';
-import { ProblemNotice } from './layout.tsx';
 
 interface ActionButtonProps {
   action: ActionJson;
@@ -32,14 +31,14 @@ export function ActionButton({ action, label, subject, isPrimary }: ActionButton
   );
 }
 
-interface ConfirmButtonProps extends Omit<ActionButtonProps, 'action' | 'isPrimary'> {
+interface ConfirmButtonProps extends Omit<ActionButtonProps, 'action'> {
   question: string;
   onConfirm: (form: FormData) => void;
   children: ComponentChildren;
 }
 
-/** Asks before an action that stops deliveries. */
-export function ConfirmButton({ label, subject, question, onConfirm, children }: ConfirmButtonProps) {
+/** Asks before an action that starts or stops deliveries. */
+export function ConfirmButton({ label, subject, question, onConfirm, isPrimary, children }: ConfirmButtonProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const id = useId();
   const confirm = (event: SubmitEvent) => {
@@ -64,7 +63,7 @@ export function ConfirmButton({ label, subject, question, onConfirm, children }:
             <button type="button" onClick={() => dialog.current?.close()}>
               Cancel
             </button>
-            <button type="submit" class="danger">
+            <button type="submit" class={isPrimary === true ? 'primary' : 'danger'}>
               {label}
             </button>
           </div>
@@ -74,25 +73,36 @@ export function ConfirmButton({ label, subject, question, onConfirm, children }:
   );
 }
 
-export function DownloadButton({ view, query, label }: { view: 'history' | 'template'; query: Query; label: string }) {
+export const DownloadButton = ({
+  view,
+  query,
+  label,
+}: {
+  view: 'history' | 'template';
+  query: Query;
+  label: string;
+}) => <SaveButton label={label} save={async () => saveFile((await fetchView(view, query)).data)} />;
+
+export function SaveButton({
+  label,
+  subject,
+  save,
+}: Pick<ActionButtonProps, 'label' | 'subject'> & { save: () => Promise<void> }) {
   const [isBusy, setBusy] = useState(false);
-  const [problem, setProblem] = useState<ProblemJson | undefined>(undefined);
   const download = async () => {
     setBusy(true);
-    setProblem(undefined);
-    await fetchView(view, query).then(
-      ({ data }) => saveFile(data),
-      (error: unknown) => setProblem(toProblem(error)),
-    );
+    await save().catch((error: unknown) => showFailure(label, error));
     setBusy(false);
   };
   return (
-    <>
-      <button type="button" aria-disabled={isBusy} onClick={() => void (isBusy || download())}>
-        <Icon name={isBusy ? 'active' : 'download'} />
-        {label}
-      </button>
-      {problem !== undefined && <ProblemNotice problem={problem} />}
-    </>
+    <button
+      type="button"
+      aria-label={subject === undefined ? undefined : `${label} ${subject}`}
+      aria-disabled={isBusy}
+      onClick={() => void (isBusy || download())}
+    >
+      <Icon name={isBusy ? 'active' : 'download'} />
+      {label}
+    </button>
   );
 }

@@ -1,6 +1,6 @@
 import { shownJobs } from '../store.ts';
 import { Icon } from './icon.tsx';
-import { Sentence } from './text.tsx';
+import { Note, Sentence } from './text.tsx';
 
 function dismiss(id: number): void {
   shownJobs.value = shownJobs.value.filter((job) => job.id !== id);
@@ -9,11 +9,12 @@ function dismiss(id: number): void {
 /** The progress and results of actions. They stay across views. */
 export const Jobs = () => (
   <section class="jobs" aria-label="Actions" aria-live="polite">
-    {shownJobs.value.map(({ id, title, progress, outcome }) => (
+    {shownJobs.value.map(({ id, title, by, progress, outcome }) => (
       <div key={id} class={`job ${outcome?.severity ?? 'active'}`}>
         <Icon name={outcome?.severity ?? 'active'} />
         <div>
           <strong>{title}</strong>
+          {typeof by === 'string' && <Note>{by}</Note>}
           <Sentence text={outcome?.message ?? progress ?? 'Running'} />
           {outcome?.details.map((text) => (
             <Sentence key={text} text={text} />

@@ -1,9 +1,7 @@
 import type { Finding } from '../../../core/findings.ts';
-import type { NodeActivityJson } from '../../../features/console/contract.ts';
-import { formatTime } from '../format.ts';
 import { linkTo, linkToNode } from '../route.ts';
 import { state, useView } from '../store.ts';
-import { Command, Notice, Panel } from './layout.tsx';
+import { Command, Panel } from './layout.tsx';
 import { Sentence, Status } from './text.tsx';
 
 const SEVERITY_LABELS = { fail: 'Failure', warn: 'Warning', unknown: 'Unknown', ok: 'OK' };
@@ -59,26 +57,13 @@ function Problem({ finding: { severity, subject, message, remedy = '', alarm, ru
   );
 }
 
-function useFindings(subjects: readonly string[]) {
-  const { assessment, command } = useView('overview').value?.data ?? {};
-  return { findings: assessment?.findings.filter(({ subject }) => subjects.includes(subject)) ?? [], command };
-}
-
 /** The Overview's problems that concern these nodes or members. */
-export const SubjectProblems = ({ subjects }: { subjects: readonly string[] }) => (
-  <Problems {...useFindings(subjects)} />
-);
-
-export function NodeProblems({ node: { name, lastFailure } }: { node: NodeActivityJson }) {
-  const { findings, command } = useFindings([name]);
+export function SubjectProblems({ subjects }: { subjects: readonly string[] }) {
+  const { assessment, command } = useView('overview').value?.data ?? {};
   return (
-    <>
-      <Problems findings={findings} command={command} />
-      {lastFailure !== null && !findings.some(({ message }) => message.includes(lastFailure.message)) && (
-        <Notice tone="info" title={`A run failed at ${formatTime(lastFailure.at)}`}>
-          <Sentence text={lastFailure.message} />
-        </Notice>
-      )}
-    </>
+    <Problems
+      findings={assessment?.findings.filter(({ subject }) => subjects.includes(subject)) ?? []}
+      command={command}
+    />
   );
 }

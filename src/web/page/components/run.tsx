@@ -12,8 +12,17 @@ export const Meter = ({ fraction, label, tone }: { fraction: number; label: stri
   </div>
 );
 
+type RunState = 'running' | 'failed' | 'sealed';
+
+function Unfinished({ state, hasStarted }: { state: RunState; hasStarted: boolean }) {
+  if (state === 'sealed') return <Status tone="fail">Its receipt cannot be read</Status>;
+  if (state === 'running') return <Note>Waiting</Note>;
+  return hasStarted ? <Status tone="fail">Started, but did not finish</Status> : <Note>Not captured</Note>;
+}
+
 /** The captures of a run on one time axis, each with the position that it has read. */
-export function Timeline({ captures, isLive }: { captures: readonly CaptureJson[]; isLive: boolean }) {
+export function Timeline({ captures, state }: { captures: readonly CaptureJson[]; state: RunState }) {
+  const isLive = state === 'running';
   const spans = captures
     .map((capture) => {
       const start = capture.startedAt === null ? undefined : Date.parse(capture.startedAt);
@@ -45,7 +54,7 @@ export function Timeline({ captures, isLive }: { captures: readonly CaptureJson[
           kind: 'wide',
           cell: ({ capture, start, end = 0 }) => {
             if (start === undefined || (!isLive && capture.endedAt === null))
-              return isLive ? <Note>Waiting</Note> : <Status tone="fail">Its receipt cannot be read</Status>;
+              return <Unfinished state={state} hasStarted={start !== undefined} />;
             const took = formatDuration((end - start) / 1000);
             const offset = `from +${formatDuration((start - first) / 1000)}`;
             return (
@@ -99,15 +108,31 @@ function Position({ reading }: { reading: CaptureJson['reading'] }) {
   );
 }
 
-function ChainProgress({ blocks }: { blocks: RunJson['blocks'] }) {
-  if (blocks === null) return <p>The validators are being asked which block they agree on.</p>;
+function ChainProgress({ blocks, isLive }: { blocks: RunJson['blocks']; isLive: boolean }) {
+  if (blocks === null)
+    return (
+      <p>
+        {isLive
+          ? 'The validators are being asked which block they agree on.'
+          : 'It ended before the validators had agreed on a block.'}
+      </p>
+    );
   const total = Math.max(0, blocks.last - blocks.first + 1);
   const text = `${formatNumber(blocks.exported)} of ${formatNumber(total)} blocks exported, up to block ${formatNumber(blocks.last)}`;
   return (
     <>
       <p>{text}</p>
-      <Meter fraction={total === 0 ? 1 : blocks.exported / total} label={text} tone="live" />
+      <Meter fraction={total === 0 ? 1 : blocks.exported / total} label={text} tone={isLive ? 'live' : 'fail'} />
     </>
+  );
+}
+
+export function RunSteps({ run, isChain, state }: { run: RunJson; isChain: boolean; state: RunState }) {
+  if (!isChain) return run.captures.length === 0 ? null : <Timeline captures={run.captures} state={state} />;
+  return (
+    <div class="padded">
+      <ChainProgress blocks={run.blocks} isLive={state === 'running'} />
+    </div>
   );
 }
 
@@ -120,13 +145,7 @@ export function RunPanel({ node: { run, isChain } }: { node: NodeActivityJson })
   );
   return (
     <Panel title="Backup in progress" basis={<Basis kind="recorded" />} tools={started}>
-      {isChain ? (
-        <div class="padded">
-          <ChainProgress blocks={run.blocks} />
-        </div>
-      ) : (
-        <Timeline captures={run.captures} isLive />
-      )}
+      <RunSteps run={run} isChain={isChain} state="running" />
     </Panel>
   );
 }

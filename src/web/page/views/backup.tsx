@@ -45,7 +45,7 @@ export function BackupView({ node, seq }: { node: string; seq: string }) {
               </Facts>
             </Panel>
             <Panel title="Captures" basis={<Evidence backup={backup} />} command={backup.commands.show}>
-              <Timeline captures={backup.captures} isLive={false} />
+              <Timeline captures={backup.captures} state="sealed" />
             </Panel>
             <Panel title="Positions" basis={<Evidence backup={backup} />} command={backup.commands.show}>
               <Positions backup={backup} />

@@ -3,9 +3,10 @@ import { formatBytes } from '../../../core/format-bytes.ts';
 import type { NodeActivityJson, ProblemJson, ViewData } from '../../../features/console/contract.ts';
 import { fetchView, toProblem } from '../api.ts';
 import { ActionButton } from '../components/buttons.tsx';
+import { FailedRuns } from '../components/failures.tsx';
 import { Icon } from '../components/icon.tsx';
 import { Empty, Loaded, NodePage, Panel, ProblemNotice } from '../components/layout.tsx';
-import { NodeProblems } from '../components/problems.tsx';
+import { SubjectProblems } from '../components/problems.tsx';
 import { RunPanel } from '../components/run.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { capitalize, Note, SIGNATURE_FAULTS, Status, Text, VerificationBasis, When } from '../components/text.tsx';
@@ -26,8 +27,9 @@ export const BackupsView = ({ nodes }: { nodes: readonly NodeActivityJson[] }) =
   >
     {(node) => (
       <>
-        <NodeProblems node={node} />
+        <SubjectProblems subjects={[node.name]} />
         <RunPanel node={node} />
+        <FailedRuns node={node} />
         <BackupList key={node.name} node={node} />
       </>
     )}

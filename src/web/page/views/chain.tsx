@@ -1,14 +1,16 @@
 import { useState } from 'preact/hooks';
 import { formatBytes } from '../../../core/format-bytes.ts';
 import type { NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
-import { ActionButton, DownloadButton } from '../components/buttons.tsx';
+import { downloadChainFile } from '../api.ts';
+import { ActionButton, DownloadButton, SaveButton } from '../components/buttons.tsx';
+import { FailedRuns } from '../components/failures.tsx';
 import { Empty, Fact, Facts, Loaded, NodePage, Notice, Panel } from '../components/layout.tsx';
-import { NodeProblems } from '../components/problems.tsx';
+import { SubjectProblems } from '../components/problems.tsx';
 import { RunPanel } from '../components/run.tsx';
 import { Table } from '../components/table.tsx';
 import { Ago, Basis, Digest, Note, Sentence, Status, Text, VerificationBasis, When } from '../components/text.tsx';
 import { formatFrequency, formatNumber, formatTime } from '../format.ts';
-import { isAllowed, startAction, useView } from '../store.ts';
+import { isAllowed, isViewer, startAction, useView } from '../store.ts';
 import { BackUpButton } from './backups.tsx';
 
 type Chain = ViewData<'chain'>;
@@ -39,8 +41,9 @@ function ChainDetails({ node }: { node: NodeActivityJson }) {
   const view = useView('chain', { node: node.name, backups });
   return (
     <>
-      <NodeProblems node={node} />
+      <SubjectProblems subjects={[node.name]} />
       <RunPanel node={node} />
+      <FailedRuns node={node} />
       <Loaded view={view}>
         {(chain) => (
           <>
@@ -278,6 +281,12 @@ function Files({ node, chain, onMore }: { node: string; chain: Chain; onMore: (b
             { title: 'SHA-256', cell: ({ sha256 }) => <Digest value={sha256} /> },
             { title: 'Transactions', kind: 'number', cell: ({ transactions }) => formatNumber(transactions) },
             { title: 'Size', kind: 'number', cell: ({ bytes }) => formatBytes(bytes) },
+            !isViewer() && {
+              title: 'File',
+              cell: ({ seq, name }) => (
+                <SaveButton label="Download" subject={name} save={() => downloadChainFile(node, seq, name)} />
+              ),
+            },
           ]}
         />
       )}

@@ -9,6 +9,7 @@ import { Table } from '../components/table.tsx';
 import { Ago, Basis, Note, Sentence, Status, Text } from '../components/text.tsx';
 import { formatDuration, formatNumber } from '../format.ts';
 import { isAllowed, startAction, useView } from '../store.ts';
+import { AddMemberButton } from './add-member.tsx';
 
 type Member = ViewData<'members'>['members'][number];
 
@@ -18,7 +19,12 @@ export function MembersView() {
   return (
     <Page
       title="Members"
-      tools={hasMembers && <ActionButton action={{ kind: 'deliver' }} label="Deliver now" isPrimary />}
+      tools={
+        <>
+          <AddMemberButton />
+          {hasMembers && <ActionButton action={{ kind: 'deliver' }} label="Deliver now" isPrimary />}
+        </>
+      }
     >
       <Loaded view={view}>
         {({ members, unreadable, warnings, command }) => (
@@ -85,6 +91,12 @@ const MemberTable = ({ members }: { members: readonly Member[] }) => (
                 </>
               )}
             </Note>
+            <details class="note">
+              <summary>
+                changed <Ago at={member.at} />
+              </summary>
+              by {member.by}
+            </details>
           </>
         ),
       },

@@ -1,0 +1,32 @@
+import { formatCount } from '../../../core/format-count.ts';
+import type { NodeActivityJson } from '../../../features/console/contract.ts';
+import { formatTime } from '../format.ts';
+import { useView } from '../store.ts';
+import { Notice, Panel } from './layout.tsx';
+import { RunSteps } from './run.tsx';
+import { Ago, Basis, Note, Sentence } from './text.tsx';
+
+/** The failed runs among a node's newest. One that no backup has followed is shown open. */
+export function FailedRuns({ node }: { node: NodeActivityJson }) {
+  const runs = useView('failures', { node: node.name }).value?.data ?? [];
+  if (runs.length === 0) return null;
+  return (
+    <Panel title={formatCount(runs.length, 'failed run')} basis={<Basis kind="recorded" />}>
+      {runs.map((run, n) => (
+        <details key={run.slot} class="failure" open={n === 0 && run.isUnresolved}>
+          <summary>
+            {formatTime(run.failedAt)}, <Ago at={run.failedAt} />: {run.error.name}
+          </summary>
+          <div class="padded">
+            <Notice tone="fail" title={run.error.name}>
+              <Sentence text={run.error.message} />
+              {run.error.remedy !== undefined && <Sentence text={run.error.remedy} />}
+              {run.execution !== null && <Note>Execution on AWS: {run.execution}</Note>}
+            </Notice>
+          </div>
+          <RunSteps run={run} isChain={node.isChain} state="failed" />
+        </details>
+      ))}
+    </Panel>
+  );
+}

@@ -1,0 +1,49 @@
+import { useState } from 'preact/hooks';
+import { ConfirmButton } from '../components/buttons.tsx';
+import { isAllowed, startAction } from '../store.ts';
+
+/** The fields of each kind of destination: name, label, and whether it is required. */
+const DESTINATIONS = {
+  'A bucket on AWS': [
+    ['bucket', 'Bucket', true],
+    ['region', 'Region', true],
+    ['account', 'The member’s AWS account', true],
+    ['kmsKey', 'ARN of the bucket’s KMS key, if it has one', false],
+  ],
+  'A folder on the server': [['folder', 'Folder, which must exist', true]],
+  'As in the config': [],
+} as const;
+
+function addMember(form: FormData): void {
+  const given = [...form].map(([name, value]) => [name, (value as string).trim()] as const);
+  const { member = '', ...destination } = Object.fromEntries(given.filter(([, value]) => value !== ''));
+  void startAction({ kind: 'add-member', member, ...destination }, `Add ${member}`);
+}
+
+export function AddMemberButton() {
+  const [kind, setKind] = useState<keyof typeof DESTINATIONS>('A bucket on AWS');
+  if (!isAllowed('add-member')) return null;
+  return (
+    <ConfirmButton label="Add member" question="Add a member" onConfirm={addMember} isPrimary>
+      <p>Its destination is checked. Then it receives every file of the chain, which cannot be taken back.</p>
+      <label>
+        Name: lower-case letters, digits and hyphens
+        <input name="member" required maxLength={40} pattern="[a-z0-9\-]+" />
+      </label>
+      <label>
+        Destination
+        <select value={kind} onChange={({ currentTarget }) => setKind(currentTarget.value as typeof kind)}>
+          {Object.keys(DESTINATIONS).map((each) => (
+            <option key={each}>{each}</option>
+          ))}
+        </select>
+      </label>
+      {DESTINATIONS[kind].map(([name, label, isRequired]) => (
+        <label key={name}>
+          {label}
+          <input name={name} required={isRequired} />
+        </label>
+      ))}
+    </ConfirmButton>
+  );
+}

@@ -1,0 +1,43 @@
+import { expect, test } from '@jest/globals';
+import { ConsoleConfig } from '../../../src/config/console.ts';
+import { toPerson } from '../../../src/features/console/people.ts';
+
+const ROLES = { viewers: ['auditors'], operators: ['admins'] };
+
+test.each([
+  ['groups', { groups: ['auditors', 'admins'] }, 'operator'],
+  ['groups', { groups: 'auditors' }, 'viewer'],
+  ['groups', { groups: 'not-admins' }, undefined],
+  ['groups', { groups: { admins: false } }, undefined],
+  ['groups', { roles: ['admins'] }, undefined],
+  ['realm_access.roles', { realm_access: { roles: ['admins'] } }, 'operator'],
+  ['realm_access.roles', { realm_access: null }, undefined],
+  ['https://example.test/roles', { 'https://example.test/roles': ['auditors'] }, 'viewer'],
+])('the claim %s of %j gives the role %s', (claim, claims, role) => {
+  expect(toPerson({ sub: '1', ...claims }, { claim, ...ROLES }).role).toBe(role);
+});
+
+test.each([
+  [{}, '1'],
+  [{ name: 'On call', email: 'a@example.test' }, 'On call (a@example.test)'],
+  [{ name: 7, email: 'boss@example.test', email_verified: false, preferred_username: 'intern' }, 'intern'],
+  [{ name: 'a\n\u001b[2J\u202e`b`' }, 'a [2J b (1)'],
+  [{ name: 'W'.repeat(5000) }, `${'W'.repeat(100)} (1)`],
+])('a name is one short line, with the account (%#)', (claims, name) => {
+  expect(toPerson({ sub: '1', ...claims }, { claim: 'groups', ...ROLES }).name).toBe(name);
+});
+
+const OIDC = { issuer: 'https://login.example.test', clientId: 'ledgerhold' };
+
+test.each([
+  [{ url: 'http://tools.example.test' }, /https/],
+  [{ url: 'tools.example.test' }, /web address/],
+  [{ url: 'https://tools.example.test/?a=b' }, /remove the part/],
+  [{ url: 'https://tools.example.test/a;b' }, /only letters/],
+  [{ oidc: { ...OIDC, issuer: 'http://login.example.test' } }, /https/],
+  [{ oidc: undefined }, /expected object/],
+  [{ viewers: [], operators: [] }, /name viewers or operators/],
+])('the config refuses %j', (change, message) => {
+  const config = { url: 'https://tools.example.test', oidc: OIDC, ...ROLES, ...change };
+  expect(ConsoleConfig.safeParse(config).error?.issues[0]?.message).toMatch(message);
+});
