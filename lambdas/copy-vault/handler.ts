@@ -6,8 +6,8 @@ import { buildVaultOptions, createVaultPorts } from '../vault-ports.ts';
 import { copyVault } from './contract.ts';
 import { run } from './run.ts';
 
-/** No object copy starts after this time, so the last copy has 9 of the call's 14 minutes. */
-const TIME_BUDGET_MS = 5 * 60_000;
+/** Of the call's 14 minutes, 5 start new copies, and the last copy has 8.5 more. */
+const TIMES = { timeBudgetMs: 5 * 60_000, timeLimitMs: 13.5 * 60_000 };
 
 export const handler = serve(copyVault, run, (env, journal) => {
   const { vault, clock } = createVaultPorts(env);
@@ -21,5 +21,5 @@ export const handler = serve(copyVault, run, (env, journal) => {
     account: env.SECOND_ACCOUNT,
   };
   const large = createS3MultipartCopier(first, second);
-  return { vault, clock, journal, large, timeBudgetMs: TIME_BUDGET_MS, second: createS3Vault(second) };
+  return { vault, clock, journal, large, ...TIMES, second: createS3Vault(second) };
 });

@@ -14,6 +14,8 @@ export interface CopyVaultPorts {
   readonly journal: Journal;
   /** Milliseconds after which no new object copy starts. */
   readonly timeBudgetMs: number;
+  /** Milliseconds after which a copy in progress is interrupted. Default: never. */
+  readonly timeLimitMs?: number;
 }
 
 /** Limits the objects per call, so that progress is logged regularly. */
@@ -31,12 +33,12 @@ const RECHECK_HOUR_UTC = 3;
 const addMinutes = (now: Date, minutes: number): Instant => toInstant(new Date(now.getTime() + minutes * 60_000));
 
 /**
- * Copies objects until the time budget is used up. A copy in progress is finished, so every call makes progress. If
- * the Lambda is killed, the next call copies what remains.
+ * Copies objects until the time budget is used up. A copy in progress goes on until the time limit, so every call makes
+ * progress. The next call copies what remains, also of a very large object.
  */
 export async function run(
   _: InputOf<typeof copyVault>,
-  { vault, second, large, clock, journal, timeBudgetMs }: CopyVaultPorts,
+  { vault, second, large, clock, journal, timeBudgetMs, timeLimitMs }: CopyVaultPorts,
 ): Promise<OutputOf<typeof copyVault>> {
   const copied = { objects: 0, bytes: 0 };
   const controller = new AbortController();
@@ -48,7 +50,9 @@ export async function run(
   };
   const recheck = clock.now().getUTCHours() === RECHECK_HOUR_UTC ? ({ recheck: 'sizes' } as const) : {};
   const options = { signal: controller.signal, onObject, large, ...recheck };
-  const done = await didCopyFinishWithinBudget(copyAll(vault, second, options));
+  const timer =
+    timeLimitMs === undefined ? undefined : setTimeout(() => controller.abort(BUDGET_EXHAUSTED), timeLimitMs);
+  const done = await didCopyFinishWithinBudget(copyAll(vault, second, options).finally(() => clearTimeout(timer)));
   journal.note('copied', { done, ...copied });
   const snapshots = done ? await listUncopiedSnapshots(vault, second, MAX_SNAPSHOTS) : [];
   return { done, ...copied, snapshots, lookUntil: addMinutes(clock.now(), SNAPSHOT_POLL_MINUTES) };

@@ -27,13 +27,19 @@ export class CopyVault extends StepLambda<typeof copyVault> {
       },
       grant: (role) => {
         storage.grantRead(role, ['*']);
+        addRolePermission(role, {
+          because: 'It finds the copy of a very large file that an earlier call has begun.',
+          actions: ['s3:ListBucketMultipartUploads'],
+          resources: [`arn:${Stack.of(role).partition}:s3:::${location.bucket}`],
+          conditions: { StringEquals: { 's3:ResourceAccount': location.account } },
+        });
         allowSecondVaultAccess(
           role,
           location,
           {
             because:
               'It adds objects to the second vault, and compares existing ones. The bucket refuses to overwrite.',
-            actions: ['s3:GetObject', 's3:PutObject', 's3:AbortMultipartUpload'],
+            actions: ['s3:GetObject', 's3:PutObject', 's3:AbortMultipartUpload', 's3:ListMultipartUploadParts'],
             keys: '*',
           },
           {

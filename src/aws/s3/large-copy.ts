@@ -24,12 +24,16 @@ import {
 } from './multipart.ts';
 import { type Part, splitIntoParts } from './part-sizes.ts';
 import { readObject } from './read.ts';
+import { findUnfinishedUpload } from './resume-upload.ts';
 
 const PART_CONCURRENCY = 8;
 
-/** Digests of the bytes that we read. */
+/** A Lambda reads and hashes this much in about five minutes. */
+const MAX_HASHED_BYTES = 16 * 2 ** 30;
+
 interface Digests {
-  readonly sha256: string;
+  /** Absent if the object was not read. */
+  readonly sha256?: string;
   /** CRC-32 of the whole object, in base64 as in S3's responses. */
   readonly crc32: string;
 }
@@ -38,30 +42,39 @@ interface Digests {
  * Copies objects between buckets server-side, in parts. Unlike CopyObject, this is write-once in every Region, and it
  * copies neither tags nor metadata. We read the object once to hash it, and S3 compares the copy with our CRC-32 before
  * completing the upload. The target's client must be in its bucket's Region and be allowed to read the source.
+ *
+ * An object above `maxHashedBytes` is not read: its copy is compared with the CRC-32 that S3 has stored with it. If that
+ * copy is interrupted, the next call continues it.
  */
 export function createS3MultipartCopier(
   sourceOptions: S3VaultOptions,
   targetOptions: S3VaultOptions,
   partBytes?: number,
+  maxHashedBytes = MAX_HASHED_BYTES,
 ): LargeCopy {
   const bucket = createS3BucketContext(sourceOptions);
   const target = createS3BucketContext(targetOptions);
   return {
     atLeast: target.partSize(0),
     copy: async (key, sha256, signal) => {
-      const source = await statCopySource(bucket, key);
-      return (await copyIfDigestMatches(source, target, { sha256, partBytes, aborted: signal }))
+      const { crc32: stored, ...source } = await statCopySource(bucket, key);
+      const storedCrc32 = source.size > maxHashedBytes ? stored : undefined;
+      return (await copyIfDigestMatches(source, target, { sha256, storedCrc32, partBytes, aborted: signal }))
         ? source.size
         : undefined;
     },
   };
 }
 
-async function statCopySource(bucket: S3Bucket, key: string): Promise<CopySource> {
-  const head = bucket.client.send(new HeadObjectCommand(getObjectParams(bucket, key)));
+async function statCopySource(
+  bucket: S3Bucket,
+  key: string,
+): Promise<CopySource & { readonly crc32: string | undefined }> {
+  const head = bucket.client.send(new HeadObjectCommand({ ...getObjectParams(bucket, key), ChecksumMode: 'ENABLED' }));
   const found = await callS3IgnoringError(bucket, 'NotFound', head);
   if (found === undefined) throw new NoSuchKey(key);
-  return { bucket, key, size: found.ContentLength ?? Number.NaN, etag: found.ETag ?? '' };
+  const crc = found.ChecksumType === 'FULL_OBJECT' ? found.ChecksumCRC32 : undefined;
+  return { bucket, key, size: found.ContentLength ?? Number.NaN, etag: found.ETag ?? '', crc32: crc };
 }
 
 async function computeDigests({ bucket, key }: CopySource, signal: AbortSignal): Promise<Digests> {
@@ -77,6 +90,8 @@ async function computeDigests({ bucket, key }: CopySource, signal: AbortSignal):
 
 interface CopyOptions {
   readonly sha256: string | undefined;
+  /** With it the source is not read, and the copy can be continued. */
+  readonly storedCrc32: string | undefined;
   readonly partBytes: number | undefined;
   readonly aborted: AbortSignal;
 }
@@ -85,28 +100,33 @@ interface CopyOptions {
 async function copyIfDigestMatches(
   source: CopySource,
   target: S3Bucket,
-  { sha256, partBytes, aborted }: CopyOptions,
+  { sha256, storedCrc32, partBytes, aborted }: CopyOptions,
 ): Promise<boolean> {
   const writeId = randomUUID();
   const failed = new AbortController();
   const signal = AbortSignal.any([aborted, failed.signal]);
-  const upload = await beginUploadIfKeyAbsent(target, source.key, writeId, signal);
-  let committed = false;
+  const earlier = storedCrc32 === undefined ? undefined : await findUnfinishedUpload(target, source.key);
+  const upload = earlier?.upload ?? (await beginUploadIfKeyAbsent(target, source.key, writeId, signal));
+  let isUploadKept = storedCrc32 !== undefined;
   try {
     const limit = pLimit(PART_CONCURRENCY);
     const copying = splitIntoParts(source.size, partBytes).map((part) =>
-      limit(() => copyPart(source, target, upload, part, signal)),
+      limit(async () => earlier?.parts.get(part.number) ?? copyPart(source, target, upload, part, signal)),
     );
-    const [digests, ...Parts] = await awaitAllAndAbortOnFailure([computeDigests(source, signal), ...copying], failed);
-    if (sha256 !== undefined && digests.sha256 !== sha256) return false;
+    const reading: Promise<Digests> =
+      storedCrc32 === undefined ? computeDigests(source, signal) : Promise.resolve({ crc32: storedCrc32 });
+    const [digests, ...Parts] = await awaitAllAndAbortOnFailure([reading, ...copying], failed);
+    // If these parts do not make the object, no later call can use them either.
+    isUploadKept = false;
+    if (sha256 !== undefined && (digests.sha256 ?? sha256) !== sha256) return false;
     const request = getCompleteUploadParams(upload, { Parts, size: source.size, ChecksumCRC32: digests.crc32 });
-    committed = await tryCommitConditionalWrite(target, source.key, writeId, () =>
+    isUploadKept = await tryCommitConditionalWrite(target, source.key, writeId, () =>
       target.client.send(new CompleteMultipartUploadCommand(request)),
     );
-    if (!committed) throw new KeyTaken(source.key);
+    if (!isUploadKept) throw new KeyTaken(source.key);
     return true;
   } finally {
-    if (!committed) await abortUploadIgnoringErrors(target, upload);
+    if (!isUploadKept) await abortUploadIgnoringErrors(target, upload);
   }
 }
 

@@ -7,6 +7,7 @@ import { createS3Vault, type S3VaultOptions } from '../../../src/aws/s3/vault.ts
 import { KeyTaken, NoSuchKey, VaultUnavailable } from '../../../src/core/vault.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { type Operation, OWNER } from '../../fakes/aws/s3-memory.ts';
+import { pollUntilDefined } from '../../support/processes.ts';
 
 const PART = 64 * 1024;
 /** Three parts and one byte. */
@@ -144,5 +145,47 @@ describe('a large copy', () => {
     };
     await expect(large().copy('a/b+c', digest, ending.signal)).rejects.toThrow('interrupted');
     expect(fake.memory.uploads.size).toBe(0);
+  });
+});
+
+describe('a copy of an object that is too large to be read', () => {
+  const huge = () => createS3MultipartCopier(from, to, PART, PART);
+  /** Leaves an upload that lacks one of its four parts. */
+  async function interrupt(): Promise<void> {
+    const stop = new AbortController();
+    fake.onRequest = async ({ query }) => {
+      if (query.get('partNumber') !== '4') return;
+      await pollUntilDefined(
+        async () => [...fake.memory.uploads.values()].find(({ parts }) => parts.size === 3),
+        'three parts',
+      );
+      fake.plan('UploadPartCopy', 'stall');
+      stop.abort(new Error('out of time'));
+    };
+    await expect(huge().copy('a/b+c', digest, stop.signal)).rejects.toThrow('out of time');
+    fake.onRequest = () => {};
+    fake.log.length = 0;
+  }
+
+  test('continues where it was interrupted, and reads nothing', async () => {
+    await interrupt();
+    expect(await huge().copy('a/b+c', digest, never)).toBe(body.length);
+    expect(stored()).toEqual(body);
+    expect(seen('UploadPartCopy').map(({ query }) => query.get('partNumber'))).toEqual(['4']);
+    expect([seen('GetObject'), fake.memory.uploads.size]).toEqual([[], 0]);
+  });
+
+  test('with a changed part is not completed, and the next call starts again', async () => {
+    await interrupt();
+    for (const { parts } of fake.memory.uploads.values()) parts.set(2, Buffer.alloc(PART));
+    await expect(huge().copy('a/b+c', digest, never)).rejects.toBeInstanceOf(VaultUnavailable);
+    expect(stored()).toBeUndefined();
+    expect(await huge().copy('a/b+c', digest, never)).toBe(body.length);
+    expect(stored()).toEqual(body);
+  });
+
+  test('is made also where the bucket lets nobody list uploads', async () => {
+    fake.memory.allows = ({ operation }) => operation !== 'ListMultipartUploads';
+    expect(await huge().copy('a/b+c', digest, never)).toBe(body.length);
   });
 });

@@ -80,7 +80,7 @@ function respond(memory: S3Memory, request: S3Request, fault: Fault | undefined,
   outgoing.write(body.subarray(0, body.length / 2), drop);
 }
 
-function write({ status, headers, body = '' }: S3Response, outgoing: ServerResponse): void {
+export function write({ status, headers, body = '' }: S3Response, outgoing: ServerResponse): void {
   outgoing.writeHead(status, { 'content-length': Buffer.byteLength(body), ...headers });
   outgoing.end(body);
 }
@@ -91,7 +91,7 @@ function flipFirstBit(body: Buffer): Buffer {
   return copy;
 }
 
-async function readRequest(incoming: IncomingMessage): Promise<S3Request> {
+export async function readRequest(incoming: IncomingMessage): Promise<S3Request> {
   const chunks: Buffer[] = [];
   for await (const chunk of incoming) chunks.push(chunk);
   const { pathname, searchParams: query } = new URL(incoming.url ?? '/', 'http://fake');
@@ -120,6 +120,7 @@ function detectOperation(
   if (method === 'POST') return upload ? 'CompleteMultipartUpload' : 'CreateMultipartUpload';
   if (method === 'DELETE') return upload ? 'AbortMultipartUpload' : 'DeleteObject';
   if (method === 'HEAD') return key === '' ? 'HeadBucket' : 'HeadObject';
+  if (upload) return 'ListParts';
   if (query.has('versioning')) return 'GetBucketVersioning';
   if (query.has('object-lock')) return 'GetObjectLockConfiguration';
   if (query.has('list-type')) return 'ListObjectsV2';

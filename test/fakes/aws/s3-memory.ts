@@ -31,6 +31,7 @@ export type Operation =
   | 'CompleteMultipartUpload'
   | 'AbortMultipartUpload'
   | 'ListMultipartUploads'
+  | 'ListParts'
   | 'HeadBucket'
   | 'GetBucketVersioning'
   | 'GetObjectLockConfiguration';
@@ -41,6 +42,8 @@ interface Stored {
   readonly modified: Date;
   /** Base64 checksum, if the upload supplied one. */
   readonly sha256?: string | undefined;
+  /** The full-object CRC-32 with which an upload in parts was completed. */
+  readonly crc32?: string | undefined;
   /** The size to report instead of the body's, so that tests need not allocate 5 GiB. */
   readonly claims?: number;
 }
@@ -154,9 +157,10 @@ const operations: Readonly<Record<Operation, Run>> = {
   HeadObject: ({ objects, bucket }, { key }) => {
     const found = objects.get(key);
     if (found === undefined) return { status: bucket.lists ? 404 : 403 };
-    const { metadata, body, sha256, claims = body.length } = found;
+    const { metadata, body, sha256, crc32: crc, claims = body.length } = found;
     const digest = sha256 && { 'x-amz-checksum-sha256': sha256, 'x-amz-checksum-type': 'FULL_OBJECT' };
-    const headers = { ...metadata, ...digest, etag: computeEtag(body), 'content-length': String(claims) };
+    const whole = crc && { 'x-amz-checksum-crc32': crc, 'x-amz-checksum-type': 'FULL_OBJECT' };
+    const headers = { ...metadata, ...digest, ...whole, etag: computeEtag(body), 'content-length': String(claims) };
     return { status: 200, headers };
   },
   DeleteObject: ({ objects }, { key }) => {
@@ -202,7 +206,7 @@ const operations: Readonly<Record<Operation, Run>> = {
     const needed = upload.algorithm === 'crc32' && numbers.length > 1;
     const cited = request.headers['x-amz-checksum-crc32'] ?? (needed ? 'missing' : undefined);
     if (cited !== undefined && cited !== computeCrc32Base64(body)) return buildS3Error(400, 'BadDigest');
-    const answer = publish(memory, request, { ...upload, body }, upload.begun);
+    const answer = publish(memory, request, { ...upload, body, crc32: cited }, upload.begun);
     if (answer.status !== 200) return answer;
     memory.uploads.delete(id);
     const crc64 = `<ChecksumCRC64NVME>${computeCrc64Base64(body)}</ChecksumCRC64NVME>`;
@@ -218,6 +222,16 @@ const operations: Readonly<Record<Operation, Run>> = {
         `<Initiated>${modified.toISOString()}</Initiated></Upload>`,
     );
     return buildXmlResponse('ListMultipartUploadsResult', `<IsTruncated>false</IsTruncated>${entries.join('')}`);
+  },
+  ListParts: ({ uploads }, { query }) => {
+    const parts = uploads.get(query.get('uploadId') ?? '')?.parts;
+    if (parts === undefined) return buildS3Error(404, 'NoSuchUpload');
+    const entries = [...parts].map(
+      ([number, body]) =>
+        `<Part><PartNumber>${number}</PartNumber><ETag>${escapeXml(computeEtag(body))}</ETag>` +
+        `<ChecksumCRC32>${computeCrc32Base64(body)}</ChecksumCRC32></Part>`,
+    );
+    return buildXmlResponse('ListPartsResult', `<IsTruncated>false</IsTruncated>${entries.join('')}`);
   },
   HeadBucket: () => ({ status: 200 }),
   GetBucketVersioning: ({ bucket: { versions } }) =>
