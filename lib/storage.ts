@@ -10,7 +10,7 @@ import { buildViaServicePattern } from '../src/core/partitions.ts';
 import type { ResourceProps } from './construct/props.ts';
 import { addRolePermission } from './grants.ts';
 import { createOrImportRetainedKey } from './retained-key.ts';
-import { createVaultBucket, importRetainedBucket, protectOwnBucket } from './vault-bucket.ts';
+import { avoidAccessLogAcls, createVaultBucket, importRetainedBucket, protectOwnBucket } from './vault-bucket.ts';
 
 /** Patterns of keys in the network's vault, such as `leases/*`. */
 export interface VaultPermissions {
@@ -45,6 +45,7 @@ export class Storage extends Construct {
     own: ResourceProps = {},
   ) {
     super(scope, id);
+    avoidAccessLogAcls(this);
     this.network = network;
     this.lock = lock;
     this.retained = retained;

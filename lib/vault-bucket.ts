@@ -3,6 +3,7 @@ import { AnyPrincipal, Effect, PolicyStatement, ServicePrincipal } from 'aws-cdk
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import { BlockPublicAccess, Bucket, BucketEncryption, BucketPolicy, type IBucket } from 'aws-cdk-lib/aws-s3';
 import type { Construct } from 'constructs';
+import { HIDDEN_VERSION_DAYS } from '../src/core/cost/stored-sets.ts';
 import { buildHttpsOnlyStatement, buildWriteOnceStatement } from '../src/core/members/bucket-policy.ts';
 
 export interface VaultBucketProps {
@@ -22,8 +23,14 @@ const privateBucketProps = {
   removalPolicy: RemovalPolicy.RETAIN_ON_UPDATE_OR_DELETE,
 };
 
-/** Deleted objects stay recoverable for 30 days. A longer Object Lock takes precedence over this rule. */
-const DELETED_VERSION_RULE = { noncurrentVersionExpiration: Duration.days(30), expiredObjectDeleteMarker: true };
+const DELETED_VERSION_RULE = {
+  noncurrentVersionExpiration: Duration.days(HIDDEN_VERSION_DAYS),
+  expiredObjectDeleteMarker: true,
+};
+
+/** Makes S3 deliver access logs by the bucket's policy instead of an ACL, in any app. Call it before `scope` has children. */
+export const avoidAccessLogAcls = (scope: Construct): void =>
+  scope.node.setContext('@aws-cdk/aws-s3:serverAccessLogsUseBucketPolicy', true);
 
 /** The bucket of a vault. It outlives its stack, nothing in it can be overwritten, and no record can be deleted. */
 export function createVaultBucket(scope: Construct, { key, prefix, name }: VaultBucketProps): Bucket {

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { defineStep } from '../../src/core/step.ts';
+import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** The variable `RETENTION`, as JSON. */
 export const CopyRetention = z.object({
@@ -9,11 +10,15 @@ export const CopyRetention = z.object({
 });
 export type CopyRetention = z.infer<typeof CopyRetention>;
 
-/** Applies retention to the copies of RDS snapshots. It runs in the second vault's account, and reads no vault. */
+/**
+ * Applies `secondVault.retention` to snapshot copies and files. It runs in the second vault's account. `OWN_ROLE`: the
+ * name of its role, which is as old as the owner's choice of a retention.
+ */
 export const pruneCopies = defineStep({
   name: 'prune-copies',
-  env: ['NETWORK', 'RETENTION'],
+  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'NETWORK', 'RETENTION', 'OWN_ROLE'],
   input: z.strictObject({}),
-  output: z.strictObject({ kept: z.int().min(0), removed: z.int().min(0) }),
-  errors: [SnapshotsUnavailable],
+  /** `kept` and `removed` count snapshot copies. */
+  output: z.strictObject({ kept: z.int().min(0), removed: z.int().min(0), removedFiles: z.int().min(0) }),
+  errors: [SnapshotsUnavailable, VaultUnavailable],
 });

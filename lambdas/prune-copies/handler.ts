@@ -1,12 +1,22 @@
+import { GetRoleCommand, IAMClient } from '@aws-sdk/client-iam';
+import { createS3Janitor } from '../../src/aws/s3/vault.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
 import { createCopyStore } from '../../src/aws/snapshots/copy-store.ts';
 import { serve } from '../serve.ts';
+import { buildVaultOptions, createVaultPorts } from '../vault-ports.ts';
 import { CopyRetention, pruneCopies } from './contract.ts';
 import { run } from './run.ts';
 
-export const handler = serve(pruneCopies, run, (env, journal) => ({
-  copies: createCopyStore(createRdsClient(), env.NETWORK),
-  policy: CopyRetention.parse(JSON.parse(env.RETENTION)),
-  clock: { now: () => new Date() },
-  journal,
-}));
+export const handler = serve(pruneCopies, run, (env, journal) => {
+  const iam = new IAMClient();
+  return {
+    ...createVaultPorts(env),
+    network: env.NETWORK,
+    janitor: createS3Janitor(buildVaultOptions(env)),
+    copies: createCopyStore(createRdsClient(), env.NETWORK),
+    policy: CopyRetention.parse(JSON.parse(env.RETENTION)),
+    fetchChosenAt: async () =>
+      (await iam.send(new GetRoleCommand({ RoleName: env.OWN_ROLE }))).Role?.CreateDate ?? new Date(),
+    journal,
+  };
+});

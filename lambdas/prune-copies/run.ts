@@ -1,12 +1,22 @@
 import type { Clock, Journal } from '../../src/core/ports.ts';
-import { type CopyStore, selectExpiredCopies } from '../../src/core/snapshots/copy-retention.ts';
+import { type CopyStore, formatBackup, selectExpiredCopies } from '../../src/core/snapshots/copy-retention.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { createCalendar } from '../../src/core/time/calendar.ts';
+import type { Vault, VaultJanitor } from '../../src/core/vault.ts';
+import { listCopiedFiles } from '../../src/vault/copies/copied-files.ts';
+import { listVaultSubfolderNames, readTombstone } from '../../src/vault/manifests.ts';
 import type { CopyRetention, pruneCopies } from './contract.ts';
+import { listProtectedBackups } from './protected-backups.ts';
 
 export interface PruneCopiesPorts {
+  readonly network: string;
+  /** The second vault. */
+  readonly vault: Vault;
+  readonly janitor: Pick<VaultJanitor, 'remove'>;
   readonly copies: CopyStore;
   readonly policy: CopyRetention;
+  /** When the owner first deployed a retention. Nothing that was copied before is deleted. */
+  readonly fetchChosenAt: () => Promise<Date>;
   readonly clock: Clock;
   readonly journal: Journal;
 }
@@ -14,14 +24,35 @@ export interface PruneCopiesPorts {
 /** A copy that RDS cannot delete now, for example during a restore from it, is left for the next hour. */
 export async function run(
   _: InputOf<typeof pruneCopies>,
-  { copies, policy, clock, journal }: PruneCopiesPorts,
+  ports: PruneCopiesPorts,
 ): Promise<OutputOf<typeof pruneCopies>> {
-  const all = await copies.list();
-  let removed = 0;
-  for (const copy of selectExpiredCopies(all, policy.keep, createCalendar(policy.timeZone), clock.now())) {
-    const outcome = await copies.remove(copy);
-    journal.note('expired', { node: copy.node, seq: copy.seq, copy: copy.id, outcome });
-    if (outcome !== 'busy') removed += 1;
+  const { network, vault, janitor, copies, policy, clock, journal } = ports;
+  const chosenAt = await ports.fetchChosenAt();
+  const snapshots = (await copies.list()).map((copy) =>
+    copy.copiedAt > chosenAt ? copy : { ...copy, isPinned: true },
+  );
+  const files = [];
+  for (const node of await listVaultSubfolderNames(vault))
+    files.push(...(await listCopiedFiles(vault, node, chosenAt)));
+  const all = [...snapshots, ...files];
+  const expired = selectExpiredCopies(all, policy.keep, createCalendar(policy.timeZone), clock.now());
+  const spared = await listProtectedBackups(all, { vault, network, now: clock.now() });
+  const count = { removed: 0, removedFiles: 0 };
+  for (const [backup, parts] of Map.groupBy(expired, formatBackup)) {
+    if (spared.has(backup)) continue;
+    // The files come last: they name the snapshots.
+    for (const copy of parts) {
+      if (copy.kind !== 'files') {
+        const outcome = await copies.remove(copy);
+        journal.note('expired', { backup, copy: copy.id, outcome });
+        if (outcome === 'busy') break;
+        count.removed += 1;
+      } else if ((await readTombstone(vault, copy.node, copy.seq)) !== undefined) {
+        // Without a tombstone the first vault still has the files, and would copy them again.
+        for (const key of copy.keys) if (await janitor.remove(key)) count.removedFiles += 1;
+        journal.note('expired', { backup, files: copy.keys.length });
+      }
+    }
   }
-  return { kept: all.length - removed, removed };
+  return { kept: snapshots.length - count.removed, ...count };
 }

@@ -32,6 +32,7 @@ export class AlarmTopics extends Construct {
     network: string,
     { emails = [], pager }: Listeners,
     own: ResourceProps = {},
+    keyPurpose = 'Alarms',
   ) {
     super(scope, id);
     const alarms = new ServicePrincipal('cloudwatch.amazonaws.com', {
@@ -42,7 +43,7 @@ export class AlarmTopics extends Construct {
       // CloudWatch cannot use the default key of SNS.
       masterKey ??= createOrImportRetainedKey(this, 'Key', {
         network,
-        purpose: 'Alarms',
+        purpose: keyPurpose,
         description: 'encrypts alarms until they are sent. If it is deleted after the stack, nothing is lost.',
       });
       return new Topic(this, name, { masterKey, enforceSSL: true });

@@ -55,7 +55,7 @@ export function toConfigDocument(
     retention,
     members,
     encryption: recipients && { recipients },
-    secondVault: secondVault && { s3: { ...secondVault, prefix: network } },
+    secondVault: secondVault && toSecondVault(secondVault, network),
     aws: { drills: testRestoreEvery && { every: testRestoreEvery } },
     nodes,
   };
@@ -119,3 +119,8 @@ function formatDuration(duration: Duration, path: string): string {
   const seconds = duration.toSeconds({ integral: false });
   return seconds % 86_400 === 0 ? `${seconds / 86_400} days` : `${seconds} seconds`;
 }
+
+const toSecondVault = ({ retention, ...s3 }: NonNullable<LedgerholdProps['secondVault']>, prefix: string) => ({
+  s3: { ...s3, prefix },
+  ...(retention && { retention }),
+});

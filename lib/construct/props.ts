@@ -60,7 +60,16 @@ export interface LedgerholdProps extends ResourceProps {
    * A copy in another account or Region. It gets a stack of its own, `secondVaultStack`.
    * @default - no copy
    */
-  readonly secondVault?: { readonly bucket: string; readonly account: string; readonly region: string };
+  readonly secondVault?: {
+    readonly bucket: string;
+    readonly account: string;
+    readonly region: string;
+    /**
+     * How many backups of each node the second account keeps.
+     * @default - all
+     */
+    readonly retention?: LedgerholdProps['retention'];
+  };
   /**
    * The consortium members that receive the chains' files, with their AWS accounts.
    * @default - none

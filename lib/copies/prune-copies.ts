@@ -1,4 +1,4 @@
-import { Duration, Stack } from 'aws-cdk-lib';
+import { Duration, Lazy, Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
 import { type CopyRetention, pruneCopies } from '../../lambdas/prune-copies/contract.ts';
@@ -7,21 +7,41 @@ import { TAG } from '../../src/core/snapshots/snapshots.ts';
 import { addRolePermission } from '../grants.ts';
 import { scheduleHourlyCall } from '../schedule-starts.ts';
 import { StepLambda } from '../step-lambda.ts';
+import { allowReadingDocuments, getOwnVaultEnvironment, type OwnVault } from './own-vault.ts';
 
 /**
- * Deletes expired copies of snapshots every hour. It belongs to the second vault's stack, so the first account can
- * neither call it nor change its policy.
+ * Deletes expired copies every hour. It belongs to the second vault's stack, so the first account can neither call it
+ * nor change its policy. It spares what is older than its role, so the construct's id must never change.
  */
 export class PruneCopies extends StepLambda<typeof pruneCopies> {
-  constructor(scope: Construct, network: string, policy: CopyRetention) {
-    super(scope, 'PruneCopies', {
+  constructor(scope: Construct, vault: OwnVault, policy: CopyRetention) {
+    const { network, bucket, prefix } = vault;
+    super(scope, 'Retention', {
       step: pruneCopies,
-      timeout: Duration.minutes(5),
-      environment: { NETWORK: network, RETENTION: JSON.stringify(policy) },
-      grant: (role) => allowDeletingCopies(role, network),
+      timeout: Duration.minutes(14),
+      environment: {
+        ...getOwnVaultEnvironment(vault),
+        NETWORK: network,
+        RETENTION: JSON.stringify(policy),
+        OWN_ROLE: Lazy.string({ produce: () => this.role.roleName }),
+      },
+      grant: (role) => {
+        allowReadingDocuments(role, vault);
+        allowDeletingCopies(role, network);
+        addRolePermission(role, {
+          because: 'It removes the artifacts of expired backups. The bucket refuses to delete receipts.',
+          actions: ['s3:DeleteObject'],
+          resources: [bucket.arnForObjects(`${prefix}sets/*/runs/*`)],
+        });
+        addRolePermission(role, {
+          because: 'It reads when its role was created, and deletes no earlier copy.',
+          actions: ['iam:GetRole'],
+          resources: [role.roleArn],
+        });
+      },
     });
     scheduleHourlyCall(this, 'lambda:InvokeFunction', this.lambda.functionArn, {
-      description: `Ledgerhold: retention of the snapshot copies of ${network}`,
+      description: `Ledgerhold: retention in the second vault of ${network}`,
       because: 'The schedule starts the retention of copies.',
     });
   }

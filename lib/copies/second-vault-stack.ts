@@ -1,9 +1,10 @@
-import { type App, CfnOutput } from 'aws-cdk-lib';
+import { type App, CfnOutput, Token } from 'aws-cdk-lib';
 import { AccountPrincipal, AnyPrincipal, Effect, PolicyStatement, type Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import type { Bucket } from 'aws-cdk-lib/aws-s3';
-import { getSnapshotRetention, listRdsNodes } from '../../src/config/aws/snapshots.ts';
+import { getInitialChainSettings, getIntervalSeconds } from '../../src/config/every.ts';
 import { getRegionIfUsedInNames } from '../../src/config/named-region.ts';
+import { isChainNode } from '../../src/config/order.ts';
 import type { Config } from '../../src/config/schema.ts';
 import {
   getSecondVaultKeyAlias,
@@ -11,14 +12,18 @@ import {
   getSecondVaultStackName,
   getSnapshotSharingRoleName,
 } from '../../src/core/deployed-names.ts';
+import { Alarms } from '../alarms/alarms.ts';
+import { AlarmTopics } from '../alarms/topics.ts';
 import { NetworkStack } from '../network-stack.ts';
 import { admitReportRole } from '../reports/second-vault.ts';
 import { createOrImportRetainedKey } from '../retained-key.ts';
 import { getSecondVaultLocation, type SecondPlace } from '../second-vault-location.ts';
-import { createVaultBucket, importRetainedBucket } from '../vault-bucket.ts';
+import { avoidAccessLogAcls, createVaultBucket, importRetainedBucket } from '../vault-bucket.ts';
 import { COPY_RECORDS_PATTERN } from './copy-snapshots.ts';
+import type { OwnVault } from './own-vault.ts';
 import { PruneCopies } from './prune-copies.ts';
 import { createSnapshotCopyRole, type SnapshotOrigin } from './snapshot-keeper.ts';
+import { WatchCopies } from './watch-copies.ts';
 
 /** A role that writes here from the first vault's account. Named in policy conditions, so it need not exist yet. */
 interface Writer {
@@ -28,6 +33,8 @@ interface Writer {
   readonly roleArn: string;
   /** The actions that the role may perform, and on which objects. */
   readonly objects: { readonly sid: string; readonly actions: string[]; readonly keys: string };
+  /** Its actions on the bucket itself. */
+  readonly lists: string[];
 }
 
 /**
@@ -51,6 +58,7 @@ export class SecondVaultStack extends NetworkStack {
     const regionInNames = getRegionIfUsedInNames(config);
     const sidSuffix = `Ledgerhold: second vault of ${network}`;
     super(app, config, getSecondVaultStackName(network, regionInNames), sidSuffix, { account, region });
+    avoidAccessLogAcls(this);
     const buildRoleArn = (roleName: string) => `arn:${this.partition}:iam::${from.account}:role/${roleName}`;
     const retained = config.aws?.retained?.second;
     // A retained key keeps its policy, which already names the same roles.
@@ -72,21 +80,47 @@ export class SecondVaultStack extends NetworkStack {
       name: 'Filler',
       account: from.account,
       roleArn: buildRoleArn(getSecondVaultRoleName(network, regionInNames)),
-      objects: { sid: 'AddsAndReads', actions: [...write, 's3:AbortMultipartUpload'], keys: `${prefix}*` },
+      objects: {
+        sid: 'AddsAndReads',
+        actions: [...write, 's3:AbortMultipartUpload', 's3:ListMultipartUploadParts'],
+        keys: `${prefix}*`,
+      },
+      lists: ['s3:ListBucket', 's3:ListBucketMultipartUploads'],
     });
     allowCrossAccountWriter(this.bucket, this.key, {
       name: 'Teller',
       account: from.account,
       roleArn: buildRoleArn(getSnapshotSharingRoleName(network, regionInNames)),
       objects: { sid: 'SaysWhereCopiesLie', actions: write, keys: `${prefix}${COPY_RECORDS_PATTERN}` },
+      lists: ['s3:ListBucket'],
     });
     if (config.aws?.reports !== undefined)
       admitReportRole(this, { account: from.account, network, namedRegion: regionInNames }, prefix);
     denyDeletionByOtherAccount(this.bucket, from.account, account);
     this.keeper = createSnapshotCopyRole(this, this.key, { network, ...from, namedRegion: regionInNames });
-    const keep = listRdsNodes(config).length > 0 ? getSnapshotRetention(config) : undefined;
-    if (keep !== undefined) new PruneCopies(this, network, { keep, timeZone: config.timeZone });
+    this.#addOwnChecks(config, { network, bucket: this.bucket, key: this.key, prefix });
     new CfnOutput(this, 'Url', { value: this.bucket.s3UrlForObject(prefix) });
+  }
+
+  /** Adds the alarms and the retention, which work without the first account. */
+  #addOwnChecks(config: Config, vault: OwnVault): void {
+    const { network, timeZone, secondVault, notify } = config;
+    const part = ['Second', ...[getRegionIfUsedInNames(config) ?? []].flat()];
+    // A token of the first account's stack has no value in this one.
+    const emails = notify?.emails?.filter((email) => !Token.isUnresolved(email)) ?? [];
+    const topics = new AlarmTopics(this, 'Topics', network, { emails }, {}, `${part.join('_')}Alarms`);
+    new CfnOutput(this, 'AlarmTopic', { value: topics.all.topicArn });
+    const nodes = config.nodes
+      .filter((node) => node.enabled || isChainNode(node))
+      .map((node) => ({
+        node: node.name,
+        everySeconds: getIntervalSeconds(node),
+        ...(isChainNode(node) && { chain: getInitialChainSettings(node) }),
+      }));
+    new WatchCopies(this, vault, { nodes, topics, part });
+    if (secondVault?.retention === undefined) return;
+    const { lambda } = new PruneCopies(this, vault, { keep: secondVault.retention, timeZone });
+    new Alarms(this, 'Alarms', { network, topics, nodes: [], retain: lambda, part });
   }
 }
 
@@ -102,7 +136,7 @@ export function createSecondVaultStack(app: App, config: Config): SecondVaultSta
  * Lets one role of the first account write objects here, list the bucket and use its key. That account must allow the
  * role the same: one side alone is not enough.
  */
-function allowCrossAccountWriter(bucket: Bucket, key: Key, { name, account, roleArn, objects }: Writer): void {
+function allowCrossAccountWriter(bucket: Bucket, key: Key, { name, account, roleArn, objects, lists }: Writer): void {
   const buildAllowStatement = (sidSuffix: string, actions: string[], resources: string[]) =>
     new PolicyStatement({
       sid: `${name}${sidSuffix}`,
@@ -113,7 +147,7 @@ function allowCrossAccountWriter(bucket: Bucket, key: Key, { name, account, role
       resources,
     });
   bucket.addToResourcePolicy(buildAllowStatement(objects.sid, objects.actions, [bucket.arnForObjects(objects.keys)]));
-  bucket.addToResourcePolicy(buildAllowStatement('Lists', ['s3:ListBucket'], [bucket.bucketArn]));
+  bucket.addToResourcePolicy(buildAllowStatement('Lists', lists, [bucket.bucketArn]));
   key.addToResourcePolicy(buildAllowStatement('SealsAndOpens', ['kms:Decrypt', 'kms:GenerateDataKey'], ['*']));
 }
 

@@ -61,6 +61,12 @@ function allowSnapshotCopying(role: Role, { network, account, region }: Snapshot
     resources: copies,
     conditions: { StringEquals: { [`aws:RequestTag/${TAG.network}`]: network } },
   });
+  addRolePermission(role, {
+    because: 'In an account that has never had a database, RDS creates its own role with the rights of the caller.',
+    actions: ['iam:CreateServiceLinkedRole'],
+    resources: [`arn:${partition}:iam::${secondAccount}:role/aws-service-role/rds.amazonaws.com/AWSServiceRoleForRDS`],
+    conditions: { StringEquals: { 'iam:AWSServiceName': 'rds.amazonaws.com' } },
+  });
   const any = ['db', 'cluster'].map((kind) => `arn:${partition}:rds:${secondRegion}:${secondAccount}:${kind}:*`);
   addRolePermission(role, {
     because: 'It looks how far a copy is. RDS also needs the right to the database, which is not in this account.',

@@ -30,8 +30,10 @@ const S3 = z.strictObject({
   pathStyle: z.boolean().optional().describe('Put the bucket into the path of the URL, which such servers often need'),
 });
 
+const LOCATIONS = { folder: z.string().min(1), s3: S3 };
+
 /** The location of a vault: a folder on this machine, or a bucket. */
-export const VaultLocation = defineExactlyOneSchema({ folder: z.string().min(1), s3: S3 });
+export const VaultLocation = defineExactlyOneSchema(LOCATIONS);
 export type VaultLocation = z.infer<typeof VaultLocation>;
 
 const explainInvalidRecipient = (text: string): string =>
@@ -196,6 +198,12 @@ const Aws = z.strictObject({
     .strictObject({ every: z.enum(['day', 'week', 'month', 'quarter']) })
     .optional()
     .describe('Stores a signed report in the vault, under reports/, after each day, week, month or quarter'),
+  apiLogs: z
+    .boolean()
+    .optional()
+    .describe(
+      'Lets API Gateway log each call of the members’ API. The account must have its logging role in this Region',
+    ),
   retained: Retained.optional().describe(
     'What an earlier deployment of this network has left. The stacks use it and create none. `ledgerhold init --retained` writes it',
   ),
@@ -210,9 +218,13 @@ const MAX_NODES = 1000;
 const Parts = z.strictObject({
   network: NetworkName,
   vault: VaultLocation,
-  secondVault: VaultLocation.optional().describe(
-    'A copy of the vault in another place. With `aws`, a bucket here gets its own stack, in the given account and Region',
-  ),
+  secondVault: defineExactlyOneSchema(LOCATIONS, {
+    retention: Retention.describe('On AWS: how many backups the second account keeps. Default: all'),
+  })
+    .optional()
+    .describe(
+      'A copy of the vault in another place. With `aws`, a bucket here gets its own stack, in the given account and Region',
+    ),
   encryption: Encryption,
   signing: Signing,
   aws: Aws.optional().describe('The account and Region for `cdk deploy`. Nodes that AWS can reach are backed up there'),
@@ -278,7 +290,11 @@ export const Config = Parts.superRefine(({ network, aws, secondVault, nodes }, {
     addIssue({ code: 'custom', path: ['nodes', index, 'components'], message });
   }
   const s3 = secondVault?.s3;
-  if (aws === undefined || s3 === undefined || s3.endpoint !== undefined) return;
+  if (aws === undefined || s3 === undefined || s3.endpoint !== undefined) {
+    const message = 'only a second vault that `cdk` deploys has a retention of its own: remove this';
+    if (secondVault?.retention !== undefined) addIssue({ code: 'custom', path: ['secondVault', 'retention'], message });
+    return;
+  }
   for (const name of ['account', 'region'] as const) {
     const message = `write the ${name} of the second vault's bucket: with \`aws\` the bucket is deployed there`;
     if (s3[name] === undefined) addIssue({ code: 'custom', path: ['secondVault', 's3'], message });

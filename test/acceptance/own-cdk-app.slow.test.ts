@@ -58,7 +58,7 @@ const CONFIG = `
 network: acme
 aws: { account: '111111111111', region: eu-central-1 }
 vault: { folder: ./vault }
-secondVault: { s3: { bucket: acme-second, region: eu-west-1, account: '222222222222' } }
+secondVault: { s3: { bucket: acme-second, region: eu-west-1, account: '222222222222' }, retention: { keepLast: 12 } }
 encryption: none
 notify: { emails: [ops@example.com] }
 members: [ { id: bank-a, account: '333333333333', bucket: bank-a-files, region: eu-west-1 } ]
@@ -147,7 +147,7 @@ describe('the project that `cdk init` writes, with the package as it is publishe
     const ours = assets.filter((name) => readdirSync(join(out, name)).includes('index.mjs'));
     // This app has no drills, no reports, and not the second account's stack.
     const exported = readdirSync(join(root, 'dist/lambdas')).filter(
-      (name) => !/^(drill-|write-report|prune-copies)/.test(name),
+      (name) => !/^(drill-|write-report|prune-copies|watch-copies)/.test(name),
     );
     expect(ours).toHaveLength(exported.length);
     // The one member lies beside the code of those that go by the list.

@@ -80,20 +80,36 @@ test('a default retention of a few hours is a warning, and a chosen one is not',
 });
 
 describe('copies in the second vault', () => {
-  const withSecond = (location: object, more: object = {}) =>
-    parse([canton('n')], { aws, secondVault: { s3: { bucket: 'second', ...location } }, ...more });
+  const withSecond = (location: object, retention?: object) =>
+    parse([canton('n')], { aws, secondVault: { s3: { bucket: 'second', ...location }, retention } });
   const other = { account: '222222222222', region: 'eu-west-1' };
+  const keep = { keepLast: 12, daily: 14, weekly: 4 };
 
-  test('are bounded by retention, and held against their own quota', () => {
-    expect(computeCopyBudgets(withSecond(other))).toEqual([{ kind: 'instance', most: 54, limit: 100 }]);
-    expect(findAwsProblems(withSecond(other, { retention: { keepLast: 60 } }))).toMatchObject([
+  test('are bounded by their own retention, and held against their own quota', () => {
+    expect(computeCopyBudgets(withSecond(other, keep))).toEqual([{ kind: 'instance', most: 54, limit: 100 }]);
+    expect(findAwsProblems(withSecond(other, { keepLast: 60 }))).toMatchObject([
       { id: 'instance-copy-quota', message: expect.stringMatching(/^from day 9 on .* 122 copies/) },
     ]);
   });
 
+  test('fill the quota without a retention, and the warning proposes one', () => {
+    expect(findAwsProblems(withSecond(other))).toMatchObject([
+      {
+        message: expect.stringMatching(/^from day 9 on/),
+        remedy: expect.stringContaining('`retention: { keepLast: 12, daily: 14, weekly: 4 }` into `secondVault`'),
+      },
+    ]);
+  });
+
   test('share the quota with the originals in the same account and Region', () => {
-    expect(computeCopyBudgets(withSecond(aws))).toMatchObject([{ most: 54, limit: 46 }]);
-    expect(summarize(withSecond(aws))).toEqual(['warn instance-copy-quota acme']);
+    expect(computeCopyBudgets(withSecond(aws, keep))).toMatchObject([{ most: 54, limit: 46 }]);
+    expect(summarize(withSecond(aws, keep))).toEqual(['warn instance-copy-quota acme']);
+  });
+
+  test('have no retention of their own where nothing would apply it', () => {
+    expect(() => withSecond({ endpoint: 'https://s3.example.com' }, keep)).toThrow(
+      'only a second vault that `cdk` deploys',
+    );
   });
 });
 

@@ -55,6 +55,7 @@ const environment = {
   NETWORK: 'acme',
   SNAPSHOTS: '{}',
   RETENTION: '{"keep":{},"timeZone":"UTC"}',
+  OWN_ROLE: 'retention',
   BUCKET_KEY: 'bucket',
   SECOND_BUCKET: 'second',
   SECOND_PREFIX: '',

@@ -23,7 +23,7 @@ writeFileSync(
   JSON.stringify({
     ...BASE_CONFIG,
     aws: { ...BASE_CONFIG.aws, drills: { every: '30 days' } },
-    secondVault: { s3: S3 },
+    secondVault: { s3: S3, retention: { keepLast: 6, daily: 7 } },
     members: [{ id: 'bank-a', account: '333333333333' }],
     nodes: [NODE, ISOLATED_NODE, chain],
   }),
@@ -75,9 +75,12 @@ test('the second account deletes expired copies itself, and only those', () => {
   const { template } = app.synth().getStackByName('Ledgerhold-acme-Second');
   const retention = JSON.stringify({ keep: { keepLast: 6, daily: 7 }, timeZone: 'UTC' });
   expect(listProperties(template, 'AWS::Lambda::Function')).toMatchObject([
+    { Environment: { Variables: { VAULT_BUCKET: expect.anything() } } },
     { Environment: { Variables: { NETWORK: 'acme', RETENTION: retention } } },
   ]);
-  expect(listProperties(template, 'AWS::Scheduler::Schedule')).toMatchObject([{ ScheduleExpression: 'rate(1 hour)' }]);
+  expect(listProperties(template, 'AWS::Scheduler::Schedule')).toMatchObject(
+    Array(2).fill({ ScheduleExpression: 'rate(1 hour)' }),
+  );
   const statements = listProperties(template, 'AWS::IAM::Policy').flatMap(
     (policy) => (flattenIntrinsics(policy['PolicyDocument']) as { Statement: object[] }).Statement,
   );

@@ -108,7 +108,7 @@ async function callRdsAndClassifyOutcome(
     if (/^DB(Cluster)?SnapshotAlreadyExists$/.test(code)) return 'done';
     if (/^InvalidDB(ClusterSnapshot|Snapshot|Cluster)State$/.test(code)) return 'busy';
     if (/^DB(Cluster)?SnapshotNotFound$/.test(code)) return 'gone';
-    throw new SnapshotNotCopied(`snapshot ${source} is not copied: ${error.message}`, getRemedy(code), {
+    throw new SnapshotNotCopied(`snapshot ${source} is not copied: ${error.message}`, getRemedy(error), {
       cause: error,
     });
   }
@@ -125,8 +125,13 @@ const KEY_POLICY_REMEDY =
 const DEPLOY_REMEDY =
   'Deploy both stacks of this network again: Ledgerhold-<network>, and -Second in the second account.';
 
-const getRemedy = (code: string): string =>
-  REMEDIES[code] ?? (/^(AccessDenied|Unauthorized)/.test(code) ? DEPLOY_REMEDY : KEY_POLICY_REMEDY);
+const SERVICE_ROLE_REMEDY =
+  'In the second account, run `aws iam create-service-linked-role --aws-service-name rds.amazonaws.com`.';
+
+function getRemedy({ code, message }: RdsRefused): string {
+  if (/service.?linked.?role/i.test(message)) return SERVICE_ROLE_REMEDY;
+  return REMEDIES[code] ?? (/^(AccessDenied|Unauthorized)/.test(code) ? DEPLOY_REMEDY : KEY_POLICY_REMEDY);
+}
 
 const REMEDIES: Readonly<Record<string, string>> = {
   SnapshotQuotaExceeded:

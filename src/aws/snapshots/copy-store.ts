@@ -19,7 +19,8 @@ export function createCopyStore(client: RDSClient, network: string): CopyStore {
         if (!namePattern.test(id) || tags[TAG.network] !== network || set === undefined) continue;
         if (status !== 'available' || source === undefined || createdAt === undefined) continue;
         const takenAt = originalCreatedAt ?? createdAt;
-        copies.push({ kind, id, source, copiedAt: createdAt, takenAt, ...set, isPinned: KEEP_TAG in tags });
+        const backup = { ...set, slot: tags[TAG.slot], isPinned: KEEP_TAG in tags };
+        copies.push({ kind, id, source, copiedAt: createdAt, takenAt, ...backup });
       }
       return copies;
     },

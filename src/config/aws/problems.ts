@@ -7,7 +7,7 @@ import { listNodesWithReorderedVpc } from '../node-groups.ts';
 import type { EthereumNode, SetNode } from '../nodes.ts';
 import { isChainNode } from '../order.ts';
 import type { Config } from '../schema.ts';
-import { computeCopyBudgets, listRdsNodes } from './snapshots.ts';
+import { computeCopyBudgets, getSnapshotRetention, listRdsNodes } from './snapshots.ts';
 
 /** A problem of a deployment that the config alone shows. */
 export interface AwsProblem {
@@ -153,8 +153,11 @@ const findCopyQuotaOverruns = (config: Config): AwsProblem[] =>
       id: `${kind}-copy-quota`,
       subject: config.network,
       severity: 'warn',
-      message: `from day ${failsOnDay} on no snapshot reaches the second vault: it needs ${most} copies of snapshots of ${kind}s, and the default quota there has room for ${limit}`,
-      remedy: 'Keep fewer backups, or ask Service Quotas for more manual snapshots in the second account and Region.',
+      message: `from day ${failsOnDay} on no snapshot reaches the second vault: it needs ${most ?? 'ever more'} copies of snapshots of ${kind}s, and the default quota there has room for ${limit}`,
+      remedy:
+        most === null
+          ? `Write \`retention: { ${formatRetention(getSnapshotRetention(config) ?? {})} }\` into \`secondVault\`, and deploy its stack. Until then no copy is deleted.`
+          : 'Lower `secondVault.retention`, or ask Service Quotas for more manual snapshots in the second account and Region.',
     }));
 
 const findReorderedVpcs = (config: Config): AwsProblem[] =>

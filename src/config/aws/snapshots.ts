@@ -18,7 +18,7 @@ import type { Config } from '../schema.ts';
 export const listRdsNodes = (config: Config): SnapshotNode[] =>
   listSnapshotNodes(getBackupNodes(config), getCaptureSources(config));
 
-/** The retention of RDS snapshots and of their copies. Undefined if the config has neither snapshots nor `retention`. */
+/** The retention of RDS snapshots. Undefined if the config has neither snapshots nor `retention`. */
 export const getSnapshotRetention = (config: Config): RetentionCounts | undefined =>
   config.retention ?? chooseDefaultRetention(listRdsNodes(config));
 
@@ -31,10 +31,10 @@ export function computeCopyBudgets(config: Config): SnapshotBudget[] {
   const sharesQuota = account === config.aws?.account && region === config.aws?.region;
   const getLimit = (kind: SnapshotBudget['kind']) =>
     Math.max(0, LIMITS[kind] - (sharesQuota ? countMaxSnapshots(nodes, keep, kind) : 0));
+  const own = config.secondVault?.retention;
   const tooYoung = Math.ceil(MIN_COPY_AGE_SECONDS / Math.min(...nodes.map(({ everySeconds }) => everySeconds)));
-  return computeSnapshotBudgets(
-    nodes,
-    { ...keep, keepLast: Math.max(keep.keepLast ?? 0, tooYoung) },
-    { instance: getLimit('instance'), cluster: getLimit('cluster') },
-  );
+  return computeSnapshotBudgets(nodes, own && { ...own, keepLast: Math.max(own.keepLast ?? 0, tooYoung) }, {
+    instance: getLimit('instance'),
+    cluster: getLimit('cluster'),
+  });
 }

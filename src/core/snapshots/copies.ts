@@ -199,12 +199,12 @@ export function assertCopyQuotaAvailable(kind: SnapshotKind, startedCopyCount: n
   if (used + startedCopyCount < max) return;
   throw new SnapshotNotCopied(
     `the second account may have ${max} manual snapshots of ${kind}s in that Region, and already has ${used + startedCopyCount}`,
-    'Deploy the second vault’s stack, whose retention deletes old copies. Or ask for more in Service Quotas of that account.',
+    'Write `secondVault.retention`, deploy the second vault’s stack, and delete earlier copies by hand. Or ask for more in Service Quotas of that account.',
   );
 }
 
 /** How long a sealed set may lack its copy: twice the copy timeout, plus as much for queueing behind other copies. */
-const MAX_COPY_LAG_SECONDS = 4 * MAX_SNAPSHOT_SECONDS;
+export const MAX_COPY_LAG_SECONDS = 4 * MAX_SNAPSHOT_SECONDS;
 
 /** Throws `SnapshotNotCopied` if a set was sealed too long ago and still has no copy. */
 export function assertCopyLagWithinLimit(snapshotLabel: string, sealedAt: string, now: Date): void {

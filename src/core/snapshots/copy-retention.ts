@@ -1,22 +1,30 @@
+import { Instant } from '../names.ts';
 import type { Calendar } from '../time/calendar.ts';
 import type { RetentionCounts } from './budget.ts';
+import { MAX_COPY_LAG_SECONDS } from './copies.ts';
 import type { SnapshotRemoval } from './janitor.ts';
 import type { SnapshotKind } from './snapshots.ts';
 
-/** A copy of a snapshot in the second vault's account. */
-export interface StoredCopy {
-  readonly kind: SnapshotKind;
-  readonly id: string;
-  /** The database of the original. From RDS, as are the times. */
+/** What the second vault's account has of a backup: the copy of one snapshot, or all its files. */
+export interface BackupCopy {
+  readonly kind: SnapshotKind | 'files';
+  /** The database of the original, or the node of the files. */
   readonly source: string;
+  /** When it arrived, from RDS or S3. */
   readonly copiedAt: Date;
-  /** When the original was taken. RDS reports that only for instances; for clusters it is `copiedAt`. */
+  /** When the original was taken. RDS reports that only for instances; for the others it is `copiedAt`. */
   readonly takenAt: Date;
-  /** The backup that the copy belongs to. From its tags, which the first account can change. */
+  /** The backup and its own time. The first account has written these, and can change them in the tags of a snapshot. */
   readonly node: string;
   readonly seq: number;
-  /** Whether it has `KEEP_TAG`. */
+  readonly slot: string | undefined;
   readonly isPinned: boolean;
+}
+
+/** A copy of a snapshot in the second vault's account. It is pinned if it has `KEEP_TAG`. */
+export interface StoredCopy extends BackupCopy {
+  readonly kind: SnapshotKind;
+  readonly id: string;
 }
 
 /** The finished copies of one network. Rejects with `SnapshotsUnavailable`. */
@@ -34,43 +42,66 @@ export const MIN_COPY_AGE_SECONDS = 2 * 3600;
 /** Longer than the longest schedule. A database without a copy for so long was replaced or removed. */
 const RETIRED_AFTER_MS = 8 * 86_400_000;
 
-/**
- * Selects the finished copies that retention no longer keeps. Whoever takes over the first account controls the tags,
- * so each database keeps its copies by what RDS itself reports, and tags can only keep more. Days and weeks count if
- * any database has a copy in them: a replaced database ages out, and nothing does while no copies arrive.
- */
-export function selectExpiredCopies(
-  copies: readonly StoredCopy[],
-  { keepLast = 0, daily = 0, weekly = 0 }: RetentionCounts,
-  { formatDay, formatWeek }: Pick<Calendar, 'formatDay' | 'formatWeek'>,
-  now: Date,
-): StoredCopy[] {
-  if (keepLast + daily + weekly === 0) return [];
-  const newestFirst = copies.toSorted((a, b) => b.takenAt.getTime() - a.takenAt.getTime());
-  const newestMs = newestFirst[0]?.takenAt.getTime() ?? 0;
-  const getDatabase = ({ kind, source }: StoredCopy) => `${kind} ${source}`;
-  const databases = [...Map.groupBy(newestFirst, getDatabase).values()];
+type CalendarNames = Pick<Calendar, 'formatDay' | 'formatWeek'>;
 
-  const pickLastOfPeriods = (count: number, format: (instant: string) => string) =>
-    [...Map.groupBy(newestFirst, ({ takenAt }) => format(takenAt.toISOString())).values()]
-      .slice(0, count)
-      .flatMap((period) => [...Map.groupBy(period, getDatabase).values()].flatMap((own) => own.slice(0, 1)));
-  const pickLast = (own: readonly StoredCopy[]) => {
-    const isRetired = newestMs - (own[0]?.takenAt.getTime() ?? 0) > RETIRED_AFTER_MS;
-    const count = isRetired ? 1 : Math.max(1, keepLast);
-    // A new second vault gets the newest backup first, so the times of cluster copies can be in reverse order.
-    return [...own.slice(0, count), ...own.toSorted((a, b) => b.seq - a.seq).slice(0, count)];
-  };
+/**
+ * Selects the copies that retention no longer keeps, by each backup's own time. Whoever takes over the first account
+ * can forge that time, so a copy also stays if it would by the time that AWS reports, where the two are far apart.
+ */
+export function selectExpiredCopies<Copy extends BackupCopy>(
+  copies: readonly Copy[],
+  keep: RetentionCounts,
+  calendar: CalendarNames,
+  now: Date,
+): Copy[] {
+  if (Object.values(keep).every((count) => count === undefined)) return [];
+  const getOwnTime = ({ slot = '', takenAt }: Copy) =>
+    // A slot may also be a name that a user has chosen.
+    Instant.safeParse(slot).success && new Date(slot) < takenAt ? new Date(slot) : takenAt;
+  const getCredibleTime = (copy: Copy) =>
+    copy.takenAt.getTime() - getOwnTime(copy).getTime() > MAX_COPY_LAG_SECONDS * 1000 ? copy.takenAt : getOwnTime(copy);
   const kept = [
-    ...databases.flatMap(pickLast),
-    ...pickLastOfPeriods(daily, formatDay),
-    ...pickLastOfPeriods(weekly, formatWeek),
+    ...[getOwnTime, getCredibleTime].flatMap((getTime) =>
+      selectKeptCopies(
+        copies.map((copy) => ({ ...copy, takenAt: getTime(copy) })),
+        keep,
+        calendar,
+      ),
+    ),
     ...copies.filter(
       ({ isPinned, copiedAt }) => isPinned || now.getTime() - copiedAt.getTime() < MIN_COPY_AGE_SECONDS * 1000,
     ),
   ];
   // A node is restored only from all copies of one backup.
-  const getBackup = ({ node, seq }: StoredCopy) => `${node} ${seq}`;
-  const keptBackups = new Set(kept.map(getBackup));
-  return copies.filter((copy) => !keptBackups.has(getBackup(copy)));
+  const keptBackups = new Set(kept.map(formatBackup));
+  return copies.filter((copy) => !keptBackups.has(formatBackup(copy)));
+}
+
+export const formatBackup = ({ node, seq }: Pick<BackupCopy, 'node' | 'seq'>): string => `${node}/${seq}`;
+
+/**
+ * Each database keeps its own copies. Days and weeks count if any database has a copy in them: a replaced database ages
+ * out, and nothing does while no copies arrive.
+ */
+function selectKeptCopies(
+  copies: readonly BackupCopy[],
+  { keepLast = 0, daily = 0, weekly = 0 }: RetentionCounts,
+  { formatDay, formatWeek }: CalendarNames,
+): BackupCopy[] {
+  const newestFirst = copies.toSorted((a, b) => b.takenAt.getTime() - a.takenAt.getTime());
+  const newestMs = newestFirst[0]?.takenAt.getTime() ?? 0;
+  const getDatabase = ({ kind, source }: BackupCopy) => `${kind} ${source}`;
+  const pickLastOfPeriods = (count: number, format: (instant: string) => string) =>
+    [...Map.groupBy(newestFirst, ({ takenAt }) => format(takenAt.toISOString())).values()]
+      .slice(0, count)
+      .flatMap((period) => [...Map.groupBy(period, getDatabase).values()].flatMap((own) => own.slice(0, 1)));
+  const pickLast = (own: readonly BackupCopy[]) => {
+    const isRetired = newestMs - (own[0]?.takenAt.getTime() ?? 0) > RETIRED_AFTER_MS;
+    return own.slice(0, isRetired ? 1 : Math.max(1, keepLast));
+  };
+  return [
+    ...[...Map.groupBy(newestFirst, getDatabase).values()].flatMap(pickLast),
+    ...pickLastOfPeriods(daily, formatDay),
+    ...pickLastOfPeriods(weekly, formatWeek),
+  ];
 }

@@ -15,6 +15,7 @@ const copy = (seq: number, source: string, hour = 4 * seq, more: Partial<StoredC
   takenAt: atHour(hour),
   node: 'n',
   seq,
+  slot: atHour(hour).toISOString(),
   isPinned: false,
   ...more,
 });
@@ -42,8 +43,22 @@ test('the last complete backup stays while a newer one lacks a copy', () => {
   expect(listKept(copies, { keepLast: 1 })).toEqual(['a2', 'b2', 'a3']);
 });
 
+/** RDS dates the copy of a cluster snapshot by the time of the copy. */
+const aurora = (seq: number, hour: number, copiedHour: number) =>
+  copy(seq, 'a', copiedHour, { kind: 'cluster', slot: atHour(hour).toISOString() });
+
 test('the newest backup stays if it was copied first', () => {
-  expect(listKept([copy(3, 'a', 1), copy(2, 'a', 2), copy(1, 'a', 3)], { keepLast: 1 })).toEqual(['a3', 'a1']);
+  expect(listKept([aurora(3, 8, 9), aurora(2, 4, 10), aurora(1, 0, 11)], { keepLast: 1 })).toEqual(['a3']);
+});
+
+test('fourteen daily backups of Aurora stay, although all were copied on one day', () => {
+  const copies = Array.from({ length: 14 }, (_, day) => aurora(day, 24 * day, 24 * 14 + 14 - day));
+  expect(prune(copies, { keepLast: 6, daily: 14 })).toEqual(copies);
+});
+
+test('a backup that is copied after midnight counts for its own day, and only once', () => {
+  const copies = [aurora(1, 19, 20), aurora(2, 23, 24), aurora(3, 43, 44), aurora(4, 47, 48)];
+  expect(listKept(copies, { daily: 2 })).toEqual(['a2', 'a4']);
 });
 
 test('a pinned backup and a copy that is not yet recorded stay', () => {
@@ -55,7 +70,7 @@ test('a pinned backup and a copy that is not yet recorded stay', () => {
 
 test('neither changed tags nor a flood of new copies push out earlier days', () => {
   const days = [0, 24].flatMap((hour) => [copy(hour, 'a', hour), copy(hour, 'b', hour)]);
-  const retagged = days.map((each, index) => ({ ...each, node: 'other', seq: index }));
+  const retagged = days.map((each, index) => ({ ...each, node: 'other', seq: index, slot: atHour(-99).toISOString() }));
   const flood = Array.from({ length: 50 }, (_, n) => copy(100 + n, 'a', 48));
   expect(listKept([...retagged, ...flood], { keepLast: 2, daily: 3 }).slice(0, 4)).toEqual(['a0', 'b0', 'a24', 'b24']);
 });

@@ -1,7 +1,5 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { run as turn } from '../../../lambdas/copy-vault/run.ts';
-import { run as pruneCopies } from '../../../lambdas/prune-copies/run.ts';
-import { createCopyStore } from '../../../src/aws/snapshots/copy-store.ts';
 import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { listUncopiedSnapshots } from '../../../src/vault/copies/missing-copies.ts';
@@ -75,36 +73,6 @@ describe('the copies of a set’s snapshots', () => {
     for (const { shape } of world.here.world.snapshots.values()) shape.TagList?.push({ Key: 'team', Value: 'db' });
     await untilDone();
     expect(world.copies().map((copy) => tagsOf(copy)['team'])).toEqual(['db', undefined]);
-  });
-
-  test('are found by retention in the second account, which deletes those of expired sets and nothing else', async () => {
-    await untilDone();
-    world.pass(86_400);
-    await world.seal('two');
-    await untilDone();
-    world.there.addInstance('theirs');
-    const Tags = world.copies()[0]?.shape.TagList ?? [];
-    await world.there.call('CreateDBSnapshot', {
-      DBSnapshotIdentifier: 'second-own',
-      DBInstanceIdentifier: 'theirs',
-      Tags,
-    } as never);
-    world.pass(86_400);
-    const prune = (network: string) =>
-      pruneCopies(
-        {},
-        {
-          copies: createCopyStore(world.there.client({ maxAttempts: 1 }), network),
-          policy: { keep: { keepLast: 1 }, timeZone: 'UTC' },
-          clock: world,
-          journal: { note: () => {}, failure: () => {} },
-        },
-      );
-    expect(await prune('toy')).toEqual({ kept: 0, removed: 0 });
-    expect(await prune('toy-net')).toEqual({ kept: 2, removed: 2 });
-    expect(world.copies().map((copy) => tagsOf(copy)['ledgerhold:set'])).toEqual(['toy-1/2', 'toy-1/1', 'toy-1/2']);
-    expect(world.there.world.snapshots.has('second-own')).toBe(true);
-    expect(await listUncopiedSnapshots(world.vault, world.second, 100)).toEqual([]);
   });
 
   test('lack nothing afterwards, and a look at what was lacking changes nothing', async () => {

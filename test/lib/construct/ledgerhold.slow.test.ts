@@ -135,7 +135,7 @@ describe('with resources that the app defines', () => {
     bucket,
     alarmTopic: topic,
     pagerTopic: topic,
-    secondVault,
+    secondVault: { ...secondVault, retention: { keepLast: 6 } },
     nodes: [
       {
         name: 'validator-1',

@@ -2,7 +2,7 @@ import { runSimulation } from '@cloud-copilot/iam-simulate';
 import { describe, expect, test } from '@jest/globals';
 import aslValidator from 'asl-validator';
 import { Validations } from 'aws-cdk-lib';
-import { Template } from 'aws-cdk-lib/assertions';
+import { Match, Template } from 'aws-cdk-lib/assertions';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { extractDefinitionWithStepNames } from '../../../lib/workflow-definition.ts';
 import { getSecondVaultRoleName } from '../../../src/core/deployed-names.ts';
@@ -44,6 +44,8 @@ describe('the role that fills the second vault', () => {
       's3:GetObject',
       's3:ListBucket',
       's3:ListBucket',
+      's3:ListBucketMultipartUploads',
+      's3:ListMultipartUploadParts',
       's3:PutObject',
       's3:PutObjectRetention',
       'xray:PutTelemetryRecords',
@@ -94,6 +96,18 @@ describe('the stack of the second vault', () => {
       },
     });
     expect(JSON.stringify(theirs.findResources('AWS::S3::Bucket'))).toContain('DestinationBucketName');
+    theirs.allResourcesProperties('AWS::S3::Bucket', { AccessControl: Match.absent() });
+  });
+
+  test('has an alarm of its own, and deletes nothing while its owner has chosen no retention', () => {
+    theirs.hasResourceProperties('AWS::CloudWatch::Alarm', {
+      AlarmName: 'ledgerhold-acme_Second_SECOND_VAULT_BEHIND',
+      TreatMissingData: 'breaching',
+      AlarmActions: [{ Ref: Match.stringLikeRegexp('TopicsAll') }],
+    });
+    expect(listActions(listStatements(theirs, 'AWS::IAM::Policy', /./)).filter((each) => /Delete/.test(each))).toEqual(
+      [],
+    );
   });
 
   test('lets one role of the first account add, read and list, another tell where copies lie, and nobody do anything else', () => {
@@ -101,6 +115,8 @@ describe('the stack of the second vault', () => {
       's3:AbortMultipartUpload',
       's3:GetObject',
       's3:ListBucket',
+      's3:ListBucketMultipartUploads',
+      's3:ListMultipartUploadParts',
       's3:PutObject',
       's3:PutObjectRetention',
     ]);

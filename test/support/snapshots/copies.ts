@@ -6,6 +6,7 @@ import { run as startCapture } from '../../../lambdas/start-capture/run.ts';
 import { createRdsCopier } from '../../../src/aws/snapshots/copier.ts';
 import { type Instant, NodeName } from '../../../src/core/names.ts';
 import type { LogFields } from '../../../src/core/ports.ts';
+import type { Reason } from '../../../src/core/sets/manifest.ts';
 import { buildSnapshotCopyOrder, SnapshotCopy, type UncopiedSnapshot } from '../../../src/core/snapshots/copies.ts';
 import type { SnapshotReference } from '../../../src/core/snapshots/snapshots.ts';
 import { parseStepOutput } from '../../../src/core/step.ts';
@@ -83,9 +84,10 @@ export async function seal(
     vault,
     now,
     kmsKey,
-  }: Pick<ReturnType<typeof createTwoAccounts>, 'here' | 'vault' | 'now'> & { kmsKey: string | null },
+    reason = 'manual',
+  }: Pick<ReturnType<typeof createTwoAccounts>, 'here' | 'vault' | 'now'> & { kmsKey: string | null; reason?: Reason },
 ): Promise<void> {
-  const run = buildToyRun(slot, { reason: 'manual' });
+  const run = buildToyRun(slot, { reason });
   const steps = createToySteps({ vault, keys, now }, run);
   const ports = { ...steps.ports, captures: createSnapshotCaptures(vault, kinds, now, kmsKey) };
   const { fence } = await steps.claim();

@@ -1,0 +1,62 @@
+import { getMaxLossSeconds } from '../../src/core/alarms/alarms.ts';
+import { type ChainSettings, getIntervalSeconds } from '../../src/core/chain/settings.ts';
+import type { Clock } from '../../src/core/ports.ts';
+import { MAX_COPY_LAG_SECONDS } from '../../src/core/snapshots/copies.ts';
+import { isSnapshotReferenceKey } from '../../src/core/snapshots/janitor.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import type { Vault } from '../../src/core/vault.ts';
+import { HISTORY } from '../../src/vault/chain/history.ts';
+import { readStoredOrDefaultSettings } from '../../src/vault/chain/settings.ts';
+import { mapConcurrent } from '../../src/vault/concurrency.ts';
+import { readSnapshotCopyRecord } from '../../src/vault/copies/usable-copy.ts';
+import { findHeadSeq } from '../../src/vault/manifest-log.ts';
+import { listManifestSeqsNewestFirst, readManifest } from '../../src/vault/manifests.ts';
+import { CopiesStopped, type watchCopies } from './contract.ts';
+
+export interface WatchCopiesPorts {
+  /** The second vault. */
+  readonly vault: Vault;
+  readonly clock: Clock;
+}
+
+/** Files are copied every hour, and a run may take until the next. */
+const FILE_LAG_SECONDS = 2 * 3600;
+
+export async function run(
+  { nodes }: InputOf<typeof watchCopies>,
+  ports: WatchCopiesPorts,
+): Promise<OutputOf<typeof watchCopies>> {
+  const stopped = await mapConcurrent(nodes, async ({ node, everySeconds, chain }) => {
+    const isFresh = chain === undefined ? hasFreshBackup(node, everySeconds, ports) : hasFreshRun(node, chain, ports);
+    return (await isFresh) ? [] : [node];
+  });
+  if (stopped.flat().length > 0) throw new CopiesStopped(stopped.flat());
+  return {};
+}
+
+const getSecondsLate = (at: string | Date, everySeconds: number, clock: Clock): number =>
+  (clock.now().getTime() - new Date(at).getTime()) / 1000 - getMaxLossSeconds(everySeconds);
+
+/** A backup counts once all its snapshots are copied too. */
+async function hasFreshBackup(node: string, everySeconds: number, { vault, clock }: WatchCopiesPorts) {
+  for await (const seq of listManifestSeqsNewestFirst(vault, node)) {
+    const manifest = await readManifest(vault, node, seq);
+    if (manifest === undefined) continue;
+    const { sealedAt, components } = manifest.value;
+    const inRds = components.filter(({ artifacts }) => artifacts.some(isSnapshotReferenceKey));
+    const lagSeconds = inRds.length > 0 ? MAX_COPY_LAG_SECONDS : FILE_LAG_SECONDS;
+    if (getSecondsLate(sealedAt, everySeconds, clock) > lagSeconds) return false;
+    const records = await mapConcurrent(inRds, ({ component }) => readSnapshotCopyRecord(vault, manifest, component));
+    if (!records.includes(undefined)) return true;
+  }
+  return false;
+}
+
+async function hasFreshRun(node: string, configured: ChainSettings, { vault, clock }: WatchCopiesPorts) {
+  const settings = await readStoredOrDefaultSettings(vault, node, configured);
+  if (!settings.enabled) return true;
+  const newest = await vault.stat(HISTORY.getKey(node, await findHeadSeq(vault, HISTORY, node)));
+  return (
+    newest !== undefined && getSecondsLate(newest.modifiedAt, getIntervalSeconds(settings), clock) <= FILE_LAG_SECONDS
+  );
+}

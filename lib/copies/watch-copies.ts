@@ -1,0 +1,46 @@
+import { Duration } from 'aws-cdk-lib';
+import { ComparisonOperator, TreatMissingData } from 'aws-cdk-lib/aws-cloudwatch';
+import type { Construct } from 'constructs';
+import { watchCopies } from '../../lambdas/watch-copies/contract.ts';
+import { getRunbookPath } from '../../src/core/alarms/alarms.ts';
+import { getAlarmName } from '../../src/core/deployed-names.ts';
+import type { InputOf } from '../../src/core/step.ts';
+import type { AlarmTopics } from '../alarms/topics.ts';
+import { scheduleHourlyCall } from '../schedule-starts.ts';
+import { StepLambda } from '../step-lambda.ts';
+import { allowReadingDocuments, getOwnVaultEnvironment, type OwnVault } from './own-vault.ts';
+
+export interface WatchCopiesProps extends InputOf<typeof watchCopies> {
+  readonly topics: AlarmTopics;
+  /** Name segments that distinguish this stack's alarms. */
+  readonly part: readonly string[];
+}
+
+/** Checks every hour that backups arrive in the second vault, and raises that account's own alarm if not. */
+export class WatchCopies extends StepLambda<typeof watchCopies> {
+  constructor(scope: Construct, vault: OwnVault, { nodes, topics, part }: WatchCopiesProps) {
+    super(scope, 'WatchCopies', {
+      step: watchCopies,
+      timeout: Duration.minutes(5),
+      environment: getOwnVaultEnvironment(vault),
+      grant: (role) => allowReadingDocuments(role, vault),
+    });
+    scheduleHourlyCall(this, 'lambda:InvokeFunction', this.lambda.functionArn, {
+      description: `Ledgerhold: check of the second vault of ${vault.network}`,
+      because: 'The schedule starts the check of the copies.',
+      input: JSON.stringify({ nodes }),
+    });
+    // Each call reports 0 or 1 errors. The minimum is 0 if a retry has succeeded, and missing if nothing has run.
+    const errors = this.lambda.metricErrors({ period: Duration.hours(1), statistic: 'Minimum' });
+    const alarm = errors.createAlarm(this, 'Alarm', {
+      alarmName: getAlarmName(vault.network, ...part, 'SECOND_VAULT_BEHIND'),
+      alarmDescription: `Backups no longer arrive in the second vault. Runbook: ${getRunbookPath('SECOND_VAULT_BEHIND')}`,
+      comparisonOperator: ComparisonOperator.GREATER_THAN_THRESHOLD,
+      threshold: 0,
+      evaluationPeriods: 2,
+      treatMissingData: TreatMissingData.BREACHING,
+    });
+    alarm.addAlarmAction(topics.tell);
+    alarm.addOkAction(topics.tell);
+  }
+}

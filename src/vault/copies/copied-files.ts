@@ -1,0 +1,29 @@
+import { isChunked } from '../../core/sets/chunks.ts';
+import type { BackupCopy } from '../../core/snapshots/copy-retention.ts';
+import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../concurrency.ts';
+import { readLatestLease } from '../leases.ts';
+import { findSlotManifest, SETS } from '../manifest-log.ts';
+import { isArtifactKey } from '../sets/expire.ts';
+
+/** The files of one backup that a second vault still has. */
+export interface CopiedFiles extends BackupCopy {
+  readonly kind: 'files';
+  readonly keys: readonly string[];
+}
+
+/** Lists a node's backups whose files have all arrived after `since`. Backups that share chunks are left out. */
+export async function listCopiedFiles(vault: Vault, node: string, since: Date): Promise<CopiedFiles[]> {
+  const artifacts = (await Array.fromAsync(vault.list(`sets/${node}/runs/`))).filter(({ key }) => isArtifactKey(key));
+  const bySlot = Map.groupBy(artifacts, ({ key }) => key.split('/')[3] ?? '');
+  const backups = await mapConcurrent(bySlot, async ([slot, files]): Promise<CopiedFiles[]> => {
+    if (files.some((file) => file.modifiedAt <= since || isChunked(file))) return [];
+    const lease = await readLatestLease(vault, node, slot);
+    const manifest = await findSlotManifest(vault, SETS, { node, slot }, lease?.value.head ?? 0);
+    if (manifest === undefined) return [];
+    const copiedAt = new Date(Math.max(...files.map(({ modifiedAt }) => modifiedAt.getTime())));
+    const backup = { node, seq: manifest.value.seq, slot, isPinned: false };
+    return [{ kind: 'files', source: node, copiedAt, takenAt: copiedAt, ...backup, keys: files.map(({ key }) => key) }];
+  });
+  return backups.flat();
+}
