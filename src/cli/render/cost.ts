@@ -8,6 +8,7 @@ export function formatCost(cost: MonthlyCost | undefined): string[] {
     '',
     `A month on AWS  about ${formatDollars(cost.total)}; of it the runs themselves ${formatDollars(cost.orchestration)}`,
     ...formatTable(cost.lines.map((line) => [`  ${line.what}`, formatDollars(line.dollars), line.how])),
+    `After a year    about ${formatDollars(cost.totalAfterYear)} a month`,
     ...cost.members.flatMap(formatMemberCost),
     ...formatTable([['  prices', cost.prices], ...cost.assumptions.map((text) => ['  assumed', text])]),
   ];

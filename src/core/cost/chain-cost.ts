@@ -37,17 +37,23 @@ export const listChainRunStates = (definition: AllowedMachine, isSlotDue: boolea
   ...simulateEnteredStates(definition, { countItems: () => fileCount, matchesRule: () => isSlotDue }),
 ];
 
+interface ChainStorage {
+  readonly s3: boolean;
+  readonly secondVault?: 'same Region' | 'other Region' | undefined;
+  readonly days: number;
+}
+
 /** Estimates the cost of all chains for a 30-day month. `definition` is the chain workflow. */
 export function estimateChainCosts(
   definition: AllowedMachine,
   chains: readonly ChainLoad[],
-  { s3, secondRegion }: { readonly s3: boolean; readonly secondRegion: boolean },
+  load: ChainStorage,
   prices: Prices,
 ): CostLine[] {
   const onAws = chains.filter((chain) => chain.onAws);
   return [
     ...(onAws.length === 0 ? [] : [estimateMonthlyWorkflowCost(definition, onAws, prices)]),
-    ...(s3 && chains.length > 0 ? [estimateStorageCost(chains, secondRegion, prices)] : []),
+    ...(load.s3 && chains.length > 0 ? [estimateStorageCost(chains, load, prices)] : []),
   ];
 }
 
@@ -81,15 +87,19 @@ function estimateMonthlyWorkflowCost(
 }
 
 /** Chain files never expire, so the estimate uses the size at the end of the month. */
-function estimateStorageCost(chains: readonly ChainLoad[], hasSecondRegion: boolean, prices: Prices): CostLine {
+function estimateStorageCost(
+  chains: readonly ChainLoad[],
+  { secondVault, days }: ChainStorage,
+  prices: Prices,
+): CostLine {
   const added = sum(chains, (chain) => countMonthlyRuns(chain) * chain.run.bytes) / GIGABYTE;
-  const stored = sum(chains, ({ storedBytes }) => storedBytes) / GIGABYTE + added;
-  const again = hasSecondRegion ? ', and again in the second vault' : '';
+  const stored = sum(chains, ({ storedBytes }) => storedBytes) / GIGABYTE + (added * days * 86_400) / MONTH_SECONDS;
+  const again = secondVault !== undefined ? ', and again in the second vault' : '';
   return {
     what: 'Chains in S3',
     how: `${stored.toFixed(1)} GB after a month that adds ${added.toFixed(1)}${again}`,
     dollars:
-      stored * prices.s3PerGigabyteMonth * (hasSecondRegion ? 2 : 1) +
-      (hasSecondRegion ? added * prices.transferPerGigabyteToAnotherRegion : 0),
+      stored * prices.s3PerGigabyteMonth * (secondVault !== undefined ? 2 : 1) +
+      (secondVault === 'other Region' ? added * prices.transferPerGigabyteToAnotherRegion : 0),
   };
 }

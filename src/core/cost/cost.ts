@@ -25,6 +25,10 @@ export interface NodeLoad {
   readonly auroraGibibytes?: readonly number[];
   /** Number of sets that retention keeps. */
   readonly setsKept: number;
+  /** Number of sets in the bucket, with the expired ones that it still has as hidden versions. */
+  readonly setsStored: number;
+  /** The same two for the second vault. */
+  readonly second: Pick<NodeLoad, 'setsKept' | 'setsStored'>;
   /** Days between two drills on AWS. Absent if there are none. */
   readonly drillDays?: number | undefined;
 }
@@ -44,9 +48,12 @@ export interface Load {
   /** Undefined if nothing is deployed. */
   readonly deployed?: Deployed | undefined;
   readonly s3: boolean;
-  readonly secondRegion: boolean;
   /** Each node's budget, and how many vaults are read. Absent: the read-back is not priced. */
   readonly readBack?: { readonly bytesPerDay: number; readonly vaults: number };
+  /** Where the second vault's bucket is. Absent if there is none. */
+  readonly secondVault?: 'same Region' | 'other Region' | undefined;
+  /** How long backups have run. Chains grow by that. */
+  readonly days: number;
   /** Where the second vault gets its copies of RDS snapshots. Absent if it gets none. */
   readonly snapshotCopies?: 'same Region' | 'other Region' | undefined;
 }
@@ -190,14 +197,17 @@ function estimateSnapshotCosts(nodes: readonly NodeLoad[], prices: Prices, label
   return parts.length === 0 ? [] : [createCostLine(label, parts.join('; '), dollars)];
 }
 
-/** The second vault keeps as many copies as there are snapshots. */
 function estimateSnapshotCopyCosts(
   nodes: readonly NodeLoad[],
   location: Load['snapshotCopies'],
   prices: Prices,
 ): CostLine[] {
   if (location === undefined) return [];
-  const stored = estimateSnapshotCosts(nodes, prices, 'Snapshot copies');
+  const stored = estimateSnapshotCosts(
+    nodes.map((node) => ({ ...node, ...node.second })),
+    prices,
+    'Snapshot copies',
+  );
   if (stored.length === 0 || location === 'same Region') return stored;
   const sent = sum(nodes, (node) => {
     const { aurora, other } = splitByEngine(node);
@@ -207,7 +217,7 @@ function estimateSnapshotCopyCosts(
   return [...stored, createCostLine('Snapshot transfer', how, sent * prices.transferPerGigabyteToAnotherRegion)];
 }
 
-function estimateStorageCosts({ nodes, secondRegion }: Load, prices: Prices): CostLine[] {
+function estimateStorageCosts({ nodes, secondVault }: Load, prices: Prices): CostLine[] {
   const requests = nodes.map((node) => ({
     runs: countMonthlyRuns(node),
     ...countVaultRequests(estimateWavesAndPolls(node), node.edges),
@@ -215,23 +225,29 @@ function estimateStorageCosts({ nodes, secondRegion }: Load, prices: Prices): Co
   const reads = sum(requests, (each) => each.runs * each.reads);
   const writes = sum(requests, (each) => each.runs * each.writes);
   const kept = sum(nodes, ({ storedBytes, setsKept }) => storedBytes * setsKept) / GIGABYTE;
+  const held = sum(nodes, ({ storedBytes, setsStored }) => storedBytes * setsStored) / GIGABYTE;
+  const copies = sum(nodes, ({ storedBytes, second }) => storedBytes * second.setsStored) / GIGABYTE;
   const added = sum(nodes, (node) => countMonthlyRuns(node) * node.storedBytes) / GIGABYTE;
-  const stored = kept * prices.s3PerGigabyteMonth;
+  const hidden = held > kept ? `, and ${(held - kept).toFixed(1)} GB of expired ones that the bucket still has` : '';
   const written = (writes / 1000) * prices.s3Per1000Writes;
-  const copied = secondRegion ? added * prices.transferPerGigabyteToAnotherRegion : 0;
+  const copied = secondVault === 'other Region' ? added * prices.transferPerGigabyteToAnotherRegion : 0;
   return [
-    createCostLine('S3 storage', `${kept.toFixed(1)} GB in the backups that are kept`, stored),
+    createCostLine(
+      'S3 storage',
+      `${kept.toFixed(1)} GB in the backups that are kept${hidden}`,
+      held * prices.s3PerGigabyteMonth,
+    ),
     createCostLine(
       'S3 requests',
       `${formatCount(writes)} writes and lists, ${formatCount(reads)} reads`,
       written + (reads / 1000) * prices.s3Per1000Reads,
     ),
-    ...(secondRegion
+    ...(secondVault !== undefined
       ? [
           createCostLine(
             'Second vault',
-            `${kept.toFixed(1)} GB again, with its requests, and ${added.toFixed(1)} GB sent to it`,
-            stored + written + copied,
+            `${copies.toFixed(1)} GB, with its requests, and ${added.toFixed(1)} GB sent to it`,
+            copies * prices.s3PerGigabyteMonth + written + copied,
           ),
         ]
       : []),

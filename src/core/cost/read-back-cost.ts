@@ -12,13 +12,13 @@ interface ReadBackLoad {
   readonly nodes: readonly (Omit<ChainLoad, 'run'> & { readonly setsKept: number })[];
   readonly chains?: readonly ChainLoad[];
   readonly s3: boolean;
-  readonly secondRegion: boolean;
+  readonly secondVault?: 'same Region' | 'other Region' | undefined;
   readonly readBack?: { readonly bytesPerDay: number; readonly vaults: number };
 }
 
 /** The bytes that the read-back reads in a month, and what that costs in transfer or in Lambda's time. */
 export function estimateReadBackCosts(load: ReadBackLoad, prices: Prices): CostLine[] {
-  const { nodes, chains = [], s3, secondRegion, readBack } = load;
+  const { nodes, chains = [], s3, secondVault, readBack } = load;
   if (readBack === undefined) return [];
   const { bytesPerDay, vaults } = readBack;
   const getDailyBytes = (added: number, everySeconds: number, kept: number, againDays: number) =>
@@ -36,8 +36,8 @@ export function estimateReadBackCosts(load: ReadBackLoad, prices: Prices): CostL
   const { memoryMiB, bytesPerSecond } = READ_BACK_LAMBDA;
   const inLambda =
     (1e9 / bytesPerSecond) * (memoryMiB / 1024) * prices.lambdaPerGibibyteSecond +
-    (secondRegion ? prices.transferPerGigabyteToAnotherRegion / vaults : 0);
-  const outOfAws = ((Number(s3) + Number(secondRegion)) / vaults) * prices.transferPerGigabyteToInternet;
+    (secondVault === 'other Region' ? prices.transferPerGigabyteToAnotherRegion / vaults : 0);
+  const outOfAws = ((Number(s3) + Number(secondVault !== undefined)) / vaults) * prices.transferPerGigabyteToInternet;
   const dollars = sum(daily, ({ onAws, bytes }) => (bytes / 1e9) * (onAws ? inLambda : outOfAws));
   const where = daily.every(({ onAws }) => onAws) ? '' : ', to a machine outside AWS';
   const how = `${formatBytes(Math.round(sum(daily, ({ bytes }) => bytes)))} a day${where} (limit: ${formatBytes(bytesPerDay)} for each node)`;

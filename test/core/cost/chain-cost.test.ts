@@ -9,7 +9,12 @@ const { prices } = getRegionPrices('eu-central-1');
 /** Four runs a day. */
 const chain: ChainLoad = { onAws: true, everySeconds: 21_600, run: { files: 2, bytes: 5e6 }, storedBytes: 1e9 };
 const linesOf = (chains: readonly ChainLoad[], secondRegion = false) =>
-  estimateChainCosts(definition, chains, { s3: true, secondRegion }, prices);
+  estimateChainCosts(
+    definition,
+    chains,
+    { s3: true, days: 30, secondVault: secondRegion ? 'other Region' : undefined },
+    prices,
+  );
 
 test('a run over a chain calls a step for each file, and a start with nothing due only the first', () => {
   const calls = (isDue: boolean, files: number) =>

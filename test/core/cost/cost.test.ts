@@ -23,9 +23,11 @@ const validator: NodeLoad = {
   storedBytes: 1e6,
   snapshotGibibytes: [20, 50],
   setsKept: 30,
+  setsStored: 30,
+  second: { setsKept: 11, setsStored: 10 },
 };
 const deployed = { alarms: 20, metrics: 30, keys: 5, secrets: 1 };
-const load = (...nodes: NodeLoad[]): Load => ({ nodes, deployed, s3: true, secondRegion: false });
+const load = (...nodes: NodeLoad[]): Load => ({ nodes, deployed, s3: true, days: 30 });
 
 const COUNTED = { get: 'reads', stat: 'reads', read: 'reads', list: 'writes', putOnce: 'writes', writeOnce: 'writes' };
 
@@ -170,7 +172,7 @@ describe('a month', () => {
   });
 
   test('of a node that this machine runs is its vault alone; of a second Region the copies and the way there', () => {
-    const here = { ...validator, onAws: false, snapshotGibibytes: [], storedBytes: 10e9, setsKept: 10 };
+    const here = { ...validator, onAws: false, snapshotGibibytes: [], storedBytes: 10e9, setsKept: 10, setsStored: 10 };
     const { lines, orchestration } = estimateMonthlyCost(
       { backup: definition },
       { ...load(here), deployed: undefined },
@@ -178,9 +180,11 @@ describe('a month', () => {
     );
     expect([lines.map(({ what }) => what), orchestration]).toEqual([['S3 storage', 'S3 requests'], 0]);
     expect(lines[0]?.dollars).toBeCloseTo(100 * prices.s3PerGigabyteMonth);
-    const second = estimateMonthlyCost({ backup: definition }, { ...load(here), secondRegion: true }, prices).lines.at(
-      -1,
-    );
+    const second = estimateMonthlyCost(
+      { backup: definition },
+      { ...load(here), secondVault: 'other Region' },
+      prices,
+    ).lines.at(-1);
     expect(second?.dollars).toBeGreaterThan(100 * prices.s3PerGigabyteMonth + 1800 * 0.02);
   });
 });

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { getDrilledNodes } from '../../../config/aws/drilled-nodes.ts';
 import { countDeployedResources } from '../../../config/deployed.ts';
 import { isSecondVaultCopiedOnAws, runsOnAws } from '../../../config/from-aws.ts';
-import type { EthereumNode, SetNode } from '../../../config/nodes.ts';
+import type { EthereumNode } from '../../../config/nodes.ts';
 import type { Config } from '../../../config/schema.ts';
 import { parseAllowedMachine } from '../../../core/allowed-asl.ts';
 import { CHAIN_ASSUMPTIONS, type ChainLoad } from '../../../core/cost/chain-cost.ts';
@@ -10,10 +10,12 @@ import { COST_ASSUMPTIONS, type Cost, estimateMonthlyCost, type Load, type NodeL
 import { DELIVERY_ASSUMPTIONS } from '../../../core/cost/member-calls.ts';
 import type { MemberCost } from '../../../core/cost/member-cost.ts';
 import { getRegionPrices, Prices } from '../../../core/cost/prices.ts';
+import { countStoredSets } from '../../../core/cost/stored-sets.ts';
 import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../../core/evidence/due.ts';
+import { DEFAULT_LOCK } from '../../../core/object-lock.ts';
 import type { Finding } from '../../../core/proof.ts';
 import { describeSchemaError } from '../../../core/schema-error.ts';
-import { countMaxSets } from '../../../core/snapshots/budget.ts';
+import { countSetsAfterDays, type RetentionCounts } from '../../../core/snapshots/budget.ts';
 import { formatRdsAddress, SnapshotReference } from '../../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { readTextFile } from '../../../io/text-file.ts';
@@ -33,6 +35,8 @@ import { estimateMemberCosts, measureChainHistoryAndNewestRun } from './member-c
 
 /** The monthly cost on AWS, and the assumptions. */
 export interface MonthlyCost extends Cost {
+  /** `total` is for what the vaults hold after the first month. This is the same after the first year. */
+  readonly totalAfterYear: number;
   /** Region, date and origin of the prices. */
   readonly prices: string;
   readonly assumptions: readonly string[];
@@ -72,49 +76,49 @@ export async function estimateNetworkCost(
   const region = config.aws?.region ?? s3?.region ?? '';
   const { prices, source } = getRegionPrices(region, overrides);
   const assumptions = new Set<string>();
-  const loads: NodeLoad[] = [];
+  const loads: ((days: number) => NodeLoad)[] = [];
   for (const node of nodes)
     loads.push(await estimateNodeCostInputs(node, config, vault, (text) => assumptions.add(text)));
-  if (loads.some(({ onAws }) => onAws)) for (const text of listBackupAssumptions()) assumptions.add(text);
+  if (nodes.some(({ prepared }) => runsOnAws(config, prepared.node)))
+    for (const text of listBackupAssumptions()) assumptions.add(text);
   const chainLoads: ChainLoad[] = [];
   for (const chain of chains)
     chainLoads.push(await estimateChainCostInputs(chain, config, vault, (text) => assumptions.add(text)));
   if (chainLoads.some(({ onAws }) => onAws)) {
     assumptions.add(`${CHAIN_ASSUMPTIONS.fileSeconds} s to export a file of a chain`);
   }
-  const secondRegion = config.secondVault?.s3 !== undefined;
   const deployed = config.aws === undefined ? undefined : countDeployedResources(config);
-  const load = {
-    nodes: loads,
+  const second = config.secondVault?.s3;
+  const secondVault = second && (second.region === region ? 'same Region' : 'other Region');
+  const getLoad = (days: number): Load => ({
+    days,
+    nodes: loads.map((after) => after(days)),
     chains: chainLoads,
     deployed,
     s3: s3 !== undefined,
-    secondRegion,
-    snapshotCopies: locateSnapshotCopies(config),
+    secondVault,
+    snapshotCopies: isSecondVaultCopiedOnAws(config) ? secondVault : undefined,
     readBack: {
       bytesPerDay: config.readBack?.perDay ?? DEFAULT_READ_BACK_BYTES_PER_DAY,
       vaults: config.secondVault === undefined ? 1 : 2,
     },
-  };
+  });
   const backup = parseAllowedMachine(await readWorkflowDefinition('backup'));
   const chain = parseAllowedMachine(await readWorkflowDefinition('chain'));
-  const cost = estimateMonthlyCost({ backup, chain }, load, prices);
+  const cost = estimateMonthlyCost({ backup, chain }, getLoad(30), prices);
+  const totalAfterYear = estimateMonthlyCost({ backup, chain }, getLoad(365), prices).total;
   const members = await estimateMemberCosts({ config, region }, vault, overrides);
   if (members.length > 0) for (const text of listMemberAssumptions()) assumptions.add(text);
-  return { ...cost, prices: source, assumptions: [...assumptions], members };
+  return { ...cost, totalAfterYear, prices: source, assumptions: [...assumptions], members };
 }
 
-function locateSnapshotCopies(config: Config): Load['snapshotCopies'] {
-  if (!isSecondVaultCopiedOnAws(config)) return undefined;
-  return config.secondVault?.s3?.region === config.aws?.region ? 'same Region' : 'other Region';
-}
-
+/** Resolves to the node's load after a number of days. */
 async function estimateNodeCostInputs(
   { prepared, everySeconds }: CostedNode,
   config: Config,
   vault: Vault,
   recordAssumption: (text: string) => void,
-): Promise<NodeLoad> {
+): Promise<(days: number) => NodeLoad> {
   const { node, plan } = prepared;
   const newest = await readNewestManifestIfIntact(vault, node.name);
   const onAws = runsOnAws(config, node);
@@ -130,7 +134,10 @@ async function estimateNodeCostInputs(
   if (newest === undefined || references.length < sources.length) {
     recordAssumption(`${UNKNOWN_DATABASE_GB} GB for each database of ${node.name}, which has no backup yet`);
   }
-  return {
+  const keep = getNodeRetention(config, node);
+  if (Object.keys(keep).length === 0)
+    recordAssumption('without `retention` nothing is removed, and each month adds as many backups');
+  return (days) => ({
     onAws,
     everySeconds,
     waves: plan.waves.map((wave) => wave.length),
@@ -140,9 +147,9 @@ async function estimateNodeCostInputs(
       newest === undefined ? dumped * UNKNOWN_DATABASE_GB * GIGABYTE * DUMPED_SHARE : sumArtifactBytes(newest),
     snapshotGibibytes: snapshots.map(({ size }) => size),
     auroraGibibytes: snapshots.filter(({ isAurora }) => isAurora).map(({ size }) => size),
-    setsKept: estimateRetainedSetCount(config, node, everySeconds, recordAssumption),
+    ...countSets(config, keep, everySeconds, days),
     drillDays: getDrilledNodes(config).some((each) => each.node === node.name) ? config.aws?.drills?.every : undefined,
-  };
+  });
 }
 
 async function estimateChainCostInputs(
@@ -185,16 +192,15 @@ async function readSnapshotReferences(vault: Vault, { value }: StoredManifest): 
   return references;
 }
 
-function estimateRetainedSetCount(
-  config: Config,
-  node: SetNode,
-  everySeconds: number,
-  recordAssumption: (text: string) => void,
-): number {
-  const maxSets = countMaxSets(everySeconds, getNodeRetention(config, node));
-  if (Number.isFinite(maxSets)) return maxSets;
-  recordAssumption('one month of backups: without `retention` nothing is removed, and each month adds as many');
-  return (30 * 86_400) / everySeconds;
+function countSets({ aws, secondVault }: Config, keep: RetentionCounts, everySeconds: number, days: number) {
+  const lockDays = aws?.objectLock?.artifacts ?? DEFAULT_LOCK.artifactDays;
+  const countKept = (policy: RetentionCounts) => countSetsAfterDays(days, everySeconds, policy);
+  const countStored = (policy: RetentionCounts) =>
+    aws === undefined ? countKept(policy) : countStoredSets(days, everySeconds, policy, lockDays);
+  const own = secondVault?.retention ?? {};
+  // The second vault deletes files only after the first has.
+  const second = { setsKept: countKept(own), setsStored: Math.max(countStored(own), countStored(keep)) };
+  return { setsKept: countKept(keep), setsStored: countStored(keep), second };
 }
 
 const listBackupAssumptions = (): string[] => [

@@ -8,7 +8,10 @@ const MemberDollarsJson = z.object({ backfill: z.number(), month: z.number() });
 export const CostJson = z.object({
   currency: z.literal('USD'),
   per: z.literal('month of 30 days'),
+  /** For what the vaults hold after the first month. */
   total: z.number(),
+  /** For what they hold after the first year. */
+  totalAfterYear: z.number(),
   /** Region, date and origin of the prices. */
   prices: z.string(),
   orchestration: z.number(),
@@ -32,6 +35,7 @@ export const toCostJson = (cost: MonthlyCost): Json<typeof CostJson> => ({
   currency: 'USD',
   per: 'month of 30 days',
   total: roundToCents(cost.total),
+  totalAfterYear: roundToCents(cost.totalAfterYear),
   prices: cost.prices,
   orchestration: roundToCents(cost.orchestration),
   lines: cost.lines.map((line) => ({ ...line, dollars: roundToCents(line.dollars) })),
