@@ -15,6 +15,7 @@ import { runProgram } from '../../src/io/process/program.ts';
 import { type DeployedApp, prepareCdkApp } from '../emulator/cdk.ts';
 import { ACCOUNT, type Ministack, REGION } from '../emulator/ministack.ts';
 import { waitFor } from '../emulator/poll.ts';
+import { assertNothingDenied, runWatchdog } from './check-permissions.ts';
 import { DemoStepFailed } from './errors.ts';
 import { PROGRAM } from './prerequisites.ts';
 import { DATABASES, MEMBER, MEMBER_BUCKET, type World } from './world.ts';
@@ -65,6 +66,8 @@ export async function runPipeline(pipeline: Pipeline): Promise<Deployment> {
   await waitForScheduledBackup(deployed);
   await checkSnapshotOrder(deployed);
   await checkIdentities(deployed);
+  const watched = await runWatchdog(ministack).finally(() => assertNothingDenied(ministack, MEMBER_BUCKET));
+  pipeline.report('watchdog', `saw ${formatCount(watched, 'node')}; IAM denied no call of any function`);
   await ledgerhold('verify', '--all', '--vault', deployment.vault, '--public-key', PUBLIC_KEY_FILE);
   pipeline.report('verify', 'the whole vault is verified, with the public key from KMS');
   return deployment;

@@ -17,6 +17,8 @@ role; and a copy that may not replace anything does not.
 A running execution that is started again, by the same name with the same input, is that execution, and no error.
 A stack cannot create a secret, role or alarm whose name is taken, where MiniStack writes over it; and a list of secrets
 says with which key each is encrypted.
+
+It also adds each call that IAM denies to `denials.log` in its folder.
 """
 
 import json
@@ -262,6 +264,19 @@ def start_or_same_execution(data):
 
 
 stepfunctions._start_execution = start_or_same_execution
+
+enforce = iam_evaluator.enforce
+
+
+def enforce_and_record(access_key_id, action, service, region, resource_arn="*", *args, **kwargs):
+    denied = enforce(access_key_id, action, service, region, resource_arn, *args, **kwargs)
+    if isinstance(denied, iam_evaluator.EvalResult):
+        with open("denials.log", "a", encoding="utf-8") as log:
+            log.write(f"{denied.principal_arn} may not {action} {resource_arn}\n")
+    return denied
+
+
+iam_evaluator.enforce = enforce_and_record
 
 if __name__ == "__main__":
     from ministack.app import main

@@ -71,7 +71,7 @@ export async function startMinistack(
 }
 
 /** For loopback. Made anew each time, so that no other process trusts it. */
-function createCertificate(home: string): Record<string, string> {
+export function createCertificate(home: string): Record<string, string> {
   const key = join(home, 'tls.key');
   const cert = join(home, 'tls.crt');
   const names = 'subjectAltName=IP:127.0.0.1,DNS:localhost';

@@ -17,13 +17,13 @@ import {
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { findKeptDemo } from '../../scripts/demo-aws/kept.ts';
 import type { Deployment } from '../../scripts/demo-aws/pipeline.ts';
+import { listSchedules } from '../../scripts/emulator/scheduler.ts';
 import { PROGRAM, type ProgramResult, waitForResult } from '../support/cli/world.ts';
 import { findAccessibilityViolations, openConsolePage } from '../support/console/browser.ts';
 import { describeWithChromium } from '../support/console/describe.ts';
 import { startConsoleProgram } from '../support/console/program.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION } from '../support/emulators/ministack.ts';
-import { listSchedules } from '../support/emulators/scheduler.ts';
 import { serve } from '../support/loopback.ts';
 
 const SCRIPT = join(import.meta.dirname, '../../scripts/demo-aws/main.ts');
@@ -131,7 +131,7 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
       expect(lines.length).toBeLessThanOrEqual(20);
       expect(lines.filter((line) => line.length > 80)).toEqual([]);
       expect(result.stdout).toMatch(
-        /cdk deploy +\d stacks[^]*received blocks 0 to 28[^]*started by the schedule[^]*validator-app, then participant[^]*Secrets Manager[^]*is verified[^]*does not show[^]*--console[^]*--stop/,
+        /cdk deploy +\d stacks[^]*received blocks 0 to 28[^]*started by the schedule[^]*validator-app, then participant[^]*Secrets Manager[^]*saw 2 nodes; IAM denied no call[^]*is verified[^]*does not show[^]*--console[^]*--stop/,
       );
     });
 

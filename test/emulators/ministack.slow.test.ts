@@ -8,6 +8,7 @@ import { DescribeKeyCommand, ListKeysCommand } from '@aws-sdk/client-kms';
 import { DescribeDBSnapshotsCommand } from '@aws-sdk/client-rds';
 import { HeadBucketCommand } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { assertNothingDenied, runWatchdog } from '../../scripts/demo-aws/check-permissions.ts';
 import { createSchedule, toSlot } from '../../src/core/time/schedule.ts';
 import { readLatestLease } from '../../src/vault/leases.ts';
 import { createWatchedNetwork } from '../support/alarms/watched-network.ts';
@@ -114,6 +115,8 @@ describeWithEmulator('ministack', 'the app, where IAM decides about every call',
     expect(await watched.saidBy('RetainNode')).toEqual(['started', 'ended']);
     // What the watchdog may not look at it gives no value, and that is an alarm.
     expect(await watched.raised()).toEqual([]);
+    expect(await runWatchdog(network.ministack)).toBe(1);
+    assertNothingDenied(network.ministack);
   });
 
   test.each([
@@ -128,6 +131,7 @@ describeWithEmulator('ministack', 'the app, where IAM decides about every call',
       const ended = await network.run({ run: buildRunRequest('2026-11-24T17:00:00Z') });
       expect(ended.status).toBe('FAILED');
       expect(`${ended.error} ${ended.cause}`).toContain('AccessDenied');
+      expect(() => assertNothingDenied(network.ministack)).toThrow(`may not ${action}`);
     } finally {
       await grantAgain();
     }

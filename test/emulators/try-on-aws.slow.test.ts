@@ -40,7 +40,7 @@ describeWithEmulator('ministack', 'what only AWS itself can tell is tried by a s
     const { stdout, stderr } = await run(HERE);
     expect(stderr).toBe('');
     expect(stdout).toContain('as assumed  a delivery copies a file into a bucket');
-    expect(stdout.match(/^(as assumed|DIFFERS) /gm)).toHaveLength(8);
+    expect(stdout.match(/^(as assumed|DIFFERS) /gm)).toHaveLength(11);
     expect(stdout).toContain('Removed all of it');
     expect(await left()).toEqual([]);
   });

@@ -1,6 +1,7 @@
 import { IAMClient } from '@aws-sdk/client-iam';
 import { CreateBucketCommand, PutBucketPolicyCommand, S3Client } from '@aws-sdk/client-s3';
 import { DescribeExecutionCommand, ListExecutionsCommand, SFNClient } from '@aws-sdk/client-sfn';
+import { changeSchedule, listSchedules } from '../../../scripts/emulator/scheduler.ts';
 import { createS3Vault } from '../../../src/aws/s3/vault.ts';
 import {
   getChainMachineName,
@@ -20,7 +21,6 @@ import { pollUntilDefined } from '../processes.ts';
 import { createCdkApp, type ExecutionResult, runStateMachine } from './deployed-app.ts';
 import { COMMON_CONFIG } from './deployed-network.ts';
 import { ACCOUNT, REGION, startMinistack } from './ministack.ts';
-import { changeSchedule, listSchedules } from './scheduler.ts';
 import { withholdGrant } from './withhold-grant.ts';
 
 const NETWORK = NetworkName.parse('acme');

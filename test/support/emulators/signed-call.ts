@@ -1,26 +1,11 @@
-import { createHash, createHmac, type Hash, type Hmac } from 'node:crypto';
 import { type RequestOptions, request } from 'node:https';
 import { SignatureV4 } from '@smithy/signature-v4';
+import { Sha256 } from '../../../scripts/emulator/sha256.ts';
 
 export interface Credentials {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
   readonly sessionToken?: string;
-}
-
-export class Sha256 {
-  readonly #hash: Hash | Hmac;
-  constructor(secret?: string | ArrayBuffer | ArrayBufferView) {
-    const bytes = typeof secret === 'string' ? secret : secret && Buffer.from(secret as ArrayBuffer);
-    this.#hash = bytes === undefined ? createHash('sha256') : createHmac('sha256', bytes);
-  }
-  update(data: string | Uint8Array): void {
-    this.#hash.update(data);
-  }
-  async digest(): Promise<Uint8Array> {
-    return this.#hash.digest();
-  }
-  reset(): void {}
 }
 
 /** One call of an API behind API Gateway, over TLS, signed as the SDK signs; without credentials not at all. */

@@ -2,7 +2,7 @@ import { json } from 'node:stream/consumers';
 import { NodeHttpHandler } from '@smithy/node-http-handler';
 import { SignatureV4 } from '@smithy/signature-v4';
 import type { Ministack } from './ministack.ts';
-import { Sha256 } from './signed-call.ts';
+import { Sha256 } from './sha256.ts';
 
 /** A schedule of EventBridge Scheduler. `Target.Input` is what Lambda or Step Functions gets. */
 export interface Scheduled {
