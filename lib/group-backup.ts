@@ -1,9 +1,9 @@
-import { Annotations, Stack } from 'aws-cdk-lib';
+import { Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { markPartAdded, type RequiredPart, warnOfMissingParts } from './app/own-app.ts';
 import { type AwsTarget, addStackOutput, applyTagsAndWarnOfTargetMismatch } from './aws-target.ts';
 import { listCaptureVpcEndpoints } from './private-network.ts';
-import type { Remark } from './remarks.ts';
+import { addRemarks, type Remark } from './remarks.ts';
 import { LedgerBackup, type LedgerBackupProps } from './sets/ledger-backup.ts';
 
 export interface GroupBackupProps extends LedgerBackupProps {
@@ -19,10 +19,7 @@ export interface GroupBackupProps extends LedgerBackupProps {
 export class GroupBackup extends LedgerBackup {
   constructor(scope: Construct, id: string, props: GroupBackupProps) {
     super(scope, id, props);
-    for (const { id: remark, text, warns } of props.remarks ?? []) {
-      if (warns) Annotations.of(this).addWarningV2(remark, text);
-      else Annotations.of(this).addInfoV2(remark, text);
-    }
+    addRemarks(this, props.remarks ?? []);
     applyTagsAndWarnOfTargetMismatch(this, props.aws);
     markPartAdded(this.storage, `group-${props.group ?? 1}`);
     if (props.requiredParts !== undefined) warnOfMissingParts(this, this.storage, props.requiredParts);

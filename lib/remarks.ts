@@ -1,3 +1,5 @@
+import { Annotations } from 'aws-cdk-lib';
+import type { Construct } from 'constructs';
 import type { AwsProblem } from '../src/config/aws/problems.ts';
 import type { Config } from '../src/config/schema.ts';
 import {
@@ -15,6 +17,10 @@ export interface Remark {
   readonly id: string;
   readonly text: string;
   readonly warns: boolean;
+}
+
+export function addRemarks(scope: Construct, remarks: readonly Remark[]): void {
+  for (const { id, text, warns } of remarks) Annotations.of(scope)[warns ? 'addWarningV2' : 'addInfoV2'](id, text);
 }
 
 /** Never an error, which would block the deployment of the other nodes too. */

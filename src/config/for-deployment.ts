@@ -1,4 +1,5 @@
 import { dirname, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { Sha256 } from '../core/names.ts';
 import { NotACron, toCron } from '../core/time/cron.ts';
 import { isChainNode } from './order.ts';
@@ -9,6 +10,13 @@ import { type Problem, parseWithSourceMap, type SourceMap } from './source-map.t
 
 /** Placeholders for what a deployment does not need, because a stack creates its own vault and keys. */
 const UNUSED_BY_STACKS = { vault: { folder: '.' }, signing: { kms: 'unread' }, encryption: 'none' };
+
+/** Whether `parseConfigForCdkDeploy` has added this value, at a path such as `signing.kms`. */
+export const isPlaceholderSetting = (path: string, value: unknown): boolean =>
+  isDeepStrictEqual(
+    value,
+    path.split('.').reduce<unknown>((at, name) => Reflect.get(Object(at), name), UNUSED_BY_STACKS),
+  );
 
 /**
  * Like `parseConfig`, for `cdk deploy` and the steps before it: `vault`, `signing` and `encryption` may be missing.

@@ -1,0 +1,38 @@
+import { isPlaceholderSetting } from '../../src/config/for-deployment.ts';
+import type { Config } from '../../src/config/schema.ts';
+import type { Remark } from '../remarks.ts';
+
+/** Whoever writes these expects them to work without a machine that runs `serve`. */
+const MISLEADING_KEY = /^(notify\.|secondVault\.|restoreTests$)/;
+
+/**
+ * Gives a copy of the config that notices which keys are read. Once the stacks are built from it, `listRemarks` names
+ * the others, so no key is ignored in silence, and nobody keeps a list of them.
+ */
+export function trackUsedKeys(original: Config): { readonly config: Config; listRemarks(): Remark[] } {
+  const written = new Set<string>();
+  const read = new Set<string>();
+  const track = (value: unknown, path: string): unknown => {
+    if (Array.isArray(value)) return value.map((each) => track(each, `${path}[]`));
+    if (typeof value !== 'object' || value === null) return value;
+    const copy = {};
+    for (const [name, each] of Object.entries(value)) {
+      const key = path === '' ? name : `${path}.${name}`;
+      if (each !== undefined && !isPlaceholderSetting(key, each)) written.add(key);
+      const tracked = track(each, key);
+      const get = () => read.add(key) && tracked;
+      Object.defineProperty(copy, name, { enumerable: true, get });
+    }
+    return copy;
+  };
+  const listRemarks = () => {
+    const isParentRead = (key: string) => !key.includes('.') || read.has(key.replace(/(\[])*\.[^.]+$/, ''));
+    const unused = [...written].filter((key) => !read.has(key) && isParentRead(key));
+    return [...Map.groupBy(unused, (key) => MISLEADING_KEY.test(key))].map(([warns, keys]) => ({
+      id: warns ? 'ledgerhold:keys-need-serve' : 'ledgerhold:unused-keys',
+      text: `the deployment does not use ${keys.join(', ')}; only ${warns ? '`ledgerhold serve`' : 'the command line'} does`,
+      warns,
+    }));
+  };
+  return { config: track(original, '') as Config, listRemarks };
+}
