@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { Duration, Stage, Token } from 'aws-cdk-lib';
+import { Duration, Stage, Token, Validations } from 'aws-cdk-lib';
 import { Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import { Architecture, type CfnFunction, Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda';
 import { LogGroup, RetentionDays } from 'aws-cdk-lib/aws-logs';
@@ -96,11 +96,14 @@ export class StepLambda<const S extends AnyStep> extends Construct {
   readonly step: S;
   readonly lambda: LambdaFunction;
   readonly role: Role;
+  /** The data next to its code. */
+  readonly list: object | undefined;
   readonly #timeout: Duration;
 
   constructor(scope: Construct, id: string, props: StepLambdaProps<S>) {
     super(scope, id);
     this.step = props.step;
+    this.list = props.list;
     this.#timeout = props.timeout;
     const named = props.roleName === undefined ? {} : { roleName: props.roleName };
     const role = new Role(this, 'Role', { ...named, assumedBy: new ServicePrincipal('lambda.amazonaws.com') });
@@ -131,6 +134,8 @@ export class StepLambda<const S extends AnyStep> extends Construct {
     });
     // CDK's `tracing` prop is avoided, because it would add a permission without a recorded reason.
     (this.lambda.node.defaultChild as CfnFunction).tracingConfig = { mode: 'Active' };
+    const reason = 'The bundles are tested on this runtime, also when a newer aws-cdk-lib knows a later one.';
+    Validations.of(this.lambda).acknowledge({ id: 'AwsSolutions-L1', reason });
     props.grant?.(role);
   }
 

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import {
   CloudFormationClient,
@@ -7,7 +8,13 @@ import {
   waitUntilStackCreateComplete,
   waitUntilStackDeleteComplete,
 } from '@aws-sdk/client-cloudformation';
-import { CreateDBClusterSnapshotCommand, RDSClient } from '@aws-sdk/client-rds';
+import { GetRoleCommand, IAMClient } from '@aws-sdk/client-iam';
+import {
+  CreateDBClusterSnapshotCommand,
+  DeleteDBClusterCommand,
+  DescribeDBSnapshotsCommand,
+  RDSClient,
+} from '@aws-sdk/client-rds';
 import {
   AbortMultipartUploadCommand,
   CopyObjectCommand,
@@ -42,6 +49,8 @@ const MEMBER = 'member';
 const PREFIX = getMemberPrefix(NETWORK, MEMBER);
 const BODY = Buffer.from('a file');
 const FILE = 'chain/file';
+/** The name of no snapshot or cluster. */
+const ABSENT = `ledgerhold-absent-${randomUUID()}`;
 
 interface Deps {
   readonly account: string;
@@ -53,6 +62,8 @@ interface Deps {
   readonly bucket: string;
   /** A client that may read the objects of `vault`, but not list them. */
   readonly reader: S3Client;
+  /** A client with the rights `NARROW_RDS`. */
+  readonly narrowRds: RDSClient;
 }
 
 interface Claim {
@@ -162,7 +173,38 @@ const CLAIMS: readonly Claim[] = [
     assumed: ['400 InvalidParameterValue'],
     observe: (deps) => tryClusterSnapshotName(deps, 64),
   },
+  {
+    what: 'describing a snapshot by name needs no right to its database',
+    page: 'Service Authorization Reference, Amazon RDS',
+    assumed: ['404 DBSnapshotNotFoundFault'],
+    observe: ({ narrowRds }) =>
+      describeOutcome(narrowRds.send(new DescribeDBSnapshotsCommand({ DBSnapshotIdentifier: ABSENT }))),
+  },
+  {
+    what: 'deleting a cluster without a final snapshot needs no right to snapshots',
+    page: 'Service Authorization Reference, Amazon RDS',
+    assumed: ['404 DBClusterNotFoundFault'],
+    observe: ({ narrowRds }) =>
+      describeOutcome(
+        narrowRds.send(new DeleteDBClusterCommand({ DBClusterIdentifier: ABSENT, SkipFinalSnapshot: true })),
+      ),
+  },
+  {
+    what: 'the account has the role with which RDS copies snapshots into it',
+    page: 'RDS User Guide, Using service-linked roles for Amazon RDS',
+    assumed: [DONE],
+    observe: ({ region }) =>
+      describeOutcome(new IAMClient({ region }).send(new GetRoleCommand({ RoleName: 'AWSServiceRoleForRDS' }))),
+  },
 ];
+
+const NARROW_RDS = Object.entries({ 'rds:DescribeDBSnapshots': 'snapshot', 'rds:DeleteDBCluster': 'cluster' }).map(
+  ([Action, kind]) => ({
+    Effect: 'Allow',
+    Action,
+    Resource: { 'Fn::Sub': `arn:\${AWS::Partition}:rds:\${AWS::Region}:\${AWS::AccountId}:${kind}:${ABSENT}` },
+  }),
+);
 
 const TEMPLATE = {
   Resources: {
@@ -180,7 +222,10 @@ const TEMPLATE = {
             PolicyName: 'reads',
             PolicyDocument: {
               Version: '2012-10-17',
-              Statement: [{ Effect: 'Allow', Action: 's3:GetObject', Resource: { 'Fn::Sub': '${Vault.Arn}/*' } }],
+              Statement: [
+                { Effect: 'Allow', Action: 's3:GetObject', Resource: { 'Fn::Sub': '${Vault.Arn}/*' } },
+                ...NARROW_RDS,
+              ],
             },
           },
         ],
@@ -228,14 +273,14 @@ async function testAllClaims(awsTarget: AwsTarget, stop: AbortSignal): Promise<n
     );
     await s3.send(new PutBucketPolicyCommand({ Bucket: bucket, Policy }));
     await s3.send(new PutObjectCommand({ Bucket: vault, Key: FILE, Body: BODY }));
-    const reader = await assumeReaderRole(Reader, awsTarget, vault);
+    const clients = await assumeReaderRole(Reader, awsTarget, vault);
     const deps = {
       ...awsTarget,
       s3: createMemberS3Client(awsTarget),
       rds: new RDSClient({ region: awsTarget.region }),
       vault,
       bucket,
-      reader,
+      ...clients,
     };
     return await reportClaims(deps, stop);
   } finally {
@@ -244,7 +289,7 @@ async function testAllClaims(awsTarget: AwsTarget, stop: AbortSignal): Promise<n
 }
 
 /** Retries, because a new IAM role takes some seconds to propagate. */
-async function assumeReaderRole(RoleArn: string, awsTarget: AwsTarget, vault: string): Promise<S3Client> {
+async function assumeReaderRole(RoleArn: string, awsTarget: AwsTarget, vault: string) {
   const sts = new STSClient({ region: awsTarget.region });
   for (let tries = 1; ; tries += 1) {
     try {
@@ -253,7 +298,7 @@ async function assumeReaderRole(RoleArn: string, awsTarget: AwsTarget, vault: st
       if (credentials === undefined) throw new Error('STS gave incomplete credentials');
       const reader = createMemberS3Client({ ...awsTarget, credentials });
       await reader.send(new HeadObjectCommand({ Bucket: vault, Key: FILE }));
-      return reader;
+      return { reader, narrowRds: new RDSClient({ region: awsTarget.region, credentials }) };
     } catch (error) {
       if (tries === 20) throw error;
       await new Promise((resolve) => setTimeout(resolve, 3_000));

@@ -1,4 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
+import { GetAccountSettingsCommand, LambdaClient } from '@aws-sdk/client-lambda';
 import { createLambdaExecutionsClient } from '../../src/aws/executions.ts';
 import { parseMemberIdFromExecutionArn } from '../../src/core/deployed-names.ts';
 import { isAwsBucketDestination } from '../../src/core/members/destination.ts';
@@ -12,6 +13,7 @@ import { run } from './run.ts';
 export const handler = serve(listMembers, run, (env, journal) => {
   const machine = createLambdaExecutionsClient(env.MEMBER_MACHINE);
   const { off } = readBundledListFile(import.meta.dirname, DisabledMemberList);
+  const lambda = new LambdaClient();
   return {
     ...createVaultPorts(env),
     journal,
@@ -19,6 +21,8 @@ export const handler = serve(listMembers, run, (env, journal) => {
     network: env.NETWORK,
     isOff: ({ member }) => off.includes(member),
     serves: ({ destination }) => isAwsBucketDestination(destination),
+    fetchConcurrencyLimit: async () =>
+      (await lambda.send(new GetAccountSettingsCommand({}))).AccountLimit?.UnreservedConcurrentExecutions ?? Infinity,
     wait: (milliseconds) => setTimeout(milliseconds),
     listBusyMembers: async () => new Set((await machine.listRunning()).map(parseMemberIdFromExecutionArn)),
   };

@@ -23,6 +23,8 @@ export interface ListMembersPorts {
   readonly serves: (member: Member) => boolean;
   /** Lists the members that have a running delivery execution. */
   readonly listBusyMembers: () => Promise<ReadonlySet<string>>;
+  /** How many Lambdas the account may run at once in this Region. Default: no limit. */
+  readonly fetchConcurrencyLimit?: () => Promise<number>;
   readonly wait: (milliseconds: number) => Promise<void>;
 }
 
@@ -31,6 +33,9 @@ export interface ListMembersPorts {
  * that is still running after this delay will therefore see the new files itself.
  */
 const EXECUTION_END_DELAY_MS = 10_000;
+
+/** While all slots are taken, the workflow asks again this often. */
+const SLOT_WAIT_MS = 60_000;
 
 export async function run(
   _: InputOf<typeof listMembers>,
@@ -73,8 +78,14 @@ export async function run(
     ports,
   );
   const pending = [...candidates.filter((id) => !busy.has(id)), ...(await listStillPendingMembers(ended, ports, now))];
-  return { ...paginateMembers(pending), members: members.length };
+  const room = Math.max(0, countDeliverySlots((await ports.fetchConcurrencyLimit?.()) ?? Infinity) - busy.size);
+  const { pages, more } = paginateMembers(pending.slice(0, room));
+  if (room === 0 && pending.length > 0) await ports.wait(SLOT_WAIT_MS);
+  return { pages, more: more || pending.length > room, members: members.length };
 }
+
+/** A backfill holds a Lambda for hours, and a new account may run only 10. Backups and the watchdog need the rest. */
+const countDeliverySlots = (limit: number): number => Math.max(1, Math.floor(limit / 3), limit - 100);
 
 function needsDeliveryCheckOrReadBack({ member, chains, readBack }: MemberSummary, now: Date): boolean {
   const needsReadBack = allowsReadBack(member) && isReadBackDue(readBack ?? undefined, now);

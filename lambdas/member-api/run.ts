@@ -31,9 +31,9 @@ type Env = { Bindings: { readonly caller: Caller | undefined } };
 export async function run(event: InputOf<typeof memberApi>, ports: ApiPorts): Promise<OutputOf<typeof memberApi>> {
   // API Gateway can pass HTTP methods that the `Request` constructor rejects.
   const method = METHODS.includes(event.httpMethod) ? event.httpMethod : 'OPTIONS';
-  const response = await createRouter(ports).fetch(toFetchRequest({ ...event, httpMethod: method }), {
-    caller: getCaller(event),
-  });
+  const caller = getCaller(event);
+  const response = await createRouter(ports).fetch(toFetchRequest({ ...event, httpMethod: method }), { caller });
+  ports.journal.note('called', { caller: caller?.arn ?? '', method, path: event.path, status: response.status });
   const headers = { 'content-type': 'application/json', 'cache-control': 'no-store' };
   return { statusCode: response.status, headers, body: await response.text() };
 }

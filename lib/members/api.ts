@@ -1,8 +1,7 @@
-import { CfnOutput, Duration, RemovalPolicy, Stack, Validations } from 'aws-cdk-lib';
+import { CfnOutput, Duration, Stack, Validations } from 'aws-cdk-lib';
 import {
   AccessLogFormat,
   AuthorizationType,
-  CfnAccount,
   type CfnRestApi,
   EndpointType,
   LambdaIntegration,
@@ -11,7 +10,7 @@ import {
   RestApi,
   type StageOptions,
 } from 'aws-cdk-lib/aws-apigateway';
-import { AnyPrincipal, Effect, PolicyDocument, PolicyStatement, Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
+import { AnyPrincipal, Effect, PolicyDocument, PolicyStatement } from 'aws-cdk-lib/aws-iam';
 import { LogGroup, RetentionDays } from 'aws-cdk-lib/aws-logs';
 import { Construct } from 'constructs';
 import { type ApiList, type ChainDefaults, memberApi } from '../../lambdas/member-api/contract.ts';
@@ -32,6 +31,8 @@ export interface MemberApiProps {
   readonly members: MemberAccounts;
   /** Maps each chain name to its backup settings in the config. */
   readonly chains: ChainDefaults;
+  /** Whether API Gateway logs each call. The account must have a logging role for it. Default: false. */
+  readonly logs?: boolean | undefined;
   /** Account, Region and tags of the config. Default: those of the stack. */
   readonly aws?: AwsTarget | undefined;
 }
@@ -52,7 +53,7 @@ export class MemberApi extends Construct {
   readonly step: StepLambda<typeof memberApi>;
   readonly api: RestApi;
 
-  constructor(scope: Construct, id: string, { storage, members, chains, aws }: MemberApiProps) {
+  constructor(scope: Construct, id: string, { storage, members, chains, aws, logs = false }: MemberApiProps) {
     super(scope, id);
     markPartAdded(storage, 'member-api');
     applyTagsAndWarnOfTargetMismatch(this, aws);
@@ -77,7 +78,7 @@ export class MemberApi extends Construct {
         });
       },
     });
-    this.api = this.#createRestApi(storage.network);
+    this.api = this.#createRestApi(storage.network, logs);
     const integration = new LambdaIntegration(this.step.lambda, { allowTestInvoke: false });
     const requestValidator = this.api.addRequestValidator('Valid', {
       validateRequestBody: true,
@@ -90,21 +91,23 @@ export class MemberApi extends Construct {
     new CfnOutput(this, 'Url', { value: this.api.url });
   }
 
-  #createRestApi(network: string): RestApi {
+  #createRestApi(network: string, hasLogs: boolean): RestApi {
     const api = new RestApi(this, 'Api', {
       restApiName: `ledgerhold-${network}-members`,
       description: `Ledgerhold: members of ${network}`,
       endpointConfiguration: { types: [EndpointType.REGIONAL] },
       policy: buildMemberAccessPolicy(Stack.of(this).account),
-      deployOptions: buildStageOptions(this),
-      // CDK's logging role would use an AWS managed policy. `enableApiGatewayLogging` creates ours instead.
+      deployOptions: { stageName: STAGE, ...THROTTLE, tracingEnabled: true, ...(hasLogs && buildLogOptions(this)) },
+      // An account has one logging role for all APIs of a Region, and CDK would replace it.
       cloudWatchRole: false,
       defaultMethodOptions: { authorizationType: AuthorizationType.IAM },
     });
     // The API accepts only TLS 1.3. That security policy needs `STRICT` mode: a request's host must be the API's own.
     const { defaultChild } = api.node;
     Object.assign(defaultChild as CfnRestApi, { securityPolicy: TLS, endpointAccessMode: 'STRICT' });
-    api.deploymentStage.node.addDependency(enableApiGatewayLogging(this));
+    const unlogged = 'Logs need the account’s one logging role, which is its owner’s. `aws.apiLogs` turns them on.';
+    for (const id of hasLogs ? [] : ['AwsSolutions-APIG1', 'AwsSolutions-APIG6'])
+      Validations.of(api).acknowledge({ id, reason: unlogged });
     const users = 'The callers are roles of other organisations. AWS checks their signatures, so there are no users.';
     Validations.of(this).acknowledge({ id: 'AwsSolutions-COG4', reason: users });
     const strangers = 'AWS refuses unsigned calls before a firewall would see them, and the log names each account.';
@@ -141,7 +144,7 @@ const buildMemberAccessPolicy = (operatorAccount: string): PolicyDocument =>
   });
 
 /** Logs who called what, when, and the result, but no content. */
-function buildStageOptions(scope: Construct): StageOptions {
+function buildLogOptions(scope: Construct): StageOptions {
   const logs = new LogGroup(scope, 'AccessLogs', { retention: RetentionDays.THREE_MONTHS });
   const logged = {
     requestId: '$context.requestId',
@@ -156,38 +159,9 @@ function buildStageOptions(scope: Construct): StageOptions {
     milliseconds: '$context.responseLatency',
   };
   return {
-    stageName: STAGE,
-    ...THROTTLE,
-    tracingEnabled: true,
     accessLogDestination: new LogGroupLogDestination(logs),
     accessLogFormat: AccessLogFormat.custom(JSON.stringify(logged)),
     loggingLevel: MethodLoggingLevel.ERROR,
     dataTraceEnabled: false,
   };
-}
-
-/**
- * API Gateway has one logging role per account and Region. The role is retained when the stack is deleted, because
- * other APIs may depend on it by then.
- */
-function enableApiGatewayLogging(scope: Construct): CfnAccount {
-  const role = new Role(scope, 'LogsRole', { assumedBy: new ServicePrincipal('apigateway.amazonaws.com') });
-  addRolePermission(role, {
-    because:
-      'API Gateway writes the logs of all APIs in this account and Region, and accepts no role with fewer rights.',
-    actions: [
-      'logs:CreateLogGroup',
-      'logs:CreateLogStream',
-      'logs:DescribeLogGroups',
-      'logs:DescribeLogStreams',
-      'logs:PutLogEvents',
-      'logs:GetLogEvents',
-      'logs:FilterLogEvents',
-    ],
-    resources: ['*'],
-  });
-  const account = new CfnAccount(scope, 'LogsAccount', { cloudWatchRoleArn: role.roleArn });
-  account.node.addDependency(role);
-  for (const each of [role, account]) each.applyRemovalPolicy(RemovalPolicy.RETAIN);
-  return account;
 }

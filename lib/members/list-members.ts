@@ -20,6 +20,11 @@ export class ListMembers extends StepLambda<typeof listMembers> {
           actions: ['states:ListExecutions'],
           resources: [memberMachine],
         });
+        addRolePermission(role, {
+          because: 'It reads how many Lambdas the account may run, to leave room for backups. That has no ARN.',
+          actions: ['lambda:GetAccountSettings'],
+          resources: ['*'],
+        });
       },
     });
   }

@@ -21,5 +21,5 @@ export function buildMemberApiProps(config: Config) {
   const accounts = getMemberAccounts({ members });
   if (aws === undefined || Object.keys(accounts).length === 0) return undefined;
   const chains = nodes.filter(isChainNode).map((node) => [node.name, getInitialChainSettings(node)] as const);
-  return { members: accounts, chains: Object.fromEntries(chains), aws: getAwsTarget(config) };
+  return { members: accounts, chains: Object.fromEntries(chains), aws: getAwsTarget(config), logs: aws.apiLogs };
 }

@@ -1,3 +1,4 @@
+import { buildRecipientsNote } from '../../core/evidence/recipients.ts';
 import type { CaptureOrder, Encryption } from '../../core/ports.ts';
 import { type Artifact, Captured } from '../../core/sets/receipts.ts';
 import { KeyTaken, type Vault } from '../../core/vault.ts';
@@ -27,8 +28,11 @@ export interface LambdaStorage {
 export const createLambdaSource = ({ kind, at, take }: LambdaSource, storage: LambdaStorage): DeployedSource => ({
   kind,
   at,
-  start: async (order) =>
-    JSON.stringify(await take((bytes, { content }) => storeUnderNextFreeKey(storage, order, bytes, content), order)),
+  start: async (order) => {
+    const captured = await take((bytes, { content }) => storeUnderNextFreeKey(storage, order, bytes, content), order);
+    const notes = { ...captured.notes, ...buildRecipientsNote(storage.encryption.recipients ?? []) };
+    return JSON.stringify({ ...captured, notes });
+  },
 });
 
 /** The tracker for captures that finished in `start`. Their handle is the capture result as JSON. */

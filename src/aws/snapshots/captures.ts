@@ -152,13 +152,20 @@ export function createRdsTracker(deps: Pick<RdsDeps, 'rds' | 'vault' | 'clock'>)
   };
 }
 
+/** RDS does not promise to list a snapshot as soon as it has accepted the request. */
+const MAX_INVISIBLE_SECONDS = 120;
+
 async function pollSnapshot(
   handle: Handle,
   { rds, vault, clock }: Pick<RdsDeps, 'rds' | 'vault' | 'clock'>,
 ): Promise<Polled> {
-  const found = await requireOwnSnapshot(handle, rds);
+  const facts = await fetchSnapshotFacts(rds, handle.kind, handle.id);
   const now = clock.now();
   const elapsed = (now.getTime() - Date.parse(handle.startedAt)) / 1000;
+  const lookAgainSeconds = getPollIntervalSeconds(elapsed);
+  if (facts === undefined && elapsed < MAX_INVISIBLE_SECONDS)
+    return { ended: false, progress: { bytes: 0, message: 'not listed yet' }, lookAgainSeconds };
+  const found = requireOwnSnapshot(handle, facts);
   const ended = isSnapshotAvailableOrThrow(handle.id, found.status);
   if (!ended) assertSnapshotWithinTimeLimit(handle.id, elapsed);
   const stalledSeconds = ended ? 0 : await recordPercentAndGetStallSeconds(vault, handle, found.percent, now);
@@ -166,7 +173,7 @@ async function pollSnapshot(
   return {
     ended,
     progress: { bytes: 0, message: `${found.percent} %` },
-    lookAgainSeconds: getPollIntervalSeconds(elapsed),
+    lookAgainSeconds,
     ...(stalledSeconds >= STALL_WARNING_SECONDS && { warning }),
   };
 }
@@ -175,7 +182,7 @@ async function storeFinishedSnapshotReference(
   handle: Handle,
   { rds, vault, clock }: Pick<RdsDeps, 'rds' | 'vault' | 'clock'>,
 ) {
-  const found = await requireOwnSnapshot(handle, rds);
+  const found = requireOwnSnapshot(handle, await fetchSnapshotFacts(rds, handle.kind, handle.id));
   if (!isSnapshotAvailableOrThrow(handle.id, found.status)) {
     throw new SnapshotFailed(`snapshot ${handle.id} is not available any more`, 'Run the backup again.');
   }
@@ -195,8 +202,7 @@ async function storeFinishedSnapshotReference(
   });
 }
 
-async function requireOwnSnapshot(handle: Handle, rds: RDSClient): Promise<SnapshotFacts> {
-  const found = await fetchSnapshotFacts(rds, handle.kind, handle.id);
+function requireOwnSnapshot(handle: Handle, found: SnapshotFacts | undefined): SnapshotFacts {
   if (found === undefined) {
     throw new SnapshotFailed(
       `snapshot ${handle.id} was deleted during the run`,

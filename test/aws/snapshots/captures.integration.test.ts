@@ -238,6 +238,17 @@ describe('a poll', () => {
     await expect(ends().finish(handle)).rejects.toMatchObject({ name });
   });
 
+  test('of a snapshot that RDS does not list yet goes on', async () => {
+    const handle = await start();
+    const own = rds.world.snapshots.get(ID);
+    rds.world.snapshots.delete(ID);
+    pass(30);
+    expect(await ends().poll(handle, 0)).toMatchObject({ ended: false, progress: { message: 'not listed yet' } });
+    if (own) rds.world.snapshots.set(ID, own);
+    pass(90);
+    expect(await ends().poll(handle, 0)).toMatchObject({ ended: true });
+  });
+
   test('of a snapshot that somebody deleted, or put another in its place, is no success', async () => {
     const handle = await start();
     pass(120);

@@ -109,7 +109,7 @@ const escapeXml = (text: string): string =>
 /** Handles one API call. Rejects with `AnswerLost` to drop the response. */
 export type Call = (action: string, params: Params) => Promise<Answer>;
 
-async function respond(call: Call, body: string): Promise<{ status: number; text: string }> {
+export async function respond(call: Call, body: string): Promise<{ status: number; text: string }> {
   const { Action: action, Version: _, ...params } = decode(body);
   if (typeof action !== 'string') throw new Error('a call without an action');
   try {

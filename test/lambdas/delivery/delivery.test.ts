@@ -150,6 +150,18 @@ describe('a look at the members of a deployed network', () => {
     expect(gauges['MembersSuspended']).toBe(1);
   });
 
+  test('leaves most of a new account’s ten Lambdas to backups, and waits for a free one', async () => {
+    const { history, join, look, busy } = createDeployedDelivery();
+    await history.seal(bytes('a'));
+    await join(...[...'abcde'].map((letter) => `bank-${letter}`));
+    let waits = 0;
+    const wait = async () => void (waits += 1);
+    expect(await look(wait, 10)).toMatchObject({ pages: [['bank-a', 'bank-b', 'bank-c']], more: true });
+    for (const other of ['x', 'y', 'z']) busy.add(other);
+    expect([await look(wait, 10), waits]).toMatchObject([{ pages: [], more: true }, 1]);
+    expect(await look(wait, 1000)).toMatchObject({ pages: [{ length: 5 }], more: false });
+  });
+
   test('lists no more than a state can hold, and says that there are others', () => {
     const count = MEMBERS_PER_PAGE * MAX_MEMBER_PAGES;
     const ids = Array.from({ length: count + 1 }, (_, n) => MemberId.parse(`${n}-`.padEnd(39, 'x') + String(n % 10)));

@@ -2,6 +2,7 @@ import { runSimulation } from '@cloud-copilot/iam-simulate';
 import { describe, expect, test } from '@jest/globals';
 import { App, Stack, Validations } from 'aws-cdk-lib';
 import { Match, Template } from 'aws-cdk-lib/assertions';
+import { Runtime, RuntimeFamily } from 'aws-cdk-lib/aws-lambda';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { createBackupStacks } from '../../../lib/backup-stacks.ts';
 import { MemberApi } from '../../../lib/members/api.ts';
@@ -82,8 +83,17 @@ describe('the API of members on AWS', () => {
     ).toBe(true);
   });
 
-  test('is throttled, traced, and logs who called what, and nothing of what was said', () => {
+  test('leaves the account’s logging role alone, and needs none', () => {
+    template.resourceCountIs('AWS::ApiGateway::Account', 0);
     template.hasResourceProperties('AWS::ApiGateway::Stage', {
+      AccessLogSetting: Match.absent(),
+      MethodSettings: [Match.objectLike({ ThrottlingRateLimit: 10, LoggingLevel: Match.absent() })],
+    });
+  });
+
+  test('is throttled and traced, and with `apiLogs` logs who called what, but no content', () => {
+    const { stack: logged } = appOf([member('bank-a', '222222222222')], { aws: { ...PARTS.aws, apiLogs: true } });
+    Template.fromStack(logged as Stack).hasResourceProperties('AWS::ApiGateway::Stage', {
       StageName: 'v1',
       TracingEnabled: true,
       AccessLogSetting: { DestinationArn: Match.anyValue(), Format: Match.stringLikeRegexp('identity.userArn') },
@@ -102,7 +112,8 @@ describe('the API of members on AWS', () => {
     expect(() => appOf([member('bank-a', '222222222222'), member('bank-a', '333333333333')])).toThrow(/same id/);
   });
 
-  test('passes AwsSolutions', () => {
+  test('passes AwsSolutions, also with an aws-cdk-lib that knows a newer runtime', () => {
+    Runtime.ALL.push(new Runtime('nodejs98.x', RuntimeFamily.NODEJS));
     // Another one: an app that was synthesized is not looked at again.
     const { app: checked } = appOf([member('bank-a', '222222222222')]);
     Validations.of(checked).addPlugins(new AwsSolutionsChecks(checked));

@@ -3,11 +3,11 @@ import { chmod, mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda';
+import { changeSchedule, listSchedules, type Scheduled } from '../../../scripts/emulator/scheduler.ts';
 import { PROGRAM } from '../cli/world.ts';
 import { COMMON_CONFIG, type DeployedNetwork, STACK } from '../emulators/deployed-network.ts';
 import { BIN, findEmulatorBin } from '../emulators/emulator.ts';
 import type { Ministack } from '../emulators/ministack.ts';
-import { changeSchedule, listSchedules, type Scheduled } from '../emulators/scheduler.ts';
 import type { RunbookReader } from './runbook.ts';
 import { type AlarmProperties, type Datapoint, evaluateAlarm, parseEmbeddedMetrics } from './state.ts';
 

@@ -22,8 +22,17 @@ export function createDeployedDelivery() {
     gauges[member === undefined ? name : `${name} ${member}`] = value;
   };
   /** `meanwhile`: what happens before it is asked again who is at work. */
-  const look = (meanwhile = async (): Promise<void> => {}) =>
-    listMembers({}, { ...ports, gauges: { set }, listBusyMembers: async () => new Set(busy), wait: meanwhile });
+  const look = (meanwhile = async (): Promise<void> => {}, concurrency = 1000) =>
+    listMembers(
+      {},
+      {
+        ...ports,
+        gauges: { set },
+        listBusyMembers: async () => new Set(busy),
+        wait: meanwhile,
+        fetchConcurrencyLimit: async () => concurrency,
+      },
+    );
   /** As a member does by the API: in the registry it stands by another name than what a delivery writes. */
   const asked = async (member: string, act: MemberAction) =>
     void (await updateMember({ ...world.registry, by: 'the member' }, member, act));
