@@ -1,5 +1,4 @@
 import type { SetNode } from '../../config/nodes.ts';
-import { LedgerholdError } from '../../core/errors.ts';
 import {
   describeChanges,
   findChanges,
@@ -10,6 +9,7 @@ import {
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { withTimeLimit } from '../../io/async/time-limit.ts';
 import { findNewestManifest } from '../../vault/sets/newest.ts';
+import { readNodeBackupStatus } from '../backup/node-status.ts';
 import { queryLiveInventories } from '../restore/plan/inventories.ts';
 import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
 import { logProgress, type ServeContext } from './context.ts';
@@ -29,6 +29,8 @@ export function createChangeSlotFinder(ctx: ServeContext, node: SetNode, readers
     if (newest === undefined || Date.parse(newest.sealedAt) < due.getTime()) return undefined;
     const changes = [...(await listOwnChanges(ctx, node, newest)), ...(await listReaderChanges(ctx, readers, newest))];
     if (changes.length === 0) return undefined;
+    // A backup by hand, as that of a rotation, may be storing them.
+    if ((await readNodeBackupStatus(ctx.vault, node.name, ctx.clock.now())).running.length > 0) return undefined;
     if (pending?.after !== newest.seq || pending.slot <= due) {
       const earliest = Math.max(due.getTime(), Date.parse(newest.slot)) + 1000;
       pending = { after: newest.seq, slot: new Date(Math.max(earliest, ctx.clock.now().getTime())) };
@@ -37,10 +39,10 @@ export function createChangeSlotFinder(ctx: ServeContext, node: SetNode, readers
     return pending.slot;
   };
   return (due: Date): Promise<Date | undefined> =>
-    withTimeLimit(TIMEOUT_SECONDS, ctx.signal, () => findSlot(due)).catch((error: unknown) => {
-      // The checks and the next run report a node or vault that does not answer.
-      if (error instanceof LedgerholdError) return undefined;
-      throw error;
+    withTimeLimit(TIMEOUT_SECONDS, ctx.signal, () => findSlot(due)).catch(() => {
+      // No failure may end `serve`. The checks and the next run report a node or vault that does not answer.
+      ctx.signal.throwIfAborted();
+      return undefined;
     });
 }
 

@@ -14,11 +14,12 @@ export function buildStartSteps(parts: readonly RestoredPart[]): StartSteps {
   const nodes = parts.filter(({ role }) => ROLES_WITH_KEYS.includes(role));
   const participants = nodes.filter(({ role }) => role === 'participant');
   if (nodes.length === 0) return { before: [], after: [] };
+  const keys = listKnown(nodes, (changes) => changes.keys.join(', '));
   const keyChanges = listKnown(nodes, ({ keyChanges: count }) => count > 0 && formatCount(count, 'key change'));
   const keySteps = [
     step(
-      'if keys are in a KMS, register those created since the backup',
-      'use keys.secret.register_kms_signing_key and register_kms_encryption_key',
+      `add each private key that was created since the backup${keys}`,
+      'use keys.secret.upload with an exported key, or register_kms_signing_key and register_kms_encryption_key with one in a KMS',
     ),
     step(
       `repeat each owner_to_key_mappings.add_key and remove_key since the backup, in the same order${keyChanges}`,

@@ -9,13 +9,13 @@ const listSteps = async (protocol: string, ...parts: RestoredPart[]) =>
 test.each(['canton', 'splice', 'splice-sv'])(
   'a participant of %s gets its changes before it connects',
   async (name) => {
-    const changes = { keys: [], packages: ['0123456789ab', '8541ef08471b=bonds-1.2.0'], keyChanges: 2 };
+    const changes = { keys: ['1220ab'], packages: ['0123456789ab', '8541ef08471b=bonds-1.2.0'], keyChanges: 2 };
     expect(await listSteps(name, { component: 'bank', role: 'participant', changes })).toEqual(
       [
         /connect-to-synchronizers-on-startup = false/,
         /start the node/,
         /upload each DAR .* at least the DAR bonds-1.2.0 with id 8541ef08471b of bank$/,
-        /KMS/,
+        /private key .* at least 1220ab of bank$/,
         /add_key and remove_key .* at least 2 key changes of bank$/,
         /reconnect_all/,
         /ledgerhold serve/,
@@ -41,7 +41,7 @@ test('a network’s plan keeps a participant from connecting before any node sta
     '# bank: keep the partici',
     '# sync, bank: start the ',
     '# bank: upload each DAR ',
-    '# sync, bank: if keys ar',
+    '# sync, bank: add each p',
     '# sync, bank: repeat eac',
     '# bank: connect the part',
     '# sync, bank: start `led',
