@@ -6,10 +6,11 @@ import type { Gauges } from '../../src/core/ports.ts';
 import { isLeaseValid } from '../../src/core/sets/slot.ts';
 import { getAgeSeconds } from '../../src/core/time/age.ts';
 import { isInFuture } from '../../src/core/time/future.ts';
+import { getLossLimitSeconds } from '../../src/core/time/loss-limit.ts';
 import { CHAIN_COMPONENT } from '../../src/vault/checks/chain.ts';
 import type { Inspector } from '../../src/vault/checks/inspect.ts';
-import { measureScheduleSilence } from '../../src/vault/checks/node-checks.ts';
 import type { CheckedNode } from '../../src/vault/checks/ports.ts';
+import { measureScheduleSilence } from '../../src/vault/checks/schedule.ts';
 
 /** The alarms that CloudWatch has for each node, and the gauge that counts their findings. */
 const COUNTED_ALARMS = {
@@ -66,8 +67,9 @@ export async function emitBackupAge(watched: WatchedNode, node: CheckedNode, ins
       changedAt && !isInFuture(changedAt, now) ? changedAt : undefined,
     ];
     const age = enabled === false ? 0 : Math.min(...times.flatMap((at) => (at ? getElapsedSeconds(at, now) : [])));
-    // The alarm's threshold comes from the config, so the age is scaled to the interval in force.
-    const scaled = (age * watched.everySeconds) / everySeconds;
+    // The alarm's threshold comes from the config, so the age is scaled to the limit in force.
+    const scaled =
+      (age * getLossLimitSeconds(watched.everySeconds)) / getLossLimitSeconds(everySeconds, usable?.runSeconds);
     if (Number.isFinite(scaled)) gauges.set('RpoAge', scaled, { network, node: node.name, component });
   }
 }

@@ -12,6 +12,7 @@ import { Queue, QueueEncryption } from 'aws-cdk-lib/aws-sqs';
 import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import { toCron } from '../../src/core/time/cron.ts';
+import { toRecordedSchedule } from '../../src/core/time/recorded-schedule.ts';
 import { addRolePermission } from '../grants.ts';
 
 /** A node with scheduled runs. `run` is their input without the slot. */
@@ -53,6 +54,7 @@ export class Schedules extends Construct {
             ...run,
             slot: ContextAttribute.scheduledTime,
             reason: 'schedule',
+            schedule: toRecordedSchedule({ enabled, everySeconds, timeZone }),
           }),
           // The slot is this exact time, so a flexible window would only make the run late.
           timeWindow: TimeWindow.off(),

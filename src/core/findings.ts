@@ -46,7 +46,10 @@ export const Recovery = z.object({
   maxLossSeconds: z.number().optional(),
   /** Why the node cannot be restored, or why not from its newest backup. */
   reason: z.string().optional(),
+  /** Absent unless a scheduler is seen at work. */
   nextRunAt: z.string().optional(),
+  /** The last heartbeat of `serve` on this machine, or the newest due time at which a run has started. */
+  schedulerSeenAt: z.string().optional(),
   /** When every byte of that backup came back from the vault; for a chain, its least recently read file. */
   read: Confirmation.optional(),
   /** The newest restore of the node. It may be of an older backup. */

@@ -92,6 +92,10 @@ export function parseEvidenceNumber(node: string, key: string): number | undefin
   return n > 0 && key === getEvidenceKey(node, n) ? n : undefined;
 }
 
+export const getSchedulesPrefix = (node: string): string => `schedules/${node}/`;
+export const getScheduleKey = (node: string, n: number): string =>
+  `${getSchedulesPrefix(node)}${padToEightDigits(n)}.json`;
+
 export const REPORTS_PREFIX = 'reports/';
 
 export const CONFIGS_PREFIX = 'configs/';

@@ -3,7 +3,7 @@ import type { Clock } from '../core/ports.ts';
 import type { RestoreEntry } from '../core/restore/restore-log.ts';
 import type { Manifest } from '../core/sets/manifest.ts';
 import { getReadingIfKnown, type Reading } from '../core/sets/positions.ts';
-import { listPositionDrops, Rollback } from '../core/sets/rollback.ts';
+import { hasMigrated, listPositionDrops, Rollback } from '../core/sets/rollback.ts';
 import { isInFuture } from '../core/time/future.ts';
 import type { Vault } from '../core/vault.ts';
 import { putDocumentIfAbsent, readDocument } from './documents.ts';
@@ -70,6 +70,7 @@ export async function recordRollbackIfPositionFell(
     if (earlier === undefined) continue;
     const shared = earlier.value.components.filter(({ component }) => unchecked.has(component));
     const positions = await readPositions(vault, shared);
+    if (positions.some(({ component, reading }) => hasMigrated(reading, unchecked.get(component)))) return;
     const drops = positions.flatMap(({ component, reading }) =>
       listPositionDrops(component, reading, unchecked.get(component)),
     );

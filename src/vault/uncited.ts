@@ -29,6 +29,7 @@ const FOLDERS = [
   'deliveries',
   'proofs',
   'settings',
+  'schedules',
   'lightning',
   'begun',
   'takeovers',
@@ -57,7 +58,7 @@ const VAULT_KEY_PATTERN = new RegExp(
     String.raw`^(sets/[^/]+/tombstones/summaries/|leases/[^/]+/[^/]+/summary-)[^/]+$`,
     String.raw`^lightning/[^/]+/\d{8}\.entry$`,
     String.raw`^ledgers/[^/]+/[^/]+/`,
-    String.raw`^(holds|drills|takeovers|rollbacks|restores|members|deliveries|proofs|settings)/[^/]+/${NUMBERED}$`,
+    String.raw`^(holds|drills|takeovers|rollbacks|restores|members|deliveries|proofs|settings|schedules)/[^/]+/${NUMBERED}$`,
   ].join('|'),
 );
 

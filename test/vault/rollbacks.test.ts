@@ -57,6 +57,21 @@ function createNode() {
 }
 
 describe('a position that falls', () => {
+  test.each([
+    [4, 2, []],
+    [3, 2, [1]],
+    [2, 50, [1]],
+  ])('from migration 3 to %i with the offset %i keeps %j', async (migration, end, kept) => {
+    const node = createNode();
+    const inMigration = (id: number, offset: number) => {
+      const { app, ledger } = at(offset);
+      return { ledger, app: { ...app, migration: id } };
+    };
+    await node.backUp(1, inMigration(3, 10));
+    await node.backUp(2, inMigration(migration, end));
+    expect(await node.listKept()).toEqual(kept);
+  });
+
   test('keeps the last backup from before, until a person accepts it', async () => {
     const { vault, backUp, listKept, expire } = createNode();
     for (const [n, end] of [100, 207, 6, 300].entries()) await backUp(n + 1, at(end));

@@ -20,11 +20,10 @@ export function formatRecovery({ restorable, backup, lossSeconds, reason }: Reco
 export const formatConfirmations = ({ read, restoreTested, keyConfirmed }: Recovery): string | undefined =>
   restoreTested && [read, restoreTested, keyConfirmed].flatMap((each) => each?.text ?? []).join(' · ');
 
-export function formatNextRun({ nextRunAt }: Recovery, now: Date): string | undefined {
-  return (
-    nextRunAt &&
-    `in ${formatSeconds((Date.parse(nextRunAt) - now.getTime()) / 1000)}, at ${nextRunAt.replace('.000', '')}`
-  );
+export function formatNextRun({ nextRunAt, maxLossSeconds }: Recovery, now: Date): string | undefined {
+  if (nextRunAt === undefined)
+    return maxLossSeconds === undefined ? undefined : 'not known: no scheduler is seen at work';
+  return `in ${formatSeconds((Date.parse(nextRunAt) - now.getTime()) / 1000)}, at ${nextRunAt.replace('.000', '')}`;
 }
 
 /** Stand for long lists of checks, by the reason why they were left out. */

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { defineError } from '../errors.ts';
 import { ComponentName, Fence, Instant, NetworkName, NodeName, Seq, Sha256, Slot } from '../names.ts';
+import { RecordedSchedule } from '../time/recorded-schedule.ts';
 import { Verdict } from './positions.ts';
 import { Artifact } from './receipts.ts';
 
@@ -50,6 +51,8 @@ export const Manifest = z.strictObject({
     .min(1),
   /** The result of checking the positions against the protocol's invariants. A violated set is never sealed. */
   verdict: Verdict,
+  /** The schedule that held when the run began. */
+  schedule: RecordedSchedule.optional(),
   /** Facts from the protocol, such as the synchronizer and versions. Never a secret. */
   facts: z.record(z.string(), z.string()),
   /** Fingerprint of the signing key. */

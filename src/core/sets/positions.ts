@@ -33,6 +33,13 @@ export const Reading = z.discriminatedUnion('status', [
     members: z.array(z.string()).optional(),
     /** Other sources that serve the same members, such as the other sequencers of a synchronizer. */
     peers: z.array(z.string()).optional(),
+    /** The time of the newest event in microseconds since 1970, for a database without such a counter. */
+    eventTime: z
+      .string()
+      .regex(/^-?\d+$/)
+      .optional(),
+    /** The number of the network's migration. The node's offsets start again with each. */
+    migration: z.int().optional(),
   }),
   z.strictObject({ status: z.literal('unknown'), reason: z.string() }),
 ]);
@@ -62,7 +69,7 @@ export function findLowestUnprunedPosition(
   return bound && BigInt(bound.value);
 }
 
-const OPTIONAL_FIELDS = ['readsFrom', 'servesFrom', 'members', 'peers'] as const;
+const OPTIONAL_FIELDS = ['readsFrom', 'servesFrom', 'members', 'peers', 'eventTime', 'migration'] as const;
 
 const isSameJson = (a: unknown, b: unknown): boolean => serializeCanonical(a) === serializeCanonical(b);
 const serializeCanonical = (value: unknown): string => new TextDecoder().decode(toCanonicalBytes(value));

@@ -38,11 +38,19 @@ export function listPositionDrops(
 ): PositionDrop[] {
   const [before, now] = [earlier, later].map(getReadingIfKnown);
   if (before === undefined || now === undefined || before.identity !== now.identity) return [];
+  if (now.migration !== undefined && before.migration !== undefined && now.migration < before.migration)
+    return [{ component, counter: 'migration', from: String(before.migration), to: String(now.migration) }];
   return now.counters.flatMap(({ name, scope, unit, value }) => {
     const was = before.counters.find((each) => each.name === name && each.scope === scope && each.unit === unit);
     if (was === undefined || BigInt(value) >= BigInt(was.value)) return [];
     return [{ component, counter: name, ...(scope !== undefined && { scope }), from: was.value, to: value }];
   });
+}
+
+/** Whether the network has migrated between two readings of a component. All offsets of its node then start again. */
+export function hasMigrated(earlier: Reading | undefined, later: Reading | undefined): boolean {
+  const [before, now] = [earlier, later].map((reading) => getReadingIfKnown(reading)?.migration);
+  return before !== undefined && now !== undefined && now > before;
 }
 
 export const formatPositionDrop = ({ component, counter, from, to }: PositionDrop): string =>

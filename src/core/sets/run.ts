@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { defineError } from '../errors.ts';
 import { ComponentName, Fence, NetworkName, NodeName, Slot } from '../names.ts';
+import { RecordedSchedule } from '../time/recorded-schedule.ts';
 import { toSlot } from '../time/schedule.ts';
 import { Reason } from './manifest.ts';
 
@@ -34,6 +35,8 @@ export const Run = z.strictObject({
   pollSeconds: z.int().min(0).max(300),
   /** Longest time between the first and the last start of a capture, or the set is stale. Default: 6 h. */
   maxSpreadSeconds: z.int().min(SPREAD_SECONDS.least).max(SPREAD_SECONDS.most),
+  /** For the manifest. Absent if a person starts a run on AWS, because an older stack would refuse it. */
+  schedule: RecordedSchedule.optional(),
 });
 export type Run = z.infer<typeof Run>;
 

@@ -3,6 +3,7 @@ import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import type { Takeover } from '../../core/restore/takeover.ts';
 import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
 import { DrillRecord } from '../../core/sets/drill.ts';
+import { getStateTime } from '../../core/sets/ledger-time.ts';
 import type { Lease } from '../../core/sets/manifest.ts';
 import { EndReceipt } from '../../core/sets/receipts.ts';
 import { isInFuture } from '../../core/time/future.ts';
@@ -74,7 +75,7 @@ async function findNewestReadableManifest(vault: Vault, node: string, damaged: F
   return undefined;
 }
 
-/** Reads when the capture of each component of a set started. */
+/** Reads the time from which each component of a set ages. */
 async function readCaptureStartTimes(
   vault: Vault,
   { value }: StoredManifest,
@@ -85,7 +86,7 @@ async function readCaptureStartTimes(
     const receipt = await readOrAddFinding(damaged, end.key, () => readDocument(vault, end.key, EndReceipt));
     // Missing identities have no capture time.
     if (receipt === undefined || receipt.value.artifacts.some(isAbsentIdentitiesArtifact)) continue;
-    times[component] = receipt.value.startedAt;
+    times[component] = getStateTime(receipt.value);
   }
   return times;
 }

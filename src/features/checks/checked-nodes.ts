@@ -2,7 +2,7 @@ import { stat } from 'node:fs/promises';
 import { toEnabledWatchedNodes } from '../../config/aws/watched-nodes.ts';
 import { getBackupNodes } from '../../config/backup-nodes.ts';
 import { getCaptureSources } from '../../config/capture-sources.ts';
-import { getIntervalSeconds } from '../../config/every.ts';
+import { getConfiguredSchedule } from '../../config/every.ts';
 import { runsOnAws } from '../../config/from-aws.ts';
 import type { AnyNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
@@ -10,13 +10,13 @@ import { listChainCompanionNodes } from '../../config/payloads.ts';
 import { getRestoreAgeLimit } from '../../config/restore-policy.ts';
 import { explainUntestable, getRestoreTestSeconds, RESTORE_TESTS_LINE } from '../../config/restore-tests.ts';
 import type { Vault } from '../../core/vault.ts';
-import type { EthereumNode } from '../../protocols/ethereum/schema.ts';
 import type { SetNode } from '../../protocols/node-schema.ts';
-import type { CheckedNode } from '../../vault/checks/ports.ts';
+import type { CheckedNode, ConfiguredSchedule } from '../../vault/checks/ports.ts';
 import { listVaultSubfolderNames } from '../../vault/manifests.ts';
 import { getDeploymentIfChainRunsOnAws } from '../backup/chain/on-aws.ts';
 import { listDeployedSourceAddresses, listLocalAndDeployedSourceAddresses } from '../backup/source-addresses.ts';
 import type { Context } from '../shared/context.ts';
+import { readHeartbeat } from '../shared/schedules.ts';
 import type { LiveNodes } from './live-nodes.ts';
 
 /** Describes the config's nodes, and the private payloads of its chains, for the checks of the vault. */
@@ -31,13 +31,12 @@ export async function listConfiguredCheckedNodes(
     config.aws === undefined
       ? []
       : toEnabledWatchedNodes(getBackupNodes(config), getCaptureSources(config), config.timeZone);
-  const toSchedule = (node: AnyNode, chain: EthereumNode | undefined) => ({
-    enabled: (chain ?? node).enabled,
-    everySeconds: getIntervalSeconds(node),
-    timeZone: config.timeZone,
+  const heartbeat = await readHeartbeat(ctx);
+  const toSchedule = (node: AnyNode): ConfiguredSchedule => ({
+    ...getConfiguredSchedule(config, node),
     isOnAws: isChainNode(node) ? getDeploymentIfChainRunsOnAws(config, node) !== undefined : runsOnAws(config, node),
     since,
-    ...(chain && { chain: chain.name }),
+    ...(heartbeat?.nodes.includes(node.name) === true && { heartbeat: { ...heartbeat, at: new Date(heartbeat.at) } }),
   });
   const readSources = async (node: SetNode) => {
     // The `config` check reports why the addresses are not known.
@@ -50,12 +49,12 @@ export async function listConfiguredCheckedNodes(
       testEverySeconds: getRestoreTestSeconds(config, node),
       testsLine: config.restoreTests === undefined && !explainUntestable(config, node) ? RESTORE_TESTS_LINE : undefined,
     };
-    if (isChainNode(node)) return { name, kind: 'chain', schedule: toSchedule(node, node), ...tests };
+    if (isChainNode(node)) return { name, kind: 'chain', schedule: toSchedule(node), ...tests };
     const secrets = runsOnAws(config, node) ? deployed.find((each) => each.node === name) : undefined;
     return {
       name,
       kind: 'sets',
-      schedule: toSchedule(node, node.chain),
+      schedule: toSchedule(node),
       readSources: () => readSources(node),
       databases: Object.keys(node.components),
       ...tests,

@@ -76,7 +76,8 @@ export async function runDoctor(ctx: Context, request: DoctorRequest = {}): Prom
   });
   const run = await runChecks().finally(() => clearTimeout(announcement));
   const disabled = run.recovery.filter(
-    ({ node, nextRunAt }) => !named && nextRunAt === undefined && ctx.config.nodes.some(({ name }) => name === node),
+    ({ node, maxLossSeconds }) =>
+      !named && maxLossSeconds === undefined && ctx.config.nodes.some(({ name }) => name === node),
   );
   const results = [
     toResult(ctx, CONFIG_CHECK, [toValidConfigFinding(ctx), ...disabled.map(({ node }) => toDisabledFinding(node))]),

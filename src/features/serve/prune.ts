@@ -4,15 +4,16 @@ import type { AnyNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
 import { assertStoreOfNetwork } from '../../core/deletion-gate.ts';
 import { LedgerholdError } from '../../core/errors.ts';
+import { listNamesInFolders } from '../../vault/copies/copy-vault.ts';
 import { readVaultFormat } from '../../vault/format.ts';
-import { listVaultSubfolderNames } from '../../vault/manifests.ts';
 import type { RetentionPlan } from '../../vault/sets/retain.ts';
 import { selectNamedOrEnabledNodes } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { ErrorJson, toErrorJson } from '../shared/error-json.ts';
 import type { Json } from '../shared/json.ts';
+import { tryRecordSchedules } from '../shared/schedules.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { logProgress, type ServeContext } from './context.ts';
+import { logProgress, logWarning, type ServeContext } from './context.ts';
 import { findDamage } from './find-damage.ts';
 import { prepareNodeRetention, sweepUnfinishedFiles } from './retention.ts';
 import { BackupDamaged } from './slot-work.ts';
@@ -87,13 +88,16 @@ async function selectNodes({ config, vault }: ServeContext, name: string | undef
   try {
     return selectNamedOrEnabledNodes(config, name).map((node) => ({ name: node.name, node }));
   } catch (error) {
-    if (name !== undefined && (await listVaultSubfolderNames(vault)).includes(name)) return [{ name }];
+    if (name !== undefined && (await listNamesInFolders([vault], ['sets', 'chain'])).includes(name)) return [{ name }];
     throw error;
   }
 }
 
 async function pruneNode(ctx: ServeContext, { name, node }: SelectedNode, request: PruneRequest): Promise<PrunedNode> {
   const { dryRun = false } = request;
+  // No manifest will say that this node's schedule has ended.
+  if (node?.enabled !== true && !dryRun)
+    await tryRecordSchedules(ctx, [name], { ...ctx, warn: (line) => logWarning(ctx, line) });
   if (node !== undefined && isChainNode(node)) {
     if (!dryRun) for (const line of await sweepUnfinishedFiles(ctx, ctx.config.vault)) logProgress(ctx, line);
     return { node: name, skipped: 'chain', ...NOTHING };

@@ -8,6 +8,7 @@ import { probeStateFolder } from '../shared/state.ts';
 import type { Backlog } from './alarm-board.ts';
 import { logProgress, logWarning } from './context.ts';
 import type { ServeFailure } from './failures.ts';
+import { withHeartbeat } from './heartbeat.ts';
 import type { ListenAddress } from './listener.ts';
 import type { ServeMetrics } from './metrics/metrics.ts';
 import { NotificationFailed } from './notify.ts';
@@ -36,7 +37,9 @@ export async function serveOnce(ctx: Context): Promise<ServeResult> {
   const { nodes, ports } = await prepareServe(ctx, (failure) =>
     unique.set(`${failure.subject} ${getErrorMessage(failure.error)}`, failure),
   );
-  const { slots, assessment } = await runSchedulerOnce(nodes, ports, ctx.signal);
+  const { slots, assessment } = await withHeartbeat(ctx, nodes, false, () =>
+    runSchedulerOnce(nodes, ports, ctx.signal),
+  );
   const sealed = slots.flatMap(({ end }) => (end.state === 'done' && end.run.outcome === 'sealed' ? [end.run] : []));
   const shortcomings: SetBackupStatus[] = [];
   if (sealed.some(({ verdict }) => verdict === 'unknown')) shortcomings.push('SEALED_UNPROVEN');
@@ -86,7 +89,8 @@ async function runSchedules(ctx: Context, metrics?: ServeMetrics): Promise<never
   if (config.restoreTests === undefined && config.nodes.some((node) => explainUntestable(config, node) === undefined))
     logWarning(ctx, `no restore test is scheduled. Add \`${RESTORE_TESTS_LINE}\` to the config.`);
   const names = nodes.map(({ name }) => name);
-  return runScheduler(nodes, metrics?.observe(names, ports) ?? ports, ctx.signal);
+  const observed = metrics?.observe(names, ports) ?? ports;
+  return withHeartbeat(ctx, nodes, true, () => runScheduler(nodes, observed, ctx.signal));
 }
 
 /** Also creates the folder, by which an operator's commands find the state of a service. */

@@ -1,3 +1,4 @@
+import { getConfiguredSchedule } from '../../config/every.ts';
 import type { AnyNode, PostgresConfig, SetNode } from '../../config/nodes.ts';
 import { findFirstCaptureOrderConflict, getComponents, isChainNode, toRunComponent } from '../../config/order.ts';
 import { ConfigInvalid } from '../../config/parse.ts';
@@ -135,6 +136,7 @@ export function buildBackupRunInput(
     // The self-hosted runner needs no pause between polls, because each poll does its own waiting.
     pollSeconds: 0,
     maxSpreadSeconds: node.maxSpread,
+    schedule: getConfiguredSchedule(config, node),
   });
 }
 

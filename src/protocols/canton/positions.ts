@@ -140,15 +140,19 @@ const toBlockCounter = (name: string, row: FactRow, table: string, column: strin
   source: `${table}.${column}`,
 });
 
+const OFFSETS_TABLE = 'store_last_ingested_offsets';
+const getMigrationId = (row: FactRow) => BigInt(requireInteger(row, OFFSETS_TABLE, 'migration_id'));
+
+export const readNewestMigrationId = (facts: Facts): bigint | undefined =>
+  findMaxBigInt(getRowsOfAllSchemas(facts, OFFSETS_TABLE).map(getMigrationId));
+
 /** The newest offset of the newest migration, over all stores of all apps in the database. */
 export function readIngestedOffset(facts: Facts): Counter {
-  const table = 'store_last_ingested_offsets';
+  const table = OFFSETS_TABLE;
   const column = 'last_ingested_offset';
-  const getMigrationId = (row: FactRow) => BigInt(requireInteger(row, table, 'migration_id'));
-  const rows = getRowsOfAllSchemas(facts, table);
-  const newest = findMaxBigInt(rows.map(getMigrationId));
+  const newest = readNewestMigrationId(facts);
   const offset = findMaxBigInt(
-    rows
+    getRowsOfAllSchemas(facts, table)
       // A store without data has no offset.
       .filter((row) => getMigrationId(row) === newest && row[column] !== null)
       .map((row) => parseHexOffset(requireText(row, table, column), `${table}.${column}`)),

@@ -3,7 +3,10 @@ import type { Counter, KnownReading } from '../../core/sets/positions.ts';
 import { getRowsOfAllSchemas, PositionUnclear, requireInteger, requireTableRows, requireText } from '../tables.ts';
 
 /** A node's links to other nodes, read from its database. Optional: positions are still read without these tables. */
-export type Relations = Pick<KnownReading, 'readsFrom' | 'servesFrom' | 'members' | 'peers'>;
+export type Relations = Pick<
+  KnownReading,
+  'readsFrom' | 'servesFrom' | 'members' | 'peers' | 'eventTime' | 'migration'
+>;
 
 const PRUNED_COLUMN = 'participant_pruned_up_to_inclusive';
 const PRUNED_OFFSET = `lapi_parameters.${PRUNED_COLUMN}`;
@@ -46,6 +49,22 @@ export function readParticipantPruningBound(facts: Facts): Relations {
   return value === undefined
     ? {}
     : { servesFrom: [{ name: 'ledger-end', value, unit: 'offset', source: PRUNED_OFFSET }] };
+}
+
+/** One row for each synchronizer, whereas `common_sequenced_events` takes a scan of millions. */
+export const RECORD_TIME_QUERY = {
+  table: 'lapi_ledger_end_synchronizer_index',
+  columns: [],
+  max: 'record_time',
+} as const;
+
+/** The record time up to which the participant has processed its synchronizers. */
+export function readRecordTime(facts: Facts): Relations {
+  const { table, max } = RECORD_TIME_QUERY;
+  const eventTime = readUnlessPositionUnclear(
+    () => requireTableRows(facts, table).map((row) => requireInteger(row, table, max))[0],
+  );
+  return eventTime === undefined ? {} : { eventTime };
 }
 
 export function readSequencerBoundMembersAndPeers(

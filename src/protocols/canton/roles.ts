@@ -4,6 +4,7 @@ import {
   readAndCrossCheckParticipantId,
   readIngestedOffset,
   readLedgerEnd,
+  readNewestMigrationId,
   readNewestOrdererBlockCounter,
   readNodeId,
   readSequencedTimestamps,
@@ -13,6 +14,7 @@ import {
   type Relations,
   readAppSourceParticipants,
   readParticipantPruningBound,
+  readRecordTime,
   readSequencerBoundMembersAndPeers,
 } from './relations.ts';
 
@@ -37,7 +39,7 @@ export const appReader: RoleReader = {
   whenEmpty: 'allow',
   identity: () => null,
   counters: (facts) => [readIngestedOffset(facts)],
-  relations: readAppSourceParticipants,
+  relations: (facts) => ({ ...readAppSourceParticipants(facts), migration: Number(readNewestMigrationId(facts)) }),
 };
 
 /** Reads only the ledger API's position, which is enough to compare a participant with an app. */
@@ -47,12 +49,13 @@ export const ledgerReader: RoleReader = {
   whenEmpty: 'refuse',
   identity: readAndCrossCheckParticipantId,
   counters: (facts) => [readLedgerEnd(facts)],
-  relations: readParticipantPruningBound,
+  relations: (facts) => ({ ...readParticipantPruningBound(facts), ...readRecordTime(facts) }),
 };
 
 export const participantReader: RoleReader = {
   ...ledgerReader,
   counters: (facts) => [readLedgerEnd(facts), ...readSequencedTimestamps(facts)],
+  relations: readParticipantPruningBound,
 };
 
 export const mediatorReader: RoleReader = {

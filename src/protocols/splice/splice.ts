@@ -2,6 +2,7 @@ import { ABSENT_CONTENT } from '../../core/sets/absent-identities.ts';
 import { canton, createIngestedOffsetInvariant, LEDGER_QUERIES, OUTSIDE_READER } from '../canton/canton.ts';
 import { findHealthProblem } from '../canton/health.ts';
 import { createPositionReader } from '../canton/read.ts';
+import { RECORD_TIME_QUERY } from '../canton/relations.ts';
 import { appReader, ledgerReader } from '../canton/roles.ts';
 import { buildStartSteps } from '../canton/start-steps.ts';
 import { deduplicationWaits } from '../canton/waits.ts';
@@ -20,7 +21,10 @@ const REPAIR = 'onboard the validator again from its identities: `ledgerhold spl
 export const splice: Protocol = {
   ...spliceOrdering,
   laws: [createIngestedOffsetInvariant('validator-app')],
-  positions: createPositionReader(LEDGER_QUERIES, { 'validator-app': appReader, participant: ledgerReader }),
+  positions: createPositionReader([...LEDGER_QUERIES, RECORD_TIME_QUERY], {
+    'validator-app': appReader,
+    participant: ledgerReader,
+  }),
   contents: { 'splice-identities-json': parseIdentitiesReading, [ABSENT_CONTENT]: parseAbsenceReading },
   sameIdentity: [['identities', 'participant']],
   restore: {

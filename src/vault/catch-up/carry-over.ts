@@ -8,6 +8,7 @@ import { Takeover } from '../../core/restore/takeover.ts';
 import { Hold } from '../../core/sets/hold.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import { Rollback } from '../../core/sets/rollback.ts';
+import { ScheduleRecord } from '../../core/time/recorded-schedule.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { mapConcurrent } from '../concurrency.ts';
@@ -190,6 +191,7 @@ const RECORDS: Readonly<Record<string, z.ZodType<NodeRecord>>> = {
   takeovers: Takeover,
   rollbacks: Rollback,
   settings: StoredSettings,
+  schedules: ScheduleRecord,
 };
 
 const toContent = (record: NodeRecord) => serializeCanonicalJson({ ...record, n: 0, signer: '', previous: '' });

@@ -69,7 +69,10 @@ export async function createSourceComparison(
       return kind === 'pruned' || (isReadLater && LASTING_CONFLICTS.includes(kind));
     };
     const lasting = describeConflictWithAllSources(parts, links, 0, isLasting);
-    if (lasting !== undefined) return { cause: 'conflict', text: `${candidate.id}: ${lasting}` };
+    if (lasting !== undefined) {
+      const isPruned = describeConflictWithAllSources(parts, links, 0, ({ kind }) => kind === 'pruned') === lasting;
+      return { cause: 'conflict', text: `${candidate.id}: ${lasting}`, isPruned };
+    }
     const withSets = describeConflictWithAllSources(parts, links, 1, ({ kind }) => kind !== 'unconfirmed');
     return withSets === undefined ? undefined : { cause: 'not-fitting', text: `${candidate.id}: ${withSets}` };
   };

@@ -1,15 +1,16 @@
-import { getMaxLossSeconds } from '../../core/alarms/alarms.ts';
 import type { CheckFinding, CheckInfo } from '../../core/checks/results.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Recovery } from '../../core/findings.ts';
 import type { Invariant } from '../../core/sets/positions.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
-import { createSchedule, DAY_SECONDS, toSlot } from '../../core/time/schedule.ts';
+import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
+import { DAY_SECONDS, toSlot } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { readNewestStoredSettings } from '../chain/settings.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import { readEvidence } from '../evidence/records.ts';
+import { readRecordedSchedule } from '../schedules.ts';
 import { readNewestDrill, type StoredDrill } from '../sets/drills.ts';
 import type { NewestAttempt } from '../sets/newest-attempt.ts';
 import { findNewestAttemptSinceSlot } from '../sets/newest-attempt.ts';
@@ -28,6 +29,7 @@ import type {
   UsableBackup,
   VaultCheckPorts,
 } from './ports.ts';
+import { readNextRun } from './schedule.ts';
 import type { Candidate, Candidates } from './sets.ts';
 import { getOldestTime, openCandidates, toUsableBackup } from './sets.ts';
 
@@ -72,7 +74,11 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
   });
   const ports: InspectorPorts = { ...given, readTrust, readEvidence: ({ name }) => readNodeEvidence(name) };
   const getSets = memoize((node: CheckedNode) => openCandidates(node, ports));
-  const readSchedule = memoize((node: CheckedNode) => readScheduleInForce(vault, node));
+  const readSchedule = memoize(async ({ name, schedule }: CheckedNode) => {
+    if (schedule !== undefined) return applyChainSettings(vault, schedule);
+    const recorded = await readRecordedSchedule({ ...given, trust: await readTrust() }, name, now);
+    return recorded && applyChainSettings(vault, { ...recorded.schedule, isOnAws: false });
+  });
   const readSources = async (reader: CheckedNode, invariants: readonly Invariant[]) => {
     const others = nodes.filter((node) => node !== reader && node.kind === 'sets');
     const found = await mapConcurrent(others, (node) => findSourceSet(node.name, getSets(node), invariants), 1);
@@ -84,7 +90,7 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
       : chooseSets(node.name, getSets(node), (invariants) => readSources(node, invariants), ports));
     return (await readGivenTrust()).size > 0 ? backups : { ...backups, doubt: NO_PUBLIC_KEY };
   });
-  return {
+  const inspector: Inspector = {
     ...ports,
     readSchedule,
     readBackups,
@@ -102,14 +108,16 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
       const waitSeconds = Math.max(0, ...sourceSchedules.map((each) => each?.everySeconds ?? 0));
       const recovery = toRecovery(node.name, backups, await readSchedule(node), waitSeconds, now);
       const backup = backups.fitting ?? backups.usable;
-      return backup ? addConfirmations(recovery, node, backup, await ports.readEvidence(node), now) : recovery;
+      const answer = { ...recovery, ...(await readNextRun(node, inspector)) };
+      return backup ? addConfirmations(answer, node, backup, await ports.readEvidence(node), now) : answer;
     },
   };
+  return inspector;
 }
 
-async function readScheduleInForce(vault: Vault, { schedule }: CheckedNode): Promise<NodeSchedule | undefined> {
-  const stored = schedule?.chain === undefined ? undefined : await readNewestStoredSettings(vault, schedule.chain);
-  if (schedule === undefined || stored === undefined) return schedule;
+async function applyChainSettings(vault: Vault, schedule: ConfiguredSchedule): Promise<NodeSchedule> {
+  const stored = schedule.chain === undefined ? undefined : await readNewestStoredSettings(vault, schedule.chain);
+  if (stored === undefined) return schedule;
   const { enabled, timesADay, at } = stored.value;
   return { ...schedule, enabled, everySeconds: DAY_SECONDS / timesADay, changedAt: new Date(at) };
 }
@@ -190,8 +198,7 @@ export function toRecovery(
     ...(lossSeconds !== undefined && { lossSeconds }),
     ...(reason !== undefined && { reason }),
     ...(schedule?.enabled === true && {
-      maxLossSeconds: getMaxLossSeconds(schedule.everySeconds) + waitSeconds,
-      nextRunAt: createSchedule(schedule.everySeconds, schedule.timeZone).next(now).toISOString(),
+      maxLossSeconds: getLossLimitSeconds(schedule.everySeconds, backup?.runSeconds) + waitSeconds,
     }),
   };
 }

@@ -1,5 +1,5 @@
 import type { AlarmName } from '../../core/alarms/alarms.ts';
-import { ALARMS, getMaxLossSeconds, getRunbookPath } from '../../core/alarms/alarms.ts';
+import { getRunbookPath } from '../../core/alarms/alarms.ts';
 import { describeReplacedFinalBlocks } from '../../core/chain/observations.ts';
 import type { CheckFinding } from '../../core/checks/results.ts';
 import { toFailFinding, toOkFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
@@ -8,10 +8,9 @@ import { assertBackupAllowed, listPossiblyReplacedSources } from '../../core/res
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import { describeRollback } from '../../core/sets/rollback.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
-import { findLastCronStart } from '../../core/time/cron.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { isInFuture } from '../../core/time/future.ts';
-import { createSchedule, toSlot } from '../../core/time/schedule.ts';
+import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
 import { findRecentFinalBlockReplacement } from '../chain/observations.ts';
 import { readOpenRollbacks } from '../rollbacks.ts';
 import { buildBackupGuardFromRestoreLog } from '../sets/backup-guard.ts';
@@ -20,6 +19,8 @@ import type { Inspector, VaultCheck } from './inspect.ts';
 import { getLossSeconds } from './inspect.ts';
 import type { CheckedNode, Rejection } from './ports.ts';
 import type { CheckJob } from './run.ts';
+import { scheduleCheck } from './schedule.ts';
+import { listStandstills, STANDSTILL_REMEDY, standstillCheck } from './standstill.ts';
 
 const formatBackupRemedy = (node: string): string =>
   `Run \`ledgerhold backup --node ${node}\`, and check that its schedule runs.`;
@@ -29,7 +30,9 @@ function formatRejectionRemedy({ name, kind }: CheckedNode, rejection: Rejection
   if (kind === 'chain' && rejection?.cause === 'damaged') return VERIFY_REMEDY;
   if (rejection?.cause === 'archived') return ARCHIVE_REMEDY;
   if (rejection?.cause !== 'conflict') return formatBackupRemedy(name);
-  return `Check that this machine’s clock is right. If ${name} has forked, run \`ledgerhold restore plan --lost ${name}\`. Then run \`ledgerhold backup --node ${name}\`.`;
+  if (rejection.isPruned === true)
+    return `Run \`ledgerhold backup --node ${name}\`, and let its source prune only what is older than its backups.`;
+  return `If ${name} has forked, run \`ledgerhold restore plan --lost ${name}\`. Otherwise check that this machine’s clock is right. Then run \`ledgerhold backup --node ${name}\`.`;
 }
 
 export const restorableCheck: VaultCheck = {
@@ -43,8 +46,11 @@ export const restorableCheck: VaultCheck = {
     const schedule = await inspector.readSchedule(node);
     const { newest, usable, fitting, rejections, doubt, isCatchingUp } = await inspector.readBackups(node);
     const [rejection] = rejections;
-    const remedy = formatRejectionRemedy(node, rejection);
-    const limit = schedule?.enabled === true ? getMaxLossSeconds(schedule.everySeconds) : Number.POSITIVE_INFINITY;
+    const remedy = listStandstills(newest).length > 0 ? STANDSTILL_REMEDY : formatRejectionRemedy(node, rejection);
+    const limit =
+      schedule?.enabled === true
+        ? getLossLimitSeconds(schedule.everySeconds, usable?.runSeconds)
+        : Number.POSITIVE_INFINITY;
     const isRecent = (at: Date | undefined) =>
       at !== undefined && !isInFuture(at, now) && getAgeSeconds(at, now) <= limit;
     // After a change of its settings, or while it catches up, a chain gets the time that its next run needs.
@@ -186,39 +192,6 @@ const lastRunCheck: VaultCheck = {
   },
 };
 
-/** Seconds since a run on AWS was due. 0 once it has started, or if none is due. */
-export async function measureScheduleSilence(node: CheckedNode, inspector: Inspector): Promise<number> {
-  const { now } = inspector;
-  const schedule = await inspector.readSchedule(node);
-  if (schedule?.enabled !== true) return 0;
-  const { everySeconds, timeZone, changedAt, chain } = schedule;
-  const due =
-    chain === undefined
-      ? findLastCronStart(everySeconds, timeZone, now)
-      : createSchedule(everySeconds, timeZone).last(now);
-  if (changedAt !== undefined && due < changedAt) return 0;
-  const { slot = '' } = (await inspector.readAttempt(node)) ?? {};
-  return slot >= toSlot(due) ? 0 : getAgeSeconds(due, now);
-}
-
-const scheduleCheck: VaultCheck = {
-  id: 'schedule',
-  title: 'schedule on AWS',
-  needs: 'vault',
-  appliesTo: ({ schedule }) => schedule?.isOnAws === true,
-  run: async (node, inspector) => {
-    const seconds = await measureScheduleSilence(node, inspector);
-    if (seconds <= ALARMS.SCHEDULE_SILENT.aws.threshold) return [];
-    const text = `${node.name}: a run was due ${formatSeconds(seconds)} ago, and has not started`;
-    return [
-      {
-        ...toWarnFinding(text, 'Check that the stack is deployed, and its schedule enabled.'),
-        alarm: 'SCHEDULE_SILENT',
-      },
-    ];
-  },
-};
-
 const identitiesCheck: VaultCheck = {
   id: 'backup-identities',
   title: 'identities in the backup',
@@ -321,6 +294,7 @@ export const VAULT_CHECKS: readonly VaultCheck[] = [
   damageCheck,
   keyCheck,
   clockCheck,
+  standstillCheck,
   rollbackCheck,
   lastRunCheck,
   scheduleCheck,

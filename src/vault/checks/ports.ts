@@ -35,7 +35,9 @@ export interface ConfiguredSchedule {
   /** Whether EventBridge starts the runs. */
   readonly isOnAws: boolean;
   /** The chain whose settings in the vault override `enabled` and `everySeconds`. */
-  readonly chain?: string;
+  readonly chain?: string | undefined;
+  /** The last sign of life of this machine's `serve`. `isService` is false for `serve --once`. */
+  readonly heartbeat?: { readonly at: Date; readonly isService: boolean };
   /** When the wait for a first backup began. */
   readonly since?: Date;
 }
@@ -96,6 +98,8 @@ export interface UsableBackup {
   readonly head?: number;
   /** Absent for a chain. */
   readonly set?: SetStatus;
+  /** How long its captures took together. */
+  readonly runSeconds?: number;
 }
 
 export interface Rejection {
@@ -109,4 +113,6 @@ export interface Rejection {
     | 'conflict'
     | 'not-fitting';
   readonly text: string;
+  /** For a conflict: the source has pruned what the backup needs to catch up. */
+  readonly isPruned?: boolean;
 }

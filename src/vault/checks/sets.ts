@@ -4,6 +4,7 @@ import type { Finding } from '../../core/proof.ts';
 import { areAddressesKnownToDiffer } from '../../core/restore/backup-guard.ts';
 import { findTooOldObjection } from '../../core/restore/choose-set.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
+import { getStateTime } from '../../core/sets/ledger-time.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { StartReceipt } from '../../core/sets/receipts.ts';
 import { isInFuture } from '../../core/time/future.ts';
@@ -140,7 +141,12 @@ export async function readSourceAddressesFromReceipts(
 }
 
 const getCaptureTimes = ({ receipts }: SetStatus): Map<string, Date> =>
-  new Map([...receipts].map(([component, { startedAt }]) => [component, new Date(startedAt)]));
+  new Map([...receipts].map(([component, end]) => [component, new Date(getStateTime(end))]));
+
+function getRunSeconds({ receipts }: SetStatus): number {
+  const times = [...receipts.values()].flatMap(({ startedAt, endedAt }) => [startedAt, endedAt].map(Date.parse));
+  return (Math.max(...times) - Math.min(...times)) / 1000;
+}
 
 export const getOldestTime = (times: ReadonlyMap<string, Date>): Date | undefined =>
   [...times.values()].sort((a, b) => a.getTime() - b.getTime())[0];
@@ -150,7 +156,8 @@ export async function toUsableBackup({ id, status }: Candidate, sets: Candidates
   for await (const { status: earlier } of sets) {
     const capturedAt = getCaptureTimes(earlier);
     const isCredible = capturedAt.size > 0 && ![...capturedAt.values()].some((at) => isInFuture(at, now));
-    if (earlier.seq <= status.seq && isCredible) return { id, set: status, capturedAt };
+    if (earlier.seq <= status.seq && isCredible)
+      return { id, set: status, capturedAt, runSeconds: getRunSeconds(earlier) };
   }
   return { id, set: status, capturedAt: new Map() };
 }

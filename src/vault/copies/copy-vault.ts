@@ -48,7 +48,15 @@ export interface Copied {
 }
 
 /** Folders with numbered records of each node. A restore from the copy may add its own there. */
-export const NODE_RECORD_FOLDERS = ['restores', 'takeovers', 'rollbacks', 'settings', 'drills', 'holds'] as const;
+export const NODE_RECORD_FOLDERS = [
+  'restores',
+  'takeovers',
+  'rollbacks',
+  'settings',
+  'schedules',
+  'drills',
+  'holds',
+] as const;
 
 /**
  * Copies what `to` lacks, except files of attempts that no manifest cites. A manifest comes after all that it cites and

@@ -6,6 +6,7 @@ import type { RecoveryPoint } from '../../core/report/loss.ts';
 import type { FormatTime, Period } from '../../core/report/period.ts';
 import type { Basis, Citation, ReportPolicy } from '../../core/report/report.ts';
 import type { ManifestLog } from '../../core/seen.ts';
+import { getStateTime } from '../../core/sets/ledger-time.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import { EndReceipt } from '../../core/sets/receipts.ts';
 import { isInFuture } from '../../core/time/future.ts';
@@ -25,6 +26,8 @@ export interface Backup extends RecoveryPoint, Citation {
   readonly seq: number;
   readonly status: Status;
   readonly isExpired: boolean;
+  /** Whether a schedule has started the run. */
+  readonly isScheduled?: boolean;
   /** Absent for a chain. */
   readonly set?: { readonly manifest: Manifest; readonly receipts: readonly EndReceipt[] };
 }
@@ -136,8 +139,16 @@ async function readSets(
     const ends = await Promise.all((manifest?.components ?? []).map(({ end }) => readCited(vault, end, EndReceipt)));
     const receipts = ends.filter((each) => each !== undefined);
     if (manifest === undefined || receipts.length < ends.length) return [{ ...backup, status: 'violated' }];
-    const dataAt = Math.min(sealedAt, ...receipts.map(({ startedAt }) => Date.parse(startedAt)));
-    return [{ ...backup, dataAt, status: report.status, set: { manifest, receipts } }];
+    const dataAt = Math.min(sealedAt, ...receipts.map((end) => Date.parse(getStateTime(end))));
+    return [
+      {
+        ...backup,
+        dataAt,
+        status: report.status,
+        isScheduled: manifest.reason === 'schedule',
+        set: { manifest, receipts },
+      },
+    ];
   });
   return read.flat();
 }
@@ -157,7 +168,16 @@ async function readChainRuns(
     const point = await readOrAddFinding([], key, () => readRecoveryPoint(vault, manifest));
     const times = { sealedAt: Date.parse(manifest.sealedAt), dataAt: Date.parse(point ?? manifest.sealedAt) };
     const known = point === undefined && status === 'proven' ? 'unknown' : status;
-    return { id: formatSetId(node, seq), seq, key, sha256, ...times, status: known, isExpired: false };
+    return {
+      id: formatSetId(node, seq),
+      seq,
+      key,
+      sha256,
+      ...times,
+      status: known,
+      isExpired: false,
+      isScheduled: manifest.reason === 'schedule',
+    };
   };
   const runs: Backup[] = [];
   for await (const run of mapLazilyInGrowingBatches(seals.toReversed(), readRun)) {

@@ -1,13 +1,11 @@
-import { getMaxLossSeconds, RPO_FACTOR } from '../../core/alarms/alarms.ts';
-import { type ChainSettings, getIntervalSeconds, StoredSettings } from '../../core/chain/settings.ts';
+import { RPO_FACTOR } from '../../core/alarms/alarms.ts';
 import { toInstant } from '../../core/names.ts';
 import { type LossGap, measureLoss, type Objective } from '../../core/report/loss.ts';
 import { buildControl, buildRow, type Control, type RowParts } from '../../core/report/report.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { mapConcurrent } from '../concurrency.ts';
-import { readDocument } from '../documents.ts';
-import { getSettingsPrefix, parseKeyNumber } from '../layout.ts';
 import { type Backup, citeEnds, getBasis, type NodeBackups, type ReportFacts } from './backups.ts';
+import { readObjectives } from './objectives.ts';
 
 const HEADING = {
   id: 'rpo',
@@ -17,35 +15,12 @@ const HEADING = {
 
 export async function assessRpo(facts: ReportFacts): Promise<Control> {
   const rows = await mapConcurrent(facts.nodes, async (node) =>
-    buildRow(node.node, judgeRpo(facts, node, await readObjectives(facts, node.node))),
+    buildRow(node.node, judgeRpo(facts, node, await readObjectives(facts, node))),
   );
   return buildControl(HEADING, rows);
 }
 
-const toMaxLoss = (enabled: boolean, everySeconds: number): number | null =>
-  enabled ? getMaxLossSeconds(everySeconds) * 1000 : null;
-const toChainMaxLoss = (settings: ChainSettings) => toMaxLoss(settings.enabled, getIntervalSeconds(settings));
 const formatDuration = (milliseconds: number): string => formatSeconds(milliseconds / 1000);
-
-/** Undefined if no objective is known for the start of the period, or the chain's settings are damaged. */
-async function readObjectives(
-  { vault, policy, verified, period }: ReportFacts,
-  node: string,
-): Promise<Objective[] | undefined> {
-  const configured = policy?.nodes.find((each) => each.node === node);
-  if (configured !== undefined && configured.chain === undefined)
-    return [{ since: -Infinity, maxLoss: toMaxLoss(configured.enabled, configured.everySeconds) }];
-  const prefix = getSettingsPrefix(configured?.chain?.node ?? node);
-  if (verified.findings.some(({ about }) => about.startsWith(prefix))) return undefined;
-  const objectives: Objective[] = configured?.chain
-    ? [{ since: -Infinity, maxLoss: toChainMaxLoss(configured.chain) }]
-    : [];
-  for await (const { key } of vault.list(prefix)) {
-    const stored = parseKeyNumber(key) === undefined ? undefined : await readDocument(vault, key, StoredSettings);
-    if (stored) objectives.push({ since: Date.parse(stored.value.at), maxLoss: toChainMaxLoss(stored.value) });
-  }
-  return (objectives[0]?.since ?? Infinity) <= period.from ? objectives : undefined;
-}
 
 function judgeRpo(facts: ReportFacts, node: NodeBackups, objectives: readonly Objective[] | undefined): RowParts {
   const { period, policy } = facts;
@@ -73,6 +48,11 @@ function judgeRpo(facts: ReportFacts, node: NodeBackups, objectives: readonly Ob
   const hasNoBackup = usable.length === 0 && (node.manifests.length === 0 || node.inPeriod.length > 0);
   // A chain's settings are not signed. They can excuse time only by a change in the period, or by switching it off.
   const dependsOnSettings = off > 0 || inForce.length > 1;
+  const isOffToday =
+    policy !== undefined &&
+    !node.isChain &&
+    !policy.nodes.some((each) => each.node === node.node && (each.enabled || each.chain));
+  const isEndUnrecorded = isOffToday && objectives.at(-1)?.maxLoss !== null;
   const basis = node.misdated.length > 0 ? 'unknown' : getBasis(usable);
   return {
     result: exceeded > 0 || hasNoBackup ? 'not-met' : unknown > 0 || usable.length === 0 ? 'unknown' : 'met',
@@ -83,6 +63,9 @@ function judgeRpo(facts: ReportFacts, node: NodeBackups, objectives: readonly Ob
         : `${measured} ${objective}${exceeded > 0 ? `, and was exceeded for ${formatDuration(exceeded)}` : ''}.`,
     details: [
       ...gaps.map((gap) => describeGap(gap, facts)),
+      ...(isEndUnrecorded
+        ? [`Not scheduled in today’s config; \`ledgerhold prune --node ${node.node}\` records that`]
+        : []),
       ...node.misdated.map((id) => `${id} is dated after a later backup: a clock was wrong`),
     ],
     figures: {

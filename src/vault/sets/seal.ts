@@ -86,6 +86,7 @@ export async function sealManifest(
     order: planned.order.map(([before, after]) => [before, after]),
     components: run.components.map((each) => toManifestComponent(each, receipts)),
     verdict,
+    ...(run.schedule && { schedule: run.schedule }),
     facts: collectFacts(receipts),
     signer: await storeSignerPublicKey(ports.vault, ports.signer),
   };

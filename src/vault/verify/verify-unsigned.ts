@@ -5,10 +5,18 @@ import { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { Takeover } from '../../core/restore/takeover.ts';
 import { Hold } from '../../core/sets/hold.ts';
 import { Rollback } from '../../core/sets/rollback.ts';
+import { ScheduleRecord } from '../../core/time/recorded-schedule.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import { type Document, readDocument } from '../documents.ts';
-import { getHoldKey, getRestoreKey, getRollbackKey, getSettingsKey, getTakeoverKey } from '../layout.ts';
+import {
+  getHoldKey,
+  getRestoreKey,
+  getRollbackKey,
+  getScheduleKey,
+  getSettingsKey,
+  getTakeoverKey,
+} from '../layout.ts';
 import { listDocumentNumbersAndGapStarts } from '../numbered.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
@@ -31,6 +39,7 @@ const KINDS: readonly RecordKind[] = [
   { folder: 'settings/', schema: StoredSettings, getKey: getSettingsKey },
   // Restore entries are also signed; `verifyRestoreSignaturesAndSets` checks that.
   { folder: 'restores/', schema: RestoreEntry, getKey: getRestoreKey },
+  { folder: 'schedules/', schema: ScheduleRecord, getKey: getScheduleKey },
   { folder: 'rollbacks/', schema: Rollback, getKey: getRollbackKey },
   { folder: 'takeovers/', schema: Takeover, getKey: getTakeoverKey },
 ];

@@ -17,6 +17,7 @@ import { listHaltNotes } from '../../support/cli/halt-notes.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
+import { advanceRecordedNetwork } from '../../support/sets/recorded-network.ts';
 
 const recordings = process.env['LEDGERHOLD_FIXTURES'];
 const describeWithRecordings =
@@ -96,6 +97,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
       const args = ['--no-owner', '--no-privileges', '-d', server.url(component), dump];
       await promisify(execFile)(join(server.tools, 'pg_restore'), args);
     }
+    await advanceRecordedNetwork(COMPONENTS.map((each) => server.url(each)));
     await admin.end();
     for (const [name, lines] of Object.entries({ 'writer.sql': WRITER, 'stop.sh': STOP, 'start.sh': START })) {
       await writeFile(join(cwd, name), lines);

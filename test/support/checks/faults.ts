@@ -501,6 +501,15 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     alarm: 'CLOCK_WRONG',
     gauge: ['FailedChecks', 0],
   },
+  standstill: {
+    cause: async (site, validator) => {
+      const { bank } = await backUpParticipant(site, validator);
+      await bank.moveTo(Math.round((Date.now() - 72 * HOUR_MS) / 1000));
+      await site.setNodes(addKeys(bank.toNode(), 'every: 1 week'));
+      await site.cli('backup', '--slot', 'later');
+    },
+    message: /bank\/participant stands still/,
+  },
   rollback: {
     cause: async (site, validator) => {
       const { bank } = await backUpParticipant(site, validator);

@@ -3,6 +3,7 @@ import { Instant, NetworkName, NodeName } from '../../../src/core/names.ts';
 import type { Control, Report, ReportPolicy } from '../../../src/core/report/report.ts';
 import type { DrillRecord } from '../../../src/core/sets/drill.ts';
 import type { Captured, Encoding } from '../../../src/core/sets/receipts.ts';
+import type { Run } from '../../../src/core/sets/run.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { readManifest } from '../../../src/vault/manifests.ts';
@@ -62,10 +63,14 @@ export async function createReportWorld() {
       encodings: Encoding[] = ['age'],
       node = 'toy-1',
       change = async (captured: Captured) => captured,
+      run: Partial<Run> = {},
     ) => {
       for (const hour of hours) {
         setHour(hour);
-        const steps = createToySteps({ vault, keys, now }, buildToyRun(`at-${hour}`, { node: NodeName.parse(node) }));
+        const steps = createToySteps(
+          { vault, keys, now },
+          buildToyRun(`at-${hour}`, { node: NodeName.parse(node), ...run }),
+        );
         const { captures } = steps.ports;
         steps.ports.captures = {
           ...captures,

@@ -2,12 +2,15 @@ import { describe, expect, test } from '@jest/globals';
 import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import { Report } from '../../../src/core/report/report.ts';
 import type { Artifact, Captured } from '../../../src/core/sets/receipts.ts';
+import { toRecordedSchedule } from '../../../src/core/time/recorded-schedule.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { updateChainSettings } from '../../../src/vault/chain/settings.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { readAllSetsOrThrow } from '../../../src/vault/manifests.ts';
+import { updateRecordedSchedule } from '../../../src/vault/schedules.ts';
 import { expireSet } from '../../../src/vault/sets/expire.ts';
+import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import {
   CHAIN,
@@ -157,6 +160,20 @@ describe('the RPO', () => {
     await world.backUp([12, 16, 20]);
     const report = await world.report({ skipsTimeBeforeFirstBackup: true });
     expect([report.from, findRow(report, 'rpo')?.result]).toEqual(['2026-11-01T12:00:00.000Z', 'met']);
+  });
+
+  test('is the one that the manifests record, whatever the config says today, until the vault records its end', async () => {
+    const world = await createReportWorld();
+    const schedule = toRecordedSchedule({ enabled: true, everySeconds: 4 * 3600, timeZone: 'UTC' });
+    await world.backUp([0, 4, 8], undefined, undefined, undefined, { schedule });
+    const policies = [[{ ...SET_NODE, enabled: false }], [{ ...SET_NODE, everySeconds: 86_400 }], []];
+    for (const policy of [undefined, ...policies.map((nodes) => ({ ...POLICY, nodes }))])
+      expect(findRow(await world.report({ policy }), 'rpo')?.figures).toMatchObject({ exceededSeconds: 10 * 3600 });
+    world.setHour(16);
+    const trust = await loadPinnedAndEndorsedKeys(world.vault, [world.keys.publicKey]);
+    const writer = { ...world.registry, trust, signer: world.keys.signer };
+    await updateRecordedSchedule(writer, 'toy-1', () => ({ ...schedule, enabled: false }));
+    expect(findRow(await world.report(), 'rpo')).toMatchObject({ gaps: [{ kind: 'exceeded' }, { kind: 'off' }] });
   });
 
   test('has no objective without a config', async () => {

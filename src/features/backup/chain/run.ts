@@ -9,6 +9,7 @@ import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source
 import { type Document, readDocument } from '../../../vault/documents.ts';
 import { getChainManifestKey } from '../../../vault/layout.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
+import { tryRecordSchedules } from '../../shared/schedules.ts';
 import { openSignerAndEndorseEarlierKeys } from '../../shared/signing-keys.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
 import { addSealCheckIfGenesisConfigured } from '../../verify/genesis.ts';
@@ -69,6 +70,7 @@ export async function runChainBackupLocally(
   const workflow = createChainRuntime(await readWorkflowDefinition('chain'), ports, onStep);
   const output = await workflow(run, { executionId: createLeaseHolderId(), signal });
   const result = await readSealedChainResult(vault, run, output);
+  await tryRecordSchedules(ctx, [node.name], { vault, clock, warn });
   return { ...result, left: await countRemainingBlocks(result.manifest.value, source, signal) };
 }
 

@@ -12,7 +12,7 @@ export function getNodeAnswer(
   { node, last, lastFailure }: { readonly node: string; readonly last: unknown; readonly lastFailure: unknown },
 ): NodeAnswer {
   const own = recovery.find((each) => each.node === node);
-  const hasFirstRunFailed = own?.nextRunAt !== undefined && last === undefined && lastFailure !== undefined;
+  const hasFirstRunFailed = own?.maxLossSeconds !== undefined && last === undefined && lastFailure !== undefined;
   const isLate = findings.some(({ subject, alarm }) => subject === node && alarm === 'RPO_EXCEEDED');
   return { recovery: own, overdue: isLate || hasFirstRunFailed };
 }

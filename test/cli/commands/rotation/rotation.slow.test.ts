@@ -12,6 +12,7 @@ import { getLeaseKey } from '../../../../src/vault/layout.ts';
 import { type CliOptions, runCli } from '../../../support/cli/cli.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
+import { advanceRecordedNetwork } from '../../../support/sets/recorded-network.ts';
 import { buildToyRun, createToySteps, generateKeys } from '../../../support/sets/toy-sets.ts';
 
 const recordings = process.env['LEDGERHOLD_FIXTURES'];
@@ -78,6 +79,7 @@ ${more}`,
       const args = ['--no-owner', '--no-privileges', '-d', server.url(component), dump];
       await promisify(execFile)(join(server.tools, 'pg_restore'), args);
     }
+    await advanceRecordedNetwork(COMPONENTS.map((each) => server.url(each)));
     await admin.end();
     await config('ledgerhold.yaml');
   });

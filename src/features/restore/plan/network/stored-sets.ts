@@ -11,6 +11,7 @@ import {
 import type { Part, State } from '../../../../core/restore/fit.ts';
 import type { RdsLocation } from '../../../../core/restore/other-region.ts';
 import { isExemptFromAgeLimit } from '../../../../core/restore/set-age.ts';
+import { getStateTime } from '../../../../core/sets/ledger-time.ts';
 import type { Invariant } from '../../../../core/sets/positions.ts';
 import { EndReceipt } from '../../../../core/sets/receipts.ts';
 import { isRdsSnapshotArtifact } from '../../../../core/snapshots/snapshots.ts';
@@ -89,7 +90,7 @@ async function readStoredSet(
       ? []
       : (await findSnapshotsRestorableInLocation(vault, manifest, rdsLocation)).uncopied;
   const gone = manifest === undefined || candidate.expired ? {} : await listMissingSnapshots(manifest.value, options);
-  const starts = [...ends.values()].map(({ startedAt }) => startedAt).toSorted((a, b) => Date.parse(a) - Date.parse(b));
+  const starts = [...ends.values()].map(getStateTime).toSorted((a, b) => Date.parse(a) - Date.parse(b));
   return {
     report,
     candidate: { ...candidate, uncopied, ...gone, ...(starts[0] !== undefined && { takenAt: starts[0] }) },

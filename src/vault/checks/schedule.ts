@@ -1,0 +1,104 @@
+import { ALARMS, getMaxLossSeconds } from '../../core/alarms/alarms.ts';
+import { type CheckFinding, toWarnFinding } from '../../core/checks/results.ts';
+import type { Recovery } from '../../core/findings.ts';
+import { isLeaseValid } from '../../core/sets/slot.ts';
+import { getAgeSeconds } from '../../core/time/age.ts';
+import { findLastCronStart } from '../../core/time/cron.ts';
+import { formatSeconds } from '../../core/time/format-seconds.ts';
+import { isInFuture } from '../../core/time/future.ts';
+import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
+import { createSchedule, toSlot } from '../../core/time/schedule.ts';
+import type { NewestAttempt } from '../sets/newest-attempt.ts';
+import type { CheckedNode, ConfiguredSchedule, NodeBackups } from './ports.ts';
+
+/** The part of an `Inspector` that these functions need. */
+interface ScheduleReader {
+  readonly now: Date;
+  readSchedule(node: CheckedNode): Promise<(ConfiguredSchedule & { readonly changedAt?: Date }) | undefined>;
+  readAttempt(node: CheckedNode): Promise<NewestAttempt | undefined>;
+  readBackups(node: CheckedNode): Promise<NodeBackups>;
+}
+
+const MAX_SILENCE_SECONDS = ALARMS.SCHEDULE_SILENT.aws.threshold;
+
+/** What is known about whoever starts a node's runs. Undefined if the node has no schedule, or it is off. */
+async function inspectScheduler(node: CheckedNode, inspector: ScheduleReader) {
+  const { now } = inspector;
+  const schedule = await inspector.readSchedule(node);
+  if (schedule?.enabled !== true) return undefined;
+  const { everySeconds, timeZone, changedAt, chain, isOnAws } = schedule;
+  const times = createSchedule(everySeconds, timeZone);
+  const due = isOnAws && chain === undefined ? findLastCronStart(everySeconds, timeZone, now) : times.last(now);
+  const { slot = '', lease } = (await inspector.readAttempt(node)) ?? {};
+  // `serve` starts a node's next run only when the last one has ended.
+  const isBusy = !isOnAws && lease?.state === 'held' && isLeaseValid(lease, now);
+  const isDue = slot < toSlot(due) && !isBusy && !(changedAt !== undefined && due < changedAt);
+  const heartbeat = isOnAws || isInFuture(schedule.heartbeat?.at ?? now, now) ? undefined : schedule.heartbeat;
+  const isSilent = heartbeat?.isService === true && getAgeSeconds(heartbeat.at, now) > MAX_SILENCE_SECONDS;
+  // A run since then shows that another machine, or a timer, has taken over.
+  const isDead = isSilent && slot <= toSlot(heartbeat.at) && !isBusy;
+  const starts = [...(heartbeat ? [heartbeat.at] : []), ...(slot === toSlot(due) ? [due] : [])];
+  return {
+    schedule,
+    silenceSeconds: isDue ? getAgeSeconds(due, now) : 0,
+    isDead,
+    seenAt: starts.sort((a, b) => b.getTime() - a.getTime())[0],
+    due,
+    next: times.next(now),
+  };
+}
+
+/** Seconds since a run was due. 0 once it has started, or if none is due. */
+export const measureScheduleSilence = async (node: CheckedNode, inspector: ScheduleReader): Promise<number> =>
+  (await inspectScheduler(node, inspector))?.silenceSeconds ?? 0;
+
+/** The next run is named only while a scheduler is seen at work. */
+export async function readNextRun(
+  node: CheckedNode,
+  inspector: ScheduleReader,
+): Promise<Pick<Recovery, 'nextRunAt' | 'schedulerSeenAt'>> {
+  const found = await inspectScheduler(node, inspector);
+  if (found === undefined) return {};
+  const { schedule, silenceSeconds, isDead, seenAt, due, next } = found;
+  const isSeen = seenAt !== undefined && getAgeSeconds(seenAt, due) <= MAX_SILENCE_SECONDS;
+  const isAtWork = (isSeen || schedule.isOnAws) && !isDead && silenceSeconds <= MAX_SILENCE_SECONDS;
+  return {
+    ...(seenAt && { schedulerSeenAt: seenAt.toISOString() }),
+    ...(isAtWork && { nextRunAt: next.toISOString() }),
+  };
+}
+
+export const scheduleCheck = {
+  id: 'schedule',
+  title: 'schedule',
+  needs: 'vault' as const,
+  appliesTo: ({ schedule }: CheckedNode) => schedule !== undefined,
+  run: async (node: CheckedNode, inspector: ScheduleReader): Promise<CheckFinding[]> => {
+    const found = await inspectScheduler(node, inspector);
+    if (found === undefined) return [];
+    const { schedule, silenceSeconds, isDead } = found;
+    const { name } = node;
+    const { newest, usable } = await inspector.readBackups(node);
+    const missed = `${name}: a run was due ${formatSeconds(silenceSeconds)} ago, and has not started`;
+    const raise = (text: string, remedy: string) => [
+      { ...toWarnFinding(text, remedy), alarm: 'SCHEDULE_SILENT' } as const,
+    ];
+    if (isDead && schedule.heartbeat !== undefined) {
+      const since = formatSeconds(getAgeSeconds(schedule.heartbeat.at, inspector.now));
+      return raise(`${name}: \`ledgerhold serve\` has not been running for ${since}`, 'Start it again.');
+    }
+    const isLate = silenceSeconds > MAX_SILENCE_SECONDS;
+    if (isLate && schedule.isOnAws) return raise(missed, 'Check that the stack is deployed, and its schedule enabled.');
+    // No alarm, because a timer may start backups at other times. RPO_EXCEEDED follows if it does not.
+    if (isLate && newest?.sealedAt !== undefined && newest.sealedAt < found.due)
+      return [toWarnFinding(missed, 'Start `ledgerhold serve`, or check the timer that runs it.')];
+    return checkRunTime(name, schedule.everySeconds, usable?.runSeconds);
+  },
+};
+
+function checkRunTime(node: string, everySeconds: number, runSeconds = 0): CheckFinding[] {
+  if (everySeconds + runSeconds <= getMaxLossSeconds(everySeconds)) return [];
+  const limit = formatSeconds(getLossLimitSeconds(everySeconds, runSeconds));
+  const text = `${node}: a backup takes ${formatSeconds(runSeconds)}, more than half of \`every\`, so up to ${limit} may be lost`;
+  return [toWarnFinding(text, 'Raise `every` or `rateLimit`.')];
+}

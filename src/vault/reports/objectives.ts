@@ -1,0 +1,74 @@
+import { getMaxLossSeconds } from '../../core/alarms/alarms.ts';
+import { type ChainSettings, getIntervalSeconds, StoredSettings } from '../../core/chain/settings.ts';
+import type { Objective } from '../../core/report/loss.ts';
+import type { ReportPolicy } from '../../core/report/report.ts';
+import { readDocument } from '../documents.ts';
+import { getSettingsPrefix, parseKeyNumber } from '../layout.ts';
+import { readScheduleRecords, toDatedSchedule } from '../schedules.ts';
+import type { Backup, NodeBackups, ReportFacts } from './backups.ts';
+
+const toMaxLoss = (enabled: boolean, everySeconds: number): number | null =>
+  enabled ? getMaxLossSeconds(everySeconds) * 1000 : null;
+const toChainMaxLoss = (settings: ChainSettings) => toMaxLoss(settings.enabled, getIntervalSeconds(settings));
+
+/**
+ * A node's objectives over time: as its manifests and schedule records have them, until a chain's settings take over.
+ * Today's config stands in only for the time before any of these. Undefined if no objective is known for the start of
+ * the period, or the chain's settings are damaged.
+ */
+export async function readObjectives(facts: ReportFacts, backups: NodeBackups): Promise<Objective[] | undefined> {
+  const { vault, trust, policy, verified, period, now } = facts;
+  const { node, before = [], inPeriod } = backups;
+  const configured = policy?.nodes.find((each) => each.node === node);
+  const trusted = [before, inPeriod].flat().filter(({ status }) => status !== 'violated');
+  const recorded = [
+    ...trusted.flatMap(({ set }) => (set && toDatedSchedule(set.manifest)) ?? []),
+    ...(await readScheduleRecords({ vault, trust, network: verified.network ?? '' }, node, new Date(now))),
+  ].sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
+  const chain = configured?.chain?.node ?? recorded.at(-1)?.schedule.chain ?? node;
+  if (verified.findings.some(({ about }) => about.startsWith(getSettingsPrefix(chain)))) return undefined;
+  const settings = await readSettings(facts, chain);
+
+  const dated = recorded.map(({ at, schedule }) => ({
+    since: Date.parse(at),
+    maxLoss: schedule.enabled ? schedule.maxLossSeconds * 1000 : null,
+  }));
+  const [first] = dated;
+  // A chain's record follows its first run by a moment.
+  const older = trusted.filter(({ sealedAt }) => sealedAt < (first?.since ?? Infinity) - RECORD_DELAY_MS);
+  const start =
+    first !== undefined && older.length === 0
+      ? [{ ...first, since: -Infinity }]
+      : guessObjectives(configured, older, first);
+  const changes = [...start, ...dated]
+    .filter(({ since }) => since < (settings[0]?.since ?? Infinity))
+    .filter(({ maxLoss }, index, all) => maxLoss !== all[index - 1]?.maxLoss);
+  const objectives = [...changes, ...settings];
+  return (objectives[0]?.since ?? Infinity) <= period.from ? objectives : undefined;
+}
+
+const RECORD_DELAY_MS = 60_000;
+
+/** For backups that record no schedule. If it is off today, it was on at least until its last run. */
+function guessObjectives(
+  configured: ReportPolicy['nodes'][number] | undefined,
+  backups: readonly Backup[],
+  next: Objective | undefined,
+): Objective[] {
+  if (configured === undefined) return [];
+  const { enabled } = configured.chain ?? configured;
+  const maxLoss = toMaxLoss(true, configured.chain ? getIntervalSeconds(configured.chain) : configured.everySeconds);
+  const lastRun = backups.findLast(({ isScheduled }) => isScheduled)?.sealedAt;
+  if (enabled || typeof next?.maxLoss === 'number') return [{ since: -Infinity, maxLoss }];
+  const off = { since: lastRun ?? -Infinity, maxLoss: null };
+  return lastRun === undefined ? [off] : [{ since: -Infinity, maxLoss }, off];
+}
+
+async function readSettings({ vault }: ReportFacts, chain: string): Promise<Objective[]> {
+  const objectives: Objective[] = [];
+  for await (const { key } of vault.list(getSettingsPrefix(chain))) {
+    const stored = parseKeyNumber(key) === undefined ? undefined : await readDocument(vault, key, StoredSettings);
+    if (stored) objectives.push({ since: Date.parse(stored.value.at), maxLoss: toChainMaxLoss(stored.value) });
+  }
+  return objectives;
+}

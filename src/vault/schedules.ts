@@ -1,0 +1,68 @@
+import { isDeepStrictEqual } from 'node:util';
+import { toInstant } from '../core/names.ts';
+import type { Manifest } from '../core/sets/manifest.ts';
+import { isInFuture } from '../core/time/future.ts';
+import { type RecordedSchedule, ScheduleRecord } from '../core/time/recorded-schedule.ts';
+import { putSigned } from './documents.ts';
+import type { EvidenceReader, EvidenceWriter } from './evidence/records.ts';
+import { getScheduleKey, getSchedulesPrefix, parseKeyNumber } from './layout.ts';
+import { findNewestNumber } from './numbered.ts';
+import { readManifestsNewestFirst } from './sets/newest.ts';
+import { isSignedByTrustedKey, readIfIntact } from './summaries.ts';
+import { storeSignerPublicKey } from './trust.ts';
+
+/** A schedule, and since when the vault has it. */
+export type DatedSchedule = Pick<ScheduleRecord, 'at' | 'schedule'>;
+
+/** A node's schedule records, oldest first. Leaves out those that are damaged, forged or dated in the future. */
+export async function readScheduleRecords({ vault, network, trust }: EvidenceReader, node: string, now: Date) {
+  const records: DatedSchedule[] = [];
+  for await (const { key } of vault.list(getSchedulesPrefix(node))) {
+    const record = parseKeyNumber(key) === undefined ? undefined : await readIfIntact(vault, key, ScheduleRecord);
+    if (record === undefined || getScheduleKey(record.value.node, record.value.n) !== key) continue;
+    const isValid = record.value.network === network && !isInFuture(new Date(record.value.at), now);
+    if (isValid && (await isSignedByTrustedKey(vault, trust, record))) records.push(record.value);
+  }
+  return records;
+}
+
+export const toDatedSchedule = ({ sealedAt, schedule }: Manifest): DatedSchedule | undefined =>
+  schedule && { at: sealedAt, schedule };
+
+/** Runs that a person starts on AWS have no schedule. */
+const MAX_MANIFESTS_SEARCHED = 10;
+
+/** The newest schedule that a trusted manifest or record has for a node. Undefined if there is none. */
+export async function readRecordedSchedule(reader: EvidenceReader, node: string, now: Date) {
+  const recorded = (await readScheduleRecords(reader, node, now)).at(-1);
+  let remaining = MAX_MANIFESTS_SEARCHED;
+  for await (const manifest of readManifestsNewestFirst(reader.vault, node)) {
+    const sealed = toDatedSchedule(manifest.value);
+    if (sealed !== undefined && (await isSignedByTrustedKey(reader.vault, reader.trust, manifest)))
+      return recorded !== undefined && recorded.at >= sealed.at ? recorded : sealed;
+    if (manifest.value.reason === 'schedule' || --remaining === 0) break;
+  }
+  return recorded;
+}
+
+/** Records what `change` makes of a node's recorded schedule, unless that is the same, or undefined. */
+export async function updateRecordedSchedule(
+  writer: Omit<EvidenceWriter, 'by'>,
+  node: string,
+  change: (recorded: RecordedSchedule | undefined) => RecordedSchedule | undefined,
+): Promise<void> {
+  const { vault, network, signer, clock } = writer;
+  const recorded = (await readRecordedSchedule(writer, node, clock.now()))?.schedule;
+  const schedule = change(recorded);
+  if (schedule === undefined || isDeepStrictEqual(schedule, recorded)) return;
+  const keyOf = (n: number) => getScheduleKey(node, n);
+  const n = (await findNewestNumber(vault, { prefix: getSchedulesPrefix(node), keyOf })) + 1;
+  const about = { network, node, n, at: toInstant(clock.now()), signer: await storeSignerPublicKey(vault, signer) };
+  // Whoever takes the number first runs the same config.
+  await putSigned(
+    vault,
+    signer,
+    keyOf(n),
+    ScheduleRecord.parse({ format: 'ledgerhold/schedule/1', ...about, schedule }),
+  );
+}

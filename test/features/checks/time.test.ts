@@ -1,0 +1,157 @@
+import { rm, writeFile } from 'node:fs/promises';
+import { describe, expect, test } from '@jest/globals';
+import { getConfiguredSchedule } from '../../../src/config/every.ts';
+import { ComponentName, Instant } from '../../../src/core/names.ts';
+import type { Reading } from '../../../src/core/sets/positions.ts';
+import { toSlot } from '../../../src/core/time/schedule.ts';
+import { assessNetwork } from '../../../src/features/checks/assess.ts';
+import { pruneBackups } from '../../../src/features/serve/prune.ts';
+import { serveOnce } from '../../../src/features/serve/serve.ts';
+import { openHeartbeat, tryRecordSchedules } from '../../../src/features/shared/schedules.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
+import { getScheduleKey } from '../../../src/vault/layout.ts';
+import { createHistoryRunner } from '../../support/chain/toy-history.ts';
+import { buildToyRun, createToySteps } from '../../support/sets/toy-sets.ts';
+import { CHAIN_NODE_CONFIG, SEALED_AT, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
+
+const folder = useStatusFolder();
+const atHour = (hours: number) => new Date(SEALED_AT.getTime() + hours * 3_600_000);
+
+/** Backs up the participant of `SET_NODE` as `serve` does. Times are hours after `SEALED_AT`. */
+async function backUp(hour: number, { eventHours = [hour], runHours = 0 } = {}) {
+  const { config } = await folder.load([SET_NODE]);
+  const counters = eventHours.map((each, n) => ({
+    name: 'sequenced-ts',
+    scope: `sync-${n}`,
+    value: `${atHour(each).getTime()}000`,
+    unit: 'microseconds' as const,
+    source: 'toy',
+  }));
+  const participant: Reading = { status: 'known', role: 'participant', identity: null, counters };
+  const run = buildToyRun(toSlot(atHour(hour)), {
+    protocol: 'canton',
+    components: [{ component: ComponentName.parse('participant'), role: 'participant' }],
+    schedule: config.nodes.map((each) => getConfiguredSchedule(config, each))[0],
+  });
+  const world = { vault: folder.openVault(), keys: folder.keys, protocol: getProtocol('canton') };
+  const steps = createToySteps({ ...world, now: () => atHour(hour + runHours) }, run, { participant });
+  const { captures } = steps.ports;
+  const startedAt = Instant.parse(atHour(hour).toISOString());
+  steps.ports.captures = {
+    ...captures,
+    finish: async (...args) => ({ ...(await captures.finish(...args)), startedAt }),
+  };
+  await steps.claim();
+  await steps.capture();
+  await steps.seal();
+}
+
+async function assess(hours: number, { hasConfig = true } = {}) {
+  const ctx = await folder.load([SET_NODE], { hours });
+  const access = hasConfig ? ctx.access : { ...ctx.access, vault: folder.resolve('vault') };
+  const { recovery, findings, needsAttention } = await assessNetwork({ ...ctx, access }, { reach: ['vault'] });
+  const own = findings.filter(({ id }) => ['restorable', 'schedule', 'standstill'].includes(id));
+  return { ...recovery[0], needsAttention, findings: own, alarms: findings.flatMap(({ alarm }) => alarm ?? []) };
+}
+
+describe('a source', () => {
+  test('that has had no event for a day, or none on an earlier synchronizer, is merely quiet', async () => {
+    await backUp(0, { eventHours: [-25, -45 * 24] });
+    expect(await assess(1)).toMatchObject({ restorable: 'yes', lossSeconds: 3600, findings: [] });
+  });
+
+  test.each([
+    [3, 'yes'],
+    [45, 'no'],
+  ])('that has stood still for %i days is named, and its backups age from then', async (days, restorable) => {
+    await backUp(0, { eventHours: [-days * 24] });
+    const answer = await assess(0);
+    expect(answer).toMatchObject({ restorable, alarms: ['RPO_EXCEEDED'] });
+    expect(answer.findings).toMatchObject([
+      { remedy: expect.stringMatching(/^Check that the node runs/) },
+      { message: expect.stringMatching(/^toy-1\/participant stands still/) },
+    ]);
+  });
+});
+
+describe('without a config', () => {
+  test('the schedule in the manifest decides when a backup is overdue', async () => {
+    await backUp(0);
+    expect(await assess(5, { hasConfig: false })).toMatchObject({ needsAttention: false, maxLossSeconds: 6 * 3600 });
+    expect(await assess(20 * 24, { hasConfig: false })).toMatchObject({ alarms: ['RPO_EXCEEDED'] });
+  });
+
+  test('a node that `serve` no longer has in its config is not overdue, unless that record is forged', async () => {
+    await backUp(0);
+    await serveOnce(await folder.load([SET_NODE]));
+    const chain = CHAIN_NODE_CONFIG.replace('enabled: true', 'enabled: false');
+    await serveOnce(await folder.load([chain], { hours: 2 }));
+    expect(await assess(48, { hasConfig: false })).toMatchObject({ needsAttention: false });
+    const key = getScheduleKey('toy-1', 1);
+    const record = Buffer.from((await folder.openVault().get(key)) ?? []).toString();
+    await rm(folder.resolve(`vault/${key}`));
+    await writeFile(folder.resolve(`vault/${key}`), record.replace('T02:', 'T01:'));
+    expect(await assess(48, { hasConfig: false })).toMatchObject({ alarms: ['RPO_EXCEEDED'] });
+  });
+
+  test('`prune` records that a node is turned off, and its next scheduled backup ends that', async () => {
+    await backUp(0);
+    await pruneBackups(await folder.load([SET_NODE.replace('every', 'enabled: false, every')]), { node: 'toy-1' });
+    expect(await assess(48, { hasConfig: false })).toMatchObject({ needsAttention: false });
+    await backUp(4);
+    expect(await assess(48, { hasConfig: false })).toMatchObject({ alarms: ['RPO_EXCEEDED'] });
+  });
+
+  test('a chain is overdue by its schedule record', async () => {
+    const ctx = await folder.load([CHAIN_NODE_CONFIG], { hours: 0 });
+    const vault = folder.openVault();
+    const world = { vault, keys: folder.keys, network: ctx.config.network, now: () => SEALED_AT };
+    await (await createHistoryRunner(world, 4)).run('first');
+    expect(await assess(20 * 24, { hasConfig: false })).toMatchObject({ needsAttention: false });
+    await tryRecordSchedules(ctx, ['consortium'], { vault, clock: ctx.clock, warn: () => {} });
+    expect(await assess(20 * 24, { hasConfig: false })).toMatchObject({ alarms: ['RPO_EXCEEDED'] });
+  });
+});
+
+describe('the scheduler', () => {
+  const beat = async (hour: number) =>
+    openHeartbeat(await folder.load([SET_NODE])).write({
+      at: atHour(hour).toISOString(),
+      isService: true,
+      nodes: ['toy-1'],
+    });
+
+  test('has a next run while its runs start, and a missed run is a finding', async () => {
+    await backUp(0);
+    expect(await assess(1)).toMatchObject({ nextRunAt: atHour(4).toISOString(), findings: [] });
+    const late = await assess(5);
+    expect(late).toMatchObject({ alarms: [], findings: [{ message: expect.stringMatching(/was due 1 h ago/) }] });
+    expect(late.nextRunAt).toBeUndefined();
+  });
+
+  test('raises an alarm when its heartbeat stops, until somebody else starts a run', async () => {
+    await backUp(0);
+    await beat(1);
+    expect(await assess(1.2)).toMatchObject({ alarms: [], schedulerSeenAt: atHour(1).toISOString() });
+    const dead = await assess(2);
+    expect([dead.alarms, dead.nextRunAt]).toEqual([['SCHEDULE_SILENT'], undefined]);
+    await backUp(4);
+    expect(await assess(5)).toMatchObject({ alarms: [], nextRunAt: atHour(8).toISOString() });
+  });
+
+  test('is not missed between two runs of `serve --once`, and a damaged heartbeat counts as none', async () => {
+    await backUp(0);
+    await serveOnce(await folder.load([SET_NODE]));
+    expect(await assess(3)).toMatchObject({ alarms: [], schedulerSeenAt: atHour(1).toISOString() });
+    await openHeartbeat(await folder.load([SET_NODE])).write({ at: 'soon' } as never);
+    expect(await assess(3)).toMatchObject({ alarms: [], schedulerSeenAt: SEALED_AT.toISOString() });
+  });
+});
+
+test('a backup that takes more than half of `every` is a warning, and raises the limit', async () => {
+  await backUp(0, { runHours: 3 });
+  const { alarms, findings } = await assess(7);
+  expect([alarms, findings.some(({ message }) => message.includes('would lose'))]).toEqual([[], false]);
+  expect((await assess(3.5)).findings).toMatchObject([{ message: expect.stringMatching(/up to 7 h 45 min may be/) }]);
+  expect(await assess(8)).toMatchObject({ alarms: ['RPO_EXCEEDED'] });
+});
