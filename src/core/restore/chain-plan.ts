@@ -12,10 +12,10 @@ export const PlannedChainFile = z.strictObject({
 });
 export type PlannedChainFile = z.infer<typeof PlannedChainFile>;
 
-/** Another node or copy of the chain, compared with the blocks of a plan. */
+/** Another node, a copy of the vault or a file of exported blocks, compared with the blocks of a plan. */
 export const Survivor = z.strictObject({
   name: z.string(),
-  kind: z.enum(['node', 'copy']),
+  kind: z.enum(['node', 'copy', 'file']),
   state: z.enum(['ahead', 'same', 'behind', 'other-branch', 'other-chain', 'unknown']),
   /** The newest block number of the node or copy. Absent if it did not respond. */
   head: BlockNumber.optional(),
@@ -24,6 +24,10 @@ export const Survivor = z.strictObject({
   text: z.string(),
 });
 export type Survivor = z.infer<typeof Survivor>;
+
+/** A verified file with the surviving blocks that follow the backup. */
+export const SavedBlocks = z.strictObject({ file: z.string(), first: BlockNumber, last: BlockRef });
+export type SavedBlocks = z.infer<typeof SavedBlocks>;
 
 /** The risks that make `restore apply` refuse to restore a chain, unless the user names them in `--accept`. */
 export const CHAIN_HAZARDS = ['other-branch', 'newer-copy', 'other-rules', 'no-private-state'] as const;
@@ -72,6 +76,7 @@ export const ChainRestorePlan = z.strictObject({
   after: z.array(z.string()),
   /** The state of the other nodes and copies at planning time. */
   survivors: z.array(Survivor).optional(),
+  saved: SavedBlocks.optional(),
   conflicts: z.array(Conflict).optional(),
   /** Start-up steps. `join`: if the network still produces blocks. `network`: if it is stalled or lost. */
   start: z.strictObject({ join: z.array(Command), network: z.array(Command) }).optional(),

@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type ChainRecord, getEndBlock } from '../../core/chain/chain.ts';
 import { formatSetId, toInstant } from '../../core/names.ts';
@@ -47,7 +47,7 @@ export interface ChainPlanResult {
 
 /**
  * Plans a chain's restore from the vault, the config, and the surviving nodes and copies. Runs only `geth version`.
- * Writes the plan to a file, and also the genesis if the import needs a changed one.
+ * Writes the plan to a file, and beside it the survivors' newer blocks, and the genesis if the import needs a changed one.
  */
 export async function planChainRestore(
   ctx: VaultContext,
@@ -66,7 +66,11 @@ export async function planChainRestore(
   const { client, binary, args } = settings;
   const genesis = await readGenesisIfUsable(settings, request);
   const chain = { network: history.head.value.network, node, vault, records: history.records, publicKeys };
-  const nodes = await compareLiveNodesWithBackup(ctx, configured, chain, genesis, request.survivor);
+  const nodes = await compareLiveNodesWithBackup(ctx, configured, chain, genesis, {
+    named: request.survivor,
+    folder: dirname(ctx.resolvePath(file)),
+  });
+  const { saved } = nodes;
   const copies = await compareVaultCopiesWithBackup(ctx, chain, request.compare);
   const survivors = [...nodes.survivors, ...copies.survivors];
   const method = genesis === undefined ? undefined : chooseImportMethod(client, genesis);
@@ -83,6 +87,7 @@ export async function planChainRestore(
     ['restore', 'apply', quoteShellPath(file), '--to', quoteShellPath(datadir), ...unknown],
     pickAccessBeyondPlan(ctx.access),
   );
+  const check = ctx.formatCommand(['restore', 'check', quoteShellPath(file)]);
   const described = buildPlanFieldsFromHistory(history, vault, ctx.clock.now());
   const importGenesis = changed ?? settings.genesis;
   const networkGenesis = changed === undefined ? undefined : settings.genesis;
@@ -118,8 +123,18 @@ export async function planChainRestore(
     notInFiles: [...CLIENT_COMMANDS[client].notInFiles],
     after: [...CLIENT_COMMANDS[client].after],
     survivors,
+    ...(saved && { saved }),
     conflicts: [...nodes.conflicts, ...copies.conflicts],
-    start: listStartSteps({ client, needsTessera, paths: paths, genesis, head: described.head.number, survivors }),
+    start: listStartSteps({
+      client,
+      needsTessera,
+      paths,
+      genesis,
+      head: described.head.number,
+      survivors,
+      saved,
+      check,
+    }),
   };
   await writePlan(ctx.resolvePath(file), plan);
   return {

@@ -1,10 +1,11 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { EthereumNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
 import type { ChainRecord } from '../../core/chain/chain.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { isSubscribedToChain, wantsChainFiles } from '../../core/members/delivery.ts';
-import type { Conflict, Survivor } from '../../core/restore/chain-plan.ts';
+import type { Conflict, SavedBlocks, Survivor } from '../../core/restore/chain-plan.ts';
 import type { Vault } from '../../core/vault.ts';
 import { createFolderVault } from '../../local/folder-vault.ts';
 import { toRpcEndpoint } from '../../protocols/ethereum/nodes/address.ts';
@@ -17,7 +18,10 @@ import type { LoadedConfig } from '../shared/config.ts';
 import type { BaseContext, VaultContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openVault, parseVaultLocation } from '../shared/vaults.ts';
+import { openBlockFile } from './apply/chain/block-file.ts';
+import { listSavedBlockFiles, saveSurvivorBlocks } from './apply/chain/saved-blocks.ts';
 import {
+  type Branch,
   compareSurvivorWithBackup,
   markSurvivorsOffHighestBranch,
   openHistoryBranch,
@@ -37,12 +41,19 @@ export interface SurveyedChain {
 export interface Survey {
   readonly survivors: Survivor[];
   readonly conflicts: Conflict[];
+  readonly saved?: SavedBlocks | undefined;
 }
 
 /** A live node to compare with. `open` connects, and rejects with a `LedgerholdError` if its secret is missing. */
 export interface NamedNode {
   readonly name: string;
   readonly open: () => Promise<LiveNode>;
+}
+
+/** Names a node by its host only, because the URL's path and credentials may be secret. */
+export function toNamedNode(cliOptionName: string, url: string, signal: AbortSignal): NamedNode {
+  const name = new URL(toRpcEndpoint({ name: cliOptionName, url }).url).host;
+  return { name, open: async () => openLiveNode({ name, url }, signal) };
 }
 
 export function listMonitorAndValidatorNodes(ctx: LoadedConfig, node: EthereumNode, signal: AbortSignal): NamedNode[] {
@@ -61,33 +72,56 @@ export function findChainConfig(
   return configured.config.nodes.filter(isChainNode).find(({ name }) => name === node);
 }
 
+export interface SurveyOptions {
+  /** More survivors: URLs of nodes, and files of exported blocks. */
+  readonly named?: readonly string[] | undefined;
+  /** Saves the survivors' blocks in this folder, and counts those that are saved there as survivors. */
+  readonly folder?: string;
+}
+
+type Candidate = NamedNode & { readonly kind?: 'file' };
+
 /**
- * Compares the config's nodes, and those at `extraNodeUrls`, with the blocks to restore and with the genesis, if it is
- * known. Rejects if one of `extraNodeUrls` cannot be compared.
+ * Compares the config's nodes and the named survivors with the blocks to restore and with the genesis, if it is known.
+ * Rejects if a named one cannot be compared.
  */
 export async function compareLiveNodesWithBackup(
-  { signal }: Pick<BaseContext, 'signal'>,
+  { signal, report, resolvePath }: BaseContext,
   configured: LoadedConfig | undefined,
   chain: SurveyedChain,
   genesis: unknown,
-  extraNodeUrls: readonly string[] = [],
+  { named = [], folder }: SurveyOptions = {},
 ): Promise<Survey> {
   const config = findChainConfig(configured, chain);
-  const userNamed = extraNodeUrls.map((url): NamedNode => {
-    // Name the node by its host only, because the URL's path and credentials may be secret.
-    const name = new URL(toRpcEndpoint({ name: '--survivor', url }).url).host;
-    return { name, open: async () => openLiveNode({ name, url }, signal) };
-  });
-  const nodes = [
+  const backup = openHistoryBranch(chain.vault, chain.records);
+  const saving = folder === undefined ? undefined : { folder, node: chain.node, backup, report };
+  const userNamed = named.map((each) =>
+    existsSync(resolvePath(each)) ? toNamedFile(resolvePath(each), backup) : toNamedNode('--survivor', each, signal),
+  );
+  const earlier = (saving === undefined ? [] : await listSavedBlockFiles(saving))
+    .filter((path) => userNamed.every(({ name }) => name !== path))
+    .map((path) => toNamedFile(path, backup));
+  const candidates: Candidate[] = [
     ...userNamed,
     ...(configured && config ? listMonitorAndValidatorNodes(configured, config, signal) : []),
+    ...earlier,
   ];
-  const restored = openHistoryBranch(chain.vault, chain.records);
-  const compared = await mapConcurrent(nodes, ({ name, open }) =>
-    compareSurvivorWithBackup({ name, kind: 'node' }, open, restored),
+  const all = await mapConcurrent(candidates, ({ name, kind, open }) =>
+    compareSurvivorWithBackup({ name, kind: kind ?? 'node' }, open, backup),
   );
-  const survivors = await markSurvivorsOffHighestBranch(compared, (index) => nodes[index]?.open());
-  assertAllSurvivorsCompared(survivors.slice(0, userNamed.length), '--survivor');
+  assertAllSurvivorsCompared(all.slice(0, userNamed.length), '--survivor');
+  // A saved file matters only while the backup has not got past its blocks.
+  const nodes = candidates.filter(
+    (each, n) => !earlier.includes(each) || ['ahead', 'unknown'].includes(all[n]?.state ?? ''),
+  );
+  const compared = await markSurvivorsOffHighestBranch(
+    all.filter((_, n) => nodes.some((node) => node === candidates[n])),
+    (index) => nodes[index]?.open(),
+  );
+  const { survivors, saved } =
+    saving === undefined
+      ? { survivors: compared, saved: undefined }
+      : await saveSurvivorBlocks(compared, nodes, saving);
   const ours = nodes.filter((_, n) => !['unknown', 'other-chain'].includes(survivors[n]?.state ?? 'unknown'));
   const rules = genesis === undefined ? undefined : await compareGenesisWithNodeRules(ours, genesis);
   const conflicts = survivors.flatMap(listSurvivorConflicts);
@@ -98,7 +132,12 @@ export async function compareLiveNodesWithBackup(
       remedy: `${USE_CURRENT_GENESIS} Then make a new plan.`,
     });
   }
-  return { survivors, conflicts };
+  return { survivors, conflicts, saved };
+}
+
+function toNamedFile(path: string, backup: Branch): Candidate {
+  let opened: Promise<LiveNode> | undefined;
+  return { name: path, kind: 'file', open: () => (opened ??= openBlockFile(path, backup)) };
 }
 
 export const USE_CURRENT_GENESIS =
@@ -178,7 +217,7 @@ function assertAllSurvivorsCompared(survivors: readonly Survivor[], cliOptionNam
 }
 
 /**
- * A node that is ahead is no conflict, because it sends its blocks to the restored nodes. A vault copy that is ahead
+ * A node or file that is ahead is no conflict, because the restored nodes get its blocks. A vault copy that is ahead
  * conflicts with the restore.
  */
 export function listSurvivorConflicts({ kind, state, name, text }: Survivor): Conflict[] {
@@ -187,9 +226,9 @@ export function listSurvivorConflicts({ kind, state, name, text }: Survivor): Co
   }
   if (state === 'other-branch') {
     const remedy =
-      'Agree with the members on one branch, and keep a copy of the other. Stop the nodes of the other branch, and restore them too. Then make a new plan.';
+      'Agree with the members on one branch, and keep a copy of the other. Stop the nodes of the other branch, restore them too, and move its saved blocks away from the plan. Then make a new plan.';
     return [{ hazard: 'other-branch', why: text, remedy }];
   }
-  if (kind === 'node' || state !== 'ahead') return [];
+  if (kind !== 'copy' || state !== 'ahead') return [];
   return [{ hazard: 'newer-copy', why: text, remedy: `Make the plan from the highest copy: --vault ${name}.` }];
 }

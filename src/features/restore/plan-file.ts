@@ -27,9 +27,12 @@ export const readPlan = (ctx: BaseContext, file: string): Promise<AnyPlan> => re
 const CheckablePlan = z.discriminatedUnion('format', [NetworkPlan, FailoverPlan, RestorePlan]);
 export type CheckablePlan = z.infer<typeof CheckablePlan>;
 
-/** Reads a plan that `restore check` takes. */
+/** Reads a plan whose databases `restore check` compares. */
 export const readCheckablePlan = (ctx: BaseContext, file: string): Promise<CheckablePlan> =>
   readPlanFile(CheckablePlan, ctx, file);
+
+export const readCheckableOrChainPlan = (ctx: BaseContext, file: string): Promise<CheckablePlan | ChainRestorePlan> =>
+  readPlanFile(z.discriminatedUnion('format', [CheckablePlan, ChainRestorePlan]), ctx, file);
 
 async function readPlanFile<T extends z.ZodType>(schema: T, ctx: BaseContext, file: string): Promise<z.infer<T>> {
   const text = await readTextFile(ctx.resolvePath(file), MAX_JSON_FILE_BYTES).catch((cause: unknown) => {
@@ -66,9 +69,4 @@ function assertNotOtherPlanKind(file: string, value: unknown): void {
       'Run its commands, and then `ledgerhold restore check` with it.',
     );
   }
-  if (ChainRestorePlan.safeParse(value).success)
-    throw new PlanUnreadable(
-      `${file} is the plan for a chain`,
-      'Run its commands: a chain has no databases to compare.',
-    );
 }

@@ -1,4 +1,4 @@
-import { type ChainRecord, hasBftBlocks } from '../../core/chain/chain.ts';
+import { type BlockRef, type ChainRecord, hasBftBlocks } from '../../core/chain/chain.ts';
 import type { Replaced } from '../../core/chain/observations.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -64,19 +64,22 @@ async function readBlockHashes(
   lastBlockNumber = end.number,
 ): Promise<ReadonlyMap<number, string>> {
   const hashes = new Map<number, string>();
-  const layout = createEmptyBlockLayout();
   try {
     for await (const block of splitBlocks(openChainFile(vault, node, file).blocks)) {
-      parseBlockOffsetsIntoLayout(block, 0, block.length, layout);
-      const parent = block.subarray(
-        getFieldPayloadStart(block, layout, FIELD.parentHash),
-        getFieldEnd(layout, FIELD.parentHash),
-      );
-      hashes.set(layout.number - 1, toHex(parent));
-      if (layout.number > lastBlockNumber) break;
+      const parent = readParentHash(block);
+      hashes.set(parent.number, parent.hash);
+      if (parent.number >= lastBlockNumber) break;
     }
   } catch (error) {
     if (!(error instanceof LedgerholdError && error.kind === 'violation')) throw error;
   }
   return hashes;
+}
+
+/** The number and hash of the block before this one. */
+export function readParentHash(block: Uint8Array): BlockRef {
+  const layout = createEmptyBlockLayout();
+  parseBlockOffsetsIntoLayout(block, 0, block.length, layout);
+  const start = getFieldPayloadStart(block, layout, FIELD.parentHash);
+  return { number: layout.number - 1, hash: toHex(block.subarray(start, getFieldEnd(layout, FIELD.parentHash))) };
 }

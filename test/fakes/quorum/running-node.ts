@@ -79,10 +79,11 @@ export function offerBlocks(node: RunningNode, blocks: readonly Uint8Array[]): b
   }
 }
 
-/** Takes the peer's blocks, as far as the node's own rules allow. */
+/** Takes the peer's blocks, as far as the node's own rules allow, and drops those that a crash has hidden. */
 export function download(node: RunningNode, peer: RunningNode): void {
   const missing = peer.database.chain.filter(({ number, hash }) => node.database.chain[number]?.hash !== hash);
   const blocks = missing.map(({ bytes }) => bytes);
   if (missing[0]?.parentHash === readHead(node.database.chain).hash) blocks.every((one) => offerBlocks(node, [one]));
   else offerBlocks(node, blocks);
+  node.database.hidden = [];
 }

@@ -79,24 +79,47 @@ export async function restartNetwork(
 ): Promise<void> {
   const isSentToFind = parseSteps(printed, LOST_NETWORK).some(({ comment }) => FIND_SURVIVORS.test(comment));
   const found = survivors.filter((node) => isSentToFind || node.isRunning());
-  const directions = isSentToFind && found.length > 0 ? await planWithSurvivors(operator, found) : printed;
-  const remains = { restored, survivors: found };
-  await follow(directions, LOST_NETWORK, [
+  const plan = isSentToFind && found.length > 0 ? await planWithSurvivors(operator, found) : undefined;
+  const remains = { restored: [...restored], survivors: found };
+
+  async function replaceSurvivors(_command: string, comment: string): Promise<void> {
+    for (const node of found.filter(({ url }) => comment.includes(new URL(url).host))) {
+      await node.stop();
+      await rename(node.datadir, `${node.datadir}-crashed`);
+      await operator.runJson('restore', 'apply', plan?.file ?? '', '--to', node.datadir);
+      await node.installFiles(network.nodes);
+      remains.restored.push(...found.splice(found.indexOf(node), 1));
+    }
+  }
+
+  /** Repeats the check instead of `--wait`, because a stand-in's time passes only between commands. */
+  const check = (command: string) =>
+    network.waitUntil('the check of all nodes', () => succeeds(operator.paste(command.replace(' --wait', ''))));
+
+  await follow(plan?.text ?? printed, LOST_NETWORK, [
     [FIND_SURVIVORS, skip],
+    [/^Replace .*: a node that has crashed/, replaceSurvivors],
+    [/^check that all nodes have the newest block/, check],
     ...listBftActions(network, operator, remains),
-    ...listRaftActions(network, operator, remains),
+    ...listRaftActions(operator, remains),
     [/^Keep away every old node that turns up later/, skip],
   ]);
 }
 
 /** A survivor that is down runs without peers while the plan is made. */
-async function planWithSurvivors(operator: Operator, survivors: readonly Node[]): Promise<string> {
+async function planWithSurvivors(operator: Operator, survivors: readonly Node[]): ReturnType<Operator['plan']> {
   const down = survivors.filter((node) => !node.isRunning());
   await Promise.all(down.map((node) => node.start({ isolated: true, mine: false })));
-  const { text } = await operator.plan('--survivor', ...survivors.map(({ url }) => url));
+  const plan = await operator.plan('--survivor', ...survivors.map(({ url }) => url));
   await Promise.all(down.map((node) => node.stop()));
-  return text;
+  return plan;
 }
+
+const succeeds = (work: Promise<unknown>): Promise<boolean> =>
+  work.then(
+    () => true,
+    () => false,
+  );
 
 async function readTopHeight({ nodes }: Network): Promise<number> {
   return Math.max(...(await Promise.all(nodes.filter((node) => node.isRunning()).map((node) => node.readHeight()))));
@@ -108,6 +131,7 @@ async function catchUp(network: Network): Promise<void> {
 
 function listBftActions(network: Network, operator: Operator, { restored, survivors }: RemainingNodes): Action[] {
   const started: Node[] = [];
+  let importCommand = '';
   let afterStart: string | undefined;
 
   async function start(node: Node, mine: boolean): Promise<void> {
@@ -116,69 +140,61 @@ function listBftActions(network: Network, operator: Operator, { restored, surviv
     if (afterStart !== undefined) await operator.paste(afterStart, { NODE: node.datadir });
   }
 
+  /** A person is slower than the 10 s after which GoQuorum begins to sync. */
+  async function letNodesMeet(): Promise<void> {
+    const until = network.clock.now().getTime() + 15_000;
+    await network.waitUntil('the nodes to meet', async () => network.clock.now().getTime() >= until);
+  }
+
   const startOneByOne = (nodes: readonly Node[]) => async (_command: string, comment: string) => {
-    const [, goal] = /wait until each has at least block (\d+)/.exec(comment) ?? [];
     for (const node of nodes.filter((each) => !each.isRunning())) {
       await start(node, !comment.includes('without --mine'));
       started.push(node);
-      if (goal !== undefined) await network.waitForBlock(Number(goal), [node]);
-      else if (comment.includes('wait until each has the newest block')) await catchUp(network);
+      if (comment.includes('wait until each has the newest block')) await catchUp(network);
     }
   };
 
-  async function importHiddenBlocks(command: string): Promise<void> {
+  async function importSavedBlocks(check: string): Promise<void> {
     const [node = network.nodes[0]] = restored;
-    const isImported = async () => (await operator.paste(command, { NODE: node.datadir })).trim() === 'true';
-    await network.waitUntil('the import of the hidden blocks', isImported);
-    await start(node, false);
-  }
-
-  async function restoreCrashedSurvivor(): Promise<void> {
-    const [node = network.nodes[0]] = survivors;
-    await network.waitForBlock(await readTopHeight(network), restored);
-    await node.stop();
-    await rename(node.datadir, `${node.datadir}-crashed`);
-    await operator.restore(node);
+    await network.waitUntil('the import of the saved blocks', async () => {
+      await operator.paste(importCommand, { NODE: node.datadir });
+      return succeeds(operator.paste(check, { RPC: node.url }));
+    });
     await start(node, false);
   }
 
   /** Starts block production with the printed command, or by a restart if there is none. */
   async function startSealing(command: string): Promise<void> {
-    await catchUp(network);
     for (const node of started)
       await (command === '' ? start(node, true) : operator.paste(command, { NODE: node.datadir }));
   }
 
   return [
     [/^Start the survivors first/, startOneByOne(survivors)],
-    [/^Start the restored nodes one by one/, startOneByOne(restored)],
+    [/^Start the restored nodes one by one/, (...step) => startOneByOne(restored)(...step).then(letNodesMeet)],
     [/after every start of a node/, async (command) => (afterStart = command)],
-    [/may not pass on its blocks/, (command) => operator.paste(command, { SURVIVOR: survivors[0]?.datadir ?? '' })],
-    [/repeat until this prints true. Then restart it/, importHiddenBlocks],
-    [/^Restore the crashed survivor too/, restoreCrashedSurvivor],
+    [/^import the saved blocks into one restored node/, async (command) => (importCommand = command)],
+    [/repeat the import until this succeeds. Then restart the node/, importSavedBlocks],
+    [/^import the saved blocks: for every restored node/, runOnEachNode(operator, () => restored)],
     [/^Only when all nodes have the same newest block/i, startSealing],
   ];
 }
 
-function listRaftActions(network: Network, operator: Operator, { restored, survivors }: RemainingNodes): Action[] {
-  const nodes = [...survivors, ...restored];
+const runOnEachNode = (operator: Operator, listNodes: () => readonly Node[]) => async (command: string) => {
+  for (const { datadir } of listNodes()) await operator.paste(command, { NODE: datadir });
+};
 
-  /** These steps are only for a cluster with a survivor. */
-  const runOnEachNode = (variable: string, some: readonly Node[]) => async (command: string) => {
-    if (survivors.length === 0) return;
-    for (const { datadir } of some) await operator.paste(command, { [variable]: datadir });
-  };
+function listRaftActions(operator: Operator, { restored, survivors }: RemainingNodes): Action[] {
+  const listNodes = () => [...survivors, ...restored];
 
   async function startCluster(): Promise<void> {
-    for (const node of nodes) await node.start();
-    await catchUp(network);
+    for (const node of listNodes()) await node.start();
   }
 
   return [
-    [/^Raft: stop every node/, () => Promise.all(nodes.map((node) => node.stop()))],
-    [/^only if a node has survived: set SURVIVOR/, runOnEachNode('SURVIVOR', survivors.slice(0, 1))],
-    [/^only if a node has survived: for every node/, runOnEachNode('NODE', nodes)],
-    [/^for every survivor: put its Raft log aside/, runOnEachNode('NODE', survivors)],
+    [/^Raft: stop every node/, () => Promise.all(listNodes().map((node) => node.stop()))],
+    [/^import the saved blocks: for every node/, runOnEachNode(operator, listNodes)],
+    [/^for every survivor: put its Raft log aside/, runOnEachNode(operator, () => survivors)],
     [/^Give all nodes the same static-nodes.json, and start them/, startCluster],
   ];
 }

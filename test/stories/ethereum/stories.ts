@@ -64,6 +64,16 @@ const loseNetworkWithSurvivor =
     await network.expectOneLedger([a, b]);
   };
 
+/** The survivor goes back to its restart, which is before the backup. So it syncs from a restored node if it meets one. */
+async function loseNetworkWithRestartedSurvivor(network: Network, operator: Operator): Promise<void> {
+  const [a, , survivor] = network.nodes;
+  await survivor.stop();
+  await survivor.start();
+  await network.send(a);
+  await operator.backUp();
+  await loseNetworkWithSurvivor('crash')(network, operator);
+}
+
 async function loseNetwork(network: Network, operator: Operator): Promise<void> {
   await expectDrillToPass(operator);
   await Promise.all(network.nodes.map((node) => node.lose()));
@@ -210,6 +220,11 @@ export const STORIES: readonly Story[] = [
     name: 'a lost QBFT network keeps the blocks that a crashed survivor does not show',
     spec: QBFT,
     play: loseNetworkWithSurvivor('crash'),
+  },
+  {
+    name: 'a lost QBFT network keeps the blocks that a crashed survivor drops when it meets a restored node',
+    spec: QBFT,
+    play: loseNetworkWithRestartedSurvivor,
   },
   { name: 'a frozen validator fails the backup by name', spec: QBFT, play: freezeNode(2) },
   { name: 'a frozen monitor fails the backup by name', spec: QBFT, play: freezeNode(0) },

@@ -1,22 +1,27 @@
 import type { Command } from 'commander';
 import { checkPositionsAndRecordOutcome } from '../../../features/restore/check.ts';
+import { ChainCheckJson, checkRestoredChain } from '../../../features/restore/plan/check/chain.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '../../../features/restore/plan/check/json.ts';
-import { readCheckablePlan } from '../../../features/restore/plan-file.ts';
+import { readCheckableOrChainPlan } from '../../../features/restore/plan-file.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
+import { UsageError } from '../../../features/shared/usage-error.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { loadContext } from '../../context.ts';
+import { loadContext, loadVaultContext } from '../../context.ts';
 import { formatRestoreCheck } from '../../render/restore/check.ts';
+import { formatChainCheck } from '../../render/restore/check-chain.ts';
 import { parseTolerance, TOLERANCE_OPTION } from './tolerance-option.ts';
 
 interface CheckFlags extends VaultAccess {
   readonly wait?: boolean;
   readonly tolerance?: string;
+  readonly rpc?: readonly string[];
 }
 
 const OUTCOMES = {
   fits: { exit: 0, code: 'FITS' },
   forked: { exit: 1, code: 'FORKED' },
+  behind: { exit: 1, code: 'BEHIND' },
   'not-compared': { exit: 3, code: 'NOT_COMPARED' },
 } as const;
 
@@ -26,17 +31,24 @@ export function defineCheck(command: Command, act: HandlerFactory): void {
     .description('after a restore or a failover: compare all positions, and show what must still be waited for')
     .argument('<plan>', 'the file that `restore plan` or `restore failover` wrote; with --lost, its network.json')
     .option('--wait', 'keep checking until commands can be submitted again')
+    .option('--rpc <url...>', 'for a chain: JSON-RPC URLs of the nodes to check; default: those of the config')
     .option(...TOLERANCE_OPTION)
     .action(act<CheckFlags>(runRestoreCheck));
 }
 
 async function runRestoreCheck(
   cli: CliContext,
-  { wait, tolerance, ...access }: CheckFlags,
+  { wait, tolerance, rpc, ...access }: CheckFlags,
   [file = '']: readonly string[],
 ): Promise<CommandResult> {
   const toleranceSeconds = parseTolerance(tolerance);
-  const plan = await readCheckablePlan(createBaseContext(cli), file);
+  const plan = await readCheckableOrChainPlan(createBaseContext(cli), file);
+  if (plan.format === 'ledgerhold/chain-restore-plan/1') {
+    const data = await checkRestoredChain(await loadVaultContext(cli, { vault: plan.vault }), { plan, rpc, wait });
+    return { ...OUTCOMES[data.status], data, schema: ChainCheckJson, text: formatChainCheck(data, plan) };
+  }
+  if (rpc !== undefined)
+    throw new UsageError(`--rpc is for a chain, but ${file} is not a chain’s plan`, 'Leave it out.');
   const result = await checkPositionsAndRecordOutcome(await loadContext(cli, access), {
     plan,
     file,

@@ -49,7 +49,7 @@ export function definePlan(command: Command, act: HandlerFactory): void {
     .option('--datadir <folder>', 'for a chain: the data directory to use in the printed commands')
     .option(
       '--survivor <url...>',
-      'for a chain: JSON-RPC URL of a surviving node to compare with, if it is not in the config',
+      'for a chain: JSON-RPC URL of a surviving node that is not in the config, or a file of its exported blocks',
     )
     .option('--compare <copy...>', 'for a chain: a member’s copy or another vault, which may have newer blocks')
     .action(act<PlanFlags>(runRestorePlan));

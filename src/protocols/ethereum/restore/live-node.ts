@@ -2,8 +2,10 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import { createGuardedHttp } from '../../../io/http.ts';
 import { createOriginAllowlist } from '../../../io/http-guard.ts';
 import { createJsonRpcClient } from '../../../io/json-rpc.ts';
+import { systemRetryTiming } from '../../retry.ts';
 import { type RpcAddress, toRpcEndpoint } from '../nodes/address.ts';
 import { callOne, fetchBlockHashes, fetchHeadNumber, type NodeConnection } from '../nodes/calls.ts';
+import { openChainNode, RPC_BODY_BYTES } from '../nodes/chain-node.ts';
 import { lowercaseKeysAndDropNulls } from './rules.ts';
 
 /** A node that may or may not have survived. A call that fails rejects with a `LedgerholdError`. */
@@ -11,6 +13,8 @@ export interface LiveNode {
   readHead(): Promise<number>;
   /** Undefined if the node does not have the block. */
   readHash(number: number): Promise<string | undefined>;
+  /** The raw blocks `first` to `last`, both included. The caller must verify them. */
+  streamBlocks(first: number, last: number): AsyncIterable<Uint8Array>;
   /** The node's active chain config. Undefined if the node is unreachable or does not offer `admin_nodeInfo`. */
   readConfig(): Promise<unknown>;
 }
@@ -21,12 +25,19 @@ const TIMEOUT_MS = 3_000;
 /** Makes no network call. Throws `NodeAddressInvalid`. */
 export function openLiveNode(address: RpcAddress, signal: AbortSignal): LiveNode {
   const endpoint = toRpcEndpoint(address);
-  const http = createGuardedHttp(createOriginAllowlist([endpoint.url]), { connectMs: TIMEOUT_MS, totalMs: TIMEOUT_MS });
+  const allowlist = createOriginAllowlist([endpoint.url]);
+  const http = createGuardedHttp(allowlist, { connectMs: TIMEOUT_MS, totalMs: TIMEOUT_MS });
   const rpc = createJsonRpcClient({ ...endpoint, http });
   const node: NodeConnection = { name: endpoint.name, rpc, retryTiming: { pause: async () => {}, random: () => 0 } };
   return {
     readHead: () => fetchHeadNumber(node, signal),
     readHash: async (number) => (await fetchBlockHashes(node, [number], signal))[0],
+    streamBlocks(first, last) {
+      const patient = createGuardedHttp(allowlist, { maxBytes: RPC_BODY_BYTES });
+      // The node itself says which client it is.
+      const source = openChainNode({ ...endpoint, ...systemRetryTiming, client: 'geth', http: patient });
+      return source.streamBlocks(first, last, signal);
+    },
     async readConfig() {
       const outcome = await callOne(node, { method: 'admin_nodeInfo', params: [] }, signal).catch((error: unknown) => {
         if (!(error instanceof LedgerholdError)) throw error;

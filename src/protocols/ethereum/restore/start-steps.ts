@@ -1,16 +1,19 @@
-import type { ChainRestorePlan, Survivor } from '../../../core/restore/chain-plan.ts';
+import type { ChainRestorePlan, SavedBlocks, Survivor } from '../../../core/restore/chain-plan.ts';
 import type { Command } from '../../../core/restore/plan.ts';
 import { CLIENT_COMMANDS, type ClientPaths } from './client-commands.ts';
 import { CHECKPOINT_BLOCKS, detectNonVotingValidatorSource, isQuorumWithoutConsensusEngine } from './import-method.ts';
 import { type ClientShell, formatShellLine } from './restore.ts';
 
 export interface StartInput extends ClientShell {
-  readonly paths: Pick<ClientPaths, 'binary' | 'args'>;
+  readonly paths: Omit<ClientPaths, 'datadir'>;
   /** The network's genesis; undefined if it is unknown. */
   readonly genesis: unknown;
   /** The last restored block. */
   readonly head: number;
   readonly survivors: readonly Survivor[];
+  readonly saved: SavedBlocks | undefined;
+  /** The command `restore check` for this plan. */
+  readonly check: string;
 }
 
 type StartSteps = NonNullable<ChainRestorePlan['start']>;
@@ -23,7 +26,7 @@ export function listStartSteps(input: StartInput): StartSteps {
   const raft = listRaftStartSteps(input);
   if (input.client !== 'quorum' || input.genesis !== undefined) {
     const steps = isQuorumWithoutConsensusEngine(input.client, input.genesis) ? raft : sealing;
-    return { join: steps.join, network: [buildFindHighestSurvivorStep(input), ...steps.network, LATE_NODE_STEP] };
+    return { join: steps.join, network: [...listSaveSteps(input), ...steps.network, LATE_NODE_STEP] };
   }
   const listBftAndRaftAlternatives = (part: keyof StartSteps): Command[] => [
     createCommentOnlyStep('With IBFT, QBFT or Clique', 'the genesis names one of them'),
@@ -33,24 +36,38 @@ export function listStartSteps(input: StartInput): StartSteps {
   ];
   return {
     join: listBftAndRaftAlternatives('join'),
-    network: [buildFindHighestSurvivorStep(input), ...listBftAndRaftAlternatives('network'), LATE_NODE_STEP],
+    network: [...listSaveSteps(input), ...listBftAndRaftAlternatives('network'), LATE_NODE_STEP],
   };
 }
 
-/** Undefined if no node is known to be ahead of the backup. */
-function findHighestNodeAheadOfBackup({ survivors }: StartInput): Survivor | undefined {
-  const ahead = survivors.filter(({ kind, state }) => kind === 'node' && state === 'ahead');
+/** Undefined if no node or file is known to be ahead of the backup. */
+function findHighestSurvivor({ survivors }: StartInput): Survivor | undefined {
+  const ahead = survivors.filter(({ kind, state }) => kind !== 'copy' && state === 'ahead');
   return ahead.toSorted((one, other) => (other.head ?? 0) - (one.head ?? 0))[0];
 }
 
-function buildFindHighestSurvivorStep(input: StartInput): Command {
-  const { head } = input;
-  const highest = findHighestNodeAheadOfBackup(input);
+/** A crashed node drops the blocks that it does not show within seconds of meeting a peer, so these steps come first. */
+function listSaveSteps(input: StartInput): Command[] {
+  const { head, saved, survivors } = input;
+  const highest = findHighestSurvivor(input);
   const known = highest === undefined ? '' : `. So far ${highest.name} is the highest, at block ${highest.head}`;
-  return createCommentOnlyStep(
-    'First find the highest surviving node or copy',
-    `ask every member for nodes, disks and copies, and give them to restore plan with --survivor URL and --compare COPY, since a node that has crashed shows fewer blocks than it has. Blocks after ${head} are lost if validators go on without them${known}`,
+  const find = createCommentOnlyStep(
+    'First find the highest surviving node or copy, before any node gets a peer',
+    `ask every member for nodes, disks and copies. Start each node without peers, and make a new plan with --survivor URL and --compare COPY, which saves their blocks. A crashed node shows fewer blocks than it has, and drops them when it meets a peer. Blocks after ${head} are lost if validators go on without them${known}`,
   );
+  const unsaved = createCommentOnlyStep(
+    `Do not go on: the newest blocks of ${highest?.name} are not saved`,
+    `make a new plan while it runs without peers. If that cannot save them, export blocks ${head + 1} to ${highest?.head} with its client, and give the file to restore plan with --survivor FILE`,
+  );
+  const unfit = survivors.filter(
+    ({ kind, state, shown }) => kind === 'node' && (state === 'other-branch' || shown !== undefined),
+  );
+  const setAside = createCommentOnlyStep(
+    `Replace ${unfit.map(({ name }) => name).join(', ')}`,
+    'a node that has crashed or is on another branch may never catch up. Stop it, keep its directory, and restore it into a new one with this plan. From here on it counts as restored',
+  );
+  const isSaved = (highest?.head ?? 0) <= (saved?.last.number ?? head);
+  return [find, ...(isSaved ? [] : [unsaved]), ...(unfit.length > 0 ? [setAside] : [])];
 }
 
 const LATE_NODE_STEP = createCommentOnlyStep(
@@ -62,9 +79,6 @@ function listBftOrCliqueStartSteps(input: StartInput): StartSteps {
   // Besu cannot be started with block signing off if it has a validator key. That is safe: only one node at a time is
   // behind, and one node alone cannot commit a block.
   const canHoldBack = input.client !== 'besu';
-  const shown = findHighestNodeAheadOfBackup(input)?.shown;
-  const goal =
-    shown === undefined ? 'the newest block of the highest survivor' : `at least block ${Math.max(shown, input.head)}`;
   const off = canHoldBack ? ', without --mine' : '';
   const reload =
     input.client === 'quorum' && detectNonVotingValidatorSource(input.genesis) !== undefined
@@ -82,10 +96,15 @@ function listBftOrCliqueStartSteps(input: StartInput): StartSteps {
       ...reload,
       createCommentOnlyStep(
         `Start the survivors first, the highest one first${off}`,
-        'they may have the only copy of the newest blocks. One that is behind the backup starts last',
+        'they pass on the newest blocks. One that is behind the backup starts last',
       ),
-      createCommentOnlyStep(`Start the restored nodes one by one${off}`, `wait until each has ${goal}`),
-      ...listHiddenBlockTransferSteps(input),
+      ...(canHoldBack ? [] : listOfflineImportSteps(input, 'for every restored node')),
+      createCommentOnlyStep(
+        `Start the restored nodes one by one${off}`,
+        'wait until each has the newest block of the running ones',
+      ),
+      ...(canHoldBack ? listRunningImportSteps(input) : []),
+      buildCheckStep(input),
       ...(canHoldBack ? [reload.length > 0 ? buildStartSealingStep(input) : RESTART_SEALING] : []),
     ],
   };
@@ -107,29 +126,39 @@ function buildStartSealingStep({ paths }: StartInput): Command {
   };
 }
 
-/**
- * Steps to transfer blocks that the highest survivor has stored beyond the head it reports. Peers sync from it only
- * while they are behind that reported head.
- */
-function listHiddenBlockTransferSteps(input: StartInput): Command[] {
-  const highest = findHighestNodeAheadOfBackup(input);
-  if (highest?.shown === undefined) return [];
-  const first = Math.max(highest.shown, input.head) + 1;
-  const attach = formatShellLine([input.paths.binary, 'attach', '--exec']);
+const buildCheckStep = ({ check }: StartInput): Command => ({
+  run: `${check} --wait`,
+  why: 'check that all nodes have the newest block, and go on only if this succeeds. Name nodes that are not in the config with --rpc',
+});
+
+/** Empty if a survivor passes on the saved blocks by itself. */
+function listRunningImportSteps({ paths, saved, survivors, check }: StartInput): Command[] {
+  if (saved === undefined) return [];
+  const { file, last } = saved;
+  const isPassedOn = survivors.some(
+    ({ kind, state, shown, head = 0 }) =>
+      kind === 'node' && state === 'ahead' && shown === undefined && head >= last.number,
+  );
+  if (isPassedOn) return [];
+  const script = `admin.importChain(${JSON.stringify(file)})`;
   return [
     {
-      run: `${attach} "admin.exportChain('$PWD/hidden.rlp', ${first}, ${highest.head})" "\${SURVIVOR:?}/geth.ipc"`,
-      why: `${highest.name} may not pass on its blocks after ${highest.shown} by itself: set SURVIVOR to its data directory`,
+      run: `${formatShellLine([paths.binary, 'attach', '--exec', script])} "\${NODE:?}/geth.ipc"`,
+      why: 'import the saved blocks into one restored node, with NODE set to its data directory. On another machine, copy the file to the same path first',
     },
     {
-      run: `${attach} "admin.importChain('$PWD/hidden.rlp')" "\${NODE:?}/geth.ipc"`,
-      why: `set NODE to the data directory of a restored node that has reached block ${first - 1}, and repeat until this prints true. Then restart it, and the others get block ${highest.head} from it`,
+      run: `${check} --rpc "\${RPC:?}"`,
+      why: `set RPC to the URL of that node, and repeat the import until this succeeds. Then restart the node, and the others get block ${last.number} from it`,
     },
-    createCommentOnlyStep(
-      'Restore the crashed survivor too',
-      `${highest.name} may never catch up. Once the others have block ${highest.head}, stop it, keep its directory, restore it into a new one, and start it like them`,
-    ),
   ];
+}
+
+function listOfflineImportSteps(input: StartInput, forWhom: string): Command[] {
+  const { client, paths, saved } = input;
+  if (saved === undefined) return [];
+  const argv = CLIENT_COMMANDS[client].importFile({ ...paths, datadir: 'NODE_DATADIR' }, saved.file);
+  const run = formatShellLine(argv, input).replace('NODE_DATADIR', () => `"\${NODE:?}"`);
+  return [{ run, why: `import the saved blocks: ${forWhom}, with NODE set to its data directory` }];
 }
 
 /** GoQuorum loads a block's validators only on the second query. The query fails for pruned state, hence the `try`. */
@@ -143,13 +172,9 @@ function buildReloadValidatorsStep({ paths }: StartInput): Command {
 }
 
 function listRaftStartSteps(input: StartInput): StartSteps {
-  const { binary, args } = input.paths;
+  const { binary } = input.paths;
   const formatAttachExecCommand = (script: string): string =>
     `${formatShellLine([binary, 'attach', '--exec'])} "${script}" "\${MEMBER:?}"`;
-  const formatDatadirCommand = (datadirShellVariable: string, remainingArgs: string): string =>
-    `${formatShellLine([binary, ...args, '--datadir'], input)} "\${${datadirShellVariable}:?}" ${remainingArgs}`;
-  const highest = findHighestNodeAheadOfBackup(input);
-  const range = highest?.shown === undefined ? '' : ` 1 ${highest.head}`;
   const { title } = CLIENT_COMMANDS[input.client];
   return {
     join: [
@@ -176,22 +201,16 @@ function listRaftStartSteps(input: StartInput): StartSteps {
         'Raft: stop every node',
         'a new cluster passes on no old blocks, so nodes that start with different ones stay split. A survivor that is behind the backup does not count, and must be restored too',
       ),
-      {
-        run: formatDatadirCommand('SURVIVOR', `export survivor.rlp${range}`),
-        why: 'only if a node has survived: set SURVIVOR to the data directory of the highest one',
-      },
-      {
-        run: formatDatadirCommand('NODE', 'import survivor.rlp'),
-        why: 'only if a node has survived: for every node, also that one, with NODE set to its data directory',
-      },
+      ...listOfflineImportSteps(input, 'for every node, also the survivors'),
       {
         run: `(cd "\${NODE:?}" && old=$(mktemp -d old-raft.XXXXXX) && mv raft-wal raft-snap quorum-raft-state "$old")`,
         why: 'for every survivor: put its Raft log aside, with NODE set to its data directory or its --raftlogdir',
       },
       createCommentOnlyStep(
         'Give all nodes the same static-nodes.json, and start them without --raftjoinexisting',
-        'they form a new cluster. Send nothing until all show the same newest block',
+        'they form a new cluster. Send nothing yet',
       ),
+      buildCheckStep(input),
     ],
   };
 }

@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
-import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { ChainRestorePlan } from '../../../../src/core/restore/chain-plan.ts';
 import { startProgram } from '../../../../src/io/process/program.ts';
@@ -46,6 +47,7 @@ const cli = (args: readonly string[], env?: Environment) =>
   runCli([...args, '--json'], { cwd, env: getEnvironment(env) });
 const apply = (more: readonly string[] = [], env?: Environment) =>
   cli(['restore', 'apply', 'plan.json', '--to', 'data', ...more], env);
+const check = (...more: string[]) => cli(['restore', 'check', 'plan.json', ...more]);
 const read = (file: string) => readFile(join(cwd, file), 'utf8');
 
 async function plan(...more: string[]): Promise<ChainRestorePlan> {
@@ -207,13 +209,59 @@ describe('other nodes and copies', () => {
     expect(await read('plan.json')).not.toContain('secret');
   });
 
-  test('blocks that a crashed survivor has stored but does not show are found, and the steps pass them on', async () => {
-    const node = servers.use(
-      await startFakeEthereumNode({ blocks: (await extendChain(chain, 10, buildBranch(12, 1))).blocks }),
-    );
-    const { survivors, start } = await plan('--survivor', await overrideMethod(node.url, 'eth_blockNumber', '0x3'));
+  test('blocks that a crashed survivor has stored but does not show are saved, and a later plan finds them', async () => {
+    const { blocks } = await extendChain(chain, 10, buildBranch(12, 1));
+    const crashed = await overrideMethod(await startNode({ blocks }), 'eth_blockNumber', '0x3');
+    const { survivors, saved, start } = await plan('--survivor', crashed);
     expect(survivors?.[0]).toMatchObject({ state: 'ahead', head: 21, shown: 3 });
-    expect(start?.network.map(({ run }) => run).join()).toMatch(/exportChain\(.*, 10, 21\).*importChain.*with --mine/);
+    expect(saved).toMatchObject({ first: 10, last: { number: 21 } });
+    expect(await readFile(saved?.file ?? '')).toEqual(Buffer.concat(blocks.slice(10)));
+    expect(start?.network.map(({ run }) => run).join()).toMatch(/Replace 127.*importChain.*restore check.*with --mine/);
+    expect((await check('--rpc', crashed)).json()).toMatchObject({ code: 'BEHIND', nodes: [{ state: 'crashed' }] });
+
+    await loseNodes();
+    expect((await plan()).saved).toEqual(saved);
+  });
+
+  test('after a kill or damage, the next plan saves the blocks again', async () => {
+    const { blocks } = await extendChain(chain, 10, buildBranch(4, 1));
+    const url = await startNode({ blocks });
+    const { file = '' } = (await plan('--survivor', url)).saved ?? {};
+    await writeFile(`${file}.unfinished`, 'half');
+    await truncate(file, 100);
+    await plan('--survivor', url);
+    expect(await readFile(file)).toEqual(Buffer.concat(blocks.slice(10)));
+    expect(existsSync(`${file}.unfinished`)).toBe(false);
+  });
+
+  test('a file that a member has exported is a survivor, unless it is empty, cut or begins too late', async () => {
+    const { blocks } = await extendChain(chain, 10, buildBranch(4, 1));
+    await writeFile(join(cwd, 'sent.rlp.gz'), gzipSync(Buffer.concat(blocks)));
+    const { saved } = await plan('--survivor', 'sent.rlp.gz');
+    expect(await readFile(saved?.file ?? '')).toEqual(Buffer.concat(blocks.slice(10)));
+    for (const bytes of ['', Buffer.concat(blocks).subarray(0, -1), Buffer.concat(blocks.slice(11))]) {
+      await writeFile(join(cwd, 'bad.rlp'), bytes);
+      expect(await cli(['restore', 'plan', '--survivor', 'bad.rlp'])).toMatchObject({ exit: 2 });
+    }
+  });
+
+  test('the blocks of another branch are saved from the fork on, and are never offered for import', async () => {
+    const { blocks } = await extendChain(chain, 4, buildBranch(9, 2));
+    const { survivors, saved } = await plan('--survivor', await startNode({ blocks }));
+    const [, file = ''] = /saved in (.*)/.exec(survivors?.[0]?.text ?? '') ?? [];
+    expect([saved, await readFile(file)]).toEqual([undefined, Buffer.concat(blocks.slice(4))]);
+    expect((await plan()).conflicts).toEqual([]);
+  });
+
+  test('restore check passes only when every node has the saved blocks', async () => {
+    const ahead = await startNode(await extendChain(chain, 10, buildBranch(4, 1)));
+    const forked = await startNode(await extendChain(chain, 10, buildBranch(6, 2)));
+    await plan('--survivor', ahead);
+    expect((await check()).json()).toMatchObject({ code: 'BEHIND', block: 13 });
+    expect(await check('--rpc', ahead)).toMatchObject({ exit: 0 });
+    expect((await check('--wait', '--rpc', ahead, forked)).json()).toMatchObject({ code: 'FORKED' });
+    await loseNodes();
+    expect(await check()).toMatchObject({ exit: 3 });
   });
 
   test.each([
@@ -310,14 +358,15 @@ describe('private state', () => {
       await startNode(chain),
       ", components: { tessera: { postgres: { url: 'postgres://127.0.0.1:1/tessera' } } }",
     );
-    const { steps } = await plan('--lost', 'consortium');
+    const survivor = await startNode(await extendChain(chain, 10, buildBranch(2, 1)));
+    const { steps } = await plan('--lost', 'consortium', '--survivor', survivor);
     expect((await apply()).json()).toMatchObject(missing);
     expect((await runInShell(steps[0]?.run ?? '')).stderr).toContain('PRIVATE_CONFIG');
     expect(existsSync(join(cwd, 'commands'))).toBe(false);
     const restored = (await apply([], { PRIVATE_CONFIG: 'ignore' })).json();
     expect(restored).toMatchObject({ code: 'RESTORED', privateState: 'left-out' });
     // Raft's other nodes may be parties.
-    expect(JSON.stringify(restored['start'])).toMatch(/PRIVATE_CONFIG:\?[^#]* import survivor\.rlp/);
+    expect(JSON.stringify(restored['start'])).toMatch(/PRIVATE_CONFIG:\?[^#]* import \S*blocks-10-11/);
   });
 
   test('a private transaction in a block needs a Tessera that has payloads, and a drill says if it had none', async () => {

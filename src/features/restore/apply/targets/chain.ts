@@ -1,4 +1,5 @@
 import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
+import { quoteShellPath } from '../../../../core/shell-quote.ts';
 import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { detectTesseraLinkSetting } from '../../../../protocols/ethereum/restore/private-state.ts';
 import { listStartSteps } from '../../../../protocols/ethereum/restore/start-steps.ts';
@@ -54,6 +55,7 @@ async function applyChain(job: ChainJob): Promise<ChainRestored> {
   // Tessera is needed even if this node has no private state: a Raft restore imports the blocks into every node, and
   // other nodes may be parties to private transactions.
   const needsTessera = privateState !== 'none' && detectTesseraLinkSetting(client, plan.args, {}) === 'unset';
+  const check = ctx.formatCommand(['restore', 'check', quoteShellPath(job.request.planFile)]);
   return {
     kind: 'chain-restored',
     status: 'restored',
@@ -64,7 +66,16 @@ async function applyChain(job: ChainJob): Promise<ChainRestored> {
     survivors,
     conflicts,
     after: CLIENT_COMMANDS[client].after,
-    start: listStartSteps({ client, paths: places, needsTessera, genesis, head: head.number, survivors }),
+    start: listStartSteps({
+      client,
+      paths: places,
+      needsTessera,
+      genesis,
+      head: head.number,
+      survivors,
+      saved: plan.saved,
+      check,
+    }),
   };
 }
 
@@ -143,7 +154,7 @@ function mergePlannedAndCurrentSurvey(
     currentSurvey.survivors.some((each) => each.name === survivorName && each.state !== 'unknown');
   // Two nodes that forked after the backup each look merely ahead of it. The fork shows only if both answer.
   const isRivalUnreachable = planned.some(
-    ({ kind, name, state }) => kind === 'node' && state === 'ahead' && !isSurvivorReachableNow(name),
+    ({ kind, name, state }) => kind !== 'copy' && state === 'ahead' && !isSurvivorReachableNow(name),
   );
   const current = currentSurvey.survivors.filter(({ name, state }) => {
     const before = planned.find((each) => each.name === name)?.state;

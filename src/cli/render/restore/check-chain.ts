@@ -1,0 +1,21 @@
+import type { ChainRestorePlan } from '../../../core/restore/chain-plan.ts';
+import type { ChainCheck } from '../../../features/restore/plan/check/chain.ts';
+
+export function formatChainCheck({ status, block, nodes }: ChainCheck, { saved }: ChainRestorePlan): string[] {
+  const verdicts = {
+    fits: `All checked nodes have block ${block}, on one branch.`,
+    forked: 'Stop: the nodes are on different branches.',
+    behind: `Not yet: not all nodes show block ${block}. Make no blocks and send nothing.`,
+    'not-compared': 'Unknown: not all nodes answer. Make no blocks and send nothing.',
+  };
+  const remedies = {
+    'other-branch':
+      'Stop all validators, and keep the directories. A new `ledgerhold restore plan` saves the blocks of each branch.',
+    crashed:
+      'Keep a crashed node from all peers, and let a new `ledgerhold restore plan` save its blocks. Then restore it into a new directory.',
+    behind: `A node that is behind needs a peer that has the blocks${saved ? `, or the import of ${saved.file}` : ''}.`,
+    unknown: 'Start the nodes that do not answer, or name the others with --rpc.',
+  };
+  const needed = Object.entries(remedies).filter(([state]) => nodes.some((node) => node.state === state));
+  return [verdicts[status], ...nodes.map(({ text }) => `  ${text}`), ...needed.map(([, remedy]) => remedy)];
+}
