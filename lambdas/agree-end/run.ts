@@ -1,6 +1,7 @@
-import type { ChainAgreement } from '../../src/core/chain/chain.ts';
+import { type ChainAgreement, type ChainRun, ConsensusStalled, NodeUnavailable } from '../../src/core/chain/chain.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { findAgreedEndAndOrphanedRecords } from '../../src/vault/chain/find-end.ts';
+import { systemRetryTiming } from '../../src/protocols/retry.ts';
+import { type FoundEnd, findAgreedEndAndOrphanedRecords } from '../../src/vault/chain/find-end.ts';
 import { readAgreement } from '../../src/vault/chain/history.ts';
 import { putObservationsIfAny } from '../../src/vault/chain/observations.ts';
 import { requireAgreement } from '../../src/vault/chain/run-records.ts';
@@ -20,12 +21,7 @@ export async function run(
   const existing = await readAgreement(ports.vault, attempt);
   if (existing !== undefined) return toAgreeEndOutput(existing.value);
   const { network, node, slot } = run;
-  const { observed, ...found } = await findAgreedEndAndOrphanedRecords(
-    ports.vault,
-    node,
-    await ports.openChain(node),
-    ports.signal,
-  );
+  const { observed, ...found } = await findEndPatiently(run, ports);
   const agreement: ChainAgreement = { format: 'ledgerhold/chain-agreement/1', network, node, slot, fence, ...found };
   await assertAndRenewLease(ports, attempt);
   // Store the observations first: a retried call returns as soon as it finds the agreement.
@@ -33,6 +29,26 @@ export async function run(
   // If a concurrent call of this attempt stored its agreement first, that agreement wins.
   await putDocumentIfAbsent(ports.vault, getAgreementKey(attempt), agreement);
   return toAgreeEndOutput((await requireAgreement(ports.vault, attempt)).value);
+}
+
+/** Two minutes in all: enough for a validator to restart and sync, and far less than the lease and the Lambda last. */
+const RESTART_PAUSES = [10, 20, 30, 30, 30];
+
+/** A failed run pages, so a scheduled one waits for a validator that does not answer. A person gets the error at once. */
+async function findEndPatiently({ node, reason }: ChainRun, ports: ChainPorts): Promise<FoundEnd> {
+  const { vault, signal = AbortSignal.any([]) } = ports;
+  const source = await ports.openChain(node);
+  for (let attempt = 0; ; attempt += 1) {
+    try {
+      return await findAgreedEndAndOrphanedRecords(vault, node, source, signal);
+    } catch (error) {
+      const seconds = RESTART_PAUSES[attempt];
+      if (!(error instanceof ConsensusStalled) || reason !== 'schedule' || seconds === undefined) throw error;
+      // A validator that has just come back may still be behind, so only the first failure must be its silence.
+      if (attempt === 0 && !(error.cause instanceof NodeUnavailable)) throw error;
+      await systemRetryTiming.pause(seconds, signal);
+    }
+  }
 }
 
 const toAgreeEndOutput = ({ base, evidence, orphaned }: ChainAgreement): OutputOf<typeof agreeEnd> => ({

@@ -58,6 +58,28 @@ describe('a node that answers and keeps every new block from being exported', ()
   });
 });
 
+describe('a validator that does not answer', () => {
+  test.each([
+    [40, false],
+    [600, true],
+  ])('for %d s raises an alarm: %s', async (awaySeconds, pages) => {
+    await backUpToBlock5();
+    const [, validator] = await network.start([at(17), at(17)]);
+    const dropNextCall = () => validator?.plan('drop', 'drop', 'drop');
+    dropNextCall();
+    let waited = 0;
+    jest.mocked(systemRetryTiming.pause).mockImplementation(async (seconds) => {
+      // Shorter pauses are those between the attempts of one call.
+      if (seconds < 10) return;
+      waited += seconds;
+      if (waited < awaySeconds) dropNextCall();
+    });
+    const { stderr } = await network.run(12, 'serve', '--once');
+    expect([stderr.includes('CONSENSUS_STALLED raised'), stderr.includes('is sealed')]).toEqual([pages, !pages]);
+    jest.mocked(systemRetryTiming.pause).mockImplementation(async (_, signal) => signal.throwIfAborted());
+  });
+});
+
 test('QBFT nodes that all stand still at one block are named after an hour', async () => {
   const qbft = await buildToyChain([{}, { seal: buildQbftSeal() }]);
   await network.start([qbft, qbft]);

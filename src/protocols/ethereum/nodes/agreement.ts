@@ -5,6 +5,7 @@ import {
   describeValidatorAnswer,
   type Evidence,
   NodeBehind,
+  NodeUnavailable,
 } from '../../../core/chain/chain.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { toInstant } from '../../../core/names.ts';
@@ -222,12 +223,15 @@ const createTooFewValidatorsError = (available: number, needed: number): Consens
     'Give a different node for each validator, or set `agreement` to the number that must agree.',
   );
 
+/** The error's cause is `NodeUnavailable` if a validator does not answer. */
 function createStalledError(
   { getLastAnswers }: Pick<Poll, 'getLastAnswers'>,
   lowestBlockNumber: number,
 ): ConsensusStalled {
+  const silent = getLastAnswers().find(({ outcome }) => outcome === 'silent');
   return new ConsensusStalled(
     `the validators do not agree on any block from ${lowestBlockNumber} on: ${getLastAnswers().map(describeValidatorAnswer).join('; ')}`,
     'Check the validators that differ, lack the block or do not answer. Stop at once those that commit blocks on top of an older one. If one no longer exists, remove it from the config, or set `agreement` to the number that must agree.',
+    silent && { cause: new NodeUnavailable(describeValidatorAnswer(silent), 'Start it.') },
   );
 }
