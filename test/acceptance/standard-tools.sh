@@ -14,9 +14,9 @@ value_of() { grep -o "\"$2\":\"[^\"]*\"" "$1" | head -n 1 | cut -d'"' -f4; }
 restore_into() {
   if [ "$restorer" -ge 17 ] && [ "$serving" -lt 17 ]; then
     pg_restore --no-owner --no-privileges --file=- |
-      sed '1,/^SET client_encoding/{/^SET transaction_timeout/d;}' | psql -X -q -v ON_ERROR_STOP=1 -d "$1" > /dev/null
+      sed '1,/^SET client_encoding/{/^SET transaction_timeout/d;}' | psql -X -q -d "$1" > /dev/null
   else
-    pg_restore --no-owner --no-privileges --exit-on-error -d "$1"
+    pg_restore --no-owner --no-privileges -d "$1"
   fi
 }
 restorer=$(pg_restore --version | grep -oE '[0-9]+' | head -n 1)

@@ -7,6 +7,8 @@ export const LeftOut = z.strictObject({
   why: z.string(),
   /** SQL that creates it, to run in the restored database unless it says otherwise. Never has a password. */
   make: z.string(),
+  /** The database is incomplete without it, whatever its kind: it has rows, or the server refused it unexpectedly. */
+  required: z.literal(true).optional(),
 });
 export type LeftOut = z.infer<typeof LeftOut>;
 
@@ -16,4 +18,4 @@ const REQUIRED_OBJECT_KINDS =
 
 /** Whether an omitted object must be created manually before the node may start. */
 export const isMissingRequiredObject = (leftOut: readonly LeftOut[]): boolean =>
-  leftOut.some(({ what }) => REQUIRED_OBJECT_KINDS.test(what));
+  leftOut.some(({ what, required }) => required === true || REQUIRED_OBJECT_KINDS.test(what));

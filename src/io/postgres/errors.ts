@@ -71,6 +71,18 @@ export const ObjectRefused = defineError(
   },
 );
 
+/** A restore test has got all rows back, but the server refused objects that the node needs. */
+export const RestoreIncomplete = defineError('RestoreIncomplete', 'violation', (refused: string) => [
+  `the rows come back, but not ${refused}`,
+  'Correct that in the node’s database, and back up again. `restore apply` restores this backup without it, and prints its SQL.',
+]);
+
+/** A restore test lacks something on its machine, such as an extension. */
+export const RestoreUntested = defineError('RestoreUntested', 'unknown', (refused: string) => [
+  `the temporary server cannot create ${refused}`,
+  'Install what it lacks, or run the test on the database’s machine.',
+]);
+
 /** Errors caused by a missing server feature, which superuser permissions would not fix. */
 const MISSING_SERVER_FEATURES: readonly { readonly pattern: RegExp; readonly remedy: string }[] = [
   {

@@ -3,20 +3,22 @@ import type { LeftOut } from '../../core/restore/left-out.ts';
 import type { LoadProgress } from '../../core/restore/progress.ts';
 import type { FactQuery, Facts } from '../../core/sets/facts.ts';
 import { type Connection, type PostgresSource, parseConnection } from './connection.ts';
-import type { TocEntry } from './dumps/archive-toc.ts';
+import { findRawEncodingSql, type TocEntry } from './dumps/archive-toc.ts';
 import { CUSTOM_DUMP } from './dumps/dump.ts';
+import { formatEntryTitle, parseSettingName } from './dumps/entry-sql.ts';
 import { type OpenedArchive, openCustomFormatArchive } from './dumps/open-archive.ts';
 import { PLAIN_DUMP } from './dumps/pglite-dump.ts';
 import { UnsupportedDump } from './errors.ts';
 import { analyzeTables } from './restores/analyze.ts';
-import { DatabaseFiller } from './restores/fill.ts';
+import { SuspendedChecks } from './restores/checks.ts';
+import { DatabaseFiller, EMPTY_PATH } from './restores/fill.ts';
 import { DatabaseLoader } from './restores/load.ts';
 import { restorePlainDump } from './restores/plain.ts';
-import { type DumpedDatabase, parseDumpedDatabase } from './servers/database-options.ts';
+import { type DumpedDatabase, parseDumpedDatabase, replaceDatabaseName } from './servers/database-options.ts';
 import { queryDatabaseOwner, queryServerFacts } from './servers/facts.ts';
 import { beginReadOnlySnapshotTransaction, createFactsQuerier } from './sessions/query-facts.ts';
 import { openSession, queryRequiredValue } from './sessions/session.ts';
-import { createStatementRunner } from './sessions/statement-runner.ts';
+import { createStatementRunner, type StatementRunner } from './sessions/statement-runner.ts';
 import { parseMajorVersion } from './tool-folder.ts';
 import type { ToolOptions } from './tools.ts';
 
@@ -27,6 +29,8 @@ export interface RestoreOptions extends ToolOptions {
   /** Limits how many statements run at once. Restores into the same server share it. Default: one. */
   readonly jobLimit?: LimitFunction;
   readonly onProgress?: (progress: LoadProgress) => void;
+  /** What an earlier restore into this database left out. Only that is restored. */
+  readonly retry?: readonly LeftOut[];
 }
 
 /** A dump after its head was read. */
@@ -80,7 +84,7 @@ export async function restoreOpenedDump(
 ): Promise<LeftOut[]> {
   options.signal?.throwIfAborted();
   const { archive } = dump;
-  const { jobLimit = pLimit(1), as: finalName = database } = options;
+  const { jobLimit = pLimit(1), as: finalName = database, retry } = options;
   const connection = { ...parseConnection(source), database };
   const { facts, owner, tablespace } = await queryServerFactsOwnerAndTablespace(connection, options);
   const role = facts.superuser || owner === facts.user ? undefined : owner;
@@ -97,17 +101,60 @@ export async function restoreOpenedDump(
       await restorePlainDump(connection, owner === facts.user ? undefined : owner, dump.bytes, options);
       return await analyzeTables({ runner, jobLimit });
     }
-    const dumpedBy = parseMajorVersion(archive.head.dumpVersion ?? '');
+    // A retry must not repeat what makes up for an old dump.
+    const dumpedBy = retry === undefined ? parseMajorVersion(archive.head.dumpVersion ?? '') : facts.version;
     const context = { facts, creator: role ?? facts.user, owner, tablespace, dumped: dump.database, dumpedBy };
-    const filler = new DatabaseFiller(archive.head.entries, runner, context);
+    const entries = retry === undefined ? archive.head.entries : selectEntriesToRetry(archive.head.entries, retry);
+    const filler = new DatabaseFiller(entries, runner, context);
+    const checks = new SuspendedChecks(runner);
+    const runStep = filler.runLoadStep.bind(filler);
+    if (retry === undefined)
+      await applyDumpedSettings(
+        createStatementRunner(connection, role, { ...options, setup }),
+        database,
+        dump.database,
+      );
     await filler.createPreDataObjects();
-    await new DatabaseLoader(archive, filler.listLoadSteps(), { database, runner, jobLimit, onProgress }).load();
+    const steps = filler.listLoadSteps();
+    await new DatabaseLoader(archive, steps, { database, runner, runStep, checks, jobLimit, onProgress }).load();
+    filler.leftOut.push(...(await checks.restore(filler.buildSearchPathSql() ?? '', EMPTY_PATH)));
     await filler.createDeferredObjects();
+    if (retry !== undefined) {
+      filler.appendRemainingOmissions();
+      const tried = new Set(entries.map(formatEntryTitle));
+      return [...retry.filter(({ what }) => !tried.has(what)), ...filler.leftOut];
+    }
     // The database's properties may forbid further connections.
     const unanalyzed = await analyzeTables({ runner, jobLimit }, filler.buildSearchPathSql());
     await filler.applyDatabaseProperties(database, finalName);
     filler.appendRemainingOmissions();
     return [...filler.leftOut, ...unanalyzed];
+  } finally {
+    await runner.close();
+  }
+}
+
+/** The entries that were left out, and those that belong to them, such as permissions. */
+function selectEntriesToRetry(entries: readonly TocEntry[], leftOut: readonly LeftOut[]): TocEntry[] {
+  const titles = new Set(leftOut.map(({ what }) => what));
+  const ids = new Set(entries.filter((entry) => titles.has(formatEntryTitle(entry))).map(({ id }) => id));
+  return entries.filter(
+    ({ id, section, needs }) => ids.has(id) || (section === 'none' && needs.some((each) => ids.has(each))),
+  );
+}
+
+/**
+ * Applies the database's settings before anything is computed under them, such as a materialized view in its time zone.
+ * Closes the runner, because only new connections get them. They are applied again at the end, which reports refusals.
+ */
+async function applyDumpedSettings(runner: StatementRunner, database: string, dumped: DumpedDatabase | undefined) {
+  try {
+    for (const statement of dumped?.statements ?? []) {
+      const name = parseSettingName(statement);
+      // `role` would change who restores.
+      if (dumped && name !== undefined && name !== 'role')
+        await runner.run(replaceDatabaseName(statement, dumped, database));
+    }
   } finally {
     await runner.close();
   }
@@ -122,7 +169,7 @@ export async function restoreOpenedDump(
 function buildSessionSetupSql(entries: readonly TocEntry[], jobs: number): string {
   const readKibibytes = (name: string) => `pg_size_bytes(current_setting('${name}')) / 1024`;
   const sortMemory = `greatest(${readKibibytes('maintenance_work_mem')}, least(${readKibibytes('shared_buffers')} / ${jobs}, 1048576))`;
-  return `${entries.find(({ kind }) => kind === 'STDSTRINGS')?.sql ?? ''}
+  return `${findRawEncodingSql(entries)}${entries.find(({ kind }) => kind === 'STDSTRINGS')?.sql ?? ''}
     SET synchronous_commit = off;
     SET min_parallel_table_scan_size = '512MB';
     DO $$ BEGIN

@@ -206,7 +206,7 @@ describeWithPostgres('a database that has everything', () => {
     const file = join(server.socketDir, 'plain.dump');
     await writeFile(file, await dumped('plain', '-Fc', '-Z0'));
     await admin.query('DROP DATABASE plain');
-    await run(join(server.tools, 'pg_restore'), ['--create', '--exit-on-error', '-d', server.url('postgres'), file]);
+    await run(join(server.tools, 'pg_restore'), ['--create', '-d', server.url('postgres'), file]);
     expect(await readDatabaseProperties(there, 'plain')).toEqual(about);
   });
 

@@ -160,6 +160,17 @@ describeWithEveryPostgres('a database', () => {
     const digest = `SELECT md5(string_agg(l::text, '' ORDER BY id)) FROM ledger.large l`;
     expect(await answers(url('jobs_4'), digest)).toEqual(await answers(url('large'), digest));
   });
+
+  test('keeps the access method of a partitioned table', async () => {
+    const { own, admin } = servers.get(NEWEST) as FeatureServer & { own: ThrowawayPostgres };
+    await admin.query('CREATE DATABASE method');
+    await answers(own.url('method'), 'CREATE TABLE parts (id int) PARTITION BY LIST (id) USING heap');
+    const dump = await dumped({ url: own.url('method'), tools: own.tools }, NEWEST);
+    expect(await restored({ url: own.url('postgres') }, 'method_copy', dump)).toEqual([]);
+    expect(await answers(own.url('method_copy'), `SELECT relam <> 0 FROM pg_class WHERE relname = 'parts'`)).toEqual([
+      'true',
+    ]);
+  });
 });
 
 async function restored(

@@ -113,8 +113,9 @@ function formatManualSteps(plan: RestorePlan, fetchConfig: string | undefined): 
     ? [
         '',
         'Then get each file with the command above, and restore it as a superuser:',
-        '`pg_restore --create --exit-on-error --dbname=postgres FILE`. This also creates the database, with its settings',
-        'and permissions. If the server has a database of that name, rename it first.',
+        '`pg_restore --create --dbname=postgres FILE`. This also creates the database, with its settings',
+        'and permissions. If the server has a database of that name, rename it first, or pg_restore writes into it.',
+        'pg_restore skips what the server refuses, so correct its errors before you start the node.',
         ...withConfig,
       ]
     : [

@@ -2,6 +2,7 @@ import { runsOnAws } from '../../../config/from-aws.ts';
 import type { SetNode } from '../../../config/nodes.ts';
 import { findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
 import { describeRollback } from '../../../core/sets/rollback.ts';
+import { listUnreadDumps } from '../../../io/postgres/dumps/dump.ts';
 import type { Reduced } from '../../../protocols/ledger.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
 import { readOpenRollbacks } from '../../../vault/rollbacks.ts';
@@ -135,7 +136,12 @@ const listMissingFacts = ({ protocol }: SetNode, { manifest }: BackupResult): re
 
 /** Lists the risks of a new set. Empty if an earlier run sealed the set, because that run reported them. */
 const listSetRisks = (node: SetNode, { outcome, manifest }: BackupResult): readonly string[] =>
-  outcome === 'sealed' ? (getSetLedger(node.protocol).listSetRisks?.(node, manifest.value.facts) ?? []) : [];
+  outcome === 'sealed'
+    ? [
+        ...(getSetLedger(node.protocol).listSetRisks?.(node, manifest.value.facts) ?? []),
+        ...listUnreadDumps(manifest.value.facts),
+      ]
+    : [];
 
 /** Every backup repeats these warnings until a person accepts the rollback. */
 async function listRollbackWarnings({ vault, manifest }: BackupResult): Promise<string[]> {

@@ -35,6 +35,7 @@ import {
 } from './destination.ts';
 import { type Destinations, openDestinations } from './destinations.ts';
 import { FenceMissing, PlanOutdated } from './errors.ts';
+import { retryRefusedExtensions } from './extensions.ts';
 import { type WatchOptions, type WriterWatch, watchWriters } from './fence/watch.ts';
 import { type JobOptions, runSideBySide } from './jobs.ts';
 import { assertTargetNotForeignDatabase } from './other-node.ts';
@@ -267,24 +268,28 @@ async function swapInRestoredDatabases(
       if (state.next === 'switch') renamings.push(...(await planSwapRenames(destination, state, options)));
       else earlier.push(destination);
     }
-    if (renamings.length > 0) await server.rename(renamings);
+    const rename = () => server.rename(renamings);
+    if (renamings.length > 0) await (watch?.whilePaused(rename) ?? rename());
     for (const destination of onServer) {
       options.onStep?.({ kind: 'in-place', component: destination.component.component });
-      applied.push(await queryRestoreOutcome(destination, earlier.includes(destination)));
+      applied.push(await finishRestore(destination, earlier.includes(destination), options));
     }
   }
   return applied;
 }
 
-/** Reads a database's restore result from the server, so that a repeated run reports the same as the first. */
-async function queryRestoreOutcome(
+/** Finishes a swapped database. Reads the result from the server, so that a repeated run reports the same as the first. */
+async function finishRestore(
   destination: Destination,
   wasSwappedByEarlierRun: boolean,
+  options: ApplyOptions,
 ): Promise<RestoredDatabase> {
   const { component, target, server } = destination;
   const state = await queryNextStepOrThrow(destination);
   const keptAs = state.next === 'nothing' && state.old ? state.names.keptAs : null;
   const lost = keptAs === null ? [] : await server.listLostSettings(keptAs, target.database);
+  const openDump = () => openArtifactForRestore(options, component.artifact);
+  if (!wasSwappedByEarlierRun) await retryRefusedExtensions(destination, keptAs ?? target.database, openDump, options);
   const leftOut = await readOmissionsFromMark(destination, keptAs ?? target.database);
   const applied = { component: component.component, database: target.database, keptAs, lost, leftOut };
   const since = wasSwappedByEarlierRun ? await findLastMarkTime(destination, ['replaced', 'in-place']) : undefined;

@@ -1,5 +1,6 @@
 import { MAX_DUMP_STATEMENT_BYTES } from '../../../core/input/limits.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
+import { decodeRawText } from '../raw-text.ts';
 import {
   type Fields,
   getStreamOffset,
@@ -51,6 +52,8 @@ export interface TocEntry {
   /** Null if the object has no tablespace; empty for the database's default. */
   readonly tablespace: string | null;
   readonly accessMethod: string | null;
+  /** Known from archive version 1.16 on, the first in which a partitioned table has an access method. */
+  readonly isPartitioned?: true;
   readonly owner: string;
   /** Ids of the entries that this entry depends on. */
   readonly needs: readonly number[];
@@ -91,11 +94,23 @@ const WEB_NAMES: Readonly<Record<string, string>> = {
   EUC_CN: 'gbk',
 };
 
+function findWebEncodingName(encodingSql: string): string | undefined {
+  const name = /'(.+)'/.exec(encodingSql)?.[1] ?? '';
+  return WEB_NAMES[name] ?? /^WIN\d+$/.exec(name)?.[0].replace('WIN', 'windows-');
+}
+
+/** The statement with which the server reads the entries' SQL as it was dumped. Empty if that is converted to UTF-8. */
+export function findRawEncodingSql(entries: readonly TocEntry[]): string {
+  const sql = entries.find(({ kind }) => kind === 'ENCODING')?.sql ?? '';
+  return findWebEncodingName(sql) === undefined ? sql : '';
+}
+
 /** Returns a decoder for the encoding named in the ENCODING entry's SQL. It applies to all later entries. */
 function createDecoderFromEncodingSql(sql: string): Decode {
-  const name = /'(.+)'/.exec(sql)?.[1] ?? '';
-  const web = WEB_NAMES[name] ?? /^WIN\d+$/.exec(name)?.[0].replace('WIN', 'windows-');
-  if (web === undefined) return decodeUtf8;
+  const web = findWebEncodingName(sql);
+  if (web === undefined) return (bytes, start, end) => decodeRawText(bytes.subarray(start, end));
+  // `TextDecoder` takes this name for Windows-1252.
+  if (web === 'iso-8859-1') return (bytes, start, end) => bytes.toString('latin1', start, end);
   const decoder = new TextDecoder(web);
   return (bytes, start, end) => decoder.decode(bytes.subarray(start, end));
 }
@@ -165,6 +180,9 @@ function* readToc(input: Input, entryLayout: Omit<EntryLayout, 'decode'>): Parse
   return entries;
 }
 
+/** `relkind` in `pg_class`. */
+const PARTITIONED_TABLE = 'p'.charCodeAt(0);
+
 interface EntryLayout {
   readonly minor: number;
   readonly offsetBytes: number;
@@ -188,7 +206,7 @@ function parseTocEntry(fields: Fields, { minor, offsetBytes, format, decode }: E
   const schema = readNextText() ?? '';
   const tablespace = readNextText();
   const accessMethod = minor >= 14 ? readNextText() : null;
-  if (minor >= 16) parseIntegerField(fields); // kind of relation
+  const isPartitioned = minor >= 16 && parseIntegerField(fields) === PARTITIONED_TABLE;
   const owner = readNextText() ?? '';
   readNextText(); // the obsolete WITH OIDS flag
   const needs: number[] = [];
@@ -198,7 +216,7 @@ function parseTocEntry(fields: Fields, { minor, offsetBytes, format, decode }: E
   if (format === 'custom') trySkipBytes(fields, 1 + offsetBytes);
   const at = { start, end: getStreamOffset(fields) };
   const texts = { tag, kind, schema, sql, drop, copy, tablespace, accessMethod, owner };
-  return { id, hasData, section, ...texts, needs, file, at };
+  return { id, hasData, section, ...texts, ...(isPartitioned && { isPartitioned }), needs, file, at };
 }
 
 function parseTextField(fields: Fields, decode: Decode = decodeUtf8): string | null {

@@ -4,7 +4,7 @@ import type { Clock, Progress, ReadPositions } from '../../../core/ports.ts';
 import type { Artifact, Captured } from '../../../core/sets/receipts.ts';
 import type { LargeOutputProgram } from '../../process/program.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
-import { DumpCutShort } from '../errors.ts';
+import { DumpCutShort, UnsupportedDump } from '../errors.ts';
 import { createToolError } from '../failures.ts';
 import { isLockTimeout, LOCK_WAIT_SECONDS } from '../sessions/locks.ts';
 import { findLockHolder } from '../sessions/session.ts';
@@ -17,6 +17,18 @@ import { requireCompatiblePgDump } from './tool.ts';
 
 /** The content type (`Artifact.content`) stored for dumps in `pg_dump`'s custom format. */
 export const CUSTOM_DUMP = 'pg_dump-custom';
+
+/** The receipt's note that says why a dump was stored unread. */
+const UNREAD_NOTE = 'unread';
+
+/** Warns of each such dump in a manifest's facts. */
+export const listUnreadDumps = (facts: Readonly<Record<string, string>>): string[] =>
+  Object.entries(facts)
+    .filter(([name]) => name.endsWith(`.${UNREAD_NOTE}`))
+    .map(
+      ([name, why]) =>
+        `${name.split('.')[0]} is stored unchecked, and only pg_restore can restore it: ${why}. Update Ledgerhold`,
+    );
 
 /** No compression: the dump is verified here and compressed afterwards. */
 const DUMP_ARGS = ['--format=custom', '--compress=0', `--lock-wait-timeout=${LOCK_WAIT_SECONDS}s`];
@@ -54,9 +66,10 @@ export async function dumpDatabase(source: PostgresSource, options: DumpOptions)
   const captured = withCloseOnAbortOrFinish(snapshot, options.signal, async () => {
     const tool = await requireCompatiblePgDump(connection, snapshot.serverVersion, options);
     const reading = await options.readPositions(snapshot.queryFacts);
-    const artifact = await runPgDumpAndStoreOutput(tool.connection, snapshot, options);
+    const notes: Record<string, string> = { ...snapshot.notes, ...options.opened?.notes };
+    const artifact = await runPgDumpAndStoreOutput(tool.connection, snapshot, options, notes);
     const versions = { server: extractVersion(snapshot.serverVersion), pg_dump: tool.version };
-    return { reading, artifacts: [artifact], notes: { ...snapshot.notes, ...options.opened?.notes }, versions };
+    return { reading, artifacts: [artifact], notes, versions };
   });
   return { startedAt, ...(await captured), endedAt: toInstant(options.clock.now()) };
 }
@@ -65,30 +78,44 @@ async function runPgDumpAndStoreOutput(
   connection: Connection,
   snapshot: Snapshot,
   options: DumpOptions,
+  notes: Record<string, string>,
 ): Promise<Artifact> {
   const args = [...DUMP_ARGS, `--snapshot=${snapshot.id}`];
   const pgDump = await startToolWithLargeOutput('pg_dump', connection, args, options);
   pgDump.stdin.end();
   const close = pgDump.stop;
   return withCloseOnAbortOrFinish({ close }, options.signal, () =>
-    options.store(streamVerifiedDump(pgDump, connection, snapshot, options)),
+    options.store(streamVerifiedDump(pgDump, connection, snapshot, options, notes)),
   );
 }
 
-/** The dump's bytes. Fails at the end unless `pg_dump` succeeded and wrote a complete archive. */
+/**
+ * The dump's bytes. Fails at the end unless `pg_dump` succeeded and wrote a complete archive. An archive of a later
+ * version is passed on unread, which `notes` then says: its own `pg_restore` can restore it.
+ */
 async function* streamVerifiedDump(
   pgDump: LargeOutputProgram,
   connection: Connection,
   { bytes: estimatedTotalBytes }: Snapshot,
   options: DumpOptions,
+  notes: Record<string, string>,
 ): AsyncGenerator<Uint8Array, void> {
   const reader = createDumpReader(CUSTOM_DUMP);
+  const read = async (work: () => unknown) => {
+    try {
+      if (notes[UNREAD_NOTE] === undefined) await work();
+    } catch (cause) {
+      if (!(cause instanceof LedgerholdError)) throw cause;
+      if (!(cause instanceof UnsupportedDump)) throw toDumpCutShort(cause);
+      notes[UNREAD_NOTE] = cause.message;
+    }
+  };
   let bytes = 0;
   // The caller stops `pg_dump`, which also ends the chunks.
   for (const chunks = pgDump.chunks[Symbol.asyncIterator](); ; ) {
     const { done, value: chunk } = await waitForAnswer(chunks.next(), ANSWER_MINUTES, connection);
     if (done === true) break;
-    await rethrowAsDumpCutShort(async () => reader.push(chunk));
+    await read(() => reader.push(chunk));
     bytes += chunk.length;
     options.onProgress?.({ bytes, of: estimatedTotalBytes });
     yield chunk;
@@ -98,7 +125,7 @@ async function* streamVerifiedDump(
     const error = createToolError('pg_dump', end, connection);
     throw isLockTimeout(error) ? await findLockHolder(connection, end.stderr, options) : error;
   }
-  await rethrowAsDumpCutShort(async () => reader.end());
+  await read(() => reader.end());
 }
 
 /** Runs `work`, then closes the resource. If the signal aborts, closes the resource immediately. */
@@ -123,12 +150,7 @@ async function withCloseOnAbortOrFinish<T>(
 }
 
 /** A damaged stream from the server is a failed capture, not a damaged file. */
-async function rethrowAsDumpCutShort(work: () => Promise<unknown>): Promise<void> {
-  try {
-    await work();
-  } catch (cause) {
-    if (!(cause instanceof LedgerholdError)) throw cause;
-    const remedy = 'Check that nothing between here and the server cuts or changes the stream, then run again.';
-    throw new DumpCutShort(`pg_dump ended, but its dump is not complete: ${cause.message}`, remedy, { cause });
-  }
+function toDumpCutShort(cause: LedgerholdError): Error {
+  const remedy = 'Check that nothing between here and the server cuts or changes the stream, then run again.';
+  return new DumpCutShort(`pg_dump ended, but its dump is not complete: ${cause.message}`, remedy, { cause });
 }

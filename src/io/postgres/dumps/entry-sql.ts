@@ -6,22 +6,26 @@ import { unquoteIdentifier } from './table-shape.ts';
 /** Splits an entry's SQL into statements. `pg_dump` starts each on a new line. */
 export function splitStatements(sql: string): string[] {
   const statements: string[] = [];
-  let open = '';
+  let start = 0;
   let quote = '';
-  for (const line of sql.split('\n')) {
-    const end = scanStatementEnd(line, quote);
-    quote = end.quote;
-    open += open === '' ? line : `\n${line}`;
+  // Line by line, because a list of millions of lines would fill the memory.
+  for (let at = 0; at < sql.length; ) {
+    const lineEnd = sql.indexOf('\n', at) + 1 || sql.length;
+    const end = scanStatementEnd(sql.slice(at, lineEnd), quote);
+    [at, quote] = [lineEnd, end.quote];
     if (!end.ended) continue;
-    statements.push(open.trim());
-    open = '';
+    statements.push(sql.slice(start, at).trim());
+    start = at;
   }
-  return hasOnlyCommentsOrBlankLines(open) ? statements : [...statements, open.trim()];
+  const rest = sql.slice(start);
+  return hasOnlyCommentsOrBlankLines(rest) ? statements : [...statements, rest.trim()];
 }
 
 /** Whether the SQL has nothing to run. For objects that every database has, `pg_dump` writes only a comment. */
-const hasOnlyCommentsOrBlankLines = (sql: string): boolean =>
-  sql.split('\n').every((line) => /^\s*(?:--.*)?$/.test(line));
+const hasOnlyCommentsOrBlankLines = (sql: string): boolean => !/(?:^|\n)[^\S\n]*(?!--)\S/.test(sql);
+
+export const formatQualifiedName = ({ schema, tag }: Pick<TocEntry, 'schema' | 'tag'>): string =>
+  `${schema === '' ? '' : `${quoteIdentifier(schema)}.`}${quoteIdentifier(tag)}`;
 
 /** Whether a new database already has the entry's object. With `--schema`, `pg_dump` would create `public` again. */
 export const isPresentInEmptyDatabase = ({ kind, tag, sql }: TocEntry): boolean =>
@@ -54,7 +58,7 @@ const KINDS_WITH_ARGUMENTS = ['AGGREGATE', 'FUNCTION', 'PROCEDURE', 'OPERATOR', 
 export function buildOwnerStatements({ kind, tag, schema, sql, drop }: TocEntry, owner: string): string[] {
   const buildAlterOwner = (objectKindAndName: string) =>
     `ALTER ${objectKindAndName} OWNER TO ${quoteIdentifier(owner)};`;
-  const name = `${schema === '' ? '' : `${quoteIdentifier(schema)}.`}${quoteIdentifier(tag)}`;
+  const name = formatQualifiedName({ schema, tag });
   if (TABLE_KINDS.includes(kind)) return [buildAlterOwner(`TABLE ${name}`)];
   if (KINDS_WITH_PLAIN_NAME.includes(kind)) return [buildAlterOwner(`${kind} ${name}`)];
   if (KINDS_WITH_ARGUMENTS.includes(kind))

@@ -1,9 +1,11 @@
 import type { LeftOut } from '../../../core/restore/left-out.ts';
+import { quoteShellArg } from '../../../core/shell-quote.ts';
 import type { TocEntry } from '../dumps/archive-toc.ts';
 import {
   buildOwnerStatements,
   describeDatabaseProperty,
   formatEntryTitle,
+  formatQualifiedName,
   isPresentInEmptyDatabase,
   maskCredentialsInEntrySql,
   parseGrantee,
@@ -17,6 +19,7 @@ import { type DumpedDatabase, isDatabaseEntry, replaceDatabaseName } from '../se
 import { describeUnusableTablespace, type ServerFacts } from '../servers/facts.ts';
 import { quoteLiteral } from '../sessions/session.ts';
 import type { SqlRejection, StatementRunner } from '../sessions/statement-runner.ts';
+import { CORRECT_ROWS } from './checks.ts';
 import {
   appendGrantsToLastStatement,
   buildMissingRoleOmission,
@@ -78,7 +81,7 @@ function getRestorePhase(entry: TocEntry): Phase {
 /**
  * Fills an empty database from a dump's table of contents. Objects without rows are created one by one through
  * `attempts`. If the server refuses one, it is left out and reported, with everything that depends on it. The restore
- * fails if rows depend on it.
+ * fails if a table's rows depend on it, unless an extension has created that table.
  */
 export class DatabaseFiller {
   readonly leftOut: LeftOut[] = [];
@@ -116,6 +119,17 @@ export class DatabaseFiller {
       }
       if (this.context.facts.superuser) await this.assignOwner(entry);
     }
+    if (this.leftOut.some(({ what }) => what.startsWith('EXTENSION '))) await this.omitRowsOfMissingExtensions();
+  }
+
+  /** A dump has the rows of an extension's tables, but does not say which extension creates them. */
+  private async omitRowsOfMissingExtensions(): Promise<void> {
+    const tableIds = new Set(this.entries.filter(({ kind }) => kind === 'TABLE').map(({ id }) => id));
+    for (const entry of this.entries) {
+      if (entry.kind !== 'TABLE DATA' || entry.needs.some((id) => tableIds.has(id))) continue;
+      const refusal = await this.attempts.run(`SELECT ${quoteLiteral(formatQualifiedName(entry))}::regclass`);
+      if (refusal !== undefined) this.recordOmissionOrThrowIfRequired(entry, refusal);
+    }
   }
 
   /**
@@ -123,18 +137,32 @@ export class DatabaseFiller {
    * attempt sets a search_path.
    */
   private async tryCreateObject(entry: TocEntry): Promise<SqlRejection | undefined> {
-    const sql = `${this.buildTablespaceAndAccessMethodSql(entry)}${entry.sql}`;
-    const refusal = await this.attempts.run(sql);
+    const { accessMethod, isPartitioned } = entry;
+    // A partitioned table has no storage, and gets its access method afterwards.
+    const placed = isPartitioned === true ? { ...entry, accessMethod: null } : entry;
+    const placement = this.buildTablespaceAndAccessMethodSql(placed);
     const path = this.dependsOnFunction(entry) ? this.buildSearchPathSql() : undefined;
-    if (refusal === undefined || path === undefined) return refusal;
-    return this.attempts.run(`${path}\n${sql}${EMPTY_PATH}`);
+    const create = async (settings: string) => {
+      const refusal = await this.attempts.run(`${settings}${entry.sql}`);
+      if (refusal === undefined || path === undefined) return refusal;
+      return this.attempts.run(`${path}\n${settings}${entry.sql}${EMPTY_PATH}`);
+    };
+    const refusal = await create(placement);
+    if (!accessMethod || entry.kind !== 'TABLE' || (refusal === undefined && placed === entry)) return refusal;
+    // Like `pg_restore`, falls back to the default method.
+    if (refusal !== undefined && (await create(placement.replace(/(?<=access_method = ).*;/, 'DEFAULT;'))))
+      return refusal;
+    const make = `ALTER TABLE ${formatQualifiedName(entry)} SET ACCESS METHOD ${quoteIdentifier(accessMethod)};`;
+    const { why } = refusal ?? (await this.attempts.run(make)) ?? {};
+    if (why !== undefined) this.leftOut.push({ what: `the access method of ${formatEntryTitle(entry)}`, why, make });
+    return undefined;
   }
 
   /** Lists the rows, and their indexes and constraints. */
   listLoadSteps(): LoadStep[] {
     const path = this.buildSearchPathSql();
     return this.listPhaseEntries('rows').flatMap((entry) => {
-      if (this.isCreatedAfterRows(entry)) return [];
+      if (this.isCreatedAfterRows(entry) || this.omitted.has(entry.id)) return [];
       const refusal = this.getRefusalIfDependencyOmitted(entry);
       if (refusal !== undefined) {
         this.recordOmissionOrThrowIfRequired(entry, refusal);
@@ -149,6 +177,12 @@ export class DatabaseFiller {
       const sql = `${this.buildTablespaceAndAccessMethodSql(entry)}${entry.sql}`;
       return { entry, sql: this.dependsOnFunction(entry) ? `${path}\n${sql}${EMPTY_PATH}` : sql };
     });
+  }
+
+  /** Runs a step without rows. It is left out if the server refuses it, or something that it needs. */
+  async runLoadStep({ entry, sql }: LoadStep): Promise<void> {
+    const refusal = this.getRefusalIfDependencyOmitted(entry) ?? (await this.attempts.run(sql));
+    if (refusal !== undefined) this.recordOmissionOrThrowIfRequired(entry, refusal);
   }
 
   /** Creates permissions, owners, comments, publications and the like. */
@@ -206,10 +240,7 @@ export class DatabaseFiller {
     return this.entries.filter((entry) => getRestorePhase(entry) === phase);
   }
 
-  /**
-   * Whether an entry is created after the rows. From version 17 on, an index's functions cannot use unqualified names,
-   * whatever `search_path` is. Such an index may be refused, and that must not fail the restore of the rows.
-   */
+  /** Whether an entry is created after the rows. So is an index with a function, which may read other tables. */
   private isCreatedAfterRows(entry: TocEntry): boolean {
     if (getRestorePhase(entry) === 'last') return true;
     if (entry.kind !== 'INDEX' || !this.dependsOnFunction(entry)) return false;
@@ -226,7 +257,7 @@ export class DatabaseFiller {
       this.getRefusalIfDependencyOmitted(entry) ??
       (isPresentInEmptyDatabase(entry) ? undefined : await this.attempts.run(sql));
     if (refusal === undefined) await this.assignOwner(entry);
-    else this.recordOmissionOrThrowIfRequired(entry, refusal, true);
+    else this.recordOmissionOrThrowIfRequired(entry, refusal);
   }
 
   /** Runs the statements one by one, because each may name a missing role. */
@@ -294,23 +325,19 @@ export class DatabaseFiller {
       : { code: MISSING_DEPENDENCY, why: `it needs ${this.omitted.get(missing)}, which is left out too` };
   }
 
-  private recordOmissionOrThrowIfRequired(
-    entry: TocEntry,
-    { code, why }: SqlRejection,
-    isSkippableWithAnyErrorCode = false,
-  ): void {
+  private recordOmissionOrThrowIfRequired(entry: TocEntry, { code, why }: SqlRejection): void {
     const title = formatEntryTitle(entry);
-    const held = this.entries.find(({ section, needs }) => section === 'rows' && needs.includes(entry.id));
-    if (held !== undefined || (!isSkippableWithAnyErrorCode && !SKIPPABLE_CODES.test(code)))
+    const hasRows = this.entries.some(({ section, needs }) => section === 'rows' && needs.includes(entry.id));
+    if (hasRows || entry.kind.startsWith('BLOB'))
       throw new ObjectRefused(title, why, maskCredentialsInEntrySql(entry), this.context.facts.superuser);
     this.omitted.set(entry.id, title);
-    if (DEPENDENT_KINDS.includes(entry.kind) && code === MISSING_DEPENDENCY) return;
-    const hint = FUNCTION_CALLING_KINDS.includes(entry.kind) && UNDEFINED_NAME_CODES.test(code) ? `${SET_PATH}\n` : '';
-    this.leftOut.push({
-      what: title,
-      why,
-      make: hint + buildRecreateSql(entry, this.entries, chooseObjectOwner(entry.owner, this.context)),
-    });
+    const isAnnotation = DEPENDENT_KINDS.includes(entry.kind);
+    if (isAnnotation && code === MISSING_DEPENDENCY) return;
+    const required = entry.section === 'rows' || !(isAnnotation || EXPECTED_CODES.test(code));
+    const sql = entry.hasData
+      ? `-- load its rows from the dump: pg_restore --data-only --schema=${quoteShellArg(entry.schema)} --table=${quoteShellArg(entry.tag)} --dbname=DATABASE FILE`
+      : buildRecreateSql(entry, this.entries, chooseObjectOwner(entry.owner, this.context));
+    this.leftOut.push({ what: title, why, make: getFirstStepHint(entry, code) + sql, ...(required && { required }) });
   }
 
   private buildTablespaceAndAccessMethodSql(entry: TocEntry): string {
@@ -354,16 +381,22 @@ const FUNCTION_CALLING_KINDS = ['MATERIALIZED VIEW DATA', 'INDEX'];
 const UNDEFINED_NAME_CODES = /^(?:42883|42P01)$/;
 const SET_PATH = '-- first set the search_path of the function: ALTER FUNCTION … SET search_path = …;';
 
+function getFirstStepHint({ kind }: TocEntry, code: string): string {
+  // Class 23 is `integrity_constraint_violation`.
+  if (code.startsWith('23')) return `${CORRECT_ROWS}\n`;
+  return FUNCTION_CALLING_KINDS.includes(kind) && UNDEFINED_NAME_CODES.test(code) ? `${SET_PATH}\n` : '';
+}
+
 export const EMPTY_PATH = "SET search_path TO '';";
 
 /** Used in place of an SQLSTATE for an object that depends on an omitted one. */
 const MISSING_DEPENDENCY = 'needs';
 
 /**
- * Codes for which an object is left out, if no rows need it: no permission (42501), a program or library that is not
+ * Refusals that say nothing against the dump: no permission (42501), a program or library that is not
  * installed (0A000, 58P01, 22023), a missing role or tablespace (42704), and objects that need one of these.
  */
-const SKIPPABLE_CODES = /^(?:42501|0A000|58P01|22023|42704|needs)$/;
+const EXPECTED_CODES = /^(?:42501|0A000|58P01|22023|42704|needs)$/;
 
 export const formatObjectCount = ({ length }: readonly string[]): string =>
   length === 1 ? 'one object' : `${length} objects`;

@@ -1,17 +1,21 @@
-import type { LimitFunction } from 'p-limit';
+import pLimit, { type LimitFunction } from 'p-limit';
 import type { LoadProgress } from '../../../core/restore/progress.ts';
 import type { TocEntry } from '../dumps/archive-toc.ts';
-import { formatEntryTitle, splitStatements } from '../dumps/entry-sql.ts';
+import { formatEntryTitle, formatQualifiedName, splitStatements } from '../dumps/entry-sql.ts';
 import type { DataBlock, OpenedArchive } from '../dumps/open-archive.ts';
 import { createRestoreRejectedError } from '../failures.ts';
 import type { SqlRejection, StatementRunner } from '../sessions/statement-runner.ts';
 import { findLastRowEnd, findLastStatementEnd, removeEndMarker, splitIntoBatches } from './batches.ts';
+import type { SuspendedChecks } from './checks.ts';
 import { EMPTY_PATH, type LoadStep } from './fill.ts';
 
 export interface LoadOptions {
   /** For messages. */
   readonly database: string;
   readonly runner: StatementRunner;
+  /** Runs a step without rows, and deals with its refusal. */
+  readonly runStep: (step: LoadStep) => Promise<void>;
+  readonly checks: SuspendedChecks;
   /** Limits how many statements run at once. */
   readonly jobLimit: LimitFunction;
   readonly onProgress: (progress: Omit<LoadProgress, 'bytes'>) => void;
@@ -44,6 +48,7 @@ export class DatabaseLoader {
   /** Rejects with the first failure of any job. */
   private readonly failed = Promise.withResolvers<never>();
   private hasFailed = false;
+  private readonly oneRetryAtATime = pLimit(1);
   private readonly progress: { indexes: number; allIndexes: number; unindexedBytes: number };
 
   constructor(archive: OpenedArchive, steps: readonly LoadStep[], options: LoadOptions) {
@@ -107,12 +112,25 @@ export class DatabaseLoader {
       const rows = isLast && entry.copy !== '' ? removeEndMarker(bytes, entry.tag) : bytes;
       tableBytes += rows.length;
       if (indexes.length > 0) this.progress.unindexedBytes += rows.length;
-      if (rows.length > 0) loads.push(this.queueBatch(entry, bytes, () => this.sendRows(step, rows)));
+      if (rows.length > 0) loads.push(this.queueBatch(entry, bytes, () => this.loadRows(step, rows)));
       await this.waitForFreeJob();
     }
     for (const index of indexes) this.waiting.delete(index);
     const built = Promise.all(loads).then(() => this.buildIndexes(indexes, tableBytes));
     this.indexBuilds.push(built.catch((error: unknown) => this.fail(error)));
+  }
+
+  /** Sends refused rows again, for as long as there are checks to drop. */
+  private async loadRows(step: LoadStep, rows: Buffer): Promise<SqlRejection | undefined> {
+    if ((await this.sendRows(step, rows)) === undefined) return undefined;
+    return this.oneRetryAtATime(async () => {
+      for (;;) {
+        // Another batch may have dropped the check meanwhile.
+        const rejection = await this.sendRows(step, rows);
+        if (rejection === undefined || !(await this.options.checks.drop(formatQualifiedName(step.entry))))
+          return rejection;
+      }
+    });
   }
 
   /** Rows stay in the dump's encoding, and the server converts them. */
@@ -168,13 +186,13 @@ export class DatabaseLoader {
 
   private async runStep(step: LoadStep, indexedBytes = 0): Promise<void> {
     this.waiting.delete(step);
-    await this.runJob(step.entry, () => this.options.runner.run(step.sql));
+    await this.runJob(step.entry, () => this.options.runStep(step));
     if (isIndex(step)) this.progress.indexes += 1;
     this.progress.unindexedBytes -= indexedBytes;
     this.options.onProgress(this.progress);
   }
 
-  private async runJob(entry: TocEntry, work: () => Promise<SqlRejection | undefined>): Promise<void> {
+  private async runJob(entry: TocEntry, work: () => Promise<SqlRejection | void>): Promise<void> {
     const rejection = await this.options.jobLimit(() => (this.hasFailed ? this.failed.promise : work()));
     if (rejection !== undefined)
       throw createRestoreRejectedError(

@@ -40,7 +40,9 @@ export async function listDatabaseClients(
          OR backend_type IS NULL AND usename IS NOT NULL)
      ORDER BY backend_start`,
   );
-  const readers = rows.length === 0 ? [] : await listReadOnlyUsers(connect);
+  // Connecting for our own sessions would leave another one for the next call to find.
+  const hasOthers = rows.some(([, , program]) => program !== OWN_APPLICATION_NAME);
+  const readers = hasOthers ? await listReadOnlyUsers(connect) : [];
   const clients = rows.map(([user, type, program, address, since, writing]) => {
     if (type === null) {
       const mayWrite = !readers.includes(user ?? '');

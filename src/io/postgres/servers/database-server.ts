@@ -329,6 +329,6 @@ async function renameDatabase(session: Session, from: string, to: string): Promi
     await session.run(`ALTER DATABASE ${quoteIdentifier(from)} RENAME TO ${quoteIdentifier(to)}`);
   } catch (cause) {
     if (!(cause instanceof CaptureFailed && cause.message.includes('is being accessed by other users'))) throw cause;
-    throw new TargetInUse(from, ['a new connection'], { cause });
+    throw new TargetInUse(from, ['a new connection, or the background worker of an extension'], { cause });
   }
 }

@@ -1,10 +1,12 @@
 import type { PGlite } from '@electric-sql/pglite';
 import pLimit from 'p-limit';
+import { isMissingRequiredObject, type LeftOut } from '../../../core/restore/left-out.ts';
 import type { FactQuery, Facts } from '../../../core/sets/facts.ts';
 import { type PostgresSource, parseConnection } from '../connection.ts';
 import { decodeLatin1BytesAsUtf8, unescapeCopy } from '../dumps/copy-text.ts';
+import { parseRequiredRoles } from '../dumps/entry-sql.ts';
 import { PLAIN_DUMP } from '../dumps/pglite-dump.ts';
-import { ObjectRefused, UnsupportedDump } from '../errors.ts';
+import { ObjectRefused, RestoreIncomplete, RestoreUntested, UnsupportedDump } from '../errors.ts';
 import { quoteIdentifier } from '../quote.ts';
 import {
   type OpenedDump,
@@ -13,6 +15,7 @@ import {
   type RestoreOptions,
   restoreOpenedDump,
 } from '../restore.ts';
+import { CORRECT_ROWS } from '../restores/checks.ts';
 import { beginReadOnlySnapshotTransaction, createFactsQuerier } from '../sessions/query-facts.ts';
 import { openSession, quoteLiteral } from '../sessions/session.ts';
 import { type Session } from '../sessions/session-port.ts';
@@ -42,8 +45,8 @@ export interface IsolatedServer {
   readonly title: string;
   /**
    * Creates the database and restores the dump, as the ordinary role that owns it. If that role cannot create an
-   * object that rows need, retries as a superuser and resolves to the reason. `open` restarts the dump. Rejects like
-   * `restoreOpenedDump`.
+   * object that the node needs, retries as a superuser and resolves to the reason. `open` restarts the dump. Rejects
+   * with `RestoreIncomplete`, `RestoreUntested`, or like `restoreOpenedDump`.
    */
   restore(
     database: string,
@@ -69,31 +72,30 @@ export async function startIsolatedPostgres(options: ThrowawayOptions & ToolOpti
   return {
     title: `PostgreSQL ${server.version}`,
     restore: async (database, content, open, restoreOptions) => {
-      const dump = await openDumpForRestore(content, open());
+      const restoreAs = async (user?: string) => {
+        const dump = await openDumpForRestore(content, open());
+        try {
+          const owner = await ensureDumpRoles(server, dump, options);
+          const login = { ...source, url: server.url('postgres', user ?? owner) };
+          owners.set(database, user ?? owner);
+          return await createDatabaseAndRestoreDump(login, database, dump, restoreOptions);
+        } finally {
+          await dump.close();
+        }
+      };
+      let reason: string;
       try {
-        const owner = await ensureNonSuperuserOwnerRole(server, dump, options);
-        await createDatabaseAndRestoreDump(
-          { ...source, url: server.url('postgres', owner) },
-          database,
-          dump,
-          restoreOptions,
-        );
-        owners.set(database, owner);
-        return undefined;
+        const leftOut = await restoreAs();
+        const denied = leftOut.some(({ why }) => /permission denied|must be /.test(why));
+        if (!denied || listMissing(leftOut).length === 0) return void assertNothingMissing(leftOut);
+        reason = `its owner cannot create ${describeMissing(listMissing(leftOut))}`;
       } catch (error) {
         if (!(error instanceof ObjectRefused)) throw error;
-        await dropDatabase(database);
-        const again = await openDumpForRestore(content, open());
-        try {
-          await createDatabaseAndRestoreDump(source, database, again, restoreOptions);
-          owners.set(database, 'postgres');
-        } finally {
-          await again.close();
-        }
-        return error.message;
-      } finally {
-        await dump.close();
+        reason = error.message;
       }
+      await dropDatabase(database);
+      assertNothingMissing(await restoreAs('postgres'));
+      return reason;
     },
     queryFacts: (database, queries) => queryDatabaseFacts(source, database, queries, options),
     getLogin: (database) => {
@@ -118,21 +120,43 @@ async function createDatabaseAndRestoreDump(
     return databases.queryCapacity();
   });
   const jobLimit = pLimit(chooseJobs(options.jobs, capacity));
-  await restoreOpenedDump(source, database, dump, { ...options, jobLimit });
+  return restoreOpenedDump(source, database, dump, { ...options, jobLimit });
 }
 
-/** Creates an ordinary role with the name of the database's owner. */
-async function ensureNonSuperuserOwnerRole(
+/** What makes `restore apply` call a restore incomplete. Permissions do not count: they depend on the server's roles. */
+const listMissing = (leftOut: readonly LeftOut[]): LeftOut[] =>
+  leftOut.filter((each) => isMissingRequiredObject([each]) && !each.what.startsWith('ACL '));
+
+function describeMissing([first, ...others]: readonly LeftOut[]): string {
+  return `${first?.what} (${first?.why})${others.length === 0 ? '' : ` and ${others.length} more`}`;
+}
+
+function assertNothingMissing(leftOut: readonly LeftOut[]): void {
+  const missing = listMissing(leftOut);
+  if (missing.length === 0) return;
+  const extensions = leftOut.filter(({ what }) => what.startsWith('EXTENSION '));
+  // Without an extension, anything may be refused, except for broken rows.
+  const refused = missing.filter(({ make, required }) =>
+    extensions.length > 0 ? make.startsWith(CORRECT_ROWS) : required,
+  );
+  if (refused.length > 0) throw new RestoreIncomplete(describeMissing(refused));
+  throw new RestoreUntested(describeMissing([...new Set([...extensions, ...missing])]));
+}
+
+/** Creates ordinary roles for the database's owner and for those that its policies name. Resolves to the owner. */
+async function ensureDumpRoles(
   { url, password }: ThrowawayPostgres,
-  { database }: OpenedDump,
+  { database, archive }: OpenedDump,
   options: ToolOptions,
 ): Promise<string> {
   const role = database === undefined || database.owner === 'postgres' ? 'node' : database.owner;
   const session = await openSession(parseConnection({ url: url('postgres') }), options);
   try {
-    const found = await session.queryRows(`SELECT 1 FROM pg_roles WHERE rolname = ${quoteLiteral(role)}`);
-    if (found.length === 0) {
-      await session.run(`CREATE ROLE ${quoteIdentifier(role)} LOGIN CREATEDB PASSWORD ${quoteLiteral(password)}`);
+    const policies = archive?.head.entries.filter(({ kind }) => kind === 'POLICY') ?? [];
+    for (const name of new Set([role, ...policies.flatMap(({ sql }) => parseRequiredRoles(sql.trim()))])) {
+      const found = await session.queryRows(`SELECT 1 FROM pg_roles WHERE rolname = ${quoteLiteral(name)}`);
+      if (found.length === 0)
+        await session.run(`CREATE ROLE ${quoteIdentifier(name)} LOGIN CREATEDB PASSWORD ${quoteLiteral(password)}`);
     }
     return role;
   } finally {

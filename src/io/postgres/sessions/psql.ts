@@ -1,9 +1,11 @@
+import { randomBytes } from 'node:crypto';
 import { createInterface } from 'node:readline';
 import pLimit from 'p-limit';
 import type { Program } from '../../process/program.ts';
 import type { Connection } from '../connection.ts';
 import { decodeLatin1BytesAsUtf8, unescapeCopy } from '../dumps/copy-text.ts';
 import { createClassifiedPostgresError } from '../failures.ts';
+import { encodeRawText } from '../raw-text.ts';
 import { startTool, type ToolOptions } from '../tools.ts';
 import { assertReconnectsGetNewBackends } from './pooler.ts';
 import type { Session, SqlRow } from './session-port.ts';
@@ -28,7 +30,7 @@ export async function openPsqlSession(connection: Connection, options: ToolOptio
   psql.stdout.once('close', () => reader.close());
   const lines = reader[Symbol.asyncIterator]();
   const sendAndRead = async (...input: (string | Buffer)[]): Promise<string[]> => {
-    for (const part of input) psql.stdin.write(part);
+    for (const part of input) psql.stdin.write(typeof part === 'string' ? encodeRawText(part) : part);
     psql.stdin.write(`\n${SEND_MARK}\n`);
     const response: string[] = [];
     for (;;) {
@@ -49,17 +51,24 @@ export async function openPsqlSession(connection: Connection, options: ToolOptio
   try {
     // The first answer shows that the connection works. Check for a pooler before changing any setting.
     const checked = assertReconnectsGetNewBackends(session, connection, () => enqueueQuery('\\connect'));
-    await waitForAnswer(
-      checked.then(() => session.run("SET client_encoding = 'UTF8'")),
-      GREETING_MINUTES,
-      connection,
-    );
+    const prepared = checked.then(async () => {
+      const [version] = await enqueueQuery("SET client_encoding = 'UTF8'; COPY (SELECT :VERSION_NUM) TO STDOUT;");
+      // Like `pg_restore`, keeps a dump's text from running commands of psql, such as one that starts a shell.
+      if (hasRestrict(Number(version))) await enqueueQuery(`\\restrict ${randomBytes(16).toString('hex')}`);
+    });
+    await waitForAnswer(prepared, GREETING_MINUTES, connection);
     return session;
   } catch (error) {
     await session.close();
     throw error;
   }
 }
+
+/** The first minor release with `\restrict`, by major version (CVE-2025-8714). */
+const RESTRICT_SINCE: Readonly<Record<number, number>> = { 13: 22, 14: 19, 15: 14, 16: 10, 17: 6 };
+
+const hasRestrict = (version: number): boolean =>
+  version >= 180_000 || version % 10_000 >= (RESTRICT_SINCE[Math.floor(version / 10_000)] ?? Infinity);
 
 const parseRow = (line: string): SqlRow =>
   line.split('\t').map((raw) => {

@@ -31,7 +31,10 @@ interface RunnerOptions extends ToolOptions {
   readonly setup?: string;
 }
 
-/** The settings of `pg_restore`. `search_path` is empty, so that names in a dump keep their meaning. */
+/**
+ * The settings of `pg_restore`, and defaults for those with which a database could change or stop a restore.
+ * `search_path` is empty, so that names in a dump keep their meaning.
+ */
 const SETTINGS = {
   statement_timeout: '0',
   lock_timeout: '0',
@@ -43,6 +46,10 @@ const SETTINGS = {
   row_security: 'off',
   search_path: '',
   client_min_messages: 'warning',
+  array_nulls: 'on',
+  transform_null_equals: 'off',
+  default_transaction_isolation: 'read committed',
+  exit_on_error: 'off',
 };
 
 /** Connects when first needed, and again after a refusal. Runs everything as `role`, if given. */

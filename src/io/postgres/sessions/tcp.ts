@@ -8,6 +8,7 @@ import { getErrorCode } from '../../../core/errors.ts';
 import { CONNECT_TIMEOUT_SECONDS, type Connection, KEEPALIVE_SECONDS } from '../connection.ts';
 import { BadPostgresSource } from '../errors.ts';
 import { createClassifiedPostgresError } from '../failures.ts';
+import { encodeRawText } from '../raw-text.ts';
 import { assertBackendPidMatchesStartup } from './pooler.ts';
 import type { Session, SqlRow } from './session-port.ts';
 import { GREETING_MINUTES, waitForAnswer } from './timeout.ts';
@@ -28,14 +29,14 @@ export async function openTcpSession(connection: Connection): Promise<Session> {
     }
   };
   const session: Session = {
-    run: async (command) => void (await withClassifiedErrors(() => client.query(command))),
+    run: async (command) => void (await withClassifiedErrors(() => runCommand(client, command))),
     queryRows: async (query) => {
       const { rows } = await withClassifiedErrors(() =>
         client.query<string[]>({ text: query, rowMode: 'array', types: AS_TEXT }),
       );
       return rows as SqlRow[];
     },
-    copyIn: (statement, rows) => withClassifiedErrors(() => copyIn(client, statement, rows)),
+    copyIn: (statement, rows) => withClassifiedErrors(() => runCommand(client, statement, rows)),
     // The timeout is for an unreachable server, which would never confirm the close.
     close: () =>
       Promise.race([client.end().catch(() => undefined), sleep(CLOSE_TIMEOUT_MS, undefined, { ref: false })]),
@@ -58,24 +59,32 @@ export async function openTcpSession(connection: Connection): Promise<Session> {
 /** The server holds each message in memory, and refuses one of a gigabyte. */
 const COPY_MESSAGE_BYTES = 256 * 1024;
 
-/** `pg` leaves COPY's data to a handler of the query. Source: PostgreSQL's protocol, CopyData (`d`) and CopyDone (`c`). */
-function copyIn(client: pg.Client, statement: string, rows: Buffer): Promise<void> {
+/**
+ * Writes the messages itself, because `pg` sends only UTF-8 and leaves COPY's data to a handler. Source: PostgreSQL's
+ * protocol, Query (`Q`), CopyData (`d`) and CopyDone (`c`).
+ */
+function runCommand(client: pg.Client, statement: string, rows: Buffer = Buffer.alloc(0)): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>();
-  const handleCopyInResponse = ({ stream }: pg.Connection) => {
-    const send = (type: 'd' | 'c', body: Buffer) => {
-      const header = Buffer.alloc(5, type);
-      header.writeUInt32BE(4 + body.length, 1);
-      stream.write(header);
-      stream.write(body);
-    };
-    stream.cork();
-    for (let at = 0; at < rows.length; at += COPY_MESSAGE_BYTES) send('d', rows.subarray(at, at + COPY_MESSAGE_BYTES));
-    send('c', Buffer.alloc(0));
-    stream.uncork();
+  const submit = (connection: pg.Connection) => sendMessage(connection, 'Q', encodeRawText(`${statement}\0`));
+  const handleCopyInResponse = (connection: pg.Connection) => {
+    connection.stream.cork();
+    for (let at = 0; at < rows.length; at += COPY_MESSAGE_BYTES)
+      sendMessage(connection, 'd', rows.subarray(at, at + COPY_MESSAGE_BYTES));
+    sendMessage(connection, 'c', Buffer.alloc(0));
+    connection.stream.uncork();
   };
   const query = new pg.Query(statement).on('error', reject).on('end', () => resolve());
-  client.query(Object.assign(query, { handleCopyInResponse }));
+  client.query(Object.assign(query, { submit, handleCopyInResponse }));
   return promise;
+}
+
+function sendMessage({ stream }: pg.Connection, type: 'Q' | 'd' | 'c', body: Buffer): void {
+  const header = Buffer.alloc(5, type);
+  header.writeUInt32BE(4 + body.length, 1);
+  stream.cork();
+  stream.write(header);
+  stream.write(body);
+  stream.uncork();
 }
 
 /** The attempts that libpq makes for each `sslmode`, in order. Undefined: without TLS. */

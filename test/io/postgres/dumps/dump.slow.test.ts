@@ -8,7 +8,7 @@ import type { Reading } from '../../../../src/core/sets/positions.ts';
 import type { Vault } from '../../../../src/core/vault.ts';
 import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../../src/io/age.ts';
 import type { PostgresSource } from '../../../../src/io/postgres/connection.ts';
-import { type DumpOptions, dumpDatabase } from '../../../../src/io/postgres/dumps/dump.ts';
+import { type DumpOptions, dumpDatabase, listUnreadDumps } from '../../../../src/io/postgres/dumps/dump.ts';
 import { readDumpSummaryAndFacts } from '../../../../src/io/postgres/dumps/reader.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
@@ -197,6 +197,15 @@ describeWithPostgres('a dump', () => {
   test('whose stream is cut is not stored, though pg_dump ends well', async () => {
     const tools = await standIn(`${untouched}\n"$REAL/pg_dump" "$@" | head -c 1000000\nexit 0`);
     expect(await failing({ url: asReader(), tools })).toMatchObject({ name: 'DumpCutShort', kind: 'external' });
+  });
+
+  test('in a later archive version is stored unread, with a warning', async () => {
+    const tools = await standIn(`${untouched}\nprintf 'PGDMP\\001\\021'; "$REAL/pg_dump" "$@" | tail -c +8`);
+    const { notes, artifacts } = await dumpDatabase({ url: asReader(), tools }, optionsFor(newVault()));
+    expect(artifacts[0]?.plain.size).toBeGreaterThan(20_000_000);
+    expect(listUnreadDumps({ 'shop.unread': notes['unread'] ?? '' })).toEqual([
+      expect.stringMatching(/^shop is stored unchecked.*archive version is 1\.17/),
+    ]);
   });
 
   test('that pg_dump ends badly after its last byte is not stored', async () => {

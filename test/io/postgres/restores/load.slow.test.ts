@@ -162,6 +162,34 @@ describeWithPostgres('a restore with several jobs', () => {
     ]);
   });
 
+  test.each([false, true])('keeps bytes that are not UTF-8 in the objects of SQL_ASCII (via: %s)', async (isBehind) => {
+    const name = `raw_${isBehind}`;
+    const create = "ENCODING SQL_ASCII LOCALE 'C'";
+    await query('postgres', `CREATE DATABASE ${name} TEMPLATE template0 ${create}`);
+    await query(
+      name,
+      `DO $$ BEGIN EXECUTE format('CREATE TYPE kind AS ENUM (%1$L); CREATE TABLE box (%1$I kind DEFAULT %1$L);
+        INSERT INTO box DEFAULT VALUES; CREATE VIEW seen AS SELECT %1$L::text', convert_from('\\x61e4ff', 'SQL_ASCII')); END $$`,
+    );
+    const via = isBehind ? { via: getVia() } : {};
+    expect(await restore(`${name}_copy`, await dumpDatabase(name), { create, ...via })).toEqual([]);
+    expect(await dumpAsSortedSql(server.tools, server.url(`${name}_copy`))).toBe(
+      await dumpAsSortedSql(server.tools, server.url(name)),
+    );
+  });
+
+  test.each([
+    ['rows', 'CHECK CONSTRAINT public.events events_id_check'],
+    ['index', 'CONSTRAINT public.events events_hook_excl'],
+  ])('loads all rows if a constraint is refused while other jobs run (%s)', async (at, what) => {
+    const database = `refused_${at}`;
+    const leftOut = await restore(database, dump, { hook: [at, `RAISE 'refused'`] });
+    expect(leftOut).toMatchObject([{ what, why: 'refused', required: true }]);
+    await query('postgres', `ALTER DATABASE ${database} RESET ALL`);
+    await query(database, leftOut[0]?.make ?? '');
+    expect(await dumpAsSortedSql(server.tools, server.url(database))).toBe(original);
+  });
+
   test('keeps backslashes of a server without standard_conforming_strings', async () => {
     await query('postgres', 'CREATE DATABASE escaped');
     await query(
@@ -176,8 +204,6 @@ describeWithPostgres('a restore with several jobs', () => {
   });
 
   test.each([
-    ['rows', `RAISE 'refused'`, 'PostgresToolFailed', /TABLE DATA public.events: refused/],
-    ['index', `RAISE 'refused'`, 'PostgresToolFailed', /CONSTRAINT public.events \w+: refused/],
     ['rows', 'RAISE disk_full', 'DatabaseUnavailable', /Free some space on the server's disk/],
     ['rows', 'PERFORM pg_terminate_backend(pg_backend_pid())', 'DatabaseUnavailable', /run again/],
   ])('stops all jobs if one fails: %s, %s', async (at, sql, name, text) => {

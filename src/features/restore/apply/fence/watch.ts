@@ -17,6 +17,8 @@ export interface WriterWatch {
   assertNoWriters(unreplaced: readonly Destination[]): Promise<void>;
   /** Polls once more, to notice a program that has connected to the restored database right away. */
   poll(): Promise<void>;
+  /** Runs `work` between two polls: a poll may connect to a database, which blocks its rename. */
+  whilePaused(work: () => Promise<void>): Promise<void>;
   /** Never rejects. */
   end(): Promise<void>;
 }
@@ -72,13 +74,15 @@ export async function watchWriters(
     };
     // A connection runs one query at a time. After a failed poll all later ones reject too: a writer may be unseen.
     let last = Promise.resolve();
-    const enqueuePoll = () => {
-      last = last.then(poll);
+    const enqueue = (work: () => Promise<void>) => {
+      last = last.then(work);
       return last;
     };
+    const enqueuePoll = () => enqueue(poll);
     const polling = pollUntilAborted(ended.signal, enqueuePoll);
     return {
       poll: enqueuePoll,
+      whilePaused: enqueue,
       assertNoWriters: async (unreplaced) => {
         await enqueuePoll();
         for (const { destination, name, server, rows, writers } of watched) {

@@ -7,6 +7,7 @@ import { tryRecordRestore } from '../../plan/record.ts';
 import { restoreAndSwapDatabases } from '../apply-plan.ts';
 import { listDatabasesOfUnfinishedRestore, type PartialDatabase } from '../partial-restore.ts';
 import { previewDatabaseRestores } from '../preview.ts';
+import { addStockToolsRemedy } from '../stock-tools.ts';
 import { undoDatabaseRestores } from '../undo.ts';
 import {
   addUndoAndRemoveCommands,
@@ -31,7 +32,9 @@ export const databasesTarget: RestoreTarget<SetJob> = {
 
 async function previewDatabases(job: SetJob): Promise<DatabasesPreviewed> {
   const { plan, options } = job;
-  const databases = await previewDatabaseRestores(plan, options);
+  const databases = await previewDatabaseRestores(plan, options).catch((error: unknown) => {
+    throw addStockToolsRemedy(error, job);
+  });
   // Skip the fork check if every database is already restored, because the node may be running again by now.
   if (databases.some(({ state }) => state.next !== 'nothing')) await options.assertNoFork?.();
   return { kind: 'databases-previewed', status: getPreviewStatus(job, databases), plan, databases };
@@ -60,7 +63,7 @@ async function applyDatabases(job: SetJob): Promise<DatabasesRestored> {
     // Progress bars would draw over the warnings.
     await progress?.close();
     await warnOfPartialRestore(job);
-    throw error;
+    throw addStockToolsRemedy(error, job);
   } finally {
     await progress?.close();
   }
