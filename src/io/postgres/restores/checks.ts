@@ -3,6 +3,8 @@ import { quoteLiteral } from '../sessions/session.ts';
 import type { SqlRow } from '../sessions/session-port.ts';
 import type { StatementRunner } from '../sessions/statement-runner.ts';
 
+const DEADLOCK = '40P01';
+
 /** The checks that a table's rows must pass. An inherited check can only be dropped where it is defined. */
 const listTableChecks = (table: string) => `
   WITH RECURSIVE tables (id) AS (
@@ -29,10 +31,10 @@ export class SuspendedChecks {
     this.runner = runner;
   }
 
-  /** Drops the checks of a table, or if it has none, those of its columns' domains. False if none was dropped. */
+  /** Drops the checks of a table, or if it has none, those of its columns' domains. False if nothing is left to try. */
   async drop(quotedTable: string): Promise<boolean> {
     const before = this.dropped.length;
-    await this.runner.runInSession(async (session) => {
+    const rejection = await this.runner.runInSession(async (session) => {
       const table = `${quoteLiteral(quotedTable)}::regclass`;
       let checks: SqlRow[] = await session.queryRows(listTableChecks(table));
       if (checks.length === 0) checks = await session.queryRows(listDomainChecks(table));
@@ -42,7 +44,8 @@ export class SuspendedChecks {
         this.dropped.push({ what: `CHECK CONSTRAINT ${owner} ${name}`, make });
       }
     });
-    return this.dropped.length > before;
+    // A job that loads a partition locks it and its parent in the opposite order.
+    return this.dropped.length > before || rejection?.code === DEADLOCK;
   }
 
   /** Adds the dropped checks again, and resolves to those that the server refuses. `setPath` is for their functions. */

@@ -16,7 +16,10 @@ const REFUSED_ROWS = `
 
 async function query(url: string, text: string): Promise<unknown> {
   const client = await connectPostgres(url);
-  return client.query(text).then(({ rows }) => rows).finally(() => client.end());
+  return client
+    .query(text)
+    .then(({ rows }) => rows)
+    .finally(() => client.end());
 }
 
 describeWithPostgres('a restore that the server refuses', () => {
@@ -30,14 +33,23 @@ describeWithPostgres('a restore that the server refuses', () => {
       await world.run(['restore', 'plan', '--out', 'plan.json']);
       const { json } = await world.run(['restore', 'apply', 'plan.json', '--fenced', '--identity', 'identity.txt']);
       const { remedy } = json['error'] as { remedy: string };
-      const [, extract = '', restore = ''] = /`ledgerhold (restore --only participant .*?)`, then `(.*?)`/.exec(remedy) ?? [];
+      const [, extract = '', restore = ''] =
+        /`ledgerhold (restore --only participant .*?)`, then `(.*?)`/.exec(remedy) ?? [];
       expect(await world.run(extract.split(' '))).toMatchObject({ status: 0 });
 
-      const login = { PGHOST: '127.0.0.1', PGPORT: String(server.port), PGUSER: 'postgres', PGPASSWORD: server.password };
+      const login = {
+        PGHOST: '127.0.0.1',
+        PGPORT: String(server.port),
+        PGUSER: 'postgres',
+        PGPASSWORD: server.password,
+      };
       const env = { ...login, PATH: `${server.tools}${delimiter}${process.env['PATH']}` };
       const paste = () => promisify(execFile)('sh', ['-c', restore], { cwd: world.folder, env });
       await expect(paste()).rejects.toThrow('already exists');
-      await query(server.url('postgres'), `ALTER DATABASE "${new URL(participantUrl).pathname.slice(1)}" RENAME TO old`);
+      await query(
+        server.url('postgres'),
+        `ALTER DATABASE "${new URL(participantUrl).pathname.slice(1)}" RENAME TO old`,
+      );
       await expect(paste()).rejects.toThrow('errors ignored on restore: 1');
       expect(await query(participantUrl, 'TABLE public.sound')).toEqual([{ id: 7 }]);
     } finally {
