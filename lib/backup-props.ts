@@ -41,6 +41,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
     snapshots,
     secondVault,
     retained: config.aws?.retained,
+    readBackBytesPerDay: config.readBack?.perDay,
     namedRegion: getRegionIfUsedInNames(config),
     ...(earlier.fingerprints.length > 0 && { earlierKeys: earlier.fingerprints }),
   };

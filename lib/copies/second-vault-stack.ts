@@ -15,13 +15,13 @@ import {
 import { Alarms } from '../alarms/alarms.ts';
 import { AlarmTopics } from '../alarms/topics.ts';
 import { NetworkStack } from '../network-stack.ts';
-import { admitReportRole } from '../reports/second-vault.ts';
 import { createOrImportRetainedKey } from '../retained-key.ts';
 import { getSecondVaultLocation, type SecondPlace } from '../second-vault-location.ts';
 import { avoidAccessLogAcls, createVaultBucket, importRetainedBucket } from '../vault-bucket.ts';
 import { COPY_RECORDS_PATTERN } from './copy-snapshots.ts';
 import type { OwnVault } from './own-vault.ts';
 import { PruneCopies } from './prune-copies.ts';
+import { admitReader, READ_BACK_READER, REPORT_READER } from './readers.ts';
 import { createSnapshotCopyRole, type SnapshotOrigin } from './snapshot-keeper.ts';
 import { WatchCopies } from './watch-copies.ts';
 
@@ -94,8 +94,8 @@ export class SecondVaultStack extends NetworkStack {
       objects: { sid: 'SaysWhereCopiesLie', actions: write, keys: `${prefix}${COPY_RECORDS_PATTERN}` },
       lists: ['s3:ListBucket'],
     });
-    if (config.aws?.reports !== undefined)
-      admitReportRole(this, { account: from.account, network, namedRegion: regionInNames }, prefix);
+    for (const reader of [READ_BACK_READER, ...(config.aws?.reports === undefined ? [] : [REPORT_READER])])
+      admitReader(this, { account: from.account, network, namedRegion: regionInNames }, prefix, reader);
     denyDeletionByOtherAccount(this.bucket, from.account, account);
     this.keeper = createSnapshotCopyRole(this, this.key, { network, ...from, namedRegion: regionInNames });
     this.#addOwnChecks(config, { network, bucket: this.bucket, key: this.key, prefix });

@@ -8,12 +8,12 @@ import { getReportRoleName } from '../../src/core/deployed-names.ts';
 import type { PeriodUnit } from '../../src/core/report/period.ts';
 import { markPartAdded } from '../app/own-app.ts';
 import { type AwsTarget, applyTagsAndWarnOfTargetMismatch, getAwsTarget } from '../aws-target.ts';
+import { allowReadingSecondVault, REPORT_READER } from '../copies/readers.ts';
 import { createScheduleRole } from '../schedule-starts.ts';
 import { getSecondVaultLocation } from '../second-vault-location.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
-import { allowReadingSecondVault } from './second-vault.ts';
 
 export interface ReportsProps extends ReportSettings {
   readonly storage: Storage;
@@ -49,7 +49,7 @@ export class Reports extends Construct {
       grant: (role) => {
         storage.grant(role, { read: [...DOCUMENTS, 'reports/*'], writeOnce: ['reports/*'] });
         storage.grantSigning(role, 'It signs reports, and verifies the vault with the public key from KMS.');
-        if (second !== undefined) allowReadingSecondVault(role, second);
+        if (second !== undefined) allowReadingSecondVault(role, second, REPORT_READER);
       },
     });
     const arn = this.step.lambda.functionArn;

@@ -8,6 +8,7 @@ import type { VpcPlacement } from '../../src/config/nodes.ts';
 import type { Retained } from '../../src/config/schema.ts';
 import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import { getBackupMachineName, getGroupNamePart } from '../../src/core/deployed-names.ts';
+import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../src/core/evidence/due.ts';
 import type { NetworkName } from '../../src/core/names.ts';
 import type { LockPolicy } from '../../src/core/object-lock.ts';
 import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
@@ -18,6 +19,7 @@ import type { Listeners } from '../alarms/topics.ts';
 import { Watch } from '../alarms/watch.ts';
 import type { ResourceProps } from '../construct/props.ts';
 import { SecondVault } from '../copies/second-vault.ts';
+import { ReadBack } from '../read-back.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
 import { Storage } from '../storage.ts';
 import { BackupSteps } from './backup-steps.ts';
@@ -62,6 +64,8 @@ export interface LedgerBackupProps {
   readonly retention?: RetainPolicy['keep'];
   /** Fingerprints of earlier signing keys, whose sets expire too. Default: none. */
   readonly earlierKeys?: RetainPolicy['earlierKeys'];
+  /** The most bytes that are read back of each node a day. Default: 100 GB. */
+  readonly readBackBytesPerDay?: number | undefined;
   /** By node, the network placement and size of its dump tasks. Default: none. */
   readonly fargate?: Readonly<Record<string, FargateNode>>;
   /** Where the vault is copied to. `SecondVaultStack` makes that bucket. Default: no copy. */
@@ -125,6 +129,9 @@ export class LedgerBackup extends Construct {
     const { secondVault: place } = props;
     this.secondVault =
       place === undefined ? undefined : new SecondVault(this, 'SecondVault', { storage: this.storage, place });
+    const { readBackBytesPerDay: bytesPerDay = DEFAULT_READ_BACK_BYTES_PER_DAY } = props;
+    if (props.storage === undefined)
+      new ReadBack(this, 'ReadBack', this.storage, { bytesPerDay, earlierKeys, second: place });
     this.alarms = new Alarms(this, 'Alarms', {
       network,
       topics: this.watch.topics,

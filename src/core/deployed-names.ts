@@ -175,3 +175,7 @@ export const getSnapshotCopyPattern = (network: string): string =>
 /** The second vault's policy names this role. */
 export const getReportRoleName = (network: string, region?: string): string =>
   buildRegionalName(network, region, 'Report');
+
+/** The role that reads backups back. The second vault's policies name it. */
+export const getReadBackRoleName = (network: string, region?: string): string =>
+  buildRegionalName(network, region, 'ReadBack');

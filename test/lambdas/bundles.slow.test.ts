@@ -56,6 +56,7 @@ const environment = {
   SNAPSHOTS: '{}',
   RETENTION: '{"keep":{},"timeZone":"UTC"}',
   OWN_ROLE: 'retention',
+  READ_BACK: '{"bytesPerDay":1}',
   BUCKET_KEY: 'bucket',
   SECOND_BUCKET: 'second',
   SECOND_PREFIX: '',

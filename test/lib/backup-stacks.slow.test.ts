@@ -29,10 +29,10 @@ interface ScheduleProperties {
   readonly State: string;
   readonly Target: { readonly Input: string };
 }
-/** Of runs; the watchdog and retention have their own. */
+/** Of runs; the watchdog, retention and the read-back have their own. */
 const schedulesOf = (template: Template): ScheduleProperties[] =>
   Object.entries(template.findResources('AWS::Scheduler::Schedule'))
-    .filter(([id]) => !/Watchdog|Retention/.test(id))
+    .filter(([id]) => !/Watchdog|Retention|ReadBack/.test(id))
     .map(([, { Properties }]) => Properties);
 
 describe('a network', () => {

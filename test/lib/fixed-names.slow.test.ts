@@ -55,8 +55,8 @@ test('a network in a further Region of its account has other roles, dashboard an
   // All others belong to one Region. The second vaults lie in the same.
   const shared = /^(AWS::IAM::Role|AWS::CloudWatch::Dashboard|AWS::KMS::Alias .*Second$|Stack .*Second$)/;
   const ofAccount = [first, second].map((names = []) => names.filter((each) => shared.test(each)));
-  expect(ofAccount.map((names) => names.length)).toEqual([7, 7]);
-  expect(new Set(ofAccount.flat()).size).toBe(14);
+  expect(ofAccount.map((names) => names.length)).toEqual([8, 8]);
+  expect(new Set(ofAccount.flat()).size).toBe(16);
   expect(ofAccount[1]).toContain('AWS::IAM::Role ledgerhold-acme_us-east-1_Delivery');
 });
 

@@ -122,7 +122,11 @@ describe('the stack of the second vault', () => {
     ]);
     for (const { Sid = '', Principal, Condition } of allowed) {
       expect(Principal).toEqual({ AWS: 'arn:aws:iam::111111111111:root' });
-      const role = Sid.startsWith('Filler') ? ROLE : COPIER;
+      const role = Sid.startsWith('ReadBack')
+        ? ROLE.replace('SecondVault', 'ReadBack')
+        : Sid.startsWith('Filler')
+          ? ROLE
+          : COPIER;
       expect(Condition).toEqual({ ArnEquals: { 'aws:PrincipalArn': role } });
     }
     const key = listStatements(theirs, 'AWS::KMS::Key', /BucketKey/).filter(({ Sid }) => Sid === 'FillerSealsAndOpens');

@@ -7,6 +7,7 @@ import {
   getDeliveryRoleName,
   getIdentitiesSecretName,
   getKeyAlias,
+  getReadBackRoleName,
   getSecondVaultRoleName,
   getSnapshotSharingRoleName,
 } from '../../../core/deployed-names.ts';
@@ -74,7 +75,9 @@ export function listFixedRoleNames(config: Config): string[] {
   const copies = aws !== undefined && secondVault?.s3 !== undefined && secondVault.s3.endpoint === undefined;
   return [
     ...(members.some((member) => 'account' in member) ? [getDeliveryRoleName(network, region)] : []),
-    ...(copies ? [getSecondVaultRoleName(network, region), getSnapshotSharingRoleName(network, region)] : []),
+    ...(copies ? [getSecondVaultRoleName, getSnapshotSharingRoleName, getReadBackRoleName] : []).map((getName) =>
+      getName(network, region),
+    ),
   ];
 }
 

@@ -2,14 +2,41 @@ import { Stack } from 'aws-cdk-lib';
 import { AccountPrincipal, PolicyStatement, type Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import type { Bucket } from 'aws-cdk-lib/aws-s3';
-import { getReportRoleName } from '../../src/core/deployed-names.ts';
+import { getReadBackRoleName, getReportRoleName } from '../../src/core/deployed-names.ts';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { addRolePermission } from '../grants.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
 
-/** The first account's half of the permission to read the second vault's documents. */
-export function allowReadingSecondVault(role: Role, { bucket, prefix, account, region }: SecondPlace): void {
+/** A role of the first account that only reads the second vault. */
+interface Reader {
+  /** The prefix of the `Sid` of its policy statements. */
+  readonly name: string;
+  readonly getRoleName: (network: string, region?: string) => string;
+  readonly patterns: readonly string[];
+  readonly because: string;
+}
+
+export const REPORT_READER: Reader = {
+  name: 'Report',
+  getRoleName: getReportRoleName,
+  patterns: DOCUMENTS,
+  because: 'It verifies the documents of the copies. It cannot read dumps, identities or chain files.',
+};
+
+export const READ_BACK_READER: Reader = {
+  name: 'ReadBack',
+  getRoleName: getReadBackRoleName,
+  patterns: ['format.json', 'sets/*', 'chain/*'],
+  because: 'It compares the copies with their digests. It cannot decrypt dumps or identities.',
+};
+
+/** The first account's half of the permission to read the second vault. */
+export function allowReadingSecondVault(
+  role: Role,
+  { bucket, prefix, account, region }: SecondPlace,
+  reader: Reader,
+): void {
   const { partition } = Stack.of(role);
   const arn = `arn:${partition}:s3:::${bucket}`;
   const conditions = { StringEquals: { 's3:ResourceAccount': account } };
@@ -20,9 +47,9 @@ export function allowReadingSecondVault(role: Role, { bucket, prefix, account, r
     conditions,
   });
   addRolePermission(role, {
-    because: 'It verifies the documents of the copies. It cannot read dumps, identities or chain files.',
+    because: reader.because,
     actions: ['s3:GetObject'],
-    resources: DOCUMENTS.map((pattern) => `${arn}/${prefix}${pattern}`),
+    resources: reader.patterns.map((pattern) => `${arn}/${prefix}${pattern}`),
     conditions,
   });
   addRolePermission(role, {
@@ -39,23 +66,24 @@ export function allowReadingSecondVault(role: Role, { bucket, prefix, account, r
 }
 
 /** The second account's half. The role is named in a condition, so it need not exist yet. */
-export function admitReportRole(
+export function admitReader(
   { bucket, key }: { readonly bucket: Bucket; readonly key: Key },
   from: { readonly account: string; readonly network: string; readonly namedRegion: string | undefined },
   prefix: string,
+  reader: Reader,
 ): void {
-  const role = getReportRoleName(from.network, from.namedRegion);
+  const role = reader.getRoleName(from.network, from.namedRegion);
   const roleArn = `arn:${Stack.of(bucket).partition}:iam::${from.account}:role/${role}`;
   const allow = (sid: string, action: string, resources: string[]) =>
     new PolicyStatement({
-      sid,
+      sid: `${reader.name}${sid}`,
       principals: [new AccountPrincipal(from.account)],
       conditions: { ArnEquals: { 'aws:PrincipalArn': roleArn } },
       actions: [action],
       resources,
     });
-  const documents = DOCUMENTS.map((pattern) => bucket.arnForObjects(`${prefix}${pattern}`));
-  bucket.addToResourcePolicy(allow('ReportReadsDocuments', 's3:GetObject', documents));
-  bucket.addToResourcePolicy(allow('ReportLists', 's3:ListBucket', [bucket.bucketArn]));
-  key.addToResourcePolicy(allow('ReportDecrypts', 'kms:Decrypt', ['*']));
+  const documents = reader.patterns.map((pattern) => bucket.arnForObjects(`${prefix}${pattern}`));
+  bucket.addToResourcePolicy(allow('ReadsDocuments', 's3:GetObject', documents));
+  bucket.addToResourcePolicy(allow('Lists', 's3:ListBucket', [bucket.bucketArn]));
+  key.addToResourcePolicy(allow('Decrypts', 'kms:Decrypt', ['*']));
 }

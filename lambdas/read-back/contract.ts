@@ -1,0 +1,25 @@
+import * as z from 'zod';
+import { Sha256 } from '../../src/core/names.ts';
+import { defineStep } from '../../src/core/step.ts';
+import { VaultUnavailable } from '../../src/core/vault.ts';
+
+export const ReadBackSettings = z.strictObject({
+  /** For each node. */
+  bytesPerDay: z.number().min(0),
+  /** Fingerprints of earlier signing keys: `signing.earlier` of the config. */
+  earlierKeys: z.array(Sha256).optional(),
+  second: z
+    .strictObject({ bucket: z.string(), prefix: z.string(), account: z.string(), region: z.string() })
+    .optional(),
+});
+export type ReadBackSettings = z.infer<typeof ReadBackSettings>;
+
+/** Reads back what is due of the vault's nodes, as far as one call gets. `READ_BACK`: the settings as JSON. */
+export const readBack = defineStep({
+  name: 'read-back',
+  env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK', 'SIGNING_KEY', 'READ_BACK'],
+  input: z.strictObject({}),
+  /** `whole` counts backups and files of chains; `repaired` and `damaged` count files. */
+  output: z.strictObject({ whole: z.int(), bytes: z.int(), repaired: z.int(), damaged: z.int() }),
+  errors: [VaultUnavailable],
+});

@@ -1,0 +1,51 @@
+import { READ_BACK_LAMBDA } from '../../src/core/cost/read-back-cost.ts';
+import type { Clock, Journal, Signer } from '../../src/core/ports.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import type { Vault } from '../../src/core/vault.ts';
+import { listVaultSubfolderNames } from '../../src/vault/manifests.ts';
+import { readBackNode } from '../../src/vault/read-back/read-back.ts';
+import { loadPinnedAndEndorsedKeys } from '../../src/vault/trust.ts';
+import type { ReadBackSettings, readBack } from './contract.ts';
+
+export interface ReadBackStepPorts extends Omit<ReadBackSettings, 'second'> {
+  readonly vault: Vault;
+  readonly second: Vault | undefined;
+  readonly network: string;
+  readonly clock: Clock;
+  readonly signer: Signer;
+  readonly journal: Journal;
+}
+
+/** Of the call's 15 minutes, a node may start in the first 4 and read for 10. The last is for recording the results. */
+const START_MS = 4 * 60_000;
+const END_MS = 14 * 60_000;
+const BYTES_PER_PASS = ((END_MS - START_MS) / 1000) * READ_BACK_LAMBDA.bytesPerSecond;
+
+export async function run(
+  _: InputOf<typeof readBack>,
+  { second, bytesPerDay, earlierKeys = [], journal, ...ports }: ReadBackStepPorts,
+): Promise<OutputOf<typeof readBack>> {
+  const { vault, clock, signer } = ports;
+  const began = clock.now().getTime();
+  const signal = AbortSignal.timeout(END_MS);
+  const trust = await loadPinnedAndEndorsedKeys(vault, [await signer.publicKeyPem(), ...earlierKeys]);
+  // `copy-vault` replaces what is missing in the second vault.
+  const passPorts = { ...ports, trust, signal, second: second && { vault: second, isReadOnly: true } };
+  const nodes = [];
+  for (const kind of ['sets', 'chain'] as const)
+    for (const node of await listVaultSubfolderNames(vault, kind)) nodes.push({ node, kind });
+  // Each hour starts with another node, so that none waits for ever behind large ones.
+  const first = Math.floor(began / 3_600_000) % nodes.length;
+  const total = { whole: 0, bytes: 0, repaired: 0, damaged: 0 };
+  for (const { node, kind } of [...nodes.slice(first), ...nodes.slice(0, first)]) {
+    if (clock.now().getTime() - began > START_MS) break;
+    const report = await readBackNode(passPorts, { node, kind, bytesPerDay, bytesPerPass: BYTES_PER_PASS });
+    for (const text of [...report.repaired, ...report.damaged]) journal.note('damaged', { node, text });
+    if (report.failure !== undefined) journal.failure('not read back', { node }, report.failure);
+    total.whole += report.whole;
+    total.bytes += report.bytes;
+    total.repaired += report.repaired.length;
+    total.damaged += report.damaged.length;
+  }
+  return total;
+}

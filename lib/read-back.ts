@@ -1,0 +1,38 @@
+import { Duration, Stack } from 'aws-cdk-lib';
+import { Construct } from 'constructs';
+import { type ReadBackSettings, readBack } from '../lambdas/read-back/contract.ts';
+import { READ_BACK_LAMBDA } from '../src/core/cost/read-back-cost.ts';
+import { getReadBackRoleName } from '../src/core/deployed-names.ts';
+import { allowReadingSecondVault, READ_BACK_READER } from './copies/readers.ts';
+import { scheduleHourlyCall } from './schedule-starts.ts';
+import { StepLambda } from './step-lambda.ts';
+import type { Storage } from './storage.ts';
+
+/** Reads the backups back from both vaults every hour, as far as they are due, and records the results. */
+export class ReadBack extends Construct {
+  constructor(scope: Construct, id: string, storage: Storage, settings: ReadBackSettings) {
+    super(scope, id);
+    const { lambda } = new StepLambda(this, 'Read', {
+      step: readBack,
+      ...(settings.second && { roleName: getReadBackRoleName(storage.network, storage.namedRegion) }),
+      timeout: Duration.minutes(15),
+      memoryMiB: READ_BACK_LAMBDA.memoryMiB,
+      environment: {
+        ...storage.lockingEnvironment,
+        SIGNING_KEY: storage.signingKey.keyArn,
+        READ_BACK: Stack.of(this).toJsonString(settings),
+      },
+      grant: (role) => {
+        // It puts back missing files, but can write no manifest.
+        const writeOnce = ['evidence/*', 'keys/*', 'sets/*/runs/*', 'chain/*.rlp*'];
+        storage.grant(role, { read: [...READ_BACK_READER.patterns, 'keys/*', 'evidence/*'], writeOnce });
+        storage.grantSigning(role, 'It signs the records of what it has read.');
+        if (settings.second !== undefined) allowReadingSecondVault(role, settings.second, READ_BACK_READER);
+      },
+    });
+    scheduleHourlyCall(this, 'lambda:InvokeFunction', lambda.functionArn, {
+      description: `Ledgerhold: reads the backups of ${storage.network} back`,
+      because: 'The schedule starts the read-back.',
+    });
+  }
+}

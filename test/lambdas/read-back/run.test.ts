@@ -1,0 +1,21 @@
+import { expect, test } from '@jest/globals';
+import { run } from '../../../lambdas/read-back/run.ts';
+import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
+import { MemoryVault } from '../../fakes/memory-vault.ts';
+import { generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
+
+test('it puts a missing dump back into the first vault, and only reports one that the second lacks', async () => {
+  const fixture = { vault: new MemoryVault(), keys: generateKeys() };
+  const { vault, keys } = fixture;
+  const second = new MemoryVault();
+  await runToyBackup(fixture, 'one');
+  await copyMissingVaultObjects(vault, second);
+  const [app = '', ledger = ''] = [...vault.objects.keys()].filter((key) => /\/1\/(app|ledger)\./.test(key));
+  vault.objects.delete(app);
+  second.objects.delete(ledger);
+  const journal = { note: () => {}, failure: () => {} };
+  const clock = { now: () => new Date('2026-11-02T00:00:00Z') };
+  const ports = { vault, second, signer: keys.signer, network: 'toy-net', bytesPerDay: 1e9, clock, journal };
+  expect(await run({}, ports)).toMatchObject({ whole: 1, repaired: 1, damaged: 1 });
+  expect([vault.objects.has(app), second.objects.has(ledger)]).toEqual([true, false]);
+});
