@@ -23,8 +23,8 @@ const SECRET_PATTERNS = [
 /** An option whose value is the next item of a list of arguments. */
 const SECRET_OPTION = new RegExp(`^--?${NAME}$`, 'i');
 
-/** These sections have only public keys, names and ARNs, which the patterns could mistake for secrets. */
-const PUBLIC_SECTIONS = ['signing', 'encryption', 'aws'];
+/** These have only public keys, names and ids, which the patterns could mistake for secrets. */
+const PUBLIC_PATH = /^(?:signing|encryption|aws)$|\.(?:tokenUrl|audience|scope)$/;
 
 export interface ConfigWithoutSecrets {
   readonly text: string;
@@ -39,6 +39,7 @@ export interface ConfigWithoutSecrets {
 export function removeSecrets(configText: string): ConfigWithoutSecrets {
   const omitted: string[] = [];
   const mask = (value: unknown, path: string, previous?: unknown): unknown => {
+    if (PUBLIC_PATH.test(path)) return value;
     if (Array.isArray(value)) return value.map((each, at) => mask(each, `${path}[${at}]`, value[at - 1]));
     if (typeof value === 'object' && value !== null)
       return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, mask(each, `${path}.${key}`)]));
@@ -50,10 +51,10 @@ export function removeSecrets(configText: string): ConfigWithoutSecrets {
     if (masked !== value) omitted.push(path);
     return masked;
   };
-  const sections = Object.entries(parseWithSourceMap('', configText).root as object).map(([name, value]) => {
-    if (name === 'notify') return [name, omitPlainReceivers(value, omitted)];
-    return [name, PUBLIC_SECTIONS.includes(name) ? value : mask(value, name)];
-  });
+  const sections = Object.entries(parseWithSourceMap('', configText).root as object).map(([name, value]) => [
+    name,
+    name === 'notify' ? omitPlainReceivers(value, omitted) : mask(value, name),
+  ]);
   return { text: formatConfig(Object.fromEntries(sections)), omitted };
 }
 
@@ -62,7 +63,9 @@ export const formatConfig = (root: object): string => stringify(root, { aliasDup
 /** Whoever knows a receiver's address can use it. A placeholder would hold up a restore, so the receiver is left out. */
 function omitPlainReceivers(notify: Record<string, { readonly url?: unknown }>, omitted: string[]): object {
   const kept = Object.entries(notify).filter(([name, receiver]) => {
-    const isPlain = name === 'command' || typeof receiver === 'string' || typeof receiver.url === 'string';
+    const hasPlainUrl = typeof receiver === 'string' || typeof receiver.url === 'string';
+    // PagerDuty's address is the same for all its customers.
+    const isPlain = name === 'command' || (hasPlainUrl && name !== 'pagerDuty');
     if (isPlain) omitted.push(`notify.${name}`);
     return !isPlain;
   });

@@ -101,7 +101,12 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
     omitted: stored?.omitted ?? [],
     missing: listMissingInputs(config, ctx.childEnv, path),
     placeholderLines: [...new Set(findPlaceholders(file, text).map(({ line }) => line))],
-    page: await writeRecoveryPage({ configFile, path, config }),
+    page: await writeRecoveryPage({
+      configFile,
+      path,
+      config,
+      fingerprint: draft.signing.kms && config.signing.earlier?.[0],
+    }),
   };
 }
 

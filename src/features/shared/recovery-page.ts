@@ -9,13 +9,15 @@ export const getRecoveryPagePath = ({ configFile, path }: PageSource): string =>
 
 export type PageSource = Pick<LoadedConfig, 'configFile' | 'path'> & {
   readonly config: Pick<Config, 'vault' | 'secondVault' | 'encryption' | 'signing'>;
+  /** The signing key's, where that key may be out of reach. Default: read from the key. */
+  readonly fingerprint?: string | undefined;
 };
 
 /** What a person needs on a new machine. It has no secret, and changes only with a vault or a key. */
 export async function formatRecoveryPage(source: PageSource): Promise<string> {
   const { vault, secondVault, encryption } = source.config;
   const address = formatVaultLocation(vault, source.path);
-  const fingerprint = await (await openSigner(source)).fingerprint();
+  const fingerprint = source.fingerprint ?? (await (await openSigner(source)).fingerprint());
   const recipients = encryption === 'none' ? [] : (encryption.recipients ?? []);
   const kms = encryption === 'none' ? undefined : encryption.kms;
   const identity = recipients.length > 0 ? ' --identity identity.txt' : '';

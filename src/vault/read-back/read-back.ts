@@ -33,7 +33,7 @@ export interface ReadBackReport {
   /** A sentence for each file that was put back, and for each that stays damaged. */
   readonly repaired: readonly string[];
   readonly damaged: readonly string[];
-  /** Why something that was due was not read. That says nothing about its bytes. */
+  /** Why something that was due was not read, or not recorded. That says nothing about its bytes. */
   readonly failure?: LedgerholdError;
 }
 
@@ -42,7 +42,7 @@ const MAX_ERRORS = 3;
 
 /**
  * Reads what is due of a node's backups in both vaults, puts back what is whole in the other one, and records the results.
- * Rejects if `signal` aborts, and with `VaultUnavailable` if the first vault cannot be listed or written.
+ * Rejects if `signal` aborts, and with `VaultUnavailable` if the first vault cannot be listed.
  */
 export async function readBackNode(ports: ReadBackPorts, request: ReadBackRequest): Promise<ReadBackReport> {
   const { node, kind, bytesPerDay, bytesPerPass = Infinity } = request;
@@ -64,14 +64,7 @@ export async function readBackNode(ports: ReadBackPorts, request: ReadBackReques
         await attempt(pass, unit.role, () => readUnit(pass, unit, bytesPerPass));
     }
   } finally {
-    const [first] = pass.errors;
-    const failure = first && { name: first.error.name, message: first.error.message, remedy: first.error.remedy };
-    const task = { kind: 'task', task: 'read-back', ...(failure && { failure }) } as const;
-    await recordResults({ ...ports, by: 'read-back' }, node, [
-      ...pass.results,
-      { kind: 'bytes-read-back', bytes: pass.bytes },
-      task,
-    ]);
+    await attempt(pass, 'first', () => recordPass(pass));
   }
   return {
     whole: pass.results.filter((each) => each.kind === 'read').length,
@@ -86,6 +79,13 @@ export async function readBackNode(ports: ReadBackPorts, request: ReadBackReques
 const isOwnVault = async ({ vault, network, signer }: ReadBackPorts): Promise<boolean> =>
   (await readVaultFormat(vault))?.network === network &&
   (await vault.stat(getPublicKeyObjectKey(await signer.fingerprint()))) !== undefined;
+
+function recordPass({ ports, node, results, errors, bytes }: Pass): Promise<unknown> {
+  const error = errors[0]?.error;
+  const failure = error && { name: error.name, message: error.message, remedy: error.remedy };
+  const task = { kind: 'task', task: 'read-back', ...(failure && { failure }) } as const;
+  return recordResults({ ...ports, by: 'read-back' }, node, [...results, { kind: 'bytes-read-back', bytes }, task]);
+}
 
 interface Pass {
   readonly ports: ReadBackPorts;

@@ -120,6 +120,14 @@ describe('backups', () => {
     expect((await load()).failures).toEqual([]);
   });
 
+  test('damage is reported also if the vault takes no record', async () => {
+    const { vault, read } = await createBackups();
+    flipBit(vault, findKey(vault, DUMP));
+    vault.putOnce = () => Promise.reject(new VaultUnavailable('read-only', 'Mount it read-write.'));
+    const report = await read(1, { second: undefined });
+    expect(report).toMatchObject({ damaged: [expect.any(String)], failure: { message: 'read-only' } });
+  });
+
   test('nothing counts as read on the word of a manifest that another key has signed', async () => {
     const { read } = await createBackups();
     expect(await read(1, { trust: new Map() })).toMatchObject({ whole: 0, damaged: [] });
