@@ -1,4 +1,4 @@
-import { chmod, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { chmod, mkdtemp, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { defineError, getErrorMessage } from '../core/errors.ts';
 import { formatBytes } from '../core/format-bytes.ts';
@@ -14,10 +14,14 @@ export const NoRoomForTest = defineError('NoRoomForTest', 'external', (message: 
 
 const PREFIX = 'ledgerhold-test-';
 const HOLDER_FILE = 'holder';
+let ownHolder: string | undefined;
 
 /** A test is stopped when less is free, because the disk may be that of the vault or of the node. */
 const MIN_FREE_BYTES = 200e6;
 const WATCH_SECONDS = 1;
+
+/** A running test touches its holder file. That also shows the end of a process in another container. */
+const MAX_SILENCE_MS = 10 * 60_000;
 
 /**
  * Runs `work` with a new folder for decrypted data, and deletes it afterwards. Rejects with `NoRoomForTest` if the disk
@@ -46,11 +50,15 @@ export async function withTestFolder<T>(
   const ended = new AbortController();
   const stop = AbortSignal.any([signal, ended.signal]);
   const watch = async () => {
-    for (; ; await assertFree(MIN_FREE_BYTES)) await pause(WATCH_SECONDS, stop);
+    for (;;) {
+      await pause(WATCH_SECONDS, stop);
+      await assertFree(MIN_FREE_BYTES);
+      await utimes(join(folder, HOLDER_FILE), new Date(), new Date()).catch(refuse);
+    }
   };
   try {
     await assertFree(neededBytes + MIN_FREE_BYTES);
-    await writeFile(join(folder, HOLDER_FILE), createLeaseHolderId()).catch(refuse);
+    await writeFile(join(folder, HOLDER_FILE), (ownHolder ??= createLeaseHolderId())).catch(refuse);
     // Under root, the server runs as another user. Its own folder in here is private.
     if (process.getuid?.() === 0) await chmod(folder, 0o711);
     watch().catch((error: unknown) => ended.abort(error));
@@ -65,17 +73,25 @@ export async function withTestFolder<T>(
 
 /** Deletes the folders of tests whose process has ended, as in a power cut. Resolves to their paths. */
 export async function removeAbandonedTestFolders(parent: string): Promise<string[]> {
-  const removed: string[] = [];
+  const abandoned = (await listOtherTests(parent)).flatMap(({ folder, isRunning }) => (isRunning ? [] : folder));
+  // Another user's folder is theirs to remove.
+  const results = await Promise.allSettled(abandoned.map((folder) => rm(folder, { recursive: true, maxRetries: 3 })));
+  return abandoned.filter((_, at) => results[at]?.status === 'fulfilled');
+}
+
+export const isOtherProcessTesting = async (parent: string): Promise<boolean> =>
+  (await listOtherTests(parent)).some(({ isRunning }) => isRunning);
+
+async function listOtherTests(parent: string): Promise<{ folder: string; isRunning: boolean }[]> {
+  const tests = [];
   for (const entry of await readdir(parent, { withFileTypes: true }).catch(() => [])) {
     if (!entry.isDirectory() || !entry.name.startsWith(PREFIX)) continue;
     const folder = join(parent, entry.name);
-    const holder = await readFile(join(folder, HOLDER_FILE), 'utf8').catch(() => undefined);
-    if (holder === undefined || !isHolderDeadOrMachineRebooted(holder)) continue;
-    // Another user's folder is theirs to remove.
-    await rm(folder, { recursive: true }).then(
-      () => removed.push(folder),
-      () => undefined,
-    );
+    const file = join(folder, HOLDER_FILE);
+    const [holder, stats] = await Promise.all([readFile(file, 'utf8'), stat(file)]).catch(() => []);
+    if (holder === undefined || stats === undefined || holder === ownHolder) continue;
+    const isSilent = Math.abs(Date.now() - stats.mtimeMs) > MAX_SILENCE_MS;
+    tests.push({ folder, isRunning: !isSilent && !isHolderDeadOrMachineRebooted(holder) });
   }
-  return removed;
+  return tests;
 }

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
-import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rm, utimes, writeFile } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { removeAbandonedTestFolders, withTestFolder } from '../../src/local/test-folder.ts';
+import { isOtherProcessTesting, removeAbandonedTestFolders, withTestFolder } from '../../src/local/test-folder.ts';
 
 let parent: string;
 beforeEach(async () => {
@@ -45,4 +45,13 @@ test('the folder of a test from before a reboot is deleted, and that of a runnin
   await writeFile(join(old, 'holder'), `${hostname()}/another-boot/pid/1/1/nonce`);
   const sweep = () => removeAbandonedTestFolders(parent);
   expect(await withTestFolder({ parent, neededBytes: 0, signal }, sweep, async () => 1e9)).toEqual([old]);
+});
+
+test('the test of another container counts as running until it has been silent for long', async () => {
+  const other = join(parent, 'ledgerhold-test-other');
+  await mkdir(other);
+  await writeFile(join(other, 'holder'), 'another-host/boot/pid/1/1/nonce');
+  expect([await isOtherProcessTesting(parent), await removeAbandonedTestFolders(parent)]).toEqual([true, []]);
+  await utimes(join(other, 'holder'), 0, 0);
+  expect([await isOtherProcessTesting(parent), await removeAbandonedTestFolders(parent)]).toEqual([false, [other]]);
 });

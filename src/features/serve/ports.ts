@@ -14,7 +14,7 @@ import { createMemberDeliveryAndCheckJob } from './delivery.ts';
 import type { FailureRecorder } from './failures.ts';
 import type { ServedNode } from './node-schedule.ts';
 import { readBackAndLog } from './read-back.ts';
-import { openRestoreTests } from './restore-tests.ts';
+import { createRestoreTests } from './restore-tests.ts';
 import type { ServePorts } from './scheduler/ports.ts';
 import { listServedNodes } from './served-nodes.ts';
 import { createSlotSteps } from './steps.ts';
@@ -35,7 +35,7 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
   const nodes = await listServedNodes(ctx);
   await openSigner(ctx);
   await warnOfMissingSecrets(ctx);
-  const tests = await openRestoreTests(ctx, recordFailure);
+  const tests = createRestoreTests(ctx, recordFailure);
   const steps = await createSlotSteps(ctx, tests);
   const alarms = await openAlarmBoard(ctx, nodes);
   const serveMembers = createMemberDeliveryAndCheckJob({

@@ -3,9 +3,16 @@ import type { AnyNode } from '../../config/nodes.ts';
 import { getRestoreTestSeconds } from '../../config/restore-tests.ts';
 import { defineError } from '../../core/errors.ts';
 import { isRestoreTestDue } from '../../core/evidence/due.ts';
+import { isOtherProcessTesting } from '../../local/test-folder.ts';
 import { readEvidence } from '../../vault/evidence/records.ts';
 import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
-import { createTestKey, removeInterruptedTests, type TestKey, testRestore } from '../restore/drill/keyless-test.ts';
+import {
+  createTestKey,
+  getTestParentFolder,
+  removeInterruptedTests,
+  type TestKey,
+  testRestore,
+} from '../restore/drill/keyless-test.ts';
 import { selectNamedOrEnabledNodes } from '../shared/config.ts';
 import { logProgress, logWarning, type ServeContext } from './context.ts';
 import type { FailureRecorder } from './failures.ts';
@@ -21,19 +28,22 @@ export interface RestoreTests {
   createKeyIfDue(node: AnyNode): Promise<TestKey | undefined>;
   /** After that run has sealed a backup. */
   add(node: string, seq: number, key: TestKey): void;
-  /** Runs the waiting tests of a served node. Resolves to true if there was one. Rejects only if `signal` aborts. */
+  /**
+   * Deletes what the tests of a killed process have left, and runs the waiting ones of a served node. Resolves to true if
+   * there was one. Rejects only if `signal` aborts.
+   */
   run(served: string, signal: AbortSignal): Promise<boolean>;
 }
 
-/** First deletes what the tests of a killed process have left. */
-export async function openRestoreTests(ctx: ServeContext, recordFailure?: FailureRecorder): Promise<RestoreTests> {
+export function createRestoreTests(ctx: ServeContext, recordFailure?: FailureRecorder): RestoreTests {
   const { config, vault, clock } = ctx;
-  if (config.restoreTests !== undefined) await removeInterruptedTests(ctx);
   const waiting = new Map<string, { readonly seq: number; readonly key: TestKey }>();
   return {
     createKeyIfDue: async (node) => {
       const testSeconds = getRestoreTestSeconds(config, node);
       if (testSeconds === undefined || waiting.has(node.name)) return undefined;
+      // Cron may start the next `serve --once` while a long test runs.
+      if (await isOtherProcessTesting(getTestParentFolder(ctx))) return undefined;
       const trust = await loadPinnedAndEndorsedKeys(vault, await ctx.readTrustedKeys());
       const evidence = await readEvidence({ vault, network: config.network, trust }, node.name, clock.now());
       return isRestoreTestDue(evidence, testSeconds, getIntervalSeconds(node), clock.now())
@@ -42,6 +52,7 @@ export async function openRestoreTests(ctx: ServeContext, recordFailure?: Failur
     },
     add: (node, seq, key) => void waiting.set(node, { seq, key }),
     run: async (served, signal) => {
+      if (config.restoreTests !== undefined) await removeInterruptedTests(ctx);
       const nodes = selectNamedOrEnabledNodes(config, served).filter(({ name }) => waiting.has(name));
       for (const [node, test] of waiting) {
         if (!nodes.some(({ name }) => name === node)) continue;

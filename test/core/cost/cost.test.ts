@@ -198,3 +198,16 @@ describe('prices', () => {
     for (const table of Object.values(PRICES)) expect(Prices.safeParse(table).success).toBe(true);
   });
 });
+
+test('the read-back costs the new and the kept backups of both vaults, and at most its budget', () => {
+  const node = { ...validator, onAws: false, storedBytes: 1e9 };
+  const price = (bytesPerDay: number) => {
+    const readBack = { bytesPerDay, vaults: 2 };
+    const { lines } = estimateMonthlyCost({ backup: definition }, { ...load(node), readBack }, prices);
+    return lines.find(({ what }) => what === 'Read-back')?.dollars;
+  };
+  // Of the two vaults, only the first is a bucket. A day has 6 new backups, and a fifth of the 30 kept ones.
+  expect(price(100e9)).toBeCloseTo(30 * 12 * prices.transferPerGigabyteToInternet);
+  expect(price(10e9)).toBeCloseTo(30 * 5 * prices.transferPerGigabyteToInternet);
+  expect(price(0)).toBeUndefined();
+});

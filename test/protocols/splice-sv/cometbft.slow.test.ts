@@ -2,7 +2,7 @@ import { chmod, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { openRestoreTests } from '../../../src/features/serve/restore-tests.ts';
+import { createRestoreTests } from '../../../src/features/serve/restore-tests.ts';
 import { createSlotSteps } from '../../../src/features/serve/steps.ts';
 import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';
@@ -116,7 +116,7 @@ nodes:
     const { signal } = new AbortController();
     const ctx = await loadTestContext({ cwd: folder, env: env(), signal });
     const serving = { ...ctx, vault: await ctx.openVault() };
-    const { retain } = await createSlotSteps(serving, await openRestoreTests(serving));
+    const { retain } = await createSlotSteps(serving, createRestoreTests(serving));
     await writeFile(inCluster('locked'), '');
     await expect(retain('sv-1', signal)).rejects.toThrow('is forbidden');
     expect(await snapshots()).toHaveLength(old.length + 1);

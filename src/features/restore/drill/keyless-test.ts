@@ -53,7 +53,7 @@ export async function backUpAndTestRestore(
   return testRestore(ctx, { node: node.name, seq, key });
 }
 
-const getTestParentFolder = ({ config, path }: Context): string => path(config.restoreTests?.dir ?? tmpdir());
+export const getTestParentFolder = ({ config, path }: Context): string => path(config.restoreTests?.dir ?? tmpdir());
 
 /** Deletes the decrypted data that the tests of a killed process have left. */
 export async function removeInterruptedTests(ctx: Context): Promise<void> {
