@@ -1,0 +1,143 @@
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { MessageChannel, Worker } from 'node:worker_threads';
+import type { App } from 'aws-cdk-lib';
+import { AssetStaging } from 'aws-cdk-lib';
+import { StepLambda } from '../../../lib/step-lambda.ts';
+import { type AnyStep, toCamelCase } from '../../../src/core/step.ts';
+import { createLocalWorkflowRuntime } from '../../../src/features/backup/runtime/runtime.ts';
+import { listDenials } from './policies.ts';
+import { listResources, type Properties, type Resource } from './resources.ts';
+import { type ServiceHooks, serveAws } from './services.ts';
+
+interface DeployedFunction extends Resource {
+  readonly step: AnyStep;
+  /** Its bundle, as it would be uploaded. */
+  readonly file: string;
+}
+
+export interface DeploymentOptions extends ServiceHooks {
+  /** The only certificate that the Lambdas trust. */
+  readonly certificate: string;
+}
+
+/**
+ * Runs an app on loopback: each function's own bundle with its environment and role, its state machines, and fakes of
+ * the services. Nothing is listed here by hand, so a new step or schedule is run as soon as the app has it.
+ */
+export async function deploy(app: App, options: DeploymentOptions) {
+  const resources = listResources(app);
+  const functions = listFunctions(app, resources);
+  const workers = new Map<string, Worker>();
+  /** By the path of each function that was invoked: `ok` if a call has succeeded, else its last error. */
+  const outcomes = new Map<string, string>();
+  const running = new Map<string, Promise<unknown>>();
+  const state = { fails: (_step: string) => false, log: '' };
+
+  const startWorker = ({ name, file, region, properties }: DeployedFunction): Worker => {
+    const env = {
+      ...properties['Environment']?.Variables,
+      AWS_REGION: region,
+      AWS_ENDPOINT_URL: aws.origin,
+      AWS_ACCESS_KEY_ID: properties['Role'].split('/').at(-1),
+      AWS_SECRET_ACCESS_KEY: 'dummy',
+      AWS_EC2_METADATA_DISABLED: 'true',
+    };
+    const workerData = { file, certificate: options.certificate };
+    const worker = new Worker(join(import.meta.dirname, 'lambda-worker.mjs'), {
+      env,
+      workerData,
+      execArgv: [],
+      stdout: true,
+      stderr: true,
+    });
+    for (const output of [worker.stdout, worker.stderr]) output.on('data', (text) => (state.log += text));
+    workers.set(name, worker);
+    return worker;
+  };
+  const invoke = async (target: DeployedFunction, input: unknown): Promise<Properties> => {
+    if (state.fails(target.step.name)) throw new Error('the test has broken this step');
+    const worker = workers.get(target.name) ?? startWorker(target);
+    const { port1, port2 } = new MessageChannel();
+    worker.postMessage({ input, port: port2 }, [port2]);
+    const [{ output, error }] = await once(port1, 'message');
+    port1.close();
+    if (outcomes.get(target.path) !== 'ok') outcomes.set(target.path, error ? `${error.name}: ${error.message}` : 'ok');
+    if (error !== undefined) throw Object.assign(new Error(error.message), error);
+    return JSON.parse(JSON.stringify(output));
+  };
+  const start = (arn: string, input: object, name: string): string => {
+    let text: string = resources.find((each) => each.arn === arn)?.properties['DefinitionString'];
+    const steps = functions
+      .filter((each) => text.includes(`"${each.arn}"`))
+      .map((each) => {
+        text = text.replaceAll(`"${each.arn}"`, `"\${${toCamelCase(each.step.name)}}"`);
+        const run = async (stepInput: unknown) => skipWait(await invoke(each, stepInput));
+        return [toCamelCase(each.step.name), { contract: each.step, run }];
+      });
+    const executionId = `${arn.replace(':stateMachine:', ':execution:')}:${name}`;
+    const runtime = createLocalWorkflowRuntime({ definition: JSON.parse(text), steps: Object.fromEntries(steps) });
+    // `outcomes` tells of failures.
+    const ended = runtime.run(input, { executionId }).catch(() => {});
+    running.set(
+      executionId,
+      ended.finally(() => running.delete(executionId)),
+    );
+    return executionId;
+  };
+  const aws = await serveAws(resources, options, {
+    start,
+    listRunning: (arn) => [...running.keys()].filter((id) => id.includes(`:${arn.split(':').at(-1)}:`)),
+    // Only the reader of restored databases is invoked like this. It gets a closed port instead of RDS's address.
+    invoke: (name, input) =>
+      invoke(findFunction(name), { ...input, host: '127.0.0.1', port: 9 }).catch(() => ({ errorType: 'NoDatabase' })),
+  });
+  const findFunction = (name: string): DeployedFunction => {
+    const found = functions.find((each) => [each.name, each.arn, each.step.name].includes(name));
+    if (found === undefined) throw new Error(`the app has no function ${name}`);
+    return found;
+  };
+  const waitForExecutions = async () => {
+    while (running.size > 0) await Promise.all(running.values());
+  };
+
+  return {
+    aws,
+    resources,
+    functions,
+    outcomes,
+    state,
+    /** Invokes the function of a step, and waits for the executions that it starts. */
+    invoke: (step: string, input: unknown) => invoke(findFunction(step), input).finally(waitForExecutions),
+    /** Fires the app's schedules for this time, one after the other. */
+    async fireSchedules(time: string, isDue: (path: string) => boolean): Promise<void> {
+      for (const { name, type, path, properties } of resources) {
+        if (type !== 'AWS::Scheduler::Schedule' || !isDue(path)) continue;
+        const { Arn, Input } = properties['Target'];
+        const input = JSON.parse(Input.replaceAll('<aws.scheduler.scheduled-time>', time));
+        if (Arn.includes(':stateMachine:')) start(Arn, input, `${name}-${Date.parse(time)}`);
+        else await invoke(findFunction(Arn), input).catch(() => {});
+        await waitForExecutions();
+      }
+    },
+    listDenials: () => listDenials(resources, aws.needs),
+    async [Symbol.asyncDispose]() {
+      await Promise.all([...workers.values()].map((worker) => worker.terminate()));
+      await aws[Symbol.asyncDispose]();
+    },
+  };
+}
+
+export type Deployment = Awaited<ReturnType<typeof deploy>>;
+
+const skipWait = (output: Properties) => ('waitSeconds' in output ? { ...output, waitSeconds: 0 } : output);
+
+const listFunctions = (app: App, resources: readonly Resource[]): DeployedFunction[] =>
+  resources
+    .filter(({ type }) => type === 'AWS::Lambda::Function')
+    .map((resource) => {
+      const owner = app.node.findAll().find(({ node }) => `${node.path}/Function/Resource` === resource.path);
+      const code = owner?.node.findAll().find((each) => each instanceof AssetStaging);
+      if (!(owner instanceof StepLambda) || code === undefined) throw new Error(`${resource.path} is not a step`);
+      return { ...resource, step: owner.step, file: join(code.absoluteStagedPath, 'index.mjs') };
+    });

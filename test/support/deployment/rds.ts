@@ -1,0 +1,47 @@
+import type { FakeRds } from '../../fakes/snapshots/rds.ts';
+import type { Params } from '../../fakes/snapshots/wire.ts';
+import type { Need } from './policies.ts';
+
+/** The kind of resource that each parameter of a request names. */
+const KINDS: Readonly<Record<string, string>> = {
+  DBInstanceIdentifier: 'db',
+  DBClusterIdentifier: 'cluster',
+  DBSnapshotIdentifier: 'snapshot',
+  SourceDBSnapshotIdentifier: 'snapshot',
+  TargetDBSnapshotIdentifier: 'snapshot',
+  SnapshotIdentifier: 'cluster-snapshot',
+  DBClusterSnapshotIdentifier: 'cluster-snapshot',
+  TargetDBClusterSnapshotIdentifier: 'cluster-snapshot',
+  DBSubnetGroupName: 'subgrp',
+};
+
+/** What a request that names nothing is about. */
+const LISTED: Readonly<Record<string, string>> = {
+  DescribeDBInstances: 'db',
+  DescribeDBClusters: 'cluster',
+  DescribeDBSnapshots: 'snapshot',
+  DescribeDBClusterSnapshots: 'cluster-snapshot',
+};
+
+type Tags = readonly { readonly Key?: string | undefined; readonly Value?: string | undefined }[];
+
+/** The permissions that a request needs on the resources that it names in this account. */
+export function listRdsNeeds({ world }: FakeRds, action: string, params: Params): Omit<Need, 'role'>[] {
+  const prefix = `arn:aws:rds:${world.region}:${world.account}`;
+  const named = Object.entries(KINDS).flatMap(([parameter, kind]) => {
+    const id = params[parameter];
+    return typeof id !== 'string' ? [] : [id.startsWith('arn:') ? id : `${prefix}:${kind}:${id}`];
+  });
+  const listed = LISTED[action] === undefined ? '*' : `${prefix}:${LISTED[action]}:any`;
+  const toContext = (key: string, tags: Tags = []) =>
+    Object.fromEntries(tags.map(({ Key, Value = '' }) => [`aws:${key}/${Key}`, Value]));
+  const requested = toContext('RequestTag', params['Tags'] as Tags | undefined);
+  // The snapshot of a copy from another account is that account's to allow, which it does by sharing.
+  const own = named.filter((arn) => arn.startsWith(prefix));
+  return (named.length === 0 ? [listed] : own).map((resource) => {
+    const id = resource.split(':').at(-1) ?? '';
+    const all = [world.instances, world.clusters, world.snapshots, world.clusterSnapshots];
+    const tags = all.flatMap((each) => each.get(id)?.shape.TagList ?? []);
+    return { action: `rds:${action}`, resource, context: { ...requested, ...toContext('ResourceTag', tags) } };
+  });
+}

@@ -1,0 +1,168 @@
+import { generateKeyPairSync, randomUUID } from 'node:crypto';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { p256 } from '@noble/curves/nist.js';
+import { readRequest, write } from '../../fakes/aws/faulty-s3.ts';
+import { createFakeKms } from '../../fakes/aws/kms.ts';
+import type { FakeRds } from '../../fakes/snapshots/rds.ts';
+import { decode, encode, respond } from '../../fakes/snapshots/wire.ts';
+import { readRequestBody, serve } from '../loopback.ts';
+import type { Need } from './policies.ts';
+import { listRdsNeeds } from './rds.ts';
+import type { Properties, Resource } from './resources.ts';
+import { createBuckets } from './s3.ts';
+
+/** What the services need from the rest of the test. */
+export interface ServiceHooks {
+  /** One for each account. */
+  readonly rds: readonly FakeRds[];
+  /** Values of the secrets that the config names, by ARN. */
+  readonly secrets: Readonly<Record<string, string>>;
+  /** Accounts by the names of members' buckets. */
+  readonly members: Readonly<Record<string, string>>;
+  /** When the roles were created. */
+  readonly deployedAt: Date;
+  /** Does the work of a dump task. */
+  runTask(environment: Readonly<Record<string, string>>): Promise<void>;
+}
+
+export interface Compute {
+  start(stateMachineArn: string, input: object, name: string): string;
+  listRunning(stateMachineArn: string): string[];
+  invoke(name: string, input: Properties): Promise<unknown>;
+}
+
+/**
+ * Serves AWS on loopback, allows everything, and records the permissions that each request needs. The access key of a
+ * request is the name of its role.
+ */
+export async function serveAws(resources: readonly Resource[], hooks: ServiceHooks, compute: Compute) {
+  const needs: Need[] = [];
+  const faults: unknown[] = [];
+  const buckets = createBuckets(resources, hooks.members);
+  const operations = createJsonOperations(resources, hooks, compute);
+
+  const answer = async (request: IncomingMessage, response: ServerResponse) => {
+    const [, role = '', service] =
+      /Credential=([^/]+)\/\d+\/[^/]+\/(\w+)/.exec(request.headers.authorization ?? '') ?? [];
+    const record = (...more: Omit<Need, 'role'>[]) =>
+      role === 'test' || needs.push(...more.map((need) => ({ role, ...need })));
+    if (service === 's3') {
+      const s3Request = await readRequest(request);
+      const s3Response = buckets.answer(s3Request);
+      // The check of a member's bucket tries what that bucket must refuse.
+      if (s3Response.status !== 403 || !(s3Request.bucket in hooks.members)) record(...buckets.listNeeds(s3Request));
+      return write(s3Response, response);
+    }
+    const body = await readRequestBody(request);
+    if (service === 'lambda' && request.url?.includes('account-settings')) {
+      record({ action: 'lambda:GetAccountSettings', resource: '*' });
+      return response.end(JSON.stringify({ AccountLimit: { UnreservedConcurrentExecutions: 10 } }));
+    }
+    if (service === 'lambda') {
+      const name = request.url?.split('/')[3] ?? '';
+      record({ action: 'lambda:InvokeFunction', resource: resources.find((each) => each.name === name)?.arn ?? name });
+      return response.end(JSON.stringify(await compute.invoke(name, JSON.parse(body))));
+    }
+    const [, operation] = /\.(\w+)$/.exec(String(request.headers['x-amz-target'])) ?? [];
+    if (operation !== undefined) {
+      const action = `${service}:${operation}`;
+      const handle = operations[action];
+      if (handle === undefined) throw new Error(`${action} has no fake`);
+      const { on, context, ...output } = await handle(JSON.parse(body));
+      record({ action, resource: on, context });
+      return response.end(JSON.stringify(output));
+    }
+    const { Action: action, ...params } = decode(body) as Properties;
+    const account = resources.find(({ name }) => name === role)?.account;
+    if (action === 'AssumeRole') {
+      record({ action: 'sts:AssumeRole', resource: params['RoleArn'] });
+      const AccessKeyId = params['RoleArn'].split('/').at(-1);
+      const Expiration = new Date(Date.now() + 3_600_000);
+      const Credentials = { AccessKeyId, SecretAccessKey: 'dummy', SessionToken: 'dummy', Expiration };
+      return response.end(encode(action, { Credentials }));
+    }
+    if (action === 'GetRole') {
+      record({ action: 'iam:GetRole', resource: `arn:aws:iam::${account}:role/${params['RoleName']}` });
+      return response.end(encode(action, { Role: { CreateDate: hooks.deployedAt } }));
+    }
+    const rds = hooks.rds.find(({ world }) => world.account === account);
+    if (service !== 'rds' || rds === undefined) throw new Error(`${service}:${action} has no fake`);
+    record(...listRdsNeeds(rds, action, params));
+    const { status, text } = await respond(rds.call, body);
+    return response.writeHead(status).end(text);
+  };
+  const server = await serve((request, response) =>
+    answer(request, response).catch((error: unknown) => {
+      faults.push(error);
+      response.writeHead(400).end();
+    }),
+  );
+  return Object.assign(server, { needs, faults, buckets });
+}
+
+/** Each returns its output, with `on`, the resource of its permission, and that permission's `context`. */
+function createJsonOperations(
+  resources: readonly Resource[],
+  { secrets, runTask }: ServiceHooks,
+  compute: Compute,
+): Readonly<Record<string, (input: Properties) => Properties | Promise<Properties>>> {
+  const envelopes = createFakeKms();
+  const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  const scalar = Buffer.from(privateKey.export({ format: 'jwk' }).d ?? '', 'base64url');
+  const PublicKey = publicKey.export({ type: 'spki', format: 'der' }).toString('base64');
+  const useKey = (operation: string) => (input: Properties) => {
+    const pairs = Object.entries(input['EncryptionContext']);
+    const context = Object.fromEntries(pairs.map(([name, value]) => [`kms:EncryptionContext:${name}`, value]));
+    return { on: input['KeyId'], context, ...(envelopes[operation]?.(input as never) as object) };
+  };
+  const stages = new Map<string, Record<string, string>>();
+  const findSecret = (id: string) => resources.find(({ name }) => name === id)?.arn ?? id;
+  const setStages = (id: string, version: string, names: readonly string[]) => {
+    const on = findSecret(id);
+    stages.set(on, { ...stages.get(on), ...Object.fromEntries(names.map((name) => [name, version])) });
+    return { on, ARN: on, VersionId: version };
+  };
+  return {
+    'kms:GenerateDataKey': useKey('GenerateDataKey'),
+    'kms:Decrypt': useKey('Decrypt'),
+    'kms:GetPublicKey': ({ KeyId }) => ({ on: KeyId, PublicKey, KeySpec: 'ECC_NIST_P256', KeyUsage: 'SIGN_VERIFY' }),
+    'kms:DescribeKey': ({ KeyId }) => ({ on: KeyId, KeyMetadata: { KeyState: 'Enabled', KeyManager: 'CUSTOMER' } }),
+    'kms:Sign': ({ KeyId, Message }) => {
+      const signature = p256.sign(Buffer.from(Message, 'base64'), scalar, { prehash: false, format: 'der' });
+      return { on: KeyId, Signature: Buffer.from(signature).toString('base64') };
+    },
+    'secretsmanager:GetSecretValue': ({ SecretId }) => ({ on: SecretId, SecretString: secrets[SecretId] }),
+    'secretsmanager:PutSecretValue': ({ SecretId, ClientRequestToken, VersionStages = ['AWSCURRENT'] }) =>
+      setStages(SecretId, ClientRequestToken, VersionStages),
+    'secretsmanager:UpdateSecretVersionStage': ({ SecretId, MoveToVersionId, VersionStage }) => ({
+      ...setStages(SecretId, MoveToVersionId, [VersionStage]),
+      context: { 'secretsmanager:VersionStage': VersionStage },
+    }),
+    'secretsmanager:DescribeSecret': ({ SecretId }) => {
+      const on = findSecret(SecretId);
+      const byVersion = Map.groupBy(Object.entries(stages.get(on) ?? {}), ([, version]) => version);
+      const pairs = [...byVersion].map(([version, own]) => [version, own.map(([name]) => name)]);
+      return { on, ARN: on, VersionIdsToStages: Object.fromEntries(pairs) };
+    },
+    'states:StartExecution': ({ stateMachineArn: on, input, name = randomUUID() }) => ({
+      on,
+      executionArn: compute.start(on, JSON.parse(input), name),
+    }),
+    'states:ListExecutions': ({ stateMachineArn: on }) => ({
+      on,
+      executions: compute.listRunning(on).map((executionArn) => ({ executionArn })),
+    }),
+    'states:DescribeExecution': ({ executionArn: on }) => ({ on, status: 'RUNNING', startDate: Date.now() / 1000 }),
+    'ecs:RunTask': async ({ cluster, taskDefinition: on, overrides }) => {
+      const variables: Properties[] = overrides.containerOverrides[0].environment;
+      await runTask(Object.fromEntries(variables.map(({ name, value }) => [name, value])));
+      const tasks = [{ taskArn: `${cluster.replace(':cluster/', ':task/')}/1` }];
+      return { on, context: { 'ecs:cluster': cluster }, tasks };
+    },
+    'ecs:DescribeTasks': ({ cluster, tasks: [on] }) => ({
+      on,
+      context: { 'ecs:cluster': cluster },
+      tasks: [{ taskArn: on, lastStatus: 'RUNNING' }],
+    }),
+  };
+}
