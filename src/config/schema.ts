@@ -28,6 +28,10 @@ const S3 = z.strictObject({
     .optional()
     .describe('Address of an S3 server other than AWS'),
   pathStyle: z.boolean().optional().describe('Put the bucket into the path of the URL, which such servers often need'),
+  asOf: z.iso
+    .datetime({ offset: true, error: 'write a time with its zone, such as 2026-11-21T08:00:00Z' })
+    .optional()
+    .describe('After the theft of the signing key: ignore all that was written from this time on, and write nothing'),
 });
 
 const LOCATIONS = { folder: z.string().min(1), s3: S3 };

@@ -13,6 +13,7 @@ import { rewriteFile } from '../../io/system/replace-file.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import type { Context } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
+import { assertNotReadOnly } from '../shared/vaults.ts';
 import { setAwsRetainedInYaml } from './deployed-config.ts';
 import type { AdoptedResourcesJson, RetainedJson } from './json.ts';
 
@@ -38,6 +39,7 @@ type FirstAccountResources = RetainedSecrets & Partial<Pick<RetainedResources, '
 /** Writes the secrets and vaults that outlived their stacks into the config, so that `cdk deploy` reuses them. */
 export async function writeRetainedResourcesIntoConfig(ctx: Context): Promise<AdoptedResources> {
   const { config, configText } = ctx;
+  assertNotReadOnly(config.vault);
   const { aws } = config;
   if (aws === undefined) {
     throw new NothingRetained(`${ctx.configFile} has no \`aws\``, 'Write it as it was for the earlier deployment.');

@@ -1,11 +1,13 @@
 import { fileURLToPath } from 'node:url';
 import type { VaultLocation } from '../../config/schema.ts';
+import { Instant, toInstant } from '../../core/names.ts';
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import { createFolderJanitor, createFolderVault } from '../../local/folder-vault.ts';
 import { assertOnlyVaultFiles, FolderTaken } from '../../local/foreign-files.ts';
 import { assertRecordedDiskStillMounted, recordMountPoint } from '../../local/mounted.ts';
 import { assertFileSystemSupportsVault } from '../../local/probe-disk.ts';
 import { findStateFolders } from '../../local/state-folder.ts';
+import { VaultReadOnly, viewVaultAsOf } from '../../vault/as-of.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { type LoadedConfig } from './config.ts';
 import { resolveUserPath } from './paths.ts';
@@ -15,7 +17,8 @@ import { UsageError } from './usage-error.ts';
 export async function openVault(location: VaultLocation, toAbsolutePath: (relative: string) => string): Promise<Vault> {
   if (location.folder !== undefined) return createFolderVault(toAbsolutePath(location.folder));
   const { openS3Vault } = await import('../../aws/open.ts');
-  return openS3Vault(location.s3);
+  const vault = openS3Vault(location.s3);
+  return location.s3.asOf === undefined ? vault : viewVaultAsOf(vault, location.s3.asOf);
 }
 
 /**
@@ -26,12 +29,18 @@ export async function openWritableVault(
   location: VaultLocation,
   toAbsolutePath: (relative: string) => string,
 ): Promise<Vault> {
+  assertNotReadOnly(location);
   const vault = await openVault(location, toAbsolutePath);
   if (location.folder === undefined || (await vault.stat(FORMAT_KEY)) === undefined)
     await checkVaultLocationSuitability(location, toAbsolutePath);
   if (location.folder !== undefined)
     await recordMountPoint(findMountStateFolders(toAbsolutePath).current, toAbsolutePath(location.folder));
   return vault;
+}
+
+/** Throws `VaultReadOnly` if the location has `asOf`. */
+export function assertNotReadOnly({ s3 }: VaultLocation): void {
+  if (s3?.asOf !== undefined) throw new VaultReadOnly(`s3://${s3.bucket}`, s3.asOf);
 }
 
 const findMountStateFolders = (toAbsolutePath: (relative: string) => string) =>
@@ -93,6 +102,7 @@ export async function openJanitor(
   location: VaultLocation,
   toAbsolutePath: (relative: string) => string,
 ): Promise<VaultJanitor> {
+  assertNotReadOnly(location);
   if (location.folder !== undefined) return createFolderJanitor(toAbsolutePath(location.folder));
   const { openS3Janitor } = await import('../../aws/open.ts');
   return openS3Janitor(location.s3);
@@ -107,13 +117,18 @@ export function parseVaultLocation(text: string, cwd: string): VaultLocation {
   if (url?.protocol !== 's3:' || url.hostname === '') {
     throw new UsageError(`"${text}" is not the address of a vault`, 'Give a path, file:///… or s3://bucket/prefix.');
   }
-  const { region, endpoint, pathStyle } = Object.fromEntries(url.searchParams);
+  const { region, endpoint, pathStyle, ...others } = Object.fromEntries(url.searchParams);
+  // A misspelt `asOf` must not pass for one that works.
+  const [, asOf] = Object.entries(others).find(([name]) => /^as.?of$/i.test(name)) ?? [];
+  if (asOf !== undefined && !Instant.safeParse(asOf).success)
+    throw new UsageError(`"${asOf}" is not a time in UTC`, 'Write it like asOf=2026-11-21T08:00:00Z.');
   const prefix = decodeURIComponent(url.pathname.replace(/^\//, ''));
   return {
     s3: {
       bucket: url.hostname,
       ...(prefix === '' ? {} : { prefix }),
       ...(region === undefined ? {} : { region }),
+      ...(asOf === undefined ? {} : { asOf }),
       ...(endpoint === undefined ? {} : { endpoint, pathStyle: pathStyle !== 'false' }),
     },
   };
@@ -123,7 +138,13 @@ export function parseVaultLocation(text: string, cwd: string): VaultLocation {
 export function formatVaultLocation({ folder, s3 }: VaultLocation, toAbsolutePath: (path: string) => string): string {
   if (s3 === undefined) return toAbsolutePath(folder);
   const { bucket, prefix = '', region, endpoint, pathStyle } = s3;
-  const settings = Object.entries({ region, endpoint, ...(endpoint && pathStyle === false && { pathStyle: 'false' }) });
+  const asOf = s3.asOf && toInstant(new Date(s3.asOf));
+  const settings = Object.entries({
+    region,
+    endpoint,
+    asOf,
+    ...(endpoint && pathStyle === false && { pathStyle: 'false' }),
+  });
   const encode = (text: string) => encodeURIComponent(text).replace(/%2F|%3A/g, decodeURIComponent);
   const query = settings.flatMap(([name, value]) => (value === undefined ? [] : `${name}=${encode(value)}`)).join('&');
   return `s3://${bucket}/${encode(prefix)}${query === '' ? '' : `?${query}`}`;

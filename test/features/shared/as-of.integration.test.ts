@@ -1,0 +1,87 @@
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { createS3Client } from '../../../src/aws/s3/client.ts';
+import { createS3Vault } from '../../../src/aws/s3/vault.ts';
+import { toSlot } from '../../../src/core/time/schedule.ts';
+import type { Vault } from '../../../src/core/vault.ts';
+import {
+  formatVaultLocation,
+  openJanitor,
+  openVault,
+  openWritableVault,
+  parseVaultLocation,
+} from '../../../src/features/shared/vaults.ts';
+import { listManifestSeqs, readManifest, readTombstone } from '../../../src/vault/manifests.ts';
+import { expireSet } from '../../../src/vault/sets/expire.ts';
+import { endorseKey, loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
+import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
+
+const keys = generateKeys();
+const day = (n: number) => new Date(Date.UTC(2026, 10, n));
+const THEFT = day(5).toISOString();
+const environment = { ...process.env };
+
+let s3: FaultyS3;
+let whole: Vault;
+let address: string;
+
+beforeAll(async () => {
+  s3 = await startFaultyS3();
+  Object.assign(process.env, { AWS_ACCESS_KEY_ID: 'a', AWS_SECRET_ACCESS_KEY: 'b', AWS_EC2_METADATA_DISABLED: 'true' });
+  whole = createS3Vault({ client: createS3Client({ region: 'eu-west-1', endpoint: s3.endpoint }), bucket: 'second' });
+  address = `s3://second/?region=eu-west-1&endpoint=${s3.endpoint}&asOf=${THEFT}`;
+  const backUp = (n: number) => runToyBackup({ vault: whole, keys, now: () => day(n) }, toSlot(day(n)));
+  await backUp(1);
+  await backUp(2);
+  for (const { modified } of s3.memory.objects.values()) modified.setTime(day(2).getTime());
+
+  // The thief signs a backup and a tombstone that are dated before the theft, and endorses another key.
+  await backUp(3);
+  const manifest = await readManifest(whole, 'toy-1', 2);
+  if (manifest === undefined) throw new Error('there is no second backup');
+  const janitor = { remove: async () => false, sweepUnfinished: async () => 0 };
+  const ports = { vault: whole, janitor, signer: keys.signer, clock: { now: () => day(4) } };
+  await expireSet(
+    { stored: { id: 'toy-1/2', manifest, tombstone: undefined }, snapshots: new Map() },
+    ['a lie'],
+    ports,
+  );
+  await endorseKey(whole, keys.signer, generateKeys().publicKey);
+  for (const { modified } of s3.memory.objects.values()) if (+modified !== +day(2)) modified.setTime(day(6).getTime());
+});
+
+afterAll(async () => {
+  process.env = environment;
+  await s3.stop();
+});
+
+const locate = (text = address) => parseVaultLocation(text, '/');
+
+test('as of the theft, the vault has only the backups from before it, and they verify', async () => {
+  const vault = await openVault(locate(), String);
+  expect([await listManifestSeqs(whole, 'toy-1'), await listManifestSeqs(vault, 'toy-1')]).toEqual([
+    [1, 2, 3],
+    [1, 2],
+  ]);
+  expect([await readManifest(vault, 'toy-1', 3), await readTombstone(vault, 'toy-1', 2)]).toEqual([
+    undefined,
+    undefined,
+  ]);
+  expect((await loadPinnedAndEndorsedKeys(vault, [keys.publicKey])).size).toBe(1);
+  const options = { vault, publicKeys: [keys.publicKey], lookupProtocol: () => toyProtocol, depth: 'bytes' } as const;
+  expect(await verifyVault(options)).toMatchObject({ status: 'proven' });
+});
+
+test('nothing is written or deleted there', async () => {
+  const refused = { name: 'VaultReadOnly' };
+  await expect((await openVault(locate(), String)).putOnce('a', new Uint8Array())).rejects.toMatchObject(refused);
+  await expect(openWritableVault(locate(), String)).rejects.toMatchObject(refused);
+  await expect(openJanitor(locate(), String)).rejects.toMatchObject(refused);
+});
+
+test('a printed address keeps the time, and a time that cannot be read is refused', () => {
+  expect(locate(formatVaultLocation(locate(), String))).toEqual(locate());
+  expect(locate(address.replace('asOf', 'as-of'))).toEqual(locate());
+  expect(() => locate('s3://second?asOf=yesterday')).toThrow('"yesterday" is not a time');
+});
