@@ -22,7 +22,7 @@ export interface FolderTree {
   readonly lookups: Map<string, Promise<string | undefined>>;
   /** The vault root with symbolic links resolved, as of the last check. Undefined before the first. */
   real: string | undefined;
-  /** Rejects if the vault root must not be used. Called before creating the root, and if its real path changes. */
+  /** Rejects if the vault root must not be used. Called whenever no folder below it is known to exist. */
   readonly guard: () => Promise<void>;
 }
 
@@ -92,7 +92,8 @@ async function checkFolderExistsRejectingSymlinks(tree: FolderTree, path: string
   // A lookup under way may have begun before the folder was created, so only its success is shared.
   const running = tree.lookups.get(path);
   const real = (running && (await running)) ?? (await lookUpFolder(tree, path));
-  if (real !== undefined && tree.real !== undefined && real === tree.real + below) return true;
+  // The root alone proves nothing: it may be a bare mount point.
+  if (below !== '' && tree.real !== undefined && real === tree.real + below) return true;
   await tree.guard();
   tree.real = await ignoreOrTranslateDiskErrors(tree.root, NOT_FOUND_CODES, realpath(tree.root));
   if (tree.real === undefined || real === undefined) return false;
@@ -109,6 +110,7 @@ async function ensureDurableFolder(tree: FolderTree, path: string): Promise<void
     throw new InvalidKey(path.slice(tree.root.length + 1), 'it is an object, so it cannot be a folder of others');
   }
   await fsyncFolderCoalesced(tree, dirname(path));
+  if (dirname(path) === tree.root) await tree.guard();
   tree.settled.add(path);
 }
 

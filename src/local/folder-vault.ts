@@ -1,7 +1,7 @@
 import { lstat, readdir, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { KeyTaken, type Vault, type VaultJanitor } from '../core/vault.ts';
+import { KeyTaken, type Vault, type VaultJanitor, VaultUnavailable } from '../core/vault.ts';
 import { readSmallObject } from '../vault/get-small.ts';
 import { UNFINISHED } from '../vault/keys.ts';
 import { ignoreOrTranslateDiskErrors } from './disk-errors.ts';
@@ -15,13 +15,31 @@ import {
   resolveKeyPathIfFolderExists,
 } from './folder-tree.ts';
 import { OWN_TEMPORARY_PREFIX, writeObjectIfAbsent } from './folder-write.ts';
+import { isSystemFile } from './foreign-files.ts';
 import { RESERVE } from './reserve.ts';
 
 /**
  * Creates a vault in a folder. The file system needs hard links and case-sensitive names. The first write creates the
  * folder; until then the vault is empty. Only the owner can read the files. Reading needs no write permission.
+ *
+ * Once the folder had content, calls reject with `VaultUnavailable` while all of that is gone, as under a bare mount
+ * point. Vaults that share `seenNames` share that knowledge.
  */
-export const createFolderVault = (path: string): Vault => createTreeVault(createFolderTree(path));
+export const createFolderVault = (path: string, seenNames = new Set<string>()): Vault =>
+  createTreeVault(createFolderTree(path, () => assertFolderNotVanished(path, seenNames)));
+
+async function assertFolderNotVanished(path: string, seenNames: Set<string>): Promise<void> {
+  // Taken first: a concurrent write may add a name that is newer than the listing.
+  const seen = [...seenNames];
+  const entries = await ignoreOrTranslateDiskErrors(path, NOT_FOUND_CODES, readdir(path));
+  const names = (entries ?? []).filter((name) => !isSystemFile(name));
+  if (seen.length > 0 && !names.some((name) => seen.includes(name)))
+    throw new VaultUnavailable(
+      `the vault ${path} has vanished while it was in use`,
+      'Mount its disk. Only if it is lost for good, restart Ledgerhold to begin a new vault.',
+    );
+  for (const name of names) seenNames.add(name);
+}
 
 export function createTreeVault(tree: FolderTree): Vault {
   return {

@@ -24,7 +24,7 @@ const SYSTEM_FILE_NAMES = new Set([
   'desktop.ini',
   'Thumbs.db',
 ]);
-const isSystemFile = (name: string): boolean =>
+export const isSystemFile = (name: string): boolean =>
   SYSTEM_FILE_NAMES.has(name) || /^\.(Trash-\d+|nfs[0-9a-f]+)$/.test(name);
 
 /** Rejects with `FolderTaken` if the folder has files that do not belong to a vault. */

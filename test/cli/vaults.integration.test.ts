@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
@@ -30,6 +30,34 @@ describe('the address of a vault', () => {
     },
   );
 });
+
+test.each(['nas', 'nas/vault'])(
+  'a vault in %s that vanishes under a command is not made anew, and resumes',
+  async (path) => {
+    const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
+    const toPath = (each: string) => resolve(folder, each);
+    const open = () => openWritableVault({ folder: path }, toPath);
+    const body = new Uint8Array([1]);
+    try {
+      const vault = await open();
+      await vault.putOnce(FORMAT_KEY, body);
+      await rename(toPath('nas'), toPath('share'));
+      await mkdir(toPath('nas'));
+      for (const call of [
+        open,
+        () => vault.putOnce('a/b', body),
+        () => vault.get(FORMAT_KEY),
+        () => Array.fromAsync(vault.list('')),
+      ])
+        await expect(call()).rejects.toThrow('has vanished');
+      expect(await readdir(toPath('nas'))).toEqual([]);
+      await rename(toPath('share'), toPath('nas'));
+      expect(await vault.putOnce('a/b', body)).toBe(true);
+    } finally {
+      await rm(folder, { recursive: true });
+    }
+  },
+);
 
 describeWithMount('a vault on a disk of its own', () => {
   test('does not begin anew below the mount point while the disk is not mounted, unless told to', async () => {

@@ -13,9 +13,23 @@ import { type LoadedConfig } from './config.ts';
 import { resolveUserPath } from './paths.ts';
 import { UsageError } from './usage-error.ts';
 
+/**
+ * What a command has seen in its folder vaults, by path. `serve` opens a vault anew for each run, and must not take one
+ * that has vanished for a new one. The key is the path resolver, which lives as long as the command's config.
+ */
+const seenByCommand = new WeakMap<object, Map<string, Set<string>>>();
+
+function openFolderVault(folder: string, toAbsolutePath: (relative: string) => string): Vault {
+  const path = toAbsolutePath(folder);
+  const seenByPath = seenByCommand.get(toAbsolutePath) ?? new Map<string, Set<string>>();
+  const seenNames = seenByPath.get(path) ?? new Set<string>();
+  seenByCommand.set(toAbsolutePath, seenByPath.set(path, seenNames));
+  return createFolderVault(path, seenNames);
+}
+
 /** Opens a vault. Makes no calls, so it does not show if the vault can be reached. */
 export async function openVault(location: VaultLocation, toAbsolutePath: (relative: string) => string): Promise<Vault> {
-  if (location.folder !== undefined) return createFolderVault(toAbsolutePath(location.folder));
+  if (location.folder !== undefined) return openFolderVault(location.folder, toAbsolutePath);
   const { openS3Vault } = await import('../../aws/open.ts');
   const vault = openS3Vault(location.s3);
   return location.s3.asOf === undefined ? vault : viewVaultAsOf(vault, location.s3.asOf);
