@@ -18,6 +18,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { generateAgeIdentity } from '../../src/io/age.ts';
 import { deriveNodeId } from '../../src/protocols/lightning/secret.ts';
 import { ModelNode } from '../fakes/lightning/node.ts';
+import { OtherDisk } from '../fakes/lightning/other-disk.ts';
 import { readCodeBlocks, startGuide } from '../support/guide.ts';
 import { startLightningRpc } from '../support/lightning-rpc.ts';
 
@@ -159,8 +160,8 @@ test('a node goes on without its replica, is lost then, and is restored with its
   await type('first', snapshot);
 
   const [disk = '', goAlone = ''] = commandsOf('If the replica is unreachable');
-  const usb = join(folder, 'usb');
-  mkdirSync(usb);
+  using otherDisk = new OtherDisk();
+  const usb = otherDisk.path;
   for (const line of disk.replaceAll('/mnt/usb', usb).replace('~', '$HOME').split('\n'))
     await type('first', line.trim());
   await type('first', goAlone.replace('60', '1'));

@@ -33,10 +33,10 @@ export interface Replica extends Target {
   status(): Promise<ReplicaStatus>;
   /** Resolves when the replica has stored the report. Rejects with `WriteRefused` if it holds another node's data. */
   report(report: NodeReport): Promise<void>;
-  /** Makes the replica reject every plugin with an older lease. Resolves to the lease of the restored node. */
+  /** Makes the replica reject every plugin with an older lease. Resolves to the new one, which this connection then has. */
   takeOver(): Promise<number>;
   /** Resolves when the replica has recorded that the node may spool writes while the replica is unreachable. */
-  allowSpool(): Promise<void>;
+  allowSpool(spoolId?: string): Promise<void>;
   /** Records that the node has stopped spooling, provided that `version` is also the replica's newest version. */
   endSpool(version: number): Promise<void>;
   /** Writes the newest state, as a database, to a new file. Never overwrites. */
@@ -79,8 +79,8 @@ export async function connectReplica(options: ReplicaOptions): Promise<Replica> 
     status: async () => parseJsonBody(await channel.request(encodeFrame(KIND.status), KIND.document)),
     report: (report) => sendNodeReportIfSupported(channel, report),
     takeOver: async () => (await channel.request(encodeFrame(KIND.takeOver, Buffer.of(1)), KIND.number)).readUInt32BE(),
-    allowSpool: async () => {
-      await channel.request(encodeFrame(KIND.allowSpool), KIND.done);
+    allowSpool: async (spoolId = '') => {
+      await channel.request(encodeFrame(KIND.allowSpool, Buffer.from(spoolId)), KIND.done);
     },
     endSpool: async (version) => {
       await channel.request(encodeFrame(KIND.endSpool, encodeUint32(version)), KIND.done);

@@ -87,6 +87,8 @@ export interface ReplicaStatus {
   readonly inVault?: number | undefined;
   /** Whether the node may continue without the replica, so that only its spool has its newest changes. */
   readonly maySpool?: boolean;
+  /** The id of that spool. Undefined if an older plugin or replica has recorded none. */
+  readonly spoolId?: string | undefined;
   /** Whether a plugin is connected now. */
   readonly connected: boolean;
   /** When the node last sent a change. The replica does not know of later changes made without the plugin. */

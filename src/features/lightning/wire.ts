@@ -30,7 +30,7 @@ export const KIND = {
   upload: 8,
   /** The reply to a `ping`. */
   pong: 9,
-  /** From now on the node may continue without this replica, and be ahead of it. */
+  /** From now on the node may continue without this replica, and be ahead of it. Body: the id of its spool. */
   allowSpool: 10,
   /** The node has stopped spooling, and its database has this version (4 bytes). */
   endSpool: 11,

@@ -45,7 +45,7 @@ import { SCHEMA } from './statements.ts';
 export interface Violations {
   /** Changes that were answered with `continue`, and are not in the restored database. */
   lost: number;
-  /** Changes in the restored database that another change with the same version had replaced. */
+  /** Changes in the restored database that the node neither has committed nor is about to. */
   replayed: number;
   /** Restored databases that are older than the newest answer. */
   older: number;
@@ -97,10 +97,8 @@ export class FaultSimulation {
   #isSentTwice = false;
   #files = 0;
   #tag = 0;
-  /** The changes that were sent since the last commit. All have the same version. */
-  #sent: number[] = [];
-  /** Which of them was answered last. */
-  #answered = -1;
+  /** The change that the node has sent and not committed. It makes it again, which leaves it where `check` would. */
+  #pending: { readonly tag: number; readonly statements: readonly string[]; isAnswered: boolean } | undefined;
   readonly #faults: Record<string, number> = {};
   readonly #harm: Violations = { lost: 0, replayed: 0, older: 0, different: 0, unstopped: 0, twice: 0 };
   #changes = 0;
@@ -202,22 +200,25 @@ export class FaultSimulation {
     'restored while the old node lives': () => this.#restoreBesideTheOld(),
   };
 
-  async #change(isKilled = false): Promise<void> {
+  #createChange() {
     this.#tag += 1;
     const tag = this.#tag;
-    this.#sent.push(tag);
-    const { node } = this.#alice;
     const statements = [`INSERT INTO changes VALUES (${tag}, '; ${'x'.repeat(this.#random.below(300))}')`];
     if (this.#random.chance(0.3)) statements.push(`DELETE FROM invoices WHERE id = ${this.#random.below(tag)};`);
     if (this.#random.chance(0.3)) statements.push(`INSERT INTO invoices (text) VALUES ('${tag}')`);
+    return { tag, statements, isAnswered: false };
+  }
+
+  async #change(isKilled = false): Promise<void> {
+    const change = (this.#pending ??= this.#createChange());
+    const { node } = this.#alice;
     const version = node.version + 1;
-    await node.change(statements, isKilled).catch(ignoreNodeAbort);
+    await node.change(change.statements, isKilled).catch(ignoreNodeAbort);
     if (node.answered !== version) return;
     this.#changes += 1;
-    this.#answered = this.#sent.length - 1;
+    change.isAnswered = true;
     if (node.version !== version) return;
-    this.#sent = [];
-    this.#answered = -1;
+    this.#pending = undefined;
     if (this.#random.chance(0.05)) await node.pragma('PRAGMA foreign_keys = ON;').catch(() => {});
   }
 
@@ -258,12 +259,10 @@ export class FaultSimulation {
 
   async #startOldDatabase(): Promise<void> {
     const old = this.#copy();
-    // A database that lacks only the newest change looks like that of a node that was killed before the commit.
-    for (let newer = 0; newer < 2; ) {
+    // It lacks only the newest change, as after a power cut.
+    for (const before = this.#alice.node.version; this.#alice.node.version === before; ) {
       if (!this.#alice.node.isRunning) await this.#alice.node.start();
-      const before = this.#alice.node.version;
       await this.#change();
-      if (this.#alice.node.version > before) newer += 1;
     }
     this.#alice.node.kill();
     await this.#alice.plugin?.ended;
@@ -277,6 +276,7 @@ export class FaultSimulation {
     while (this.#spooled(old) > 0) await turn();
     await using connection = await this.#connectRestore();
     this.#lease = await connection.takeOver();
+    await connection.endSpool((await connection.newest()) ?? 0);
     const file = await this.#restore();
     if (old.node.isRunning) await this.#mustStop(old);
     else old.node.close();
@@ -286,8 +286,7 @@ export class FaultSimulation {
   /** The restored node is the only one now. */
   #goOnWith(file: string): void {
     this.#alice = this.#nodeOf(file, dirname(file));
-    this.#sent = [];
-    this.#answered = -1;
+    this.#pending = undefined;
   }
 
   #spooled({ home }: Running): number {
@@ -393,15 +392,12 @@ export class FaultSimulation {
         .map(({ tag }) => Number(tag));
     const found = new Set(readTags(database));
     const committed = new Set(readTags(node.database));
-    const answered = this.#sent[this.#answered];
-    // The newest change may be there though the node has not committed it. Then it is the last that was sent, or one
-    // after the last answer.
+    const { tag: pending, isAnswered = false } = this.#pending ?? {};
+    // The newest change may be there though the node has not committed it, and must be if it was answered.
     const more = [...found].filter((tag) => !committed.has(tag));
-    const newest = more.length === 1 ? this.#sent.indexOf(more[0] ?? 0) : -1;
-    const isNewest = more.length === 0 ? answered === undefined : newest >= Math.max(0, this.#answered);
-    this.#harm.lost += [...committed].filter((tag) => !found.has(tag)).length + (isNewest || more.length > 0 ? 0 : 1);
-    if (more.length > 0 && !isNewest) this.#harm.replayed += more.length;
-    if (version < node.version + (answered === undefined ? 0 : 1)) this.#harm.older += 1;
+    this.#harm.lost += [...committed, ...(isAnswered ? [pending ?? 0] : [])].filter((tag) => !found.has(tag)).length;
+    this.#harm.replayed += more.filter((tag) => tag !== pending).length;
+    if (version < node.version + (isAnswered ? 1 : 0)) this.#harm.older += 1;
     if (more.length === 0 && !isDeepStrictEqual(dumpDatabaseContents(database), dumpDatabaseContents(node.database))) {
       this.#harm.different += 1;
     }
@@ -447,7 +443,7 @@ export class FaultSimulation {
       newest: () => unlessKilled(replica.newest()),
       status: () => unlessKilled(replica.status()),
       report: (each) => unlessKilled(replica.report(each)),
-      allowSpool: () => unlessKilled(replica.allowSpool()),
+      allowSpool: (id) => unlessKilled(replica.allowSpool(id)),
       endSpool: (version) => unlessKilled(replica.endSpool(version)),
       append: (write) => unlessKilled(append(write)),
       close: () => replica.close(),

@@ -5,6 +5,7 @@ import { connectReplica } from '../../../src/features/lightning/connect.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../../../src/features/lightning/identity.ts';
 import { type PluginSettings, readSettings, writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
 import { ModelNode } from './node.ts';
+import { OtherDisk } from './other-disk.ts';
 import { type PluginProcess, startPlugin } from './plugin-process.ts';
 import { type ReplicaProcess, spawnReplica } from './replica-process.ts';
 
@@ -16,11 +17,13 @@ export class GuardedNode implements AsyncDisposable {
   readonly #replicaKey: string = generatePrivateKey();
   readonly #key: string = generatePrivateKey();
   readonly #spool: PluginSettings['spool'];
+  readonly #spoolDisk = new OtherDisk();
   #replica: ReplicaProcess | undefined;
 
   private constructor(spool: PluginSettings['spool']) {
     this.#spool = spool;
     mkdirSync(join(this.folder, 'regtest'));
+    this.#spoolDisk.linkAsSpool(join(this.folder, 'regtest'));
     this.node = new ModelNode({
       file: join(this.folder, 'regtest/lightningd.sqlite3'),
       startPlugin: () => {
@@ -80,6 +83,7 @@ export class GuardedNode implements AsyncDisposable {
     for (const plugin of this.#plugins) plugin.kill();
     await Promise.all(this.#plugins.map(({ ended }) => ended));
     await this.killReplica();
+    this.#spoolDisk[Symbol.dispose]();
     rmSync(this.folder, { recursive: true });
   }
 }

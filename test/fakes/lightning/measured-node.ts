@@ -11,6 +11,7 @@ import { listNewestSnapshotAndLogs } from '../../../src/features/lightning/log/f
 import { serializeMessage } from '../../../src/features/lightning/plugin/messages.ts';
 import { writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
+import { OtherDisk } from './other-disk.ts';
 import { SCHEMA } from './statements.ts';
 
 const DIST = join(import.meta.dirname, '../../../dist');
@@ -59,10 +60,12 @@ export class MeasuredNode implements AsyncDisposable {
   readonly #replica: ChildProcessWithoutNullStreams;
   readonly #plugin: ChildProcessWithoutNullStreams;
   readonly #answers: AsyncIterator<string>;
+  readonly #spoolDisk = new OtherDisk();
   #version = 0;
 
   private constructor(folder: string, replica: ChildProcessWithoutNullStreams) {
     this.#folder = folder;
+    this.#spoolDisk.linkAsSpool(folder);
     this.#replica = replica;
     this.#plugin = spawn(process.execPath, [join(DIST, 'ledgerhold-lightning-plugin.js')], { cwd: folder });
     this.#plugin.stderr.pipe(process.stderr, { end: false });
@@ -138,6 +141,7 @@ export class MeasuredNode implements AsyncDisposable {
     this.#plugin.stdin.end();
     if (this.#plugin.exitCode === null && this.#plugin.signalCode === null) await once(this.#plugin, 'close');
     await this.killReplica();
+    this.#spoolDisk[Symbol.dispose]();
     rmSync(this.#folder, { recursive: true });
   }
 

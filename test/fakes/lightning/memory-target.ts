@@ -29,7 +29,6 @@ export class MemoryTarget implements Target {
       throw new WriteRefused(`${write.version} does not follow ${newest}: ${decision}`, 'Stop the node.');
     }
     if (decision === 'repeat') return;
-    if (decision === 'replace') this.writes = this.writes.filter((each) => each !== this.#newestWrite());
     this.writes.push(write);
   }
 

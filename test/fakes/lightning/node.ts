@@ -47,7 +47,7 @@ export class ModelNode {
   constructor(options: ModelNodeOptions) {
     this.#options = options;
     this.#database = new DatabaseSync(options.file);
-    // Syncing only protects against power loss, which no test simulates.
+    // Syncing only protects against power loss, which tests stage by putting a journal back.
     this.#database.exec('PRAGMA synchronous = OFF; PRAGMA foreign_keys = ON;');
     this.#version = readDataVersion(this.#database);
   }

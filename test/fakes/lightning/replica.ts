@@ -11,9 +11,11 @@ export interface SingleNodeReplicaOptions {
   /** Bytes of writes after which a snapshot replaces them. */
   readonly compactAt?: number;
   readonly journalSize?: number;
+  /** Default: any free one. */
+  readonly port?: number;
 }
 
-/** A replica for one node, at any free port of this machine. */
+/** A replica for one node, on loopback. */
 export const startReplica = ({
   node = 'alice',
   nodeKey,
@@ -21,10 +23,10 @@ export const startReplica = ({
   ...options
 }: SingleNodeReplicaOptions): Promise<ReplicaServer> =>
   serveReplica({
+    port: 0,
     ...options,
     nodes: new Map([[node, [computePublicKeyPin(nodeKey)]]]),
     host: '127.0.0.1',
-    port: 0,
     compactAt,
     verifyEvery: 86_400_000,
     warn: () => {},

@@ -74,7 +74,7 @@ test('the check refuses a node whose config does not have the line from the setu
   expect(check).toMatchObject({
     status: 'UNGUARDED',
     hasSpool: true,
-    problems: [expect.stringContaining('important-plugin=')],
+    problems: [expect.stringContaining('important-plugin='), expect.stringContaining('ledgerhold-spool is missing')],
   });
   assertMatchesSchema(json.StartCheckJson, json.toStartCheckJson(check));
 });

@@ -3,6 +3,10 @@ export interface Network extends AsyncDisposable {
   readonly peer: Peer;
   /** Starts `lightningd --lightning-dir=DIR --regtest` with the config that it finds there. Rejects if it ends instead. */
   start(dir: string): Promise<Lightningd>;
+  /** Prepares the empty `dir` for `cutPower`. */
+  addMachine(dir: string): void;
+  /** Cuts the power of the node's machine and boots it again. That undoes the node's last commit. */
+  cutPower(node: Lightningd): Promise<void>;
   /** Mines until the closed channel's funds have arrived in this node's wallet, or the peer has taken them. */
   settle(node: Lightningd): Promise<Settlement>;
 }
@@ -39,6 +43,8 @@ export interface Channel {
 
 export interface Lightningd {
   readonly id: string;
+  /** What it and its plugins have logged. */
+  readonly log: string;
   createInvoice(sat: number): Promise<Invoice>;
   /** Waits until the peer has answered for the channel. */
   hearPeer(): Promise<Channel>;

@@ -1,4 +1,6 @@
-import { appendFileSync, cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync, cpSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
@@ -8,6 +10,7 @@ import { type CliResult, runCli } from '../../support/cli/cli.ts';
 /** Environment for lightningd and the commands: a PATH with this Node.js, as `setup` prints it for the service. */
 export const SERVICE_ENV = { PATH: `${dirname(process.execPath)}:/usr/bin:/bin` };
 
+const CLI = join(import.meta.dirname, '../../../dist/ledgerhold.js');
 const HOUR_MS = 3_600_000;
 
 /** Simulates an operator who follows the manual and the printed directions. Each machine is a folder. */
@@ -20,7 +23,9 @@ export class Operator implements AsyncDisposable {
   #nodes: string[] = [];
   /** HOST:PORT=PIN */
   #address: string | undefined;
-  #stopReplica: (() => Promise<unknown>) | undefined;
+  /** The replica's options for a vault, if it waits for one. */
+  #vault: string[] = [];
+  #stopReplica: ((signal: NodeJS.Signals) => Promise<unknown>) | undefined;
 
   static async create(): Promise<Operator> {
     const operator = new Operator();
@@ -61,7 +66,7 @@ export class Operator implements AsyncDisposable {
   async setUp(machine: string): Promise<void> {
     const { stdout } = await this.run(machine, 'setup --node shop');
     this.#nodes.push(...extract(stdout, /ledgerhold lightning replica (.+)/).split(' '));
-    await this.#restartReplica();
+    await this.restartReplica();
     assertOk(await this.run(machine, `setup --replica ${this.#address}`));
   }
 
@@ -107,46 +112,64 @@ export class Operator implements AsyncDisposable {
   /** Copies the replica's disk. Resolves to a function that rolls the replica back to the copy. */
   async copyReplica(): Promise<() => Promise<void>> {
     const copy = `${this.#replicaFolder}-copy`;
-    await this.#restartReplica(() => cpSync(this.#replicaFolder, copy, { recursive: true }));
+    await this.restartReplica(() => cpSync(this.#replicaFolder, copy, { recursive: true }));
     return () =>
-      this.#restartReplica(() => {
+      this.restartReplica(() => {
         rmSync(this.#replicaFolder, { recursive: true });
         renameSync(copy, this.#replicaFolder);
       });
   }
 
+  /** Restarts the replica so that each change waits for this vault. */
+  async useVault(folder: string): Promise<void> {
+    this.#vault = ['--vault', folder, '--recipient', this.#recipient];
+    await this.restartReplica();
+  }
+
+  /** The next replica is on a new machine, and has only the vault and the identity. */
+  async loseReplica(): Promise<void> {
+    await this.killReplica();
+    rmSync(this.#replicaFolder, { recursive: true });
+    this.#vault.push('--identity', 'identity.txt');
+  }
+
+  async killReplica(): Promise<void> {
+    await this.#stopReplica?.('SIGKILL');
+  }
+
+  /** Starts the replica at the address that it had. `meanwhile` runs while it is stopped. */
+  async restartReplica(meanwhile?: () => void): Promise<void> {
+    await this.#stopReplica?.('SIGTERM');
+    meanwhile?.();
+    const listen = this.#address?.split('=')[0] ?? '127.0.0.1:0';
+    const options = [...this.#nodes, ...this.#vault, '--listen', listen, '--folder', this.#replicaFolder];
+    const child = spawn(process.execPath, [CLI, 'lightning', 'replica', ...options], {
+      cwd: this.#root,
+      env: { ...SERVICE_ENV, HOME: this.#root },
+    });
+    const ended = once(child, 'close');
+    this.#stopReplica = (signal) => {
+      child.kill(signal);
+      return ended;
+    };
+    const listening = Promise.withResolvers<void>();
+    let stderr = '';
+    child.stderr.on('data', (chunk: Buffer) => {
+      stderr += chunk.toString();
+      if (stderr.includes('It keeps')) listening.resolve();
+    });
+    void ended.then(() => listening.reject(new Error(stderr)));
+    await listening.promise;
+    this.#address = extract(stderr, /This replica is (\S+)/);
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#stopReplica?.();
+    await this.killReplica();
     rmSync(this.#root, { recursive: true });
   }
 
   #addPluginLine(machine: string, { stdout }: CliResult): void {
     appendFileSync(join(this.dir(machine), 'regtest/config'), `${extract(stdout, /(important-plugin=.+)/)}\n`);
-  }
-
-  async #restartReplica(meanwhile?: () => void): Promise<void> {
-    await this.#stopReplica?.();
-    meanwhile?.();
-    mkdirSync(this.#replicaFolder, { recursive: true });
-    const listen = this.#address?.split('=')[0] ?? '127.0.0.1:0';
-    const listening = Promise.withResolvers<string>();
-    const ended = runCli(
-      ['lightning', 'replica', ...this.#nodes, '--listen', listen, '--folder', this.#replicaFolder],
-      {
-        cwd: this.#root,
-        onStart: (send) => {
-          this.#stopReplica = () => {
-            this.#stopReplica = undefined;
-            send('SIGTERM');
-            return ended;
-          };
-        },
-        onStderr: (text) =>
-          text.includes('This replica is') && listening.resolve(extract(text, /This replica is (\S+)/)),
-      },
-    );
-    void ended.then(({ stderr }) => listening.reject(new Error(stderr)));
-    this.#address = await listening.promise;
   }
 }
 

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
 import { type Invoice, type Lightningd, type Network, PUSHED_SAT, type Settlement } from './driver.ts';
+import { LoopDisk } from './loop-disk.ts';
 import { RealNode } from './real-node.ts';
 import { RegtestChain } from './regtest-chain.ts';
 
@@ -23,6 +24,7 @@ export async function createRealNetwork(program: string): Promise<Network> {
   writeFileSync(helper, script, { mode: 0o755 });
 
   const nodes: RealNode[] = [];
+  const disks: LoopDisk[] = [];
   const find = (node: Lightningd): RealNode => nodes.find((each) => each === node) as RealNode;
   const start = async (dir: string, port?: number): Promise<RealNode> => {
     const [free = 0] = await reserveFreePorts(1);
@@ -94,10 +96,20 @@ export async function createRealNetwork(program: string): Promise<Network> {
         peer = await start(join(root, 'peer'), peerPort);
       },
     },
-    start: (dir) => start(dir),
+    start: (dir) => {
+      for (const disk of disks) disk.sync();
+      return start(dir);
+    },
+    addMachine: (dir) => void disks.push(new LoopDisk(dir)),
+    cutPower: async (node) => {
+      LoopDisk.cutPower(disks);
+      await node.kill();
+      for (const disk of disks) await disk.reboot();
+    },
     settle: (node) => settle(find(node)),
     [Symbol.asyncDispose]: async () => {
       for (const node of nodes) await node.kill();
+      for (const disk of disks) await disk[Symbol.asyncDispose]();
       rmSync(root, { recursive: true });
     },
   };

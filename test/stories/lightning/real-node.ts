@@ -39,7 +39,6 @@ export const POLL_MS = 100;
 /** A real lightningd on regtest, which listens on loopback and looks for no peers. */
 export class RealNode implements Lightningd {
   id = '';
-  /** What it has logged. */
   log = '';
   readonly #folder: string;
   readonly #child: ChildProcess;

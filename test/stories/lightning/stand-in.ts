@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, linkSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
@@ -18,6 +18,9 @@ const SCHEMA = [
   'CREATE TABLE channels (commitment INTEGER, balance INTEGER)',
   'CREATE TABLE invoices (hash TEXT)',
 ];
+
+const JOURNAL = 'lightningd.sqlite3-journal';
+const LAST_JOURNAL = 'last-journal';
 
 /** The channel as the peer knows it. */
 interface PeerState {
@@ -52,6 +55,8 @@ export async function createMockNetwork(): Promise<Network> {
       await node.start();
       return node;
     },
+    addMachine: () => {},
+    cutPower: (node) => find(node).cutPower(),
     settle: async (node) => {
       if (state.published === undefined) throw new Error('the channel is not closed');
       const isPenalized = state.published < state.commitment;
@@ -78,10 +83,18 @@ class MockLightningd implements Lightningd {
     this.id = deriveNodeId(readFileSync(secret)) ?? '';
     this.#folder = folder;
     this.#peer = peer;
-    this.#model = new ModelNode({ file: join(folder, 'lightningd.sqlite3'), startPlugin: () => this.#startPlugin() });
+    this.#model = new ModelNode({
+      file: join(folder, 'lightningd.sqlite3'),
+      startPlugin: () => this.#startPlugin(),
+      sends: () => this.#keepJournal(),
+    });
     this.#rpc = createServer((socket) =>
       socket.on('error', () => {}).on('data', (request: Buffer) => socket.write(this.#answer(request))),
     );
+  }
+
+  get log(): string {
+    return this.#model.log.join('\n');
   }
 
   async start(): Promise<void> {
@@ -161,6 +174,18 @@ class MockLightningd implements Lightningd {
     this.#model.close();
     this.#rpc.close();
     await this.#plugin?.ended;
+  }
+
+  /** SQLite commits by unlinking its journal and does not sync the folder, so the journal is back after a real cut. */
+  async cutPower(): Promise<void> {
+    await this.kill();
+    renameSync(join(this.#folder, LAST_JOURNAL), join(this.#folder, JOURNAL));
+  }
+
+  #keepJournal(): void {
+    if (!existsSync(join(this.#folder, JOURNAL))) return;
+    rmSync(join(this.#folder, LAST_JOURNAL), { force: true });
+    linkSync(join(this.#folder, JOURNAL), join(this.#folder, LAST_JOURNAL));
   }
 
   #select(query: string): Record<string, unknown> {

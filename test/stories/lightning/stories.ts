@@ -1,7 +1,18 @@
 import { randomBytes } from 'node:crypto';
-import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { DatabaseSync } from 'node:sqlite';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { OtherDisk } from '../../fakes/lightning/other-disk.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 import { type Lightningd, type Network, PUSHED_SAT } from './driver.ts';
 import { Operator } from './operator.ts';
@@ -12,13 +23,31 @@ const MAX_FEE_SAT = 10_000;
 
 const getExpectedBalance = (payments: number): number => PUSHED_SAT + payments * PAYMENT_SAT;
 
-/** Each story begins with a node `old` that has a channel, one payment, a replica and a set. */
-export function defineStories(createNetwork: () => Promise<Network>): void {
+const refusal = (text: string) => ({
+  code: 'UNGUARDED',
+  problems: expect.arrayContaining([expect.stringContaining(text)]),
+});
+
+/** Ways in which a disk damages a database. Each returns the damaged bytes. */
+const DAMAGES: readonly ((file: string) => Buffer)[] = [
+  () => Buffer.alloc(0),
+  (file) => readFileSync(file).fill(0, 0, 100),
+  (file) => {
+    using database = new DatabaseSync(file, { readOnly: true });
+    const query = "SELECT rootpage, page_size FROM sqlite_schema, pragma_page_size WHERE name = 'channels'";
+    const [page = 0, size = 0] = Object.values(database.prepare(query).get() ?? {}).map(Number);
+    return readFileSync(file).fill(0xff, (page - 1) * size, page * size);
+  },
+];
+
+/** Each story begins with a node `old` that has a channel, one payment, a replica and a backup. */
+export function defineStories(createNetwork: () => Promise<Network>, canCutPower = true): void {
   let network: Network;
   let operator: Operator;
   let old: Lightningd;
 
   const start = (machine: string) => network.start(operator.dir(machine));
+  const getFolder = (machine: string) => join(operator.dir(machine), 'regtest');
   const pay = async (node: Lightningd) => network.peer.pay(node, await node.createInvoice(PAYMENT_SAT));
 
   /** The peer connects again to a node that is stopping, and pays. */
@@ -41,121 +70,252 @@ export function defineStories(createNetwork: () => Promise<Network>): void {
     expect(onchainSat).toBeGreaterThanOrEqual(sat - MAX_FEE_SAT);
   }
 
-  beforeEach(async () => {
-    operator = await Operator.create();
-    network = await createNetwork();
+  /** A close that no peer has checked first: it loses the channel if the state is revoked. */
+  async function expectSafeClose(machine: string, payments: number): Promise<void> {
+    await network.peer.stop();
+    const node = await start(machine);
+    await node.forceClose();
+    await network.peer.start();
+    await expectFunds(node, getExpectedBalance(payments));
+  }
+
+  /** Restarts the node `old` with a spool on this disk. */
+  async function addSpool(disk: OtherDisk): Promise<void> {
+    await old.stop();
+    disk.linkAsSpool(getFolder('old'));
+    await operator.run('old', 'setup --alone-after 1');
+    old = await start('old');
+  }
+
+  async function installNode(): Promise<void> {
     await operator.install('old');
     old = await start('old');
     await network.peer.openChannel(old);
     expect(await pay(old)).toBe(true);
     expect(await operator.backUp('old')).toMatchObject({ code: 'SEALED' });
+  }
+
+  beforeEach(async () => {
+    operator = await Operator.create();
+    network = await createNetwork();
   });
   afterEach(async () => {
     await network[Symbol.asyncDispose]();
     await operator[Symbol.asyncDispose]();
   });
 
-  test('a crashed node is restored over a reinstall, goes on, is backed up again, and the old one stays out', async () => {
-    await old.kill();
-    await operator.setUp('new');
-    writeFileSync(join(operator.dir('new'), 'regtest/hsm_secret'), randomBytes(32));
-    const restored = await operator.run('new', 'restore');
-    expect(await operator.query('new', 'check')).toMatchObject({
-      problems: expect.arrayContaining([expect.stringContaining(`not of ${old.id}`)]),
+  (canCutPower ? describe : describe.skip)('after a power cut (on the real program only as root)', () => {
+    beforeEach(() => {
+      network.addMachine(operator.dir('old'));
+      return installNode();
     });
-    await operator.follow('new', restored);
-    const node = await start('new');
-    expect(await node.hearPeer()).toEqual({ balanceSat: getExpectedBalance(1), hasLostState: false });
-    await expect(start('old')).rejects.toThrow('restored on another machine');
-    expect(await pay(node)).toBe(true);
-    expect(await node.hearPeer()).toEqual({ balanceSat: getExpectedBalance(2), hasLostState: false });
-    expect(await operator.backUp('new')).toMatchObject({ code: 'SEALED', verdict: 'proven' });
-    expect(await operator.query('new', 'status')).toMatchObject({ code: 'IN_STEP', nodeId: old.id });
+
+    test('the node does not run on the state before its last commit, and `check` brings it forward', async () => {
+      expect(await pay(old)).toBe(true);
+      await network.cutPower(old);
+      await expect(start('old')).rejects.toThrow('ledgerhold lightning check');
+      expect(await operator.query('old', 'check')).toMatchObject({ code: 'GUARDED', repair: { warnings: [] } });
+      await expectSafeClose('old', 2);
+    });
+
+    test('a node that spooled waits for its replica and its spool, and then has its last state', async () => {
+      using usb = new OtherDisk();
+      await addSpool(usb);
+      await operator.killReplica();
+      expect(await pay(old)).toBe(true);
+      await network.cutPower(old);
+      expect(await operator.query('old', 'check --wait 0')).toMatchObject(refusal('Start the replica'));
+      await operator.restartReplica();
+      renameSync(usb.path, `${usb.path}-unmounted`);
+      const withoutSpool = await operator.query('old', 'check');
+      renameSync(`${usb.path}-unmounted`, usb.path);
+      expect(withoutSpool).toMatchObject(refusal('Mount its disk'));
+      expect(await operator.query('old', 'check')).toMatchObject({ code: 'GUARDED' });
+      await expectSafeClose('old', 2);
+    });
   });
 
-  test('a payment while lightningd stops is restored: a close while the peer is away costs no penalty', async () => {
-    await payWhileStopping('command');
-    await pollUntilDefined(
-      async () => (await operator.query('old', 'status'))['connected'] === false || undefined,
-      'its end',
-    );
-    const restored = await restoreOnNewMachine();
-    await network.peer.stop();
-    await operator.follow('new', restored);
-    const node = await start('new');
-    await node.forceClose();
-    await network.peer.start();
-    await expectFunds(node, getExpectedBalance(2));
-    expect(restored.stdout).not.toContain('cannot know');
-  });
+  describe('after a loss', () => {
+    beforeEach(installNode);
 
-  test('after a killed plugin the restore cannot know, and who follows its steps loses no channel', async () => {
-    await payWhileStopping('killed plugin');
-    const restored = await restoreOnNewMachine();
-    await network.peer.stop();
-    await operator.follow('new', restored);
-    const node = await start('new');
-    // The operator wants to close, and does so unless the steps say otherwise.
-    const mustWait = restored.stdout.includes('Hear every peer before any close');
-    if (!mustWait) await node.forceClose();
-    await network.peer.start();
-    if (mustWait) {
-      expect(await node.hearPeer()).toMatchObject({ hasLostState: true });
-      await network.peer.forceClose();
-    }
-    await expectFunds(node, getExpectedBalance(2));
-    expect(restored.stdout).toContain('cannot know how the old node ended');
-  });
+    test('`check` restores an empty or damaged database, and keeps what was left of it', async () => {
+      const file = join(getFolder('old'), 'lightningd.sqlite3');
+      for (const damage of DAMAGES) {
+        await old.stop();
+        const bytes = damage(file);
+        writeFileSync(file, bytes);
+        const { code, repair } = await operator.query('old', 'check');
+        expect(code).toBe('GUARDED');
+        const { kept } = repair as { kept: string | null };
+        expect(kept === null ? Buffer.alloc(0) : readFileSync(kept)).toEqual(bytes);
+        old = await start('old');
+        expect(await old.hearPeer()).toEqual({ balanceSat: getExpectedBalance(1), hasLostState: false });
+      }
+    });
 
-  test.each(['check', 'lightningd'])(
-    'once %s has shown the replica what a killed plugin missed, the funds come back without the old state',
-    async (witness) => {
-      await payWhileStopping('killed plugin');
-      if (witness === 'check') expect(await operator.query('old', 'check')).toMatchObject({ code: 'UNGUARDED' });
-      else await expect(start('old')).rejects.toThrow('without the plugin');
-      const refused = await restoreOnNewMachine();
-      expect(refused.exit).toBe(5);
-      expect(existsSync(join(operator.dir('new'), 'regtest/lightningd.sqlite3'))).toBe(false);
-      await operator.follow('new', refused);
+    test('no change counts while the vault’s share is unmounted, also after a restart of the replica', async () => {
+      const nas = operator.dir('nas');
+      const share = operator.dir('share');
+      await operator.useVault(join(nas, 'lightning'));
+      await old.createInvoice(1);
+      for (const meanwhile of [async () => {}, () => operator.restartReplica()]) {
+        const logged = old.log.length;
+        renameSync(nas, share);
+        mkdirSync(nas);
+        await meanwhile();
+        let isPaid = false;
+        const paid = pay(old).then(() => (isPaid = true));
+        await pollUntilDefined(
+          async () => isPaid || old.log.includes('this node waits', logged) || undefined,
+          'a wait',
+        );
+        rmSync(nas, { recursive: true });
+        renameSync(share, nas);
+        await paid;
+      }
+      await old.kill();
+      await operator.loseReplica();
+      await operator.follow('new', await restoreOnNewMachine());
+      await expectSafeClose('new', 3);
+    });
+
+    test('a node that has moved without its spool does not spool beside its database', async () => {
+      using usb = new OtherDisk();
+      await addSpool(usb);
+      await old.stop();
+      mkdirSync(getFolder('moved'), { recursive: true });
+      for (const name of ['lightningd.sqlite3', 'hsm_secret', 'ledgerhold-lightning.json', 'config'])
+        renameSync(join(getFolder('old'), name), join(getFolder('moved'), name));
+      await expect(start('moved')).rejects.toThrow('the spool that this node has used');
+      expect(await operator.query('moved', 'snapshot')).toMatchObject({ code: 'STORED' });
+      mkdirSync(join(getFolder('moved'), 'ledgerhold-spool'));
+      expect(await operator.query('moved', 'check')).toMatchObject(refusal('is on the disk of the database'));
+
+      const node = await start('moved');
+      await operator.killReplica();
+      let isPaid = false;
+      const paid = pay(node).then(() => (isPaid = true));
+      await pollUntilDefined(async () => isPaid || node.log.includes('cannot continue alone') || undefined, 'a wait');
+      expect(isPaid).toBe(false);
+      await operator.restartReplica();
+      await paid;
+    });
+
+    test('a restore takes only the spool that the node used last', async () => {
+      using first = new OtherDisk();
+      using second = new OtherDisk();
+      await addSpool(first);
+      await old.stop();
+      unlinkSync(join(getFolder('old'), 'ledgerhold-spool'));
+      expect(await operator.query('old', 'snapshot')).toMatchObject({ code: 'STORED' });
+      await addSpool(second);
+      await operator.killReplica();
+      expect(await pay(old)).toBe(true);
+      await old.kill();
+      await operator.setUp('new');
+      expect(await operator.query('new', `restore --spool ${first.path}`)).toMatchObject({ code: 'PLACE_AWAY' });
+      await operator.follow('new', await operator.run('new', `restore --spool ${second.path}`));
+      await expectSafeClose('new', 2);
+    });
+
+    test('a crashed node is restored over a reinstall, goes on, is backed up again, and the old one stays out', async () => {
+      await old.kill();
+      await operator.setUp('new');
+      writeFileSync(join(operator.dir('new'), 'regtest/hsm_secret'), randomBytes(32));
+      const restored = await operator.run('new', 'restore');
+      expect(await operator.query('new', 'check')).toMatchObject({
+        problems: expect.arrayContaining([expect.stringContaining(`not of ${old.id}`)]),
+      });
+      await operator.follow('new', restored);
       const node = await start('new');
-      await node.recover();
-      await network.peer.forceClose();
+      expect(await node.hearPeer()).toEqual({ balanceSat: getExpectedBalance(1), hasLostState: false });
+      await expect(start('old')).rejects.toThrow('restored on another machine');
+      expect(await pay(node)).toBe(true);
+      expect(await node.hearPeer()).toEqual({ balanceSat: getExpectedBalance(2), hasLostState: false });
+      expect(await operator.backUp('new')).toMatchObject({ code: 'SEALED', verdict: 'proven' });
+      expect(await operator.query('new', 'status')).toMatchObject({ code: 'IN_STEP', nodeId: old.id });
+    });
+
+    test('a payment while lightningd stops is restored: a close while the peer is away costs no penalty', async () => {
+      await payWhileStopping('command');
+      await pollUntilDefined(
+        async () => (await operator.query('old', 'status'))['connected'] === false || undefined,
+        'its end',
+      );
+      const restored = await restoreOnNewMachine();
+      await operator.follow('new', restored);
+      await expectSafeClose('new', 2);
+      expect(restored.stdout).not.toContain('cannot know');
+    });
+
+    test('after a killed plugin the restore cannot know, and who follows its steps loses no channel', async () => {
+      await payWhileStopping('killed plugin');
+      const restored = await restoreOnNewMachine();
+      await network.peer.stop();
+      await operator.follow('new', restored);
+      const node = await start('new');
+      // The operator wants to close, and does so unless the steps say otherwise.
+      const mustWait = restored.stdout.includes('Hear every peer before any close');
+      if (!mustWait) await node.forceClose();
+      await network.peer.start();
+      if (mustWait) {
+        expect(await node.hearPeer()).toMatchObject({ hasLostState: true });
+        await network.peer.forceClose();
+      }
       await expectFunds(node, getExpectedBalance(2));
-    },
-  );
+      expect(restored.stdout).toContain('cannot know how the old node ended');
+    });
 
-  test('a replica that is set back under an idle node raises an alarm, and restores again after a snapshot', async () => {
-    const setBack = await operator.copyReplica();
-    expect(await pay(old)).toBe(true);
-    await setBack();
-    await pollUntilDefined(
-      async () => (await operator.query('old', 'status'))['code'] === 'NOT_RESTORABLE' || undefined,
-      'an alarm',
+    test.each(['check', 'lightningd'])(
+      'once %s has shown the replica what a killed plugin missed, the funds come back without the old state',
+      async (witness) => {
+        await payWhileStopping('killed plugin');
+        if (witness === 'check') expect(await operator.query('old', 'check')).toMatchObject({ code: 'UNGUARDED' });
+        else await expect(start('old')).rejects.toThrow('without the plugin');
+        const refused = await restoreOnNewMachine();
+        expect(refused.exit).toBe(5);
+        expect(existsSync(join(operator.dir('new'), 'regtest/lightningd.sqlite3'))).toBe(false);
+        await operator.follow('new', refused);
+        const node = await start('new');
+        await node.recover();
+        await network.peer.forceClose();
+        await expectFunds(node, getExpectedBalance(2));
+      },
     );
-    await old.stop();
-    await operator.setUp('new');
-    expect(await operator.query('new', 'restore')).toMatchObject({ code: 'CLOSE_ONLY' });
-    expect(await operator.query('old', 'snapshot')).toMatchObject({ code: 'STORED' });
-    operator.lose('old');
-    await operator.follow('new', await operator.run('new', 'restore'));
-    expect(await (await start('new')).hearPeer()).toEqual({ balanceSat: getExpectedBalance(2), hasLostState: false });
-  });
 
-  test('another node under the same name replaces nothing, and the first one starts again unattended', async () => {
-    await old.stop();
-    await operator.setUp('other');
-    const other = await start('other');
-    const { version } = await operator.query('old', 'status');
-    for (let invoices = 0; invoices < Number(version); invoices += 1) await other.createInvoice(1);
-    await other.stop();
-    const refusal = `the replica keeps the node ${old.id}`;
-    expect((await operator.run('other', 'snapshot')).stderr).toContain(refusal);
-    const getConfigPath = (machine: string) => join(operator.dir(machine), 'regtest/config');
-    appendFileSync(getConfigPath('other'), readFileSync(getConfigPath('old')));
-    await expect(start('other')).rejects.toThrow(refusal);
-    expect(await operator.query('old', 'check --rows')).toMatchObject({ code: 'GUARDED', open: [] });
-    const node = await start('old');
-    expect(await pay(node)).toBe(true);
-    expect(await node.hearPeer()).toEqual({ balanceSat: getExpectedBalance(2), hasLostState: false });
+    test('a replica that is set back under an idle node raises an alarm, and restores again after a snapshot', async () => {
+      const setBack = await operator.copyReplica();
+      expect(await pay(old)).toBe(true);
+      await setBack();
+      await pollUntilDefined(
+        async () => (await operator.query('old', 'status'))['code'] === 'NOT_RESTORABLE' || undefined,
+        'an alarm',
+      );
+      await old.stop();
+      await operator.setUp('new');
+      expect(await operator.query('new', 'restore')).toMatchObject({ code: 'CLOSE_ONLY' });
+      expect(await operator.query('old', 'snapshot')).toMatchObject({ code: 'STORED' });
+      operator.lose('old');
+      await operator.follow('new', await operator.run('new', 'restore'));
+      expect(await (await start('new')).hearPeer()).toEqual({ balanceSat: getExpectedBalance(2), hasLostState: false });
+    });
+
+    test('another node under the same name replaces nothing, and the first one starts again unattended', async () => {
+      await old.stop();
+      await operator.setUp('other');
+      const other = await start('other');
+      const { version } = await operator.query('old', 'status');
+      for (let invoices = 0; invoices < Number(version); invoices += 1) await other.createInvoice(1);
+      await other.stop();
+      const otherNode = `the replica keeps the node ${old.id}`;
+      expect((await operator.run('other', 'snapshot')).stderr).toContain(otherNode);
+      const getConfigPath = (machine: string) => join(operator.dir(machine), 'regtest/config');
+      appendFileSync(getConfigPath('other'), readFileSync(getConfigPath('old')));
+      await expect(start('other')).rejects.toThrow(otherNode);
+      expect(await operator.query('old', 'check --rows')).toMatchObject({ code: 'GUARDED', open: [] });
+      const node = await start('old');
+      expect(await pay(node)).toBe(true);
+      expect(await node.hearPeer()).toEqual({ balanceSat: getExpectedBalance(2), hasLostState: false });
+    });
   });
 }

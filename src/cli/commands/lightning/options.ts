@@ -7,3 +7,8 @@ export function parsePositive(optionValue: string): number {
   if (!(number > 0)) throw new InvalidArgumentError('it is a number greater than 0.');
   return number;
 }
+
+export function parseWholeSeconds(text: string): number {
+  if (!/^\d{1,6}$/.test(text)) throw new InvalidArgumentError('it is a number of seconds.');
+  return Number(text);
+}

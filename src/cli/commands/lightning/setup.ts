@@ -7,7 +7,7 @@ import {
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { formatSetupNextSteps } from '../../render/lightning/results.ts';
-import { LIGHTNINGD_ARGUMENTS } from './options.ts';
+import { LIGHTNINGD_ARGUMENTS, parseWholeSeconds } from './options.ts';
 
 type Flags = Omit<PluginSetupRequest, 'args'>;
 
@@ -36,13 +36,9 @@ async function runPluginSetup(cli: CliContext, flags: Flags, args: readonly stri
   };
 }
 
-function parseReplicaAddressAndPin(text: string): Flags['replica'] {
+function parseReplicaAddressAndPin(text: string, previous: Flags['replica']): Flags['replica'] {
+  if (previous !== undefined) throw new InvalidArgumentError('a node has one replica, so give it once.');
   const [, host = '', port, pin = ''] = /^\[?(.+?)\]?:(\d{1,5})=([0-9a-f]{64})$/i.exec(text) ?? [];
   if (host === '') throw new InvalidArgumentError('it is HOST:PORT=PIN, as the replica prints it.');
   return { host, port: Number(port), pin: pin.toLowerCase() };
-}
-
-function parseWholeSeconds(text: string): number {
-  if (!/^\d{1,6}$/.test(text)) throw new InvalidArgumentError('it is a number of seconds.');
-  return Number(text);
 }

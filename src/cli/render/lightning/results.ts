@@ -12,13 +12,20 @@ export const formatSetupNextSteps = ({ file, steps }: PluginSetup): string[] => 
   ...steps.flatMap(([step, ...lines], index) => [`${index + 1}. ${step}`, ...lines.map((line) => `     ${line}`)]),
 ];
 
-export function formatStartCheck({ status, problems, open, hasSpool }: StartCheck): string[] {
+export function formatStartCheck({ status, problems, open, hasSpool, repair }: StartCheck): string[] {
   const unchecked = open.map((each) => `Not checked: ${each}.`);
   if (status === 'UNGUARDED')
     return ['Do not start lightningd:', ...problems.map((each) => `  ${each}.`), ...unchecked];
   const spool = hasSpool ? ', or goes to the spool' : '';
-  return [`lightningd can start: each change of its database is replicated before it counts${spool}.`, ...unchecked];
+  const verdict = `lightningd can start: each change of its database is replicated before it counts${spool}.`;
+  return [verdict, ...(repair === undefined ? [] : formatRepair(repair)), ...unchecked];
 }
+
+const formatRepair = ({ file, reason, version, kept, warnings }: NonNullable<StartCheck['repair']>): string[] => [
+  `Restored ${file} to version ${version}: ${reason}.`,
+  ...(kept === null ? [] : [`It is kept as ${kept}. Never start lightningd with it.`]),
+  ...warnings,
+];
 
 export const formatSnapshotUploadedMessage = ({ file, version }: UploadedSnapshot): string[] => [
   `The replica has ${file}, version ${version}.`,

@@ -1,8 +1,8 @@
 import { type LogRecord, RECORD } from './record.ts';
 
 /**
- * Yields the records that make up the newest state, in order. Of several writes with one version, the last counts.
- * `omitNewestWrite` leaves out the newest write, because the node may still replace it.
+ * Yields the records that make up the newest state, in order. Of several writes with one version, the last counts:
+ * logs of earlier releases have those. `omitNewestWrite` leaves out the newest write, which the next log file repeats.
  */
 export function* dropReplacedWrites(records: Iterable<LogRecord>, omitNewestWrite = false): Generator<LogRecord> {
   let write: LogRecord | undefined;

@@ -15,13 +15,13 @@ export interface IncomingWrite {
 
 /**
  * - `append`: the next version
- * - `replace`: the node has never committed the newest write, and sends another one for the same version
  * - `beside`: the write has only PRAGMAs, which produce no new version and replace nothing
  * - `repeat`: the newest record again, because the answer was lost
- * - `older`: the node's database is older than the log, so the node must never run with that database
+ * - `older`: the node's database lacks a stored write, so the node must not run with it. That includes the newest write:
+ *   a power cut can undo a commit that a peer has already seen
  * - `gap`: versions in between were never sent
  */
-export type Decision = 'append' | 'replace' | 'beside' | 'repeat' | 'older' | 'gap';
+export type Decision = 'append' | 'beside' | 'repeat' | 'older' | 'gap';
 
 /** The database of a new node has this version before its first write. */
 const EMPTY_LOG_HEAD: LogHead = { version: 0, write: undefined, record: undefined };
@@ -31,11 +31,10 @@ export function classifyWrite(newest: LogHead | undefined, incoming: IncomingWri
   const ahead = getVersionDelta(version, incoming.version);
   if (ahead > 1) return 'gap';
   if (incoming.digest === record) return 'repeat';
-  // A PRAGMA-only write may be one version behind: the node never committed its newest write, and will replace it.
+  // A PRAGMA-only write may be one version behind: a spool sends it again, together with the write after it.
   if (incoming.isPragmaOnly && ahead >= (write === undefined ? 0 : -1)) return ahead === 1 ? 'gap' : 'beside';
   if (ahead === 1) return 'append';
-  if (ahead < 0 || write === undefined) return 'older';
-  return incoming.digest === write ? 'repeat' : 'replace';
+  return ahead === 0 && incoming.digest === write ? 'repeat' : 'older';
 }
 
 /** How many versions `toVersion` is ahead of `fromVersion`, negative if behind. Versions have 32 bits and start again at 0. */

@@ -72,7 +72,7 @@ export class WriteLog {
     return this.#state.newest?.version;
   }
 
-  /** The newest version known to be committed: the node may still replace the newest write. 0 for an empty log. */
+  /** The newest version known to be committed: a crash may have cost the node its newest write. 0 for an empty log. */
   get committed(): number {
     const { version = 0, write } = this.#state.newest ?? {};
     return write === undefined ? version : (version - 1) >>> 0;
@@ -100,7 +100,7 @@ export class WriteLog {
 
   /**
    * Switches to a new log file, and resolves to the finished ones for compaction. The new file starts with a copy of
-   * the newest write, because the node may still replace that write.
+   * the newest write, so that a repetition of it is recognized.
    */
   async rotate(): Promise<Compaction> {
     const { folder } = this;
@@ -214,7 +214,7 @@ function addFileRecordsToState(state: LogState, file: string, fd: number): LogEn
 const createOlderDatabaseError = (sentVersion: number, newestStoredVersion: number | undefined): WriteRefused =>
   new WriteRefused(
     `the node's database is older than the replica's: it sends version ${sentVersion}, and ${newestStoredVersion} is stored`,
-    'Never start this node with this database. Restore the newest one with `ledgerhold lightning restore`.',
+    'Run `ledgerhold lightning check` before each start of lightningd: it brings the database up to date.',
   );
 
 const createMissingVersionsError = (sentVersion: number, newestStoredVersion: number | undefined): WriteRefused =>

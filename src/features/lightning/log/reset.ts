@@ -9,18 +9,13 @@ import { getLogPath, getSnapshotPath, listNewestSnapshotAndLogs } from './files.
 /**
  * Starts a new log from a database, even if the old log is damaged or misses writes. The log must be closed, and the
  * database on stable storage in the same folder. Throws `WriteRefused` if the database is older than the log.
- *
- * A killed node may not have committed its newest write. With an intact log it simply continues. With a damaged log a
- * reset is its only option, so `isDamaged` allows the database to be one version behind.
  */
-export function startNewLogFromDatabase(folder: string, database: string, version: number, isDamaged = false): void {
+export function startNewLogFromDatabase(folder: string, database: string, version: number): void {
   const acknowledged = readAcknowledgedPosition(folder);
-  // If no write followed the snapshot, the snapshot's version is known to be committed, so no lag is allowed.
-  const allowedLag = isDamaged && acknowledged.position > 0 ? 1 : 0;
-  if (acknowledged.version !== undefined && getVersionDelta(acknowledged.version, version) < -allowedLag)
+  if (acknowledged.version !== undefined && getVersionDelta(acknowledged.version, version) < 0)
     throw new WriteRefused(
       `this database has version ${version}, but the replica has acknowledged version ${acknowledged.version}`,
-      'Never start a node with it. Restore the newest one with `ledgerhold lightning restore`.',
+      'Do not start it before `ledgerhold lightning check` has brought it up to date. If the replica cannot give that version, replace the replica, and close no channel before its peer has answered.',
     );
   const { snapshot, logs } = listNewestSnapshotAndLogs(folder);
   const number = Math.max(snapshot?.number ?? 0, acknowledged.number, ...logs) + 1;

@@ -18,7 +18,7 @@ export class LogState {
   }
 
   /**
-   * The records to copy to the start of a new file: the newest write, because the node may replace it, and all PRAGMAs,
+   * The records to copy to the start of a new file: the newest write, because the node may repeat it, and all PRAGMAs,
    * because they apply to later writes.
    */
   get carried(): readonly LogRecord[] {

@@ -1,8 +1,9 @@
+import { join } from 'node:path';
 import { connectReplica } from '../connect.ts';
 import type { NodeReport } from '../ports.ts';
 import type { Connection } from './persistent-connection.ts';
 import { createNoReplicaError, readSettings } from './settings.ts';
-import { getSpoolFolder } from './spool.ts';
+import { findSpoolDiskProblem, getSpoolFolder } from './spool.ts';
 import type { SpoolConfig, Spooling, SpoolReplica } from './spooling.ts';
 
 /**
@@ -38,5 +39,8 @@ export async function sendReportAndDrainSpool(
 export async function readSpoolConfig(folder: string): Promise<SpoolConfig> {
   const { node, replica, spool } = await readSettings(folder);
   const policy = spool && { afterMs: spool.afterSeconds * 1000, maxBytes: spool.megabytes * 1e6 };
-  return { folder: getSpoolFolder(folder, node), replica: replica?.pin ?? '', policy };
+  // The plugin does not learn where `wallet=` puts the database. `check` does.
+  const problem = spool && findSpoolDiskProblem(folder, join(folder, 'lightningd.sqlite3'));
+  const place = { folder: getSpoolFolder(folder, node), replica: replica?.pin ?? '' };
+  return { ...place, policy: problem === undefined ? policy : undefined, problem };
 }

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import {
   closeSync,
   existsSync,
@@ -30,22 +31,45 @@ import {
   readRecordLength,
 } from '../log/record.ts';
 import { LogState } from '../log/state.ts';
-import type { AnyWrite } from '../ports.ts';
+import type { AnyWrite, ReplicaStatus } from '../ports.ts';
 import { areAllStatementsPragmas, packWrite } from '../statements.ts';
 
-/** In lightningd's network folder; may be a symlink to another disk. Has one subfolder per node, like a replica. */
+/** In lightningd's network folder; a link to another disk, or its mount point. Has one subfolder per node, like a replica. */
 export const SPOOLS_FOLDER = 'ledgerhold-spool';
 
 /** Where this node spools writes while its replica is unreachable. `folder` is usually that of its database. */
 export const getSpoolFolder = (folder: string, node: string): string => join(folder, SPOOLS_FOLDER, node);
 
+/** Why the node must not spool in this network folder: the spool has to outlive the disk of `databasePath`. */
+export function findSpoolDiskProblem(folder: string, databasePath: string): string | undefined {
+  const spools = join(folder, SPOOLS_FOLDER);
+  const readDevice = (path: string) => statSync(path, { throwIfNoEntry: false })?.dev;
+  const device = readDevice(spools);
+  if (device === undefined) return `${spools} is missing, or its disk is not mounted`;
+  return device === readDevice(databasePath) ? `${spools} is on the disk of the database` : undefined;
+}
+
 const REPLICA_FILE = 'replica';
+const ID_FILE = 'id';
+
+const readTextIfPresent = (file: string): string | undefined =>
+  existsSync(file) ? readFileSync(file, 'utf8') : undefined;
 
 /** Reads the key fingerprint of the replica that was told that this node may buffer writes in this spool. */
-export function readSpoolReplicaPin(folder: string): string | undefined {
-  const file = join(folder, REPLICA_FILE);
-  return existsSync(file) ? readFileSync(file, 'utf8') : undefined;
-}
+export const readSpoolReplicaPin = (folder: string): string | undefined =>
+  readTextIfPresent(join(folder, REPLICA_FILE));
+
+export const readSpoolId = (folder: string): string | undefined => readTextIfPresent(join(folder, ID_FILE));
+
+/** Whether the replica has recorded a spool that is not in this folder. That spool may have newer changes. */
+export const isRecordedSpoolMissing = (folder: string, { spoolId }: Pick<ReplicaStatus, 'spoolId'>): boolean =>
+  spoolId !== undefined && spoolId !== readSpoolId(folder);
+
+export const createSpoolMissingError = (folder: string): WriteRefused =>
+  new WriteRefused(
+    `the spool that this node has used, which may have its newest changes, is not in ${folder}`,
+    'Mount its disk, or link it there. Only if it is lost for good, stop lightningd and run `ledgerhold lightning snapshot`.',
+  );
 
 /** A summary of a spool's contents. */
 export interface SpoolInfo {
@@ -124,6 +148,7 @@ export class Spool {
       for (const each of [dirname(dirname(folder)), dirname(folder)]) syncFolderSync(each);
       if (readAcknowledgedPosition(folder).number === 0 && listNewestSnapshotAndLogs(folder).logs.length === 0)
         createEmptyLogFile(folder, 1);
+      if (readSpoolId(folder) === undefined) writeFileAtomicallySync(join(folder, ID_FILE), randomUUID());
       const found = readAndValidateSpoolLog(folder);
       removeEarlierLogs(folder, found.number);
       return new Spool(folder, found);

@@ -3,9 +3,9 @@ import type { Replica } from '../connect.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
 import { getVersionDelta } from '../log/decide.ts';
 import { getPackedStatements, type LogRecord, RECORD } from '../log/record.ts';
-import type { AnyWrite } from '../ports.ts';
+import type { AnyWrite, ReplicaStatus } from '../ports.ts';
 import type { Connection } from './persistent-connection.ts';
-import { Spool, type SpoolInfo } from './spool.ts';
+import { createSpoolMissingError, isRecordedSpoolMissing, readSpoolId, Spool, type SpoolInfo } from './spool.ts';
 
 /** When a node continues without its replica. */
 export interface SpoolPolicy {
@@ -22,6 +22,8 @@ export interface SpoolConfig {
   readonly replica: string;
   /** When to spool. If undefined, the node always waits for the replica. */
   readonly policy: SpoolPolicy | undefined;
+  /** Why there is no policy, although the operator has set one. */
+  readonly problem?: string | undefined;
 }
 
 /** The replica methods that the plugin uses. */
@@ -64,9 +66,19 @@ export class Spooling {
     return this.#currentConfig?.policy !== undefined && !this.#isCompared;
   }
 
-  /** Opens the spool, which may have changes from an earlier worker. */
-  async loadConfigAndOpenSpool(): Promise<void> {
-    await this.#reloadConfigAndOpenSpool();
+  get problem(): string | undefined {
+    return this.#currentConfig?.problem;
+  }
+
+  /** Opens the spool if there is one. It may have changes from an earlier worker. */
+  async loadConfigAndOpenSpool(): Promise<SpoolConfig> {
+    const config = await this.#config();
+    if (this.#spool?.folder !== config.folder) {
+      this.close();
+      if (existsSync(config.folder)) this.#spool = Spool.open(config.folder);
+    }
+    this.#currentConfig = config;
+    return config;
   }
 
   /** Adds a write to the spool, and throws the spool's errors. Call only while `spoolAfterMs` is finite. */
@@ -78,14 +90,16 @@ export class Spooling {
 
   /** Sends the spooled changes to the replica, and agrees with it on whether the node may spool from now on. */
   async drainSpoolAndWrapConnection(replica: SpoolReplica): Promise<Connection> {
-    const { policy, replica: pin } = await this.#reloadConfigAndOpenSpool();
-    const spool = this.#spool;
-    if (spool !== undefined) await sendRecordsMissingFromReplica(spool.yieldRecordsThenClear(), replica);
-    const { inVault, maySpool } = await replica.status();
-    let isMarked = maySpool === true;
-    if (policy === undefined) spool?.saveOrClearReplicaPin(undefined);
-    else if (!isMarked) await replica.allowSpool();
-    if (policy !== undefined) spool?.saveOrClearReplicaPin(pin);
+    const config = await this.loadConfigAndOpenSpool();
+    const status = await replica.status();
+    const { inVault } = status;
+    let mustUnmark = false;
+    if (!isRecordedSpoolMissing(config.folder, status)) {
+      await this.#drainAndRegisterSpool(replica, config, status);
+      mustUnmark = config.policy === undefined && status.maySpool === true;
+    } else if (!this.#isCompared) throw createSpoolMissingError(config.folder);
+    // A running node has the newest database, so it continues, but spools nowhere else.
+    else this.close();
     return {
       ended: replica.ended,
       newest: () => replica.newest(),
@@ -96,9 +110,9 @@ export class Spooling {
           throw createOlderThanVaultError(write.version, inVault);
         await replica.append(write);
         this.#isCompared = true;
-        if (policy !== undefined || !isMarked) return;
+        if (!mustUnmark) return;
         await replica.endSpool(write.version);
-        isMarked = (await replica.status()).maySpool === true;
+        mustUnmark = (await replica.status()).maySpool === true;
       },
     };
   }
@@ -110,15 +124,16 @@ export class Spooling {
     this.#currentConfig = undefined;
   }
 
-  async #reloadConfigAndOpenSpool(): Promise<SpoolConfig> {
-    const config = await this.#config();
-    if (this.#spool?.folder !== config.folder) {
-      this.#spool?.close();
-      this.#spool = undefined;
-      if (config.policy !== undefined || existsSync(config.folder)) this.#spool = Spool.open(config.folder);
-    }
-    this.#currentConfig = config;
-    return config;
+  async #drainAndRegisterSpool(
+    replica: SpoolReplica,
+    { folder, policy, replica: pin }: SpoolConfig,
+    { spoolId }: ReplicaStatus,
+  ): Promise<void> {
+    if (this.#spool !== undefined) await sendRecordsMissingFromReplica(this.#spool.yieldRecordsThenClear(), replica);
+    if (policy === undefined) return this.#spool?.saveOrClearReplicaPin(undefined);
+    const spool = (this.#spool ??= Spool.open(folder));
+    if (spoolId === undefined) await replica.allowSpool(readSpoolId(folder));
+    spool.saveOrClearReplicaPin(pin);
   }
 }
 

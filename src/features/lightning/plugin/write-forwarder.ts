@@ -102,6 +102,7 @@ export class WriteForwarder {
         if (delay > MIN_BACKOFF_MS && (reminded === undefined || waited - reminded >= REMIND_AFTER_MS)) {
           log('error', `this node waits, and nothing is lost: ${formatErrorLine(reason)}`);
           if (spooling?.waitsForFirst === true) log('error', FIRST_WRITE_HINT);
+          if (spooling?.problem !== undefined) log('error', `It cannot continue alone: ${spooling.problem}`);
           const spoolAfterMs = this.#spoolAfterMs;
           const isSoon = waited < spoolAfterMs && spoolAfterMs < Number.POSITIVE_INFINITY;
           log('error', isSoon ? `It continues alone after ${spoolAfterMs / 1000} s` : LOST_REPLICA_HINT);

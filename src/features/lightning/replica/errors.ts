@@ -6,8 +6,8 @@ export const RebuildFailed = defineError('RebuildFailed', 'violation', (node: st
   'Stop the node, run `ledgerhold lightning snapshot`, and start it again.',
 ]);
 
-export const FolderInUse = defineError('FolderInUse', 'refused', (folder: string) => [
-  `another replica is using ${folder}`,
+export const FolderInUse = defineError('FolderInUse', 'refused', (folder: string, holder: string) => [
+  `another ${holder} is using ${folder}`,
   'Stop it first, or name another folder.',
 ]);
 

@@ -1,33 +1,36 @@
-import { closeSync, existsSync, openSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { syncFolderSync } from '../../../io/system/replace-file.ts';
+import { syncFolderSync, writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
 
-/** A flag stored as an empty file. Each change is on stable storage when its call returns. */
+/** A flag stored as a file, which may hold a text. Each change is on stable storage when its call returns. */
 export class FileFlag {
   readonly #folder: string;
   readonly #file: string;
-  #isSet: boolean;
+  #text: string | undefined;
 
   constructor(folder: string, name: string) {
     this.#folder = folder;
     this.#file = join(folder, name);
-    this.#isSet = existsSync(this.#file);
+    this.#text = existsSync(this.#file) ? readFileSync(this.#file, 'utf8') : undefined;
   }
 
   get isSet(): boolean {
-    return this.#isSet;
+    return this.#text !== undefined;
   }
 
-  set(): void {
-    closeSync(openSync(this.#file, 'a', 0o600));
-    this.#isSet = true;
-    syncFolderSync(this.#folder);
+  get text(): string | undefined {
+    return this.#text;
+  }
+
+  set(text = ''): void {
+    writeFileAtomicallySync(this.#file, text);
+    this.#text = text;
   }
 
   remove(): void {
-    if (!this.#isSet) return;
+    if (!this.isSet) return;
     rmSync(this.#file, { force: true });
     syncFolderSync(this.#folder);
-    this.#isSet = false;
+    this.#text = undefined;
   }
 }

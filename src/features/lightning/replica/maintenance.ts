@@ -113,14 +113,11 @@ export class LogMaintenance {
   }
 
   /**
-   * Compares a database with the newest state, or with the state before the newest write. Resolves to a table that
-   * differs, if any. Rejects with `RebuildFailed` if the log does not give a valid database.
+   * Compares a database with the newest state. Resolves to a table that differs, if any. Rejects with `RebuildFailed`
+   * if the log does not give a valid database.
    */
-  async findDifferentTable(
-    otherDatabaseFile: string,
-    { toCommitted }: { readonly toCommitted: boolean },
-  ): Promise<string | undefined> {
-    const { file } = await this.#rebuildIntoTemporaryFile('compared', toCommitted);
+  async findDifferentTable(otherDatabaseFile: string): Promise<string | undefined> {
+    const { file } = await this.#rebuildIntoTemporaryFile('compared');
     try {
       return await this.#runQueuedTaskInWorker<Comparison, string | undefined>(() => ({
         do: 'compare',
@@ -142,15 +139,12 @@ export class LogMaintenance {
     return join(this.#folder, 'verified');
   }
 
-  async #rebuildIntoTemporaryFile(
-    name: string,
-    toCommitted = false,
-  ): Promise<{ readonly file: string; readonly version: number }> {
+  async #rebuildIntoTemporaryFile(name: string): Promise<{ readonly file: string; readonly version: number }> {
     const folder = this.#folder;
     const file = join(this.#folder, name + UNFINISHED_SUFFIX);
     const version = await this.#runQueuedTaskInWorker(async () => {
       await this.#log().flush();
-      return { do: 'rebuild', folder, files: listNewestSnapshotAndLogs(folder), to: file, toCommitted };
+      return { do: 'rebuild', folder, files: listNewestSnapshotAndLogs(folder), to: file };
     });
     return { file, version };
   }

@@ -32,7 +32,7 @@ export class ReplicatedNode {
   readonly #folder: string;
   readonly #journal: Journal;
   readonly #lease: Lease;
-  /** Set if the node may continue without this replica. A restore then needs its spool, too. */
+  /** Set if the node may continue without this replica. A restore then needs the spool whose id this holds. */
   readonly #spoolMark: FileFlag;
   /** Set if the node has stopped at the newest version. */
   readonly #stopMark: FileFlag;
@@ -149,10 +149,10 @@ export class ReplicatedNode {
     return this.#spoolMark.isSet;
   }
 
-  /** Durably records that the node may be ahead of this replica. */
-  setSpoolFlag(lease: number): void {
+  /** Durably records that the node may be ahead of this replica. Older plugins give no id of their spool. */
+  setSpoolFlag(lease: number, spoolId = ''): void {
     this.validateAndAdoptLease(lease);
-    this.#spoolMark.set();
+    this.#spoolMark.set(spoolId);
   }
 
   /** Records that the node has stopped spooling. Ignored unless `version` is the replica's newest. */
@@ -180,19 +180,32 @@ export class ReplicatedNode {
    */
   async resetLogFromUploadedDatabase(): Promise<number> {
     try {
-      const version = await this.maintenance.checkDatabaseFileIntegrity(this.uploadPath);
+      const version = await this.checkUploadIntegrity();
       assertSameNode(this.name, this.#owner, tryReadVersionAndNodeId(this.uploadPath)?.nodeId);
       this.#assertNotOlderThanReachedVersion(version);
-      const found = await this.#compareUploadWithLog(version);
-      // If the upload is one write behind, keep the log: only the node knows whether that write was committed.
-      if (found !== 'behind') await this.#resetLog(version, found === 'damaged');
+      await this.#assertUploadMatchesLog(version);
+      await this.#resetLog(version);
       clearReachedVersion(this.#folder);
       this.#stopMark.set();
+      // The node has stopped, and asks again before it spools.
+      this.#spoolMark.remove();
       return version;
     } finally {
       // Always remove the upload: it is as large as the node's database.
       if (existsSync(this.uploadPath)) await unlinkAndTruncateGradually(this.uploadPath);
     }
+  }
+
+  /** Resolves to the uploaded database's version. Rejects with `WriteRefused` if it is damaged. */
+  protected checkUploadIntegrity(): Promise<number> {
+    return this.maintenance.checkDatabaseFileIntegrity(this.uploadPath).catch((error: unknown) => {
+      if (!(error instanceof RebuildFailed)) throw error;
+      throw new WriteRefused(
+        'this database is damaged',
+        'Run `ledgerhold lightning check --rows`: it restores a damaged database.',
+        { cause: error },
+      );
+    });
   }
 
   status(isPluginConnected: boolean): ReplicaStatus {
@@ -213,6 +226,7 @@ export class ReplicatedNode {
       inVault: readVaultVersion(this.#folder),
       vault: this.maintenance.vault,
       maySpool: this.maySpool,
+      spoolId: this.#spoolMark.text || undefined,
       connected: isPluginConnected,
       changedAt: this.#changed.at?.toISOString(),
       perWrite: this.#timings.perWrite,
@@ -229,29 +243,21 @@ export class ReplicatedNode {
     if (this.#log instanceof WriteLog) await this.#log.close();
   }
 
-  /**
-   * Compares the uploaded database with the log's state at the same version, if the log has it. Resolves to `behind` if
-   * that is the state before the newest write. Rejects with `WriteRefused` if the rows differ.
-   */
-  async #compareUploadWithLog(version: number): Promise<'newest' | 'behind' | 'damaged'> {
-    if (!(this.#log instanceof WriteLog)) return 'damaged';
-    const { newest, committed } = this.#log;
-    if (newest === undefined || (version !== newest && version !== committed)) return 'newest';
-    const isBehind = version !== newest;
+  /** Rejects with `WriteRefused` if the log has this version, with other rows than the uploaded database. */
+  async #assertUploadMatchesLog(version: number): Promise<void> {
+    if (!(this.#log instanceof WriteLog) || version !== this.#log.newest) return;
     try {
-      const table = await this.maintenance.findDifferentTable(this.uploadPath, { toCommitted: isBehind });
+      const table = await this.maintenance.findDifferentTable(this.uploadPath);
       if (table !== undefined) throw createRowMismatchError(version, table);
-      return isBehind ? 'behind' : 'newest';
     } catch (error) {
-      if (error instanceof RebuildFailed) return 'damaged';
-      throw error;
+      if (!(error instanceof RebuildFailed)) throw error;
     }
   }
 
-  async #resetLog(version: number, isDamaged: boolean): Promise<void> {
+  async #resetLog(version: number): Promise<void> {
     if (this.#log instanceof WriteLog) await this.#log.close();
     try {
-      startNewLogFromDatabase(this.#folder, this.uploadPath, version, isDamaged);
+      startNewLogFromDatabase(this.#folder, this.uploadPath, version);
     } finally {
       this.#log = openLogOrReturnError(this.#folder, this.#journal);
       this.#owner = readStoredNodeId(this.#folder);

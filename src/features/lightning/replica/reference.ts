@@ -31,6 +31,9 @@ const PACKET = {
 /** The reference plugin has no leases, so it always uses lease 1. A restore therefore blocks its writes. */
 const LEASE = 1;
 
+const DATABASE_BEHIND =
+  'its database lacks the newest change. Move lightningd.sqlite3 and its journal away, and run `backup-cli restore`';
+
 /**
  * Serves one node to the reference plugin. The protocol has no authentication or encryption, so listen only on
  * loopback, at the end of an SSH tunnel.
@@ -99,9 +102,9 @@ class ReferenceSession {
       case PACKET.snapshot:
         return this.#sendPacket(PACKET.acknowledged, encodeUint32(await this.#receiveSnapshotAndResetLog(length)));
       case PACKET.rewind:
-        // A rewind by one version needs no action: the next change replaces the newest. A deeper rewind is refused.
-        if ((await this.#incoming.read(length)).readUInt32BE() !== committed) throw new RangeError('too far');
-        return this.#sendPacket(PACKET.acknowledged, encodeUint32(committed));
+        // The plugin asks for this after a crash. A power cut may have undone a commit that a peer has seen.
+        if ((await this.#incoming.read(length)).readUInt32BE() !== newest) throw new RangeError(DATABASE_BEHIND);
+        return this.#sendPacket(PACKET.acknowledged, encodeUint32(newest));
       case PACKET.requestMetadata:
         return this.#sendPacket(
           PACKET.metadata,

@@ -7,17 +7,17 @@ import { FolderInUse } from './errors.ts';
 
 /**
  * Locks the folder until the result is closed or this process exits for any reason. Two replicas in one folder would
- * overwrite each other's files. Rejects with `FolderInUse`.
+ * overwrite each other's files. Rejects with `FolderInUse` if another `holder` has the lock.
  */
-export async function lockFolderWithSocket(folder: string): Promise<Server> {
+export async function lockFolderWithSocket(folder: string, holder: 'replica' | 'check' = 'replica'): Promise<Server> {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const { dev, ino } = statSync(folder);
   const reservation = createServer((socket) => socket.destroy()).unref();
   // The lock is an abstract socket, which has no file and is released with its process. Only Linux has these.
   if (process.platform !== 'linux') return reservation;
   return new Promise((resolve, reject) => {
-    const name = `\0ledgerhold-replica-${dev}-${ino}`;
-    reservation.once('error', () => reject(new FolderInUse(folder))).listen(name, () => resolve(reservation));
+    const name = `\0ledgerhold-${holder}-${dev}-${ino}`;
+    reservation.once('error', () => reject(new FolderInUse(folder, holder))).listen(name, () => resolve(reservation));
   });
 }
 

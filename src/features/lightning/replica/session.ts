@@ -114,9 +114,10 @@ export class Session implements Writer {
         return encodeFrame(KIND.document, Buffer.from(JSON.stringify(status)));
       }
       case KIND.takeOver:
-        return encodeFrame(KIND.number, encodeUint32(await this.#node.raiseLeaseForRestore(body.length > 0)));
+        this.#lease = await this.#node.raiseLeaseForRestore(body.length > 0);
+        return encodeFrame(KIND.number, encodeUint32(this.#lease));
       case KIND.allowSpool:
-        this.#node.setSpoolFlag(this.#lease);
+        this.#node.setSpoolFlag(this.#lease, body.toString());
         return DONE;
       case KIND.endSpool:
         this.#node.clearSpoolFlagIfCaughtUp(this.#lease, body.readUInt32BE());

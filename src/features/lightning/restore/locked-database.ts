@@ -10,7 +10,7 @@ export const NodeRuns = defineError('NodeRuns', 'refused', (folder: string) => [
 
 export const DatabaseUnusable = defineError('DatabaseUnusable', 'usage', (file: string, reason: string) => [
   `the node’s database ${file} cannot be used: ${reason}`,
-  'Run this as the user of lightningd, and give the arguments of lightningd after `--`.',
+  'Run `ledgerhold lightning check` as the user of lightningd, with the arguments of lightningd after `--`.',
 ]);
 
 /** Runs `task` while a stopped node's database file is self-contained and locked against writes. */

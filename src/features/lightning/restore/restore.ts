@@ -1,9 +1,10 @@
 import { link, lstat, mkdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { defineError, getErrorCode, LedgerholdError } from '../../../core/errors.ts';
+import { syncFolder } from '../../../io/system/replace-file.ts';
 import type { Replica } from '../connect.ts';
 import { getVersionDelta } from '../log/decide.ts';
-import { readSpooledRecords, readSpoolSummary, SPOOLS_FOLDER } from '../plugin/spool.ts';
+import { isRecordedSpoolMissing, readSpooledRecords, readSpoolSummary, SPOOLS_FOLDER } from '../plugin/spool.ts';
 import { sendRecordsMissingFromReplica } from '../plugin/spooling.ts';
 import type { NewestState } from '../ports.ts';
 import {
@@ -23,7 +24,9 @@ export interface RestoreOptions {
   /** Connects to the replica. Without a lease the connection is read-only. */
   readonly connect: (
     lease?: number,
-  ) => Promise<Pick<Replica, 'newest' | 'status' | 'report' | 'append' | 'takeOver' | 'download' | 'close'>>;
+  ) => Promise<
+    Pick<Replica, 'newest' | 'status' | 'report' | 'append' | 'takeOver' | 'endSpool' | 'download' | 'close'>
+  >;
   /** Every other source that may have acknowledged a write. */
   readonly others: readonly RestoreSource[];
   /** Sources that the operator has declared lost. */
@@ -79,7 +82,9 @@ export async function takeOverAndRestoreNewestDatabase({
     // The old node may have written until the lease was taken.
     const newest = (await replica.newest()) ?? decision.version;
     const minVersion = getVersionDelta(newest, decision.version) > 0 ? decision.version : newest;
-    const { isStopped = false } = await replica.status();
+    const { isStopped = false, spoolId } = await replica.status();
+    // The replica has all that the old spool had, so the restored node starts without it.
+    if (spoolId !== undefined) await replica.endSpool(minVersion);
     return { kind: 'restored', lease, isStopped, ...(await downloadDatabase(replica, to, minVersion)) };
   } finally {
     if (replica !== undefined && !('away' in replica)) await replica.close();
@@ -120,7 +125,7 @@ async function readSpoolVersionReport(
   spoolsFolder: string,
 ): Promise<SpoolReport> {
   if (replica === undefined || 'away' in replica) return { folder: spoolsFolder, hasChanges: false, reports: [] };
-  const { node, maySpool } = await replica.status();
+  const { node, maySpool, spoolId } = await replica.status();
   const folder = join(spoolsFolder, node);
   const toUnavailableReport = (why: string): SpoolReport => ({
     folder,
@@ -130,6 +135,8 @@ async function readSpoolVersionReport(
   try {
     const found = readSpoolSummary(folder);
     if (found !== undefined) {
+      if (isRecordedSpoolMissing(folder, { spoolId }))
+        return toUnavailableReport(`${folder} is not the spool that the node used last. Name that one with --spool`);
       const { first, newest } = found.versions ?? { first: undefined, newest: undefined };
       return { folder, hasChanges: newest !== undefined, reports: [{ place: 'spool', first, newest }] };
     }
@@ -178,6 +185,7 @@ async function downloadDatabase(
     await link(unfinished, targetFile).catch((error: unknown) => {
       throw getErrorCode(error) === 'EEXIST' ? new DatabaseExists(targetFile) : error;
     });
+    await syncFolder(dirname(targetFile));
     return state;
   } finally {
     await rm(unfinished, { force: true });
@@ -197,7 +205,7 @@ async function assertNoDatabaseFiles(databasePath: string): Promise<void> {
 
 export const DatabaseExists = defineError('DatabaseExists', 'refused', (path: string) => [
   `${path} exists already, and is never replaced`,
-  'If its node still runs, nothing has to be restored. Otherwise move all files of this name to another place, and keep them.',
+  'Run `ledgerhold lightning check`: it brings an old or damaged database up to date. To restore anyway, move all files of this name away, and keep them.',
 ]);
 
 export const OlderState = defineError('OlderState', 'violation', (version: number, minVersion: number) => [

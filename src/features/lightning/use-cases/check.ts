@@ -1,47 +1,78 @@
+import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
 import type { BaseContext } from '../../shared/context.ts';
-import type { LightningdConfig } from '../plugin/lightningd-config.ts';
-import { checkPluginAndDatabaseBeforeStart, type PrecheckResult } from '../plugin/precheck.ts';
+import { tryReadVersionAndNodeId } from '../database-vars.ts';
+import { getDatabasePath, type LightningdConfig } from '../plugin/lightningd-config.ts';
 import { readSettingsIfPresent } from '../plugin/settings.ts';
-import { compareLocalRowsWithReplica } from './compare-rows.ts';
+import { findSpoolDiskProblem } from '../plugin/spool.ts';
+import { NodeRuns } from '../restore/locked-database.ts';
+import { listConfigProblems } from '../start/config-problems.ts';
+import { type Findings, type Preparation, prepareDatabase, type Repair } from '../start/prepare-database.ts';
 import { loadLightningdConfig, loadLocalNodeAndSettings, type NodeRequest } from './local-node.ts';
 import { compareHsmSecretWithNodeId, formatSecretRecoveryInstruction } from './secret.ts';
 
 export interface StartCheckRequest extends NodeRequest {
   /** Also compares every row with the replica's newest database, which can take minutes. */
   readonly rows?: boolean;
+  /** Seconds to wait for an unreachable replica. */
+  readonly wait?: number;
 }
 
-export interface StartCheck {
+export interface StartCheck extends Findings {
   readonly status: 'GUARDED' | 'UNGUARDED';
   /** The node's network folder. */
   readonly folder: string;
-  /** Reasons not to start lightningd. */
-  readonly problems: readonly string[];
-  /** The checks that could not be done, one message each. */
-  readonly open: readonly string[];
+  /** Undefined if the database was left as it was. */
+  readonly repair?: Repair | undefined;
   /** Whether the node spools changes while its replica is unreachable. */
   readonly hasSpool: boolean;
 }
 
-/** Checks, before lightningd starts, that every change to its database will be replicated. */
-export async function checkBeforeStart(ctx: BaseContext, { args, rows }: StartCheckRequest): Promise<StartCheck> {
+/** Before lightningd starts, brings its database up to date, and checks that every change will be replicated. */
+export async function checkBeforeStart(
+  ctx: BaseContext,
+  { args, rows = false, wait = 0 }: StartCheckRequest,
+): Promise<StartCheck> {
   const config = await loadLightningdConfig(ctx, args);
-  const precheck = await checkPluginAndDatabaseBeforeStart(config, ctx.childEnv);
-  const isInSync = precheck.problems.length + precheck.open.length === 0;
-  const database =
-    rows === true && isInSync ? await compareLocalRowsWithReplica(await loadLocalNodeAndSettings(ctx, args)) : precheck;
-  const secret = checkHsmSecretMatchesNode(config, precheck.nodeId);
-  const problems = [...database.problems, ...secret.problems];
+  const hasSpool = (await readSettingsIfPresent(config.folder))?.spool !== undefined;
+  const configProblems = await listConfigProblems(config, ctx.childEnv);
+  // Without the plugin, or with another secret, the database may hold what the replica has never seen.
+  const mayRepair = (nodeId: string | undefined) =>
+    configProblems.length === 0 && checkHsmSecretMatchesNode(config, nodeId).problems.length === 0;
+  const database = await loadLocalNodeAndSettings(ctx, args)
+    .then((node) => prepareDatabase(ctx, node, { rows, waitMs: wait * 1000, mayRepair }))
+    .catch((error: unknown) => {
+      if (error instanceof NodeRuns || ctx.signal.aborted) throw error;
+      return toProblem(error);
+    });
+  const nodeId = database.nodeId ?? tryReadVersionAndNodeId(getDatabasePath(config))?.nodeId;
+  const secret = checkHsmSecretMatchesNode(config, nodeId);
+  const spoolProblems = hasSpool ? listSpoolDiskProblems(config) : [];
+  const problems = [...configProblems, ...(database.problems ?? []), ...spoolProblems, ...secret.problems];
   return {
     status: problems.length === 0 ? 'GUARDED' : 'UNGUARDED',
     folder: config.folder,
     problems,
-    open: [...database.open, ...secret.open],
-    hasSpool: (await readSettingsIfPresent(config.folder))?.spool !== undefined,
+    open: [...(database.open ?? []), ...secret.open],
+    repair: database.repair,
+    hasSpool,
   };
 }
 
-function checkHsmSecretMatchesNode(config: LightningdConfig, nodeId: string | undefined): PrecheckResult {
+function toProblem(error: unknown): Preparation {
+  const remedy = error instanceof LedgerholdError ? `. ${error.remedy.replace(/\.$/, '')}` : '';
+  return { problems: [getErrorMessage(error) + remedy] };
+}
+
+function listSpoolDiskProblems(config: LightningdConfig): string[] {
+  const file = getDatabasePath(config);
+  const problem = findSpoolDiskProblem(config.folder, existsSync(file) ? file : dirname(file));
+  const step = 'Make it a link to a folder on another disk, or run `ledgerhold lightning setup --alone-after 0`';
+  return problem === undefined ? [] : [`${problem}. ${step}`];
+}
+
+function checkHsmSecretMatchesNode(config: LightningdConfig, nodeId: string | undefined): Findings {
   // Without a node id the database is new, so any `hsm_secret` fits, and lightningd creates a missing one.
   if (nodeId === undefined) return { problems: [], open: [] };
   const secret = compareHsmSecretWithNodeId(config, nodeId);

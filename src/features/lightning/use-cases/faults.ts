@@ -4,7 +4,7 @@ import { connectReplica, type ReplicaOptions } from '../connect.ts';
 import { TargetAway } from '../errors.ts';
 import { isNodeRunning } from '../node-running.ts';
 import { readSettingsIfPresent } from '../plugin/settings.ts';
-import { getSpoolFolder, readSpoolSize } from '../plugin/spool.ts';
+import { createSpoolMissingError, getSpoolFolder, isRecordedSpoolMissing, readSpoolSize } from '../plugin/spool.ts';
 import type { ReplicaStatus } from '../ports.ts';
 
 export interface ReplicaFault {
@@ -38,6 +38,14 @@ export function findStatusFault({
     what: `the vault cannot be used after the loss of both machines: ${damage.entries.join('; ')}`,
     remedy: `On the replica’s machine, run \`ledgerhold lightning ship --node ${node}\` with this vault: it ships everything again.`,
   };
+}
+
+/** A restore needs the spool that the replica has recorded, even an empty one. */
+export function findMissingSpoolFault(folder: string, status: ReplicaStatus): ReplicaFault | undefined {
+  const spool = getSpoolFolder(folder, status.node);
+  if (!isRecordedSpoolMissing(spool, status)) return undefined;
+  const { message, remedy } = createSpoolMissingError(spool);
+  return { code: 'NOT_RESTORABLE', what: `${status.node} could not be restored now: ${message}`, remedy };
 }
 
 /**
@@ -82,7 +90,7 @@ async function queryReplicaFault(
       // A disconnected node is fine while it is stopped.
       return !status.connected && (await isNodeRunning(folder))
         ? createNodeDisconnectedFault(status.node)
-        : findStatusFault(status);
+        : (findStatusFault(status) ?? findMissingSpoolFault(folder, status));
     } finally {
       await replica.close();
     }

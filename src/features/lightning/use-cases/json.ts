@@ -28,12 +28,21 @@ export const toPluginSetupJson = ({ file, node, pin, replica, line }: PluginSetu
   line,
 });
 
-export const StartCheckJson = z.object({ folder: z.string(), problems: Lines, open: Lines });
+export const StartCheckJson = z.object({
+  folder: z.string(),
+  problems: Lines,
+  open: Lines,
+  /** Present if the check has replaced the database. */
+  repair: z
+    .object({ file: z.string(), reason: z.string(), version: z.int(), kept: z.string().nullable(), warnings: Lines })
+    .optional(),
+});
 
-export const toStartCheckJson = ({ folder, problems, open }: StartCheck): Json<typeof StartCheckJson> => ({
+export const toStartCheckJson = ({ folder, problems, open, repair }: StartCheck): Json<typeof StartCheckJson> => ({
   folder,
   problems,
   open,
+  ...(repair && { repair }),
 });
 
 export const SnapshotJson = z.object({ node: z.string(), version: z.int() });
@@ -52,6 +61,7 @@ export const ReplicaHealthJson = z.object({
   restoredVersion: z.int().optional(),
   inVault: z.int().optional(),
   maySpool: z.boolean().optional(),
+  spoolId: z.string().optional(),
   connected: z.boolean(),
   changedAt: z.string().optional(),
   perWrite: z.object({ p50: z.number(), p99: z.number() }).optional(),

@@ -34,7 +34,7 @@ export const UNCLEAN_STOP_WARNING =
   'The replica cannot know how the old node ended: it reported no clean stop. If its plugin was killed, lightningd may have gone on for up to 30 s, and then this is an old state. If the old disk can be read, use its database instead, with its -journal file if it has one.';
 
 /** An instruction shown even after a clean stop: the replica's disk may have been rolled back to an earlier stop. */
-const WAIT_FOR_PEERS_STEP =
+export const WAIT_FOR_PEERS_STEP =
   'Hear every peer before any close: wait until `lightning-cli listpeerchannels` shows `"reestablished": true` for the channel. If it shows `"lost_state": true`, or the peer stays away, never close that channel yourself: ask the peer’s operator to close it.';
 
 /** The steps between a restore of the database and the start of lightningd. */

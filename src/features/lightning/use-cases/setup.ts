@@ -97,10 +97,12 @@ function listSetupSteps(
     [`Add this line to ${configFile}:`, PLUGIN_LINE],
     ['If the node has a database already: stop it, and send that once:', `ledgerhold lightning snapshot${argv}`],
     [
-      'If systemd starts lightningd, run `systemctl edit lightningd` and add these lines. They let the plugin find and run Node.js:',
+      'If systemd starts lightningd, run `systemctl edit lightningd` and add these lines. They check the database before each start, and let the plugin run Node.js:',
       '[Service]',
       `Environment="PATH=${[...new Set([dirname(process.execPath), ...SERVICE_PATH])].join(':')}"`,
       `ExecStartPre=${process.execPath} ${join(PACKAGE_ROOT, 'dist/ledgerhold.js')} lightning check${argv}`,
+      'TimeoutStartSec=infinity',
+      'Restart=on-failure',
       'MemoryDenyWriteExecute=no',
     ],
   ];

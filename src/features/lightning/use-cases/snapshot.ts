@@ -1,7 +1,10 @@
 import type { BaseContext } from '../../shared/context.ts';
 import { tryReadVersionAndNodeId } from '../database-vars.ts';
+import { isNodeRunning } from '../node-running.ts';
 import { withLockedDatabase } from '../restore/locked-database.ts';
+import { copyWithJournal, formatFileTime, hasHotJournal } from '../start/local-database.ts';
 import { loadLocalNodeAndSettings, type NodeRequest } from './local-node.ts';
+import { WAIT_FOR_PEERS_STEP } from './restore-steps.ts';
 
 export interface UploadedSnapshot {
   readonly node: string;
@@ -13,6 +16,12 @@ export interface UploadedSnapshot {
 /** Sends the complete database of the stopped node to its replica. Rejects with `NodeRuns` if lightningd is running. */
 export async function uploadStoppedNodeDatabase(ctx: BaseContext, { args }: NodeRequest): Promise<UploadedSnapshot> {
   const { folder, settings, database: file, connect } = await loadLocalNodeAndSettings(ctx, args);
+  if (hasHotJournal(file) && !(await isNodeRunning(folder))) {
+    const kept = `${file}.old-${formatFileTime(ctx.clock.now())}`;
+    await copyWithJournal(file, kept);
+    const message = `${file} was not closed, so its last commit is undone, which a peer may have seen. A copy from before is ${kept}. ${WAIT_FOR_PEERS_STEP}`;
+    ctx.report({ type: 'warning', message });
+  }
   const version = await withLockedDatabase(folder, file, async () => {
     const replica = await connect(settings.lease);
     try {

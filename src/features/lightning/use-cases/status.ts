@@ -1,6 +1,6 @@
 import type { BaseContext } from '../../shared/context.ts';
 import type { ReplicaStatus } from '../ports.ts';
-import { findStatusFault, type ReplicaFault } from './faults.ts';
+import { findMissingSpoolFault, findStatusFault, type ReplicaFault } from './faults.ts';
 import { loadLocalNodeAndSettings, type NodeRequest } from './local-node.ts';
 
 export type ReplicaHealth = { readonly replica: ReplicaStatus } & (
@@ -10,17 +10,18 @@ export type ReplicaHealth = { readonly replica: ReplicaStatus } & (
 
 /** Queries the replica of this machine's node. Rejects with `TargetAway` if the replica does not answer. */
 export async function queryReplicaHealth(ctx: BaseContext, { args }: NodeRequest): Promise<ReplicaHealth> {
-  const { connect } = await loadLocalNodeAndSettings(ctx, args);
+  const { connect, folder } = await loadLocalNodeAndSettings(ctx, args);
   const replica = await connect();
   try {
-    return evaluateReplicaStatus(await replica.status());
+    const status = await replica.status();
+    return evaluateReplicaStatus(status, findMissingSpoolFault(folder, status));
   } finally {
     await replica.close();
   }
 }
 
-export function evaluateReplicaStatus(replica: ReplicaStatus): ReplicaHealth {
-  const fault = findStatusFault(replica);
+export function evaluateReplicaStatus(replica: ReplicaStatus, localFault?: ReplicaFault): ReplicaHealth {
+  const fault = findStatusFault(replica) ?? localFault;
   if (fault !== undefined) return { status: 'FAULT', fault, replica };
   if (replica.version === undefined) return { status: 'NOTHING_YET', replica };
   return { status: replica.connected ? 'IN_STEP' : 'NODE_AWAY', replica };

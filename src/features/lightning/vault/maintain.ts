@@ -4,6 +4,7 @@ import type { Link } from './entry.ts';
 import type { LogWriter } from './log.ts';
 import { readLastVaultCheckResult, saveVaultCheckResult } from './report.ts';
 import { uploadNextEntry } from './ship.ts';
+import { assertStreamNotVanished } from './used-streams.ts';
 
 export interface VaultMaintenanceOptions {
   /** The node's folder on the replica. */
@@ -26,6 +27,7 @@ export async function shipWritesAndVerifyVault(
   newestShippedEntry: Link | undefined,
 ): Promise<Link | undefined> {
   const end = await shipAllPendingEntries(options, await restartShippingIfDamaged(options, newestShippedEntry));
+  assertStreamNotVanished(options.folder, options.writer, end !== undefined);
   if (end === undefined || !isVaultCheckDue(options)) return end;
   const { folder, signedBy, signal } = options;
   const { vault, node, clock } = options.writer;

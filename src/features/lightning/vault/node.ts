@@ -58,6 +58,8 @@ export class VaultNode extends ReplicatedNode {
     const start = performance.now();
     this.validateAndAdoptLease(lease);
     const writes = await this.openVaultWriteStream();
+    // A node that `check` has brought forward never repeats its last write, so the vault must get that one first.
+    await writes.flush();
     const record = await super.append(lease, version, packedStatements);
     await writes.store(record);
     this.#timings.add(performance.now() - start);
@@ -80,16 +82,16 @@ export class VaultNode extends ReplicatedNode {
 
   /** Re-reads the vault first: if another machine now serves the node, nothing may be restored from this one. */
   override async raiseLeaseForRestore(clientHandlesSpool: boolean): Promise<number> {
-    await (await this.openVaultWriteStream()).waitForIdle();
+    await (await this.openVaultWriteStream()).flush();
     this.#writes = undefined;
     await this.openVaultWriteStream();
     const lease = await super.raiseLeaseForRestore(clientHandlesSpool);
-    await (await this.openVaultWriteStream()).waitForIdle();
+    await (await this.openVaultWriteStream()).flush();
     return lease;
   }
 
   override async resetLogFromUploadedDatabase(): Promise<number> {
-    const writes = await VaultWrites.open(this.#options.writer);
+    const writes = await VaultWrites.open(this.#options);
     await this.#assertUploadNotOlder(writes);
     const version = await super.resetLogFromUploadedDatabase();
     // A restore must find this database before the writes that follow it.
@@ -117,8 +119,7 @@ export class VaultNode extends ReplicatedNode {
   }
 
   async #openWriteStreamAndShipLog(): Promise<VaultWrites> {
-    const { writer } = this.#options;
-    const writes = await VaultWrites.open(writer);
+    const writes = await VaultWrites.open(this.#options);
     const shipped = await findShippingResumePoint(this.#options);
     for (const version of [writes.version, shipped?.header.version ?? undefined])
       if (version !== undefined && getVersionDelta(this.newerVersion ?? this.newest ?? 0, version) > 0)
@@ -127,11 +128,12 @@ export class VaultNode extends ReplicatedNode {
     return writes;
   }
 
-  /** The vault may be one write ahead of the upload: a killed node never committed its newest write. */
   async #assertUploadNotOlder({ version }: VaultWrites): Promise<void> {
     if (
       version === undefined ||
-      getVersionDelta(await this.maintenance.checkDatabaseFileIntegrity(this.uploadPath), version) <= 1
+      // The log refuses an upload that is older than itself, with a better remedy.
+      version === this.status(false).version ||
+      getVersionDelta(await this.checkUploadIntegrity(), version) <= 0
     )
       return;
     await unlinkAndTruncateGradually(this.uploadPath);

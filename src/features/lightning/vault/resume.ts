@@ -6,6 +6,7 @@ import { findNewestEntryNumber, type LogLocation, MAX_ENTRY_BYTES, readVerifiedE
 import { hasUnrepairedDamage, type VaultMaintenanceOptions, warnAboutDamage } from './maintain.ts';
 import { readLastVaultCheckResult, saveVaultCheckResult } from './report.ts';
 import { OtherShipper } from './ship.ts';
+import { assertStreamNotVanished } from './used-streams.ts';
 
 /**
  * Finds the newest entry in the vault, where `shipWritesAndVerifyVault` continues. If it is damaged, records that, so that the
@@ -18,6 +19,7 @@ export async function findShippingResumePoint(
   const { vault, node, signer } = options.writer;
   const location: LogLocation = { vault, node, signedBy: expectedSignerFingerprint };
   const n = await findNewestEntryNumber(location);
+  assertStreamNotVanished(options.folder, location, n > 0);
   if (n === 0) return undefined;
   try {
     return await readVerifiedEntry(location, n);

@@ -43,7 +43,8 @@ export async function serveVaultReplica(options: VaultServerOptions): Promise<Re
 async function openOrRecoverVaultNode(name: string, journal: Journal, options: VaultServerOptions): Promise<VaultNode> {
   const { folder, decrypt, writer, warn } = options;
   const nodeFolder = join(folder, name);
-  if (decrypt !== undefined && createFolderAndCheckEmpty(nodeFolder))
+  const isEmpty = createFolderAndCheckEmpty(nodeFolder);
+  if (decrypt !== undefined && isEmpty)
     await recoverLogAndClaimWriteStream({ folder: nodeFolder, writer: { ...writer, node: name }, decrypt });
   const node = new VaultNode(name, folder, journal, options);
   try {
@@ -51,13 +52,19 @@ async function openOrRecoverVaultNode(name: string, journal: Journal, options: V
   } catch (error) {
     if (error instanceof WriteRefused) {
       await node.close();
-      throw error;
+      throw isEmpty ? createIdentityMissingError(name, writer.vault.url) : error;
     }
     // The vault may be unreachable. Each write tries again.
     warn(getErrorMessage(error));
   }
   return node;
 }
+
+const createIdentityMissingError = (node: string, vaultUrl: string): WriteRefused =>
+  new WriteRefused(
+    `${vaultUrl} has the database of ${node}, and this replica has nothing of it`,
+    'If the old machine is lost, add `--identity FILE` once: the replica then takes the database from the vault.',
+  );
 
 /** Whether a node's folder has no write and no database. */
 function createFolderAndCheckEmpty(folder: string): boolean {

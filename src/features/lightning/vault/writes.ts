@@ -6,6 +6,7 @@ import { WriteRefused } from '../errors.ts';
 import type { LogRecord } from '../log/record.ts';
 import type { Entry } from './entry.ts';
 import { buildNextEncryptedEntry, type LogWriter, MAX_ENTRY_BYTES, putEntryIfAbsent, readNewestEntry } from './log.ts';
+import { assertStreamNotVanished } from './used-streams.ts';
 
 /** The name under which a node's single writes are stored in the vault. It is never a valid node name. */
 export const getWritesStreamName = (node: string): string => `${node}~writes`;
@@ -16,23 +17,27 @@ export const getWritesStreamName = (node: string): string => `${node}~writes`;
  */
 export class VaultWrites {
   readonly #writer: LogWriter;
+  /** The node's folder on the replica. */
+  readonly #folder: string;
   #newest: Entry | undefined;
   /** An entry whose upload was not confirmed, and may or may not have been stored. */
   #unconfirmedEntry: Entry | undefined;
   readonly #enqueue = pLimit(1);
 
-  private constructor(writer: LogWriter, newest: Entry | undefined) {
+  private constructor(folder: string, writer: LogWriter, newest: Entry | undefined) {
+    this.#folder = folder;
     this.#writer = writer;
     this.#newest = newest;
   }
 
   /** Rejects with `WriteRefused` if another machine has taken over the node. */
-  static async open(writer: LogWriter): Promise<VaultWrites> {
+  static async open({ folder, writer }: { readonly folder: string; readonly writer: LogWriter }): Promise<VaultWrites> {
     const own = { ...writer, node: getWritesStreamName(writer.node) };
     const newest = await readNewestEntry({ vault: writer.vault, node: own.node });
     if (newest !== undefined && computeKeyFingerprint(newest.header.key) !== (await writer.signer.fingerprint()))
       throw createNodeTakenOverError(writer.node);
-    return new VaultWrites(own, newest);
+    assertStreamNotVanished(folder, own, newest !== undefined);
+    return new VaultWrites(folder, own, newest);
   }
 
   /** The version of the newest write. */
@@ -48,9 +53,9 @@ export class VaultWrites {
     });
   }
 
-  /** Resolves when all queued writes have finished. */
-  waitForIdle(): Promise<void> {
-    return this.#enqueue(async () => undefined);
+  /** Resolves when the vault has every write that was passed to `store`. Rejects as that does. */
+  flush(): Promise<void> {
+    return this.#enqueue(async () => this.#unconfirmedEntry && this.#putEntryUnlessTakenOver(this.#unconfirmedEntry));
   }
 
   async #putEntryUnlessTakenOver(entry: Entry): Promise<void> {
@@ -59,6 +64,7 @@ export class VaultWrites {
       const stored = await this.#writer.vault.get(getLightningKey(entry.header.node, entry.header.n), MAX_ENTRY_BYTES);
       if (stored === undefined || sha256(stored) !== entry.sha256) throw createNodeTakenOverError(this.#writer.node);
     }
+    if (this.#newest === undefined) assertStreamNotVanished(this.#folder, this.#writer, true);
     this.#newest = entry;
     this.#unconfirmedEntry = undefined;
   }

@@ -392,7 +392,7 @@ describe('lightning snapshot', () => {
     expect(await on('new', 'snapshot')).toMatchObject({ code: 'STORED', version: NEWEST });
   });
 
-  test('after damage to the log, takes the database of a node that was killed in its newest change, and none before it', async () => {
+  test('after damage to the log, takes no database that lacks a change which the log had', async () => {
     await old.close();
     await server.close();
     truncateSync(join(cwd, 'replica/shop/1.log'), 20);
@@ -400,11 +400,11 @@ describe('lightning snapshot', () => {
     await startReplica();
     expect(await on('old', 'status')).toMatchObject({ code: 'NOT_RESTORABLE' });
     const database = new DatabaseSync(fileOf('old'));
-    database.exec(`CREATE TABLE vars (name, intval); INSERT INTO vars VALUES ('data_version', ${NEWEST - 2})`);
+    database.exec(`CREATE TABLE vars (name, intval); INSERT INTO vars VALUES ('data_version', ${NEWEST - 1})`);
     expect(await on('old', 'snapshot')).toMatchObject({ code: 'WRITE_REFUSED' });
-    database.exec(`UPDATE vars SET intval = ${NEWEST - 1}`);
+    database.exec(`UPDATE vars SET intval = ${NEWEST}`);
     database.close();
-    expect(await on('old', 'snapshot')).toMatchObject({ code: 'STORED', version: NEWEST - 1 });
+    expect(await on('old', 'snapshot')).toMatchObject({ code: 'STORED', version: NEWEST });
     expect(await on('old', 'status')).toMatchObject({ changedAt: expect.stringMatching(/^20.*Z$/) });
   });
 

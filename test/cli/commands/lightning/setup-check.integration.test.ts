@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import {
   appendFileSync,
-  copyFileSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -26,7 +25,7 @@ import type { ReplicaServer } from '../../../../src/features/lightning/replica/s
 import { deriveNodeId } from '../../../../src/protocols/lightning/secret.ts';
 import { PLUGIN } from '../../../fakes/lightning/plugin-process.ts';
 import { startReplica } from '../../../fakes/lightning/replica.ts';
-import { addsChannel, toyWrites } from '../../../features/lightning/log/toy-writes.ts';
+import { toyWrites } from '../../../features/lightning/log/toy-writes.ts';
 
 /** A plugin that only gives its manifest. */
 const answering = (subscriptions: readonly string[]): string =>
@@ -54,7 +53,11 @@ describe('lightning setup and check', () => {
   ): Promise<CommandResult> => {
     const outcomes: CommandResult[] = [];
     const act: HandlerFactory = (verb) => async () => {
-      const shell = { cwd: home, env: { HOME: home, PATH: join(home, 'bin') } } as unknown as CliContext;
+      const shell = {
+        cwd: home,
+        env: { HOME: home, PATH: join(home, 'bin') },
+        signal: AbortSignal.any([]),
+      } as unknown as CliContext;
       outcomes.push(await verb(shell, command.opts() as never, command.args));
     };
     const command = new Command('verb').exitOverride().configureOutput({ writeErr: () => {} });
@@ -110,6 +113,7 @@ describe('lightning setup and check', () => {
     const renamed = await run(defineSetup, '--node', 'bob');
     expect(renamed.text.slice(1, 3).join('\n')).toMatch(/was at replica:9000.* keeps of alice.*\n.*an old state/);
     await expect(run(defineSetup, '--replica', 'somewhere')).rejects.toThrow('HOST:PORT=PIN');
+    await expect(run(defineSetup, '--replica', `a:1=${pin}`, '--replica', `b:1=${pin}`)).rejects.toThrow('once');
   });
 
   test('setup leaves settings that it cannot read as they are', async () => {
@@ -120,7 +124,7 @@ describe('lightning setup and check', () => {
     expect(readFileSync(join(folder, SETTINGS_FILE), 'utf8')).toBe('{"node":');
   });
 
-  test('check lets a new node start, and one that was killed in its newest change', async () => {
+  test('check lets a new node start, and one that has the newest version', async () => {
     await setUp();
     expect(await run(definePreStartCheckCommand)).toMatchObject({
       exit: 0,
@@ -128,7 +132,7 @@ describe('lightning setup and check', () => {
       data: { folder, problems: [], open: [] },
     });
     await store(3);
-    database(2);
+    database(3);
     expect(await run(definePreStartCheckCommand)).toMatchObject({ exit: 0, data: { open: [] } });
   });
 
@@ -143,10 +147,6 @@ describe('lightning setup and check', () => {
       await node.append(write);
       for (const statement of write.statements) file.exec(statement);
     }
-    await node.append(addsChannel(5, 'not committed'));
-    const open = [expect.stringMatching(/was killed before it had version 5.*lightning snapshot/)];
-    expect(await run(definePreStartCheckCommand, '--rows')).toMatchObject({ exit: 0, data: { open } });
-    for (const statement of addsChannel(5, 'not committed').statements) file.exec(statement);
     await node.close();
     expect(await run(definePreStartCheckCommand, '--rows')).toMatchObject({
       exit: 0,
@@ -157,34 +157,17 @@ describe('lightning setup and check', () => {
     expect(await run(definePreStartCheckCommand)).toMatchObject({ exit: 0 });
     const problems = [expect.stringContaining("differs from the replica's in channels, where id = 2")];
     expect(await run(definePreStartCheckCommand, '--rows')).toMatchObject({ exit: 1, data: { problems } });
-    expect(readdirSync(folder).filter((name) => name.startsWith('ledgerhold-check-'))).toEqual([]);
+    expect(readdirSync(folder).filter((name) => name.endsWith('.unfinished'))).toEqual([]);
     const lightningd = createServer().listen(join(folder, 'lightning-rpc'));
     await expect(run(definePreStartCheckCommand, '--rows')).rejects.toMatchObject({ name: 'NodeRuns' });
     lightningd.close();
-  });
-
-  test('check names what compares the rows of a database that was not closed', async () => {
-    await setUp();
-    database(0);
-    const file = join(folder, 'lightningd.sqlite3');
-    const killed = join(home, 'killed.sqlite3');
-    copyFileSync(file, killed);
-    const writer = new DatabaseSync(killed);
-    // Its journal counts without a sync then, as one that was synced does.
-    writer.exec('PRAGMA synchronous = OFF; BEGIN; UPDATE vars SET intval = 1');
-    copyFileSync(`${killed}-journal`, `${file}-journal`);
-    writer.close();
-    expect(await run(definePreStartCheckCommand)).toMatchObject({
-      exit: 0,
-      data: { open: [expect.stringMatching(/was not closed.*`ledgerhold lightning snapshot`/)] },
-    });
   });
 
   test('check only says so if the replica does not answer', async () => {
     await setUp();
     await replica?.close();
     replica = undefined;
-    expect(await run(definePreStartCheckCommand)).toMatchObject({
+    expect(await run(definePreStartCheckCommand, '--wait', '0')).toMatchObject({
       exit: 0,
       data: { open: [expect.stringContaining('cannot be reached')] },
     });
@@ -196,19 +179,6 @@ describe('lightning setup and check', () => {
     expect(await run(definePreStartCheckCommand)).toMatchObject({
       exit: 1,
       data: { problems: [expect.stringContaining('has another key')] },
-    });
-  });
-
-  test.each([
-    ['an old database', 1, /the database is old: it has version 1, and the replica 3/],
-    ['changes without the plugin', 4, /the database has version 4, and the replica 3/],
-  ])('check refuses %s', async (_what, version, problem) => {
-    await setUp();
-    await store(3);
-    database(version);
-    expect(await run(definePreStartCheckCommand)).toMatchObject({
-      exit: 1,
-      data: { problems: [expect.stringMatching(problem)] },
     });
   });
 

@@ -48,7 +48,7 @@ function lose({ root, folder }: LogHere, part: number): void {
   }
 }
 
-test('whatever happens, a restore plays each acknowledged write once, and no write that was replaced', async () => {
+test('whatever happens, a restore plays each acknowledged write once, and no other in its place', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 40 }), fc.double({ min: 0, max: 1, noNaN: true }), run),
     { numRuns: 15 },
@@ -89,8 +89,8 @@ async function run(steps: readonly string[], part: number): Promise<void> {
       lose(here, part);
       reopen();
     } else if (version > 0) {
-      if (each === 'replace') expected[version - 1] = addsChannel(version, `instead ${n}`);
-      await add(log, expected[version - 1] ?? addsChannel(0));
+      if (each === 'replace') await expect(add(log, addsChannel(version, `instead ${n}`))).rejects.toThrow('older');
+      else await add(log, expected[version - 1] ?? addsChannel(0));
     }
     expect(log.newest ?? 0).toBe(expected.length);
   }

@@ -12,10 +12,9 @@ describe('what a log does with a write', () => {
       fc.property(version, version, (newest, offered) => {
         const decision = classifyWrite(written(newest), { version: offered, digest: 'new', isPragmaOnly: false });
         expect(decision === 'append').toBe(offered === (newest + 1) % TOP);
-        expect(decision === 'replace').toBe(offered === newest);
         // All others are refused: half of the circle is older, the other half is ahead.
         const ahead = (offered - newest + TOP) % TOP;
-        expect(decision === 'older').toBe(ahead >= TOP / 2);
+        expect(decision === 'older').toBe(ahead === 0 || ahead >= TOP / 2);
         expect(decision === 'gap').toBe(ahead > 1 && ahead < TOP / 2);
       }),
     );
@@ -37,7 +36,7 @@ describe('what a log does with a write', () => {
     expect(classifyWrite(newest, { version: 7, digest: 'pragmas', isPragmaOnly: true })).toBe('repeat');
   });
 
-  test('a version from a snapshot is committed, so it cannot be replaced', () => {
+  test('a version from a snapshot is not written again', () => {
     const snapshot = { version: 7, write: undefined, record: undefined };
     expect(classifyWrite(snapshot, { version: 7, digest: 'new', isPragmaOnly: false })).toBe('older');
     expect(classifyWrite(snapshot, { version: 8, digest: 'new', isPragmaOnly: false })).toBe('append');

@@ -1,10 +1,12 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { getLogPath } from '../../../../src/features/lightning/log/files.ts';
 import { Journal } from '../../../../src/features/lightning/log/journal.ts';
 import { WriteLog } from '../../../../src/features/lightning/log/log.ts';
+import { encodeRecord, RECORD } from '../../../../src/features/lightning/log/record.ts';
 import type { Write } from '../../../../src/features/lightning/ports.ts';
-import { packStatements } from '../../../../src/features/lightning/statements.ts';
+import { areAllStatementsPragmas, packStatements } from '../../../../src/features/lightning/statements.ts';
 
 /** Small, so that tests fill both files of a journal. */
 const JOURNAL = 16 * 1024;
@@ -44,6 +46,16 @@ export class LogHere implements Disposable {
       }
       return sizes;
     });
+  }
+
+  /** Makes the log without its rules, as earlier releases did with a version that came again. */
+  writeUnchecked(writes: readonly Write[]): void {
+    const records = writes.map(({ version, statements }) => {
+      const packed = packStatements(statements);
+      return encodeRecord(areAllStatementsPragmas(packed) ? RECORD.pragmas : RECORD.write, version, packed).bytes;
+    });
+    mkdirSync(this.folder, { recursive: true });
+    writeFileSync(getLogPath(this.folder, 1), Buffer.concat(records));
   }
 
   newest(): Promise<number | undefined> {

@@ -74,7 +74,6 @@ describe('a log', () => {
     expect(() => startNewLogFromDatabase(here.folder, database, 2)).toThrow(
       /has version 2, but the replica has acknowledged version 3/,
     );
-    expect(() => startNewLogFromDatabase(here.folder, database, 1, true)).toThrow(/has version 1/);
     startNewLogFromDatabase(here.folder, database, 3);
     expect(await here.newest()).toBe(3);
   });

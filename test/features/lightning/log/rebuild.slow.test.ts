@@ -14,7 +14,7 @@ describeRecorded('what lightningd 26.06.6 has written (LEDGERHOLD_FIXTURES)', ()
   ])('$name: the rebuilt database is the real one, with every rowid', async ({ recordings, database }) => {
     using here = new LogHere();
     const to = join(here.root, 'rebuilt.sqlite');
-    await here.write(recordings.flatMap(recordedWrites));
+    here.writeUnchecked(recordings.flatMap(recordedWrites));
     expect(rebuildDatabase({ folder: here.folder, files: listNewestSnapshotAndLogs(here.folder), to })).toBe(
       await here.newest(),
     );

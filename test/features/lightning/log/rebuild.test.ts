@@ -4,6 +4,19 @@ import { listNewestSnapshotAndLogs } from '../../../../src/features/lightning/lo
 import { rebuildDatabase } from '../../../../src/features/lightning/log/rebuild.ts';
 import { LogHere } from './log-here.ts';
 import { contentOf, RECORDINGS, recordedDatabase, recordedWrites } from './recordings.ts';
+import { addsChannel, toyWrites } from './toy-writes.ts';
+
+test('of several writes with one version in the log of an earlier release, the last one counts', async () => {
+  using here = new LogHere();
+  const to = join(here.root, 'rebuilt.sqlite');
+  here.writeUnchecked([...toyWrites(2), addsChannel(2, 'instead')]);
+  await here.write([addsChannel(3, 'next')]);
+  expect(rebuildDatabase({ folder: here.folder, files: listNewestSnapshotAndLogs(here.folder), to })).toBe(3);
+  expect(contentOf(to).filter((row) => row.startsWith('channels'))).toEqual([
+    expect.stringContaining('instead'),
+    expect.stringContaining('next'),
+  ]);
+});
 
 const describeRecorded = RECORDINGS === undefined ? describe.skip : describe;
 

@@ -22,6 +22,14 @@ export function recordedWrites(name: string): Write[] {
   });
 }
 
+/** Without the writes that a killed node never committed: it was recorded without `check`, which would bring them in. */
+export function committedWrites(name: string): Write[] {
+  const isChange = ({ statements }: Write) => !statements.every((each) => each.startsWith('PRAGMA'));
+  const writes = recordedWrites(name);
+  const last = new Map(writes.filter(isChange).map((write) => [write.version, write]));
+  return writes.filter((write) => !isChange(write) || last.get(write.version) === write);
+}
+
 /** The node's own database afterwards. */
 export function recordedDatabase(name: string, file: string): string {
   writeFileSync(file, unpacked(`${name}.sqlite3.gz`));

@@ -144,16 +144,13 @@ describe('the plugin', () => {
     expect(node.version).toBe(1);
   });
 
-  test('takes the change that a killed node makes instead of the one it had not committed', async () => {
+  test('stops a node that lacks only the newest change, and keeps that: a peer may have seen it', async () => {
     await node.start();
     await node.change(SCHEMA);
     await node.change([INVOICE], true);
     await node.start();
-    await node.change(['DELETE FROM invoices']);
-    expect(target.writes.map(({ version, statements }) => [version, statements[0]])).toEqual([
-      [1, SCHEMA[0]],
-      [2, 'DELETE FROM invoices'],
-    ]);
+    await expect(node.change(['DELETE FROM invoices'])).rejects.toThrow('2 does not follow 2: older');
+    expect(target.writes.map(({ statements }) => statements[0])).toEqual([SCHEMA[0], INVOICE]);
   });
 
   test('stops the node at a change that no replica takes, and says how to go on', async () => {

@@ -11,6 +11,9 @@ describeWithLightningRecordings('the plugin, with what a real lightningd sent', 
     if (name === 'b') target.writes.push({ version: 42, statements: [''] });
     const startWorker = () => startInProcessWorker({ open: async () => target, pause: () => turn() });
     for (const requests of readRecordedSessions(name)) {
+      // The node was recorded without `check`, so after a kill it sends its last version again.
+      const first = requests.find(({ method }) => method === 'db_write')?.params.data_version;
+      if (target.writes.at(-1)?.version === first) target.writes.pop();
       const plugin = startInProcessPlugin({ startWorker, pause: () => turn() });
       const cut = createMessageSplitter();
       const answers: unknown[] = [];

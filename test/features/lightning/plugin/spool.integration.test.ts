@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -128,6 +128,21 @@ describe('a node that may go on without its replica', () => {
     expect(readSpoolSummary(folder)).toMatchObject({ changes: 0 });
     await replica.start();
     await changed;
+  });
+
+  test('never makes a spool anew that has vanished: it runs on with its replica, and does not start again', async () => {
+    rmSync(folder, { recursive: true });
+    worker.kill();
+    await node.change([INVOICE]);
+    await replica.stop();
+    const changed = node.change([INVOICE]);
+    await logged('this node waits');
+    await replica.start();
+    await changed;
+    node.kill();
+    await node.start();
+    await expect(node.change([INVOICE])).rejects.toThrow('the spool that this node has used');
+    expect(existsSync(folder)).toBe(false);
   });
 
   test('stops once it was restored elsewhere, though it has a spool', async () => {

@@ -25,29 +25,29 @@ describe('the databases of a replica', () => {
   test('the newest state is rebuilt for a restore, and never over an existing file', async () => {
     await using replica = await ReplicaHere.start();
     const alice = await replica.connect();
-    for (const write of toyWrites(4)) await alice.append(write);
-    await alice.append(addsChannel(4, 'the fourth was never committed'));
+    for (const write of toyWrites(3)) await alice.append(write);
+    await alice.append(addsChannel(4, 'the newest'));
     const file = join(folder, 'restored.sqlite3');
     const restore = await replica.connect({ lease: 0 });
     expect(await restore.download(file)).toMatchObject({ version: 4 });
-    expect(statesIn(file)).toEqual(["it's; -- state\n2", "it's; -- state\n3", 'the fourth was never committed']);
+    expect(statesIn(file)).toEqual(["it's; -- state\n2", "it's; -- state\n3", 'the newest']);
     await expect(restore.download(file)).rejects.toMatchObject({ code: 'EEXIST' });
   });
 
-  test('a snapshot replaces old writes while the node goes on, and its newest write can still be replaced', async () => {
+  test('a snapshot replaces old writes while the node goes on, and its newest write can still be repeated', async () => {
     await using replica = await ReplicaHere.start({ compactAt: 2_000 });
     const alice = await replica.connect();
     const writes = toyWrites(60);
     for (const write of writes) await alice.append(write);
     await until(async () => (await alice.status()).compactedAt !== undefined);
-    await alice.append(addsChannel(60, 'instead'));
+    await alice.append(addsChannel(60));
     await replica.stop();
     await replica.start();
     const again = await replica.connect();
     const file = join(folder, 'compacted.sqlite3');
     expect(await again.download(file)).toMatchObject({ version: 60 });
-    const states = writes.slice(1, -1).map(({ version }) => `it's; -- state\n${version}`);
-    expect(statesIn(file)).toEqual([...states, 'instead']);
+    const states = writes.slice(1).map(({ version }) => `it's; -- state\n${version}`);
+    expect(statesIn(file)).toEqual(states);
     expect(replica.warnings).toEqual([]);
   });
 
@@ -72,7 +72,7 @@ describe('the databases of a replica', () => {
       message: expect.stringMatching(/has version 9, but/),
     });
     writeFileSync(file, 'no database');
-    await expect(alice.upload(file)).rejects.toThrow(/cannot be rebuilt/);
+    await expect(alice.upload(file)).rejects.toThrow('this database is damaged');
     expect(await alice.newest()).toBe(11);
   });
 

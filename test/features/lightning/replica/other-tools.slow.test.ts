@@ -38,17 +38,17 @@ async function kill(child: ChildProcess): Promise<void> {
 }
 
 describe('where other tools lose a node’s state', () => {
-  test('the reference plugin rewinds, and then restores the write that was never committed', async () => {
+  test('the reference plugin rewinds, and drops a write that a peer may have seen', async () => {
     await using replica = await ReplicaHere.start();
     const before = await replica.connect();
     for (const write of toyWrites(5)) await before.append(write);
     await before.close();
     const after = await replica.connect();
-    await after.append(addsChannel(5, 'committed'));
+    await expect(after.append(addsChannel(5, 'instead'))).rejects.toMatchObject({ name: 'WriteRefused' });
     await after.append(addsChannel(6, 'next'));
     const file = join(scratch, 'rewound.sqlite3');
     await after.download(file);
-    expect(channelsIn(file).slice(-3)).toEqual(["it's; -- state\n4", 'committed', 'next']);
+    expect(channelsIn(file).slice(-3)).toEqual(["it's; -- state\n4", "it's; -- state\n5", 'next']);
   });
 
   test('the reference plugin and Litestream lose the last writes in a crash', async () => {

@@ -27,7 +27,7 @@ function statesIn(bytes: Buffer, folder: string): unknown[] {
 }
 
 describe('a node with the reference plugin', () => {
-  test('is kept, and after a crash its plugin may rewind: the write that was never committed is not restored', async () => {
+  test('is kept, and after a crash its plugin may not rewind: the node goes on from a restore', async () => {
     await using here = await withReference();
     const first = new ReferencePlugin(here.port);
     expect(await first.metadata()).toEqual([0, 0]);
@@ -35,14 +35,13 @@ describe('a node with the reference plugin', () => {
     await first.end();
     const second = new ReferencePlugin(here.port);
     expect(await second.metadata()).toEqual([5, 4]);
-    expect(await second.rewind(3)).toBe(REFUSED);
+    expect(await second.rewind(4)).toBe(REFUSED);
     await second.end();
+    expect(here.replica.warnings).toEqual([expect.stringContaining('backup-cli restore')]);
     const third = new ReferencePlugin(here.port);
-    expect(await third.rewind(4)).toBe(STORED);
-    expect(await third.change(addsChannel(5, 'new'))).toBe(STORED);
     expect(await third.change(addsChannel(6, 'next'))).toBe(STORED);
     const states = statesIn(await third.restore(), here.replica.folder);
-    expect(states.slice(-3)).toEqual(["it's; -- state\n4", 'new', 'next']);
+    expect(states.slice(-2)).toEqual(["it's; -- state\n5", 'next']);
     expect(await third.change(addsChannel(4))).toBe(REFUSED);
     await third.end();
   });

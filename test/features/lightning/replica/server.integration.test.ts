@@ -37,7 +37,7 @@ describe('a replica', () => {
     const alice = await replica.connect();
     await expect(alice.append(write(5))).rejects.toThrow(/without the plugin: it sends version 5, and nothing/);
     for (const version of [1, 2, 3, 3]) await alice.append(write(version));
-    await alice.append(write(3, 'another, because the first was never committed'));
+    await expect(alice.append(write(3, 'another'))).rejects.toThrow('is older than the replica');
     await expect(alice.append(write(2))).rejects.toThrow('is older than the replica');
     await alice.append(write(4));
     await expect(alice.append(write(6))).rejects.toThrow('without the plugin: it sends version 6, and 4 is stored');

@@ -74,17 +74,17 @@ describe('a database that is given to a replica', () => {
     await here.alice.append(addsChannel(NEWEST + 1));
   });
 
-  test('is taken if the node was killed in its newest write, which the replica keeps', async () => {
+  test('is refused if it lacks only the newest write, which the replica keeps', async () => {
     await using here = await withWrites();
-    expect(await upload(here.alice, fileOf(NEWEST - 1))).toBe(NEWEST - 1);
-    expect(await here.alice.newest()).toBe(NEWEST);
-    await here.alice.append(addsChannel(NEWEST, 'instead'));
+    await expect(upload(here.alice, fileOf(NEWEST - 1))).rejects.toMatchObject({
+      name: 'WriteRefused',
+      remedy: expect.stringContaining('lightning check'),
+    });
     await here.alice.append(addsChannel(NEWEST + 1));
-    await expect(upload(here.alice, fileOf(NEWEST - 1))).rejects.toMatchObject({ name: 'WriteRefused' });
   });
 
   (RECORDINGS === undefined ? test.skip : test)(
-    'is taken after the kill of a real lightningd (LEDGERHOLD_FIXTURES)',
+    'is refused after the kill of a real lightningd (LEDGERHOLD_FIXTURES)',
     async () => {
       await using replica = await ReplicaHere.start();
       const alice = await replica.connect();
@@ -93,15 +93,15 @@ describe('a database that is given to a replica', () => {
         await alice.append(write);
         if (write.version === killedIn) break;
       }
-      expect(await upload(alice, recordedDatabase('d-B-after-kill', fileOf('real')))).toBe(killedIn - 1);
+      await expect(upload(alice, recordedDatabase('d-B-after-kill', fileOf('real')))).rejects.toThrow(
+        `has version ${killedIn - 1}`,
+      );
       expect(await alice.newest()).toBe(killedIn);
     },
   );
 
-  test.each([
-    ['the newest state', NEWEST - 1],
-    ['the one before the newest write', NEWEST],
-  ])('is refused if it has the version of %s, but is an old file with the journal of a newer one', async (_, count) => {
+  test('is refused if it has the newest version, but is an old file with the journal of a newer one', async () => {
+    const count = NEWEST - 1;
     await using here = await withWrites(count);
     const file = mixed(NEWEST - 1);
     await expect(upload(here.alice, file)).rejects.toMatchObject({

@@ -9,7 +9,7 @@ import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '.
 import { createKeyFileSigner, generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { add, LogHere } from '../log/log-here.ts';
-import { contentOf, RECORDINGS, recordedDatabase, recordedWrites } from '../log/recordings.ts';
+import { committedWrites, contentOf, RECORDINGS, recordedDatabase } from '../log/recordings.ts';
 import { MachinesHere } from './machine-here.ts';
 
 let folder: string;
@@ -33,7 +33,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
       newest = (await uploadNextEntry(here.folder, writer, newest)) ?? newest;
     };
     const version = await here.with(async (log) => {
-      for (const [at, write] of recordedWrites(name).entries()) {
+      for (const [at, write] of committedWrites(name).entries()) {
         await add(log, write);
         if (at % 100 === 0) await ship();
       }
@@ -47,10 +47,10 @@ afterEach(() => rmSync(folder, { recursive: true }));
     expect(contentOf(to)).toEqual(contentOf(recordedDatabase(name, join(folder, 'real.sqlite3'))));
   });
 
-  test('a vault that the node waits for leads to the real database on a new machine, through every kill', async () => {
+  test('a vault that the node waits for leads to the real database on a new machine', async () => {
     await using machines = await MachinesHere.in(folder, new MemoryVault());
     const old = await machines.start('old');
-    for (const write of recordedWrites('d-B')) await old.append(write);
+    for (const write of committedWrites('d-B')) await old.append(write);
     const fresh = await machines.restore('new');
     const to = join(folder, 'restored.sqlite3');
     await fresh.download(to);

@@ -59,10 +59,9 @@ describe('a vault that the node waits for', () => {
   test('has every answered write, and shuts the old machine out once it was restored', async () => {
     const old = await machines.start('old');
     for (const write of toyWrites(5)) await old.append(write);
-    await old.append(addsChannel(5, 'instead'));
     const fresh = await machines.restore('new');
     expect(await fresh.newest()).toBe(5);
-    expect(await statesAt(fresh, 'restored')).toEqual([...states(2, 4), 'instead']);
+    expect(await statesAt(fresh, 'restored')).toEqual(states(2, 5));
     await expect(old.append(addsChannel(6))).rejects.toMatchObject({
       name: 'WriteRefused',
       message: expect.stringContaining('another machine has taken over alice'),
@@ -75,7 +74,7 @@ describe('a vault that the node waits for', () => {
     await machines.stop('old');
     await expect(machines.start('old')).rejects.toMatchObject({ name: 'WriteRefused' });
     const third = await machines.restore('third');
-    expect(await statesAt(third, 'again')).toEqual([...states(2, 4), 'instead', ...states(6, 6)]);
+    expect(await statesAt(third, 'again')).toEqual(states(2, 6));
   });
 
   test('lets no node go on alone: a restore would not know of its spool', async () => {
@@ -94,11 +93,13 @@ describe('a vault that the node waits for', () => {
       vault.fails = when;
       await expect(old.append(addsChannel(4))).rejects.toMatchObject({ name: 'TargetAway' });
       await expect(old.append(addsChannel(4))).rejects.toMatchObject({ name: 'TargetAway' });
+      // As after a kill, when `check` has brought the node forward.
+      await expect(old.append(addsChannel(5))).rejects.toMatchObject({ name: 'TargetAway' });
+      expect(await old.newest()).toBe(4);
       vault.fails = 'never';
-      await old.append(addsChannel(4, 'instead'));
       await old.append(addsChannel(5));
       const fresh = await machines.restore('new');
-      expect(await statesAt(fresh, 'restored')).toEqual([...states(2, 3), 'instead', ...states(5, 5)]);
+      expect(await statesAt(fresh, 'restored')).toEqual(states(2, 5));
     },
   );
 
@@ -158,6 +159,21 @@ describe('a vault that the node waits for', () => {
     await expect(machines.restore('new')).rejects.toMatchObject({ name: 'NothingToRecover' });
     const old = await machines.start('old');
     await old.append(toyWrites(1)[0] ?? addsChannel(1));
-    await expect(machines.start('new')).rejects.toMatchObject({ name: 'WriteRefused' });
+    await expect(machines.start('new')).rejects.toMatchObject({ remedy: expect.stringContaining('--identity') });
+  });
+
+  test('is not begun anew if it is empty after a restart, until the operator gives it up', async () => {
+    const first = await machines.start('old');
+    for (const write of toyWrites(3)) await first.append(write);
+    await machines.stop('old');
+    const writer = { ...(await machines.writerOf('old')), vault: new MemoryVault() };
+    const old = await machines.start('old', { writer });
+    await expect(old.append(addsChannel(4))).rejects.toMatchObject({
+      name: 'TargetAway',
+      remedy: expect.stringContaining(`remove ${join(folder, 'old/alice/vaults')}`),
+    });
+    expect(await Array.fromAsync(writer.vault.list(''))).toEqual([]);
+    rmSync(join(folder, 'old/alice/vaults'));
+    await old.append(addsChannel(4));
   });
 });

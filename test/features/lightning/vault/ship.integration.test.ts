@@ -70,10 +70,14 @@ describe('a vault beside a replica', () => {
     const alice = await replica.connect();
     for (const write of toyWrites(4)) await alice.append(write);
     expect((await shipTo(4, replica, vault)).header.base).toBe(1);
-    await alice.append(addsChannel(4, 'instead'));
     await alice.append(addsChannel(5, 'the newest'));
     expect((await shipTo(5, replica, vault)).header.n).toBeGreaterThan(1);
-    expect(await statesIn(vault)).toEqual(["it's; -- state\n2", "it's; -- state\n3", 'instead', 'the newest']);
+    expect(await statesIn(vault)).toEqual([
+      "it's; -- state\n2",
+      "it's; -- state\n3",
+      "it's; -- state\n4",
+      'the newest',
+    ]);
   });
 
   test('begins again with each snapshot of the replica', async () => {

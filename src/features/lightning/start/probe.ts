@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { getErrorMessage } from '../../../core/errors.ts';
-import { createMessageSplitter, serializeMessage } from './messages.ts';
+import { createMessageSplitter, serializeMessage } from '../plugin/messages.ts';
 
 /** Matches how long lightningd waits for a plugin's manifest. */
 const TIMEOUT_MS = 60_000;

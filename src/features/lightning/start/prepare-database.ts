@@ -1,0 +1,214 @@
+import { existsSync, realpathSync } from 'node:fs';
+import { mkdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
+import type { BaseContext } from '../../shared/context.ts';
+import type { Replica } from '../connect.ts';
+import { tryReadVersionAndNodeId } from '../database-vars.ts';
+import { describeFirstDifferingRow } from '../different-row.ts';
+import { TargetAway } from '../errors.ts';
+import { getVersionDelta } from '../log/decide.ts';
+import { isNodeRunning } from '../node-running.ts';
+import {
+  createSpoolMissingError,
+  getSpoolFolder,
+  isRecordedSpoolMissing,
+  readSpooledRecords,
+  readSpoolSummary,
+} from '../plugin/spool.ts';
+import { sendRecordsMissingFromReplica } from '../plugin/spooling.ts';
+import { lockFolderWithSocket } from '../replica/replica-folder.ts';
+import { DatabaseUnusable, NodeRuns } from '../restore/locked-database.ts';
+import { OlderState } from '../restore/restore.ts';
+import type { LocalNode } from '../use-cases/local-node.ts';
+import { WAIT_FOR_PEERS_STEP } from '../use-cases/restore-steps.ts';
+import { type DatabaseState, decideStart } from './decide.ts';
+import {
+  copyAndRollBack,
+  findProcessUsing,
+  formatFileTime,
+  hasHotJournal,
+  inspectDatabase,
+  replaceDatabase,
+} from './local-database.ts';
+import { diagnoseNodeRestoredElsewhere } from './restored-elsewhere.ts';
+
+export interface Findings {
+  /** Each is a reason not to start lightningd. */
+  readonly problems: readonly string[];
+  /** The checks that could not be done now, one message each. */
+  readonly open: readonly string[];
+}
+
+export interface Repair {
+  readonly file: string;
+  readonly reason: string;
+  /** The version of the new database. */
+  readonly version: number;
+  /** Where the old file is. Null if it was empty. */
+  readonly kept: string | null;
+  readonly warnings: readonly string[];
+}
+
+export interface Preparation extends Partial<Findings> {
+  readonly repair?: Repair;
+  /** The node that the database belongs to, if that is known. */
+  readonly nodeId?: string | undefined;
+}
+
+export interface PreparationRequest {
+  /** Compares every row, even if the versions are equal. */
+  readonly rows: boolean;
+  readonly waitMs: number;
+  /** Whether nothing else forbids this node's start, so that its database may be replaced. */
+  readonly mayRepair: (nodeId: string | undefined) => boolean;
+}
+
+/** A crash costs at most two versions: the commit that a power cut undoes, and the change after it. */
+const MAX_CRASH_LAG = 2;
+const RETRY_MS = 1000;
+const NODE_RUNS =
+  'lightningd runs, so its database was left alone: `ledgerhold lightning status` says whether it is replicated';
+
+interface Inspection {
+  /** The database, with symbolic links resolved. */
+  readonly file: string;
+  /** The database itself, or its copy if it has a journal. */
+  readonly readable: string;
+  readonly state: DatabaseState;
+  /** A free path on the database's disk. Undefined while lightningd runs. */
+  readonly download: string | undefined;
+}
+
+/** Compares the node's database with its replica and spool, and replaces it if they have a newer or sounder one. */
+export async function prepareDatabase(
+  ctx: BaseContext,
+  node: LocalNode,
+  request: PreparationRequest,
+): Promise<Preparation> {
+  const file = existsSync(node.database) ? realpathSync(node.database) : node.database;
+  if (await isNodeRunning(node.folder)) {
+    if (request.rows) throw new NodeRuns(node.folder);
+    // Reads only the version: a long read would lock lightningd out.
+    const version = tryReadVersionAndNodeId(file)?.version;
+    if (version === undefined) return { open: [NODE_RUNS] };
+    const state = { kind: 'sound', version } as const;
+    return compareWithReplica(ctx, node, { file, readable: file, state, download: undefined }, request);
+  }
+  const work = file + UNFINISHED_SUFFIX;
+  const lock = await lockFolderWithSocket(node.folder, 'check');
+  try {
+    await rm(work, { recursive: true, force: true });
+    if (existsSync(file)) await mkdir(work, { mode: 0o700 });
+    const readable = hasHotJournal(file) ? join(work, 'rolled-back') : file;
+    if (readable !== file) await copyAndRollBack(file, readable);
+    const database = { file, readable, state: inspectDatabase(readable, request.rows), download: join(work, 'newest') };
+    return await compareWithReplica(ctx, node, database, request);
+  } finally {
+    await rm(work, { recursive: true, force: true });
+    lock.close();
+  }
+}
+
+async function compareWithReplica(
+  ctx: BaseContext,
+  node: LocalNode,
+  database: Inspection,
+  { rows, waitMs, mayRepair }: PreparationRequest,
+): Promise<Preparation> {
+  const { state, readable, download } = database;
+  const spool = getSpoolFolder(node.folder, node.settings.node);
+  const spooled = readSpoolSummary(spool)?.versions;
+  const replica = await connectUntilDeadline(ctx, node, waitMs);
+  if (replica instanceof TargetAway) return judgeWithoutReplica(database, replica);
+  try {
+    const ownId = tryReadVersionAndNodeId(readable)?.nodeId;
+    await replica.report({ nodeId: ownId });
+    const status = await replica.status();
+    const { lease } = node.settings;
+    if (status.lease > lease)
+      return { problems: [await diagnoseNodeRestoredElsewhere(replica, lease, state.version, spooled?.newest)] };
+    const nodeId = ownId ?? (state.kind === 'missing' ? undefined : status.nodeId);
+    const decision = decideStart(state, status, spooled);
+    // lightningd will not be started, so the plugin cannot report this version.
+    if (decision.kind === 'refuse') await replica.report({ version: decision.reached });
+    if (isRecordedSpoolMissing(spool, status)) throw createSpoolMissingError(spool);
+    if (decision.kind === 'refuse') return { nodeId, problems: [decision.problem] };
+    if (download === undefined) return { nodeId, open: [NODE_RUNS] };
+    if (!mayRepair(nodeId)) return { nodeId };
+    if (decision.kind === 'repair') return { nodeId, repair: await repair(ctx, node, database, download, decision) };
+    // An old file beside the journal of a newer one has the newer version, but not its rows.
+    const mustCompareRows =
+      state.kind === 'sound' && (rows || readable !== database.file) && status.version !== undefined;
+    return { nodeId, problems: mustCompareRows ? await compareRows(node, readable, download) : [] };
+  } finally {
+    await replica.close();
+  }
+}
+
+/** Resolves to the error if the replica stays unreachable. Rejects if waiting cannot help, as with a wrong pin. */
+async function connectUntilDeadline(ctx: BaseContext, node: LocalNode, waitMs: number): Promise<Replica | TargetAway> {
+  const deadline = performance.now() + waitMs;
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await node.connect();
+    } catch (error) {
+      if (!(error instanceof TargetAway)) throw error;
+      if (performance.now() >= deadline) return error;
+      if (attempt === 1)
+        ctx.report({ type: 'progress', message: `Waiting up to ${waitMs / 1000} s: ${error.message}` });
+      await sleep(RETRY_MS, undefined, { signal: ctx.signal });
+    }
+  }
+}
+
+/** A closed, sound database may start, because the plugin waits for the replica, which refuses an old one. */
+function judgeWithoutReplica({ file, readable, state }: Inspection, { message }: TargetAway): Preparation {
+  const step = 'Start the replica, and run this again';
+  if (state.kind === 'damaged') return { problems: [`${file} is damaged (${state.why}), and ${message}. ${step}`] };
+  if (readable === file) return { open: [`${message}. lightningd will wait for it`] };
+  const risk = 'lightningd would undo its last change, which a peer may have seen';
+  return { problems: [`${file} was not closed, and ${message}: ${risk}. ${step}`] };
+}
+
+/** Sends the spool's changes to the replica, and downloads its database. Rejects while another node is connected. */
+async function downloadNewest(node: LocalNode, to: string): Promise<number> {
+  const spool = getSpoolFolder(node.folder, node.settings.node);
+  const replica = await node.connect(node.settings.lease);
+  try {
+    if (readSpoolSummary(spool)?.versions !== undefined)
+      await sendRecordsMissingFromReplica(readSpooledRecords(spool), replica);
+    return (await replica.download(to)).version;
+  } finally {
+    await replica.close();
+  }
+}
+
+async function repair(
+  ctx: BaseContext,
+  node: LocalNode,
+  { file, state }: Inspection,
+  download: string,
+  { reason, version: expected }: { readonly reason: string; readonly version: number },
+): Promise<Repair> {
+  ctx.report({ type: 'progress', message: `Fetching version ${expected} from the replica: ${reason}` });
+  const version = await downloadNewest(node, download);
+  if (getVersionDelta(expected, version) < 0) throw new OlderState(version, expected);
+  const pid = await findProcessUsing(file);
+  if (pid !== undefined) throw new DatabaseUnusable(file, `process ${pid} has it open, so it cannot be replaced`);
+  const isCrash = state.kind === 'sound' && getVersionDelta(state.version, version) <= MAX_CRASH_LAG;
+  // Each crash replaces the file of the one before, or they would fill the disk. Any other file is kept for good.
+  const kept = `${file}.old-${isCrash ? 'crash' : formatFileTime(ctx.clock.now())}`;
+  const isKept = await replaceDatabase(file, download, kept);
+  return { file, reason, version, kept: isKept ? kept : null, warnings: isCrash ? [] : [WAIT_FOR_PEERS_STEP] };
+}
+
+async function compareRows(node: LocalNode, file: string, download: string): Promise<string[]> {
+  const version = await downloadNewest(node, download);
+  const row = describeFirstDifferingRow(file, download);
+  if (row === undefined) return [];
+  return [
+    `the database has version ${version}, but differs from the replica's in ${row}. It may be an old file with the journal of a newer one: move both away, and run \`ledgerhold lightning restore\``,
+  ];
+}
