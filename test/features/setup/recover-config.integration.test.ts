@@ -2,6 +2,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { parse } from 'yaml';
 import { NetworkName } from '../../../src/core/names.ts';
 import { storeConfigOrWarn } from '../../../src/features/backup/store-config.ts';
 import { writeExampleConfigAndGitignore } from '../../../src/features/setup/create-config.ts';
@@ -9,10 +10,12 @@ import { RecoveredConfigJson } from '../../../src/features/setup/json.ts';
 import { type RecoverRequest, recoverConfig } from '../../../src/features/setup/recover-config.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
 import { formatVaultLocation, parseVaultLocation } from '../../../src/features/shared/vaults.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { initOrAssertVaultNetwork } from '../../../src/vault/format.ts';
 import { createTestContext, loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
+import { generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 
 const configFile = 'ledgerhold.yaml';
 let root: string;
@@ -106,6 +109,15 @@ test('without the right public key nothing is written', async () => {
   await expect(recover({ publicKey: undefined })).rejects.toThrow('only if your own public key');
   await expect(recover({ publicKey: ['0'.repeat(64)] })).rejects.toMatchObject({ name: 'ConfigUnverified' });
   expect(await readdir(at('new'))).toEqual([]);
+});
+
+test('a vault without a config gives an example with its node and the user’s recipient, which deletes nothing', async () => {
+  const keys = generateKeys();
+  await runToyBackup({ vault: createFolderVault(at('disk/old')), keys }, 'one');
+  expect(await recover({ publicKey: [keys.publicKey] })).toMatchObject({ storedAt: null, nodes: ['toy-1'] });
+  const written = parse(await readFile(at('new', configFile), 'utf8'));
+  expect(written).toMatchObject({ network: 'toy-net', encryption: { recipients: [recipient] } });
+  expect(written).not.toHaveProperty('retention');
 });
 
 test('a page that names another vault is reported once', async () => {
