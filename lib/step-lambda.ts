@@ -10,9 +10,9 @@ import type { VpcPlacement } from '../src/config/nodes.ts';
 import type { ErrorClass } from '../src/core/errors.ts';
 import { type AnyStep, type EnvOf, type InputOf, LAMBDA_INACTIVE_ERRORS, toCamelCase } from '../src/core/step.ts';
 import { copyBundleAndAddListFile, ensureStepBundleFolder } from './bundle-step.ts';
-import { PropsInvalid } from './construct/document.ts';
 import { addRolePermission } from './grants.ts';
 import { allowVpcAttachment, importVpcPlacement } from './private-network.ts';
+import { PropsInvalid } from './props-invalid.ts';
 import { buildJsonPathPayload, type Ref } from './state-ref.ts';
 
 export interface StepLambdaProps<S extends AnyStep> {

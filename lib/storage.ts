@@ -7,8 +7,8 @@ import type { Retained } from '../src/config/schema.ts';
 import type { NetworkName } from '../src/core/names.ts';
 import { DEFAULT_LOCK, getLockDays, type LockPolicy } from '../src/core/object-lock.ts';
 import { buildViaServicePattern } from '../src/core/partitions.ts';
-import type { ResourceProps } from './construct/props.ts';
 import { addRolePermission } from './grants.ts';
+import type { ResourceProps } from './props.ts';
 import { createOrImportRetainedKey } from './retained-key.ts';
 import { avoidAccessLogAcls, createVaultBucket, importRetainedBucket, protectOwnBucket } from './vault-bucket.ts';
 

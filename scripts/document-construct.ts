@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 
-const readSource = (name: string): string => readFileSync(new URL(`../lib/construct/${name}`, import.meta.url), 'utf8');
+const readSource = (name: string): string => readFileSync(new URL(`../lib/${name}`, import.meta.url), 'utf8');
 
 const COMMENT = String.raw`/\*\*((?:(?!\*/)[^])*)\*/\s*`;
 const INTERFACE = new RegExp(String.raw`${COMMENT}export interface (\w+)(?: extends (\w+))? \{\n([^]*?)\n\}`, 'g');
@@ -14,7 +14,7 @@ const toRow = (...cells: readonly string[]): string =>
 
 /** Renders `spec/construct.md` from the types of `Ledgerhold` and their comments. */
 export function renderConstructReference(): string {
-  const construct = readSource('ledgerhold.ts');
+  const construct = readSource('construct/ledgerhold.ts');
   const members = [
     ...[...construct.matchAll(FIELD)].map(([, comment, name, type]) =>
       toRow(toCode(`${name}: ${type}`), toText(comment)),
@@ -33,7 +33,7 @@ export function renderConstructReference(): string {
   ]);
   return [
     '# The construct `Ledgerhold`\n',
-    '<!-- Written by `node scripts/document-construct.ts` from `lib/construct`. -->\n',
+    '<!-- Written by `node scripts/document-construct.ts` from the types. -->\n',
     '[The guide](../docs/cdk.md) shows how to use it.\n',
     '| member | |\n|---|---|',
     ...members,

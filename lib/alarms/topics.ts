@@ -6,7 +6,7 @@ import { Topic } from 'aws-cdk-lib/aws-sns';
 import { EmailSubscription, UrlSubscription } from 'aws-cdk-lib/aws-sns-subscriptions';
 import { Construct } from 'constructs';
 import type { Config } from '../../src/config/schema.ts';
-import type { ResourceProps } from '../construct/props.ts';
+import type { ResourceProps } from '../props.ts';
 import { createOrImportRetainedKey } from '../retained-key.ts';
 
 /** The recipients of alarm notifications. Without any, nobody is notified. */

@@ -1,5 +1,5 @@
 import { Construct } from 'constructs';
-import type { ResourceProps } from '../construct/props.ts';
+import type { ResourceProps } from '../props.ts';
 import type { Storage } from '../storage.ts';
 import { AlarmTopics, type Listeners } from './topics.ts';
 import { Watchdog } from './watchdog.ts';

@@ -2,11 +2,8 @@ import { Duration } from 'aws-cdk-lib';
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
 import { Construct } from 'constructs';
 import type { VpcPlacement } from '../../src/config/nodes.ts';
-import { defineError } from '../../src/core/errors.ts';
-import type { ChainProps, ComponentProps, Database, LedgerholdProps, NodeProps, Settings } from './props.ts';
-
-/** The props of `Ledgerhold` name something that cannot work. */
-export const PropsInvalid = defineError('PropsInvalid', 'usage');
+import type { ChainProps, ComponentProps, Database, LedgerholdProps, NodeProps, Settings } from '../props.ts';
+import { PropsInvalid } from '../props-invalid.ts';
 
 export type AnyNodeProps = NodeProps | ChainProps;
 

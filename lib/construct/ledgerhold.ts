@@ -20,11 +20,13 @@ import { MemberApi } from '../members/api.ts';
 import { Delivery } from '../members/delivery.ts';
 import { hasMembersWithAwsAccount } from '../members/delivery-stack.ts';
 import { buildMemberApiProps, getMemberAccounts, listDisabledMembers } from '../members/list.ts';
+import type { LedgerholdProps, ResourceProps, Settings } from '../props.ts';
+import { PropsInvalid } from '../props-invalid.ts';
 import { PublishedConfig } from '../published-config.ts';
 import { withConfigFile } from '../read-config.ts';
 import { buildReportsProps, Reports } from '../reports/reports.ts';
 import { getSecondVaultLocation } from '../second-vault-location.ts';
-import { isChain, merge, PropsInvalid, toConfigDocument } from './document.ts';
+import { isChain, merge, toConfigDocument } from './document.ts';
 import { NodeNetworks } from './node-networks.ts';
 import { grantOperator } from './operator-grants.ts';
 import {
@@ -33,7 +35,6 @@ import {
   assertUsableStorage,
   shareDatabaseKey,
 } from './own-resources.ts';
-import type { LedgerholdProps, ResourceProps, Settings } from './props.ts';
 import { parseDocumentWithTokens, type TokenConfig } from './tokens.ts';
 
 /** CloudFormation's limit for a stack. */

@@ -1,9 +1,9 @@
 import { Connections, type IVpc, SecurityGroup } from 'aws-cdk-lib/aws-ec2';
 import { Construct } from 'constructs';
 import type { VpcPlacement } from '../../src/config/nodes.ts';
-import { PropsInvalid } from './document.ts';
+import type { CommonNodeProps } from '../props.ts';
+import { PropsInvalid } from '../props-invalid.ts';
 import { assertSameEnvironment } from './own-resources.ts';
-import type { CommonNodeProps } from './props.ts';
 
 /** The security groups from which nodes are called: the given ones, or one for each VPC. */
 export class NodeNetworks extends Construct {

@@ -8,10 +8,10 @@ import type { Construct } from 'constructs';
 import { getSecondAccountCopyRoleName } from '../../src/core/deployed-names.ts';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { addRolePermission, getRecordedGrants } from '../grants.ts';
+import type { Database, ResourceProps } from '../props.ts';
+import { PropsInvalid } from '../props-invalid.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
 import type { Storage } from '../storage.ts';
-import { PropsInvalid } from './document.ts';
-import type { Database, ResourceProps } from './props.ts';
 
 /** Refuses a resource that CDK knows to be in another account or Region. Throws `PropsInvalid`. */
 export function assertSameEnvironment(scope: Construct, resource: IResource | Stack): void {

@@ -2,8 +2,9 @@ import { Token } from 'aws-cdk-lib';
 import { parseConfigForCdkDeploy } from '../../src/config/for-deployment.ts';
 import { ConfigInvalid } from '../../src/config/parse.ts';
 import type { Config } from '../../src/config/schema.ts';
-import { isPlainObject, PropsInvalid } from './document.ts';
-import type { Settings } from './props.ts';
+import type { Settings } from '../props.ts';
+import { PropsInvalid } from '../props-invalid.ts';
+import { isPlainObject } from './document.ts';
 
 /** A config in which a valid text stands in for each token, so that the schema can check the rest. */
 export interface TokenConfig {

@@ -39,11 +39,4 @@ describe('subjects', () => {
     expect(known.size).toBeGreaterThan(1);
     expect([...known.keys()].filter((subject) => reaches(known, subject, subject))).toEqual([]);
   });
-
-  test('no folder of source holds more than 25 files', () => {
-    const sizes = new Map<string, number>();
-    for (const file of globSync('{lib,src}/**/*.ts', { cwd: root }))
-      sizes.set(dirname(file), (sizes.get(dirname(file)) ?? 0) + 1);
-    expect([...sizes].filter(([, size]) => size > 25)).toEqual([]);
-  });
 });

@@ -1,0 +1,4 @@
+import { defineError } from '../src/core/errors.ts';
+
+/** The props of `Ledgerhold` name something that cannot work. */
+export const PropsInvalid = defineError('PropsInvalid', 'usage');
