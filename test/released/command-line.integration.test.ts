@@ -51,6 +51,19 @@ describe('what the releases stored', () => {
     expect(result.json()).toMatchObject(JSON.parse(readFileSync(join(RELEASED, release, 'verify.json'), 'utf8')));
   });
 
+  test.each(RELEASES)('the vault of the %s raises no alarm for its lack of evidence', async (release) => {
+    const { sets } = JSON.parse(readFileSync(join(RELEASED, release, 'verify.json'), 'utf8')) as {
+      sets: { sealedAt: string }[];
+    };
+    const now = () => new Date(Math.max(...sets.map(({ sealedAt }) => Date.parse(sealedAt))) + 60_000);
+    const args = ['status', '--check', '--json', '--vault', 'vault', '--public-key', 'public-key.pem'];
+    const { assessment } = (await runCli(args, { cwd: join(folder, release), now })).json();
+    expect(assessment).toMatchObject({
+      needsAttention: false,
+      findings: expect.arrayContaining([expect.objectContaining({ id: 'confirmations', severity: 'warn' })]),
+    });
+  });
+
   test.each(RELEASES)('a member’s copy of the %s is proven', async (release) => {
     const result = await verify(release, 'm/a/ledgerhold/my-validator/bank-a');
     expect(result.json()).toMatchObject({ code: 'PROVEN', chains: [{ node: 'consortium', files: 2 }] });

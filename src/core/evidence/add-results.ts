@@ -1,7 +1,7 @@
 import type { Instant } from '../names.ts';
 import { DAY_SECONDS } from '../time/schedule.ts';
 import { getBytesReadToday } from './due.ts';
-import type { Evidence, ReadRange, Result } from './record.ts';
+import { type Evidence, NO_EVIDENCE, type ReadRange, type Result } from './record.ts';
 
 /** These limits keep a record small, however long the history is. */
 const MAX_RANGES = 256;
@@ -53,6 +53,8 @@ function add(evidence: Evidence, result: Result, at: Instant): Evidence {
         damage: [...damage, { vault, ...(seq !== undefined && { seq }), file, text: shorten(text), at }],
       };
     }
+    case 'renumbered':
+      return { ...evidence, ...NO_EVIDENCE, keys: keys.filter(({ recipients }) => recipients !== undefined), failures };
     case 'key': {
       const { seq, recipients, opened } = result;
       const others = keys.filter((each) => (each.recipients ?? each.seq) !== (recipients ?? seq));
@@ -61,7 +63,10 @@ function add(evidence: Evidence, result: Result, at: Instant): Evidence {
     case 'restore': {
       const { seq, failure } = result;
       const test = { seq, ...(failure !== undefined && { failure: shorten(failure) }), at };
-      return { ...evidence, restores: [...restores.filter((each) => each.seq !== seq), test] };
+      return {
+        ...evidence,
+        restores: [...restores.filter((each) => each.seq !== seq), test].sort((a, b) => a.seq - b.seq),
+      };
     }
     case 'bytes-read-back': {
       const bytes = getBytesReadToday(evidence, new Date(at)) + result.bytes;

@@ -46,6 +46,6 @@ export const findKeyTest = (
 export const findRestoreTest = ({ restores }: Evidence, seq: number): RestoreTest | undefined =>
   restores.find((each) => each.seq === seq);
 
-/** The most recent restore that has loaded its backup. */
+/** The test of the newest backup that has loaded. */
 export const findLastGoodRestore = ({ restores }: Evidence): RestoreTest | undefined =>
   restores.findLast(({ failure }) => failure === undefined);

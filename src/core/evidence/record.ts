@@ -53,7 +53,7 @@ export const Evidence = z.strictObject({
   /** Ascending, without overlap. */
   read: z.strictObject({ first: z.array(ReadRange), second: z.array(ReadRange) }),
   damage: z.array(Damage),
-  /** These three have the newest result for each subject, oldest first. */
+  /** These three have the newest result for each subject. Restores are in the order of their backups. */
   keys: z.array(KeyTest),
   restores: z.array(RestoreTest),
   failures: z.array(TaskFailure),
@@ -94,6 +94,8 @@ export type Result =
   | ({ readonly kind: 'damaged'; readonly vault?: VaultRole } & Pick<Damage, 'seq' | 'file' | 'text'>)
   /** The backup was deleted from this vault. A tombstone says the same for the first. */
   | { readonly kind: 'deleted'; readonly vault: VaultRole; readonly seq: number }
+  /** A catch-up has given numbers to other backups, so all that names a number or a block is void. */
+  | { readonly kind: 'renumbered' }
   | ({ readonly kind: 'key' } & Omit<KeyTest, 'at'>)
   /** `failure` only if the backup is to blame: no restore chooses it afterwards. */
   | ({ readonly kind: 'restore' } & Omit<RestoreTest, 'at'>)

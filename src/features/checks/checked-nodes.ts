@@ -45,11 +45,12 @@ export async function listConfiguredCheckedNodes(
   };
   return [...config.nodes, ...listChainCompanionNodes(config)].map((node): CheckedNode => {
     const { name } = node;
-    const tests = {
+    const common = {
+      hasSecondVault: config.secondVault !== undefined,
       testEverySeconds: getRestoreTestSeconds(config, node),
       testsLine: config.restoreTests === undefined && !explainUntestable(config, node) ? RESTORE_TESTS_LINE : undefined,
     };
-    if (isChainNode(node)) return { name, kind: 'chain', schedule: toSchedule(node), ...tests };
+    if (isChainNode(node)) return { name, kind: 'chain', schedule: toSchedule(node), ...common };
     const secrets = runsOnAws(config, node) ? deployed.find((each) => each.node === name) : undefined;
     return {
       name,
@@ -57,7 +58,7 @@ export async function listConfiguredCheckedNodes(
       schedule: toSchedule(node),
       readSources: () => readSources(node),
       databases: Object.keys(node.components),
-      ...tests,
+      ...common,
       ageLimit: getRestoreAgeLimit(node),
       ...(secrets && { secrets }),
     };

@@ -157,9 +157,9 @@ async function findSmallestEncryptedArtifact({ vault }: CheckContext, { value }:
   return encrypted.sort((a, b) => a.size - b.size)[0];
 }
 
-async function readNewestManifests({ vault, nodes }: CheckContext): Promise<StoredManifest[]> {
+async function readNewestManifests({ vault, setNodes, chains }: CheckContext): Promise<StoredManifest[]> {
   const manifests: StoredManifest[] = [];
-  for (const { node } of nodes) {
+  for (const node of [...setNodes, ...listChainCompanionNodes({ nodes: chains })]) {
     for await (const manifest of readManifestsNewestFirst(vault, node.name)) {
       manifests.push(manifest);
       break;

@@ -14,6 +14,8 @@ import { sha256 } from '../../io/digest.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import { hashObject, listCitedObjects } from '../copies/cited-objects.ts';
 import { type Document, putDocumentIfAbsent, putSigned, readDocument } from '../documents.ts';
+import { recordResults } from '../evidence/records.ts';
+import { readVaultFormat } from '../format.ts';
 import {
   FORKS_PREFIX,
   getChainManifestKey,
@@ -67,9 +69,18 @@ export async function carryOverForks(ports: CarryOverPorts): Promise<CarriedBack
     }
     for (const move of moves) carried.push(await sealAgain(ports, fork, move));
     for (const node of await listFolderNames(vault, 'holds')) await renewHolds(ports, fork, node, moves);
+    await voidEvidence(ports, fork);
     await vault.putOnce(getMarkerKey(fork), Buffer.from('{}'));
   }
   return carried;
+}
+
+async function voidEvidence(ports: CarryOverPorts, fork: string): Promise<void> {
+  const { network } = (await readVaultFormat(ports.vault)) ?? {};
+  if (network === undefined) return;
+  for (const folder of ['sets', 'chain'])
+    for (const node of await listFolderNames(ports.vault, `${fork}/${folder}`))
+      await recordResults({ ...ports, network, by: 'catch-up' }, node, [{ kind: 'renumbered' }]);
 }
 
 const getMarkerKey = (fork: string): string => `${fork}/canary/carried-over.json`;

@@ -1,8 +1,8 @@
 import { judgeKey, judgeRead, judgeRestore } from '../../core/evidence/confirmations.ts';
-import { findRestoreTest, STALE_SECONDS } from '../../core/evidence/queries.ts';
+import { STALE_SECONDS } from '../../core/evidence/queries.ts';
 import { getRecipients } from '../../core/evidence/recipients.ts';
 import type { Recovery } from '../../core/findings.ts';
-import { parseSetSeq } from '../../core/names.ts';
+import { formatSetId, parseSetSeq } from '../../core/names.ts';
 import { type DrillRecord, toRestoreResults } from '../../core/sets/drill.ts';
 import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
 import { isInFuture } from '../../core/time/future.ts';
@@ -41,13 +41,11 @@ export function addConfirmations(
   const extent = set
     ? !artifacts.every(isSnapshotReferenceKey) && { seq: set.seq }
     : head !== undefined && { blocks: [0, head] as const };
-  // What keeps one backup from loading is usually in its neighbours too.
-  const own = findRestoreTest(evidence, parseSetSeq(id));
-  const isTested = own !== undefined && own.failure === undefined;
+  const failed = findFailedNeighbour(evidence, parseSetSeq(id));
   const doubt = [
     evidence.unreadable && describeUnreadable(evidence.unreadable),
     keyConfirmed?.state === 'bad' && keyConfirmed.text,
-    restoreTested.state === 'bad' && !isTested && `${restoreTested.text}, and none has passed since`,
+    failed && `it is not tested, and ${formatSetId(node.name, failed.seq)} failed its restore test`,
   ].find((text) => typeof text === 'string');
   return {
     ...recovery,
@@ -57,5 +55,11 @@ export function addConfirmations(
     ...(keyConfirmed && { keyConfirmed }),
   };
 }
+
+/** What keeps one backup from loading is usually in those around it too, up to the next one that has passed a test. */
+const findFailedNeighbour = ({ restores }: StoredEvidence, seq: number) =>
+  [restores.findLast((test) => test.seq <= seq), restores.find((test) => test.seq >= seq)].find(
+    (test) => test?.failure !== undefined,
+  );
 
 export const describeUnreadable = (key: string): string => `${key} is damaged, or not signed by a trusted key`;

@@ -7,6 +7,7 @@ import { formatSetId } from '../../core/names.ts';
 import { findFirstWorstOrLastStep } from '../../core/sets/drill.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
+import { SNAPSHOT_MISSING } from '../evidence/retention.ts';
 import { describeUnreadable, getTestGraceSeconds } from './confirmations.ts';
 import type { Inspector, VaultCheck } from './inspect.ts';
 import type { CheckedNode } from './ports.ts';
@@ -24,7 +25,8 @@ export const damageCheck: VaultCheck = {
   alarm: 'SET_DAMAGED',
   run: async (node, inspector) => {
     const { damage, unreadable } = await inspector.readEvidence(node);
-    const byBackup = Map.groupBy(damage, ({ vault, seq, file }) => `${vault} ${seq ?? file}`);
+    const current = damage.filter(({ vault }) => vault === 'first' || node.hasSecondVault !== false);
+    const byBackup = Map.groupBy(current, ({ vault, seq, file }) => `${vault} ${seq ?? file}`);
     const found = [...byBackup.values()].flatMap((files) => files.slice(0, 1)).slice(-MAX_DAMAGES_SHOWN);
     return [
       ...found.map((each) => toDamageFinding(node.name, each)),
@@ -57,7 +59,7 @@ export const keyCheck: VaultCheck = {
   run: async (node, inspector) => {
     const { keyConfirmed } = await inspector.readRecovery(node);
     if (keyConfirmed?.state !== 'bad') return [];
-    const remedy = `Run \`ledgerhold doctor --node ${node.name} --identity FILE\` with the key that you keep. If it fails, put that key’s recipient into encryption.recipients, and back up.`;
+    const remedy = `Run \`ledgerhold doctor --node ${node.schedule?.chain ?? node.name} --identity FILE\` with the key that you keep. If it fails, put that key’s recipient into encryption.recipients, and back up.`;
     // Only a warning, because `doctor --identity` is what ends it.
     return [{ ...toWarnFinding(`${node.name}: ${keyConfirmed.text}`, remedy), alarm: 'KEY_UNCONFIRMED' }];
   },
@@ -143,9 +145,16 @@ export const tasksCheck: VaultCheck = {
   title: 'scheduled tasks',
   needs: 'vault',
   run: async (node, inspector) =>
-    (await inspector.readEvidence(node)).failures.map(({ task, name, message, remedy }) => ({
-      ...toWarnFinding(`${node.name}: ${TASK_TEXTS[task]}: ${name}: ${message}`, remedy ?? 'See the log of `serve`.'),
-      code: name,
-      ...(task === 'retention' && { alarm: 'RETENTION_FAILED' }),
-    })),
+    (await inspector.readEvidence(node)).failures
+      // Tests that could not run may have been turned off since.
+      .filter(({ task }) => task !== 'restore-test' || node.testsLine === undefined)
+      .map(({ task, name, message, remedy = 'See the log of `serve`.' }) =>
+        name === SNAPSHOT_MISSING
+          ? { ...toFailFinding(message, remedy), code: name, alarm: 'SET_DAMAGED' }
+          : {
+              ...toWarnFinding(`${node.name}: ${TASK_TEXTS[task]}: ${name}: ${message}`, remedy),
+              code: name,
+              ...(task === 'retention' && { alarm: 'RETENTION_FAILED' }),
+            },
+      ),
 };

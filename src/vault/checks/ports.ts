@@ -18,6 +18,8 @@ export interface CheckedNode {
   readonly readSources?: () => Promise<ReadonlyMap<string, string>>;
   /** The databases that the config names now. A backup without one of them does not restore the node. */
   readonly databases?: readonly string[];
+  /** If false, what was found in an earlier second vault does not count. */
+  readonly hasSecondVault?: boolean;
   /** The interval of the restore tests that `serve` runs. */
   readonly testEverySeconds?: number | undefined;
   /** The config's line that turns them on, if they are off but could run. */

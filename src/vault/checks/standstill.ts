@@ -3,7 +3,7 @@ import { findStandstill } from '../../core/sets/ledger-time.ts';
 import type { CheckedNode, NodeBackups } from './ports.ts';
 
 export const STANDSTILL_REMEDY =
-  'Check that the node runs and is connected, and that the config names the databases that it uses. Then back up again.';
+  'Check that the node runs and is connected, that the config names the databases that it uses, and that this machine’s clock is right. Then back up again.';
 
 /** Describes each source whose newest event was already old at the newest backup. */
 export const listStandstills = (newest: NodeBackups['newest']): string[] =>

@@ -1,14 +1,32 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Result } from '../../core/evidence/record.ts';
+import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
 import type { RetentionPlan } from '../sets/retain.ts';
 
-/** What a finished retention has learned: it lists the files of all kept backups, which the checks do not. */
-export const toRetentionResults = ({ damaged }: RetentionPlan): Result[] => [
-  ...damaged.map(
-    ({ set: { seq }, key }): Result => ({ kind: 'damaged', seq, file: key, text: `${key} is missing or incomplete` }),
-  ),
-  { kind: 'task', task: 'retention' },
-];
+/** Names the failure of a retention that has finished, but missed snapshots. */
+export const SNAPSHOT_MISSING = 'SnapshotMissing';
+
+/**
+ * What a finished retention has learned: it lists the files and snapshots of all kept backups, which the checks do not.
+ * A missing snapshot is no damaged file, because reading the backup's files must not end it. The next retention does.
+ */
+export function toRetentionResults({ damaged }: RetentionPlan): Result[] {
+  const { files = [], snapshots = [] } = Object.groupBy(damaged, ({ key }) =>
+    key.startsWith('sets/') && !isSnapshotReferenceKey({ key }) ? 'files' : 'snapshots',
+  );
+  const message = snapshots.map(({ set, key }) => `${set.stored.id}: the snapshot ${key} is missing`).join('; ');
+  const failure = {
+    name: SNAPSHOT_MISSING,
+    message,
+    remedy: 'Give these backups up with `ledgerhold prune --damaged`.',
+  };
+  return [
+    ...files.map(
+      ({ set: { seq }, key }): Result => ({ kind: 'damaged', seq, file: key, text: `${key} is missing or incomplete` }),
+    ),
+    { kind: 'task', task: 'retention', ...(snapshots.length > 0 && { failure }) },
+  ];
+}
 
 export function toRetentionFailure(error: unknown): Result {
   const { name, message } = error instanceof Error ? error : new Error(String(error));

@@ -89,7 +89,7 @@ describe('the answer', () => {
     const older = { backup: `${name}/1`, alarms: ['DRILL_FAILED'] };
     expect(await answer(vault, hour(2))).toMatchObject({ ...older, restorable: 'unknown' });
     await record(vault, 2, { kind: 'restore', seq: 1 });
-    expect(await answer(vault, hour(2))).toMatchObject({ backup: `${name}/1`, restorable: 'yes' });
+    expect(await answer(vault, hour(2))).toMatchObject({ ...older, restorable: 'yes' });
   });
 
   test('raises an alarm for a missing restore test only if tests are configured and overdue', async () => {
