@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { openS3Janitor, openS3Vault } from '../src/aws/open.ts';
 import { startFakeEthereumNode } from '../test/fakes/chain/ethereum-node.ts';
 import { CountingVault } from '../test/fakes/counting-vault.ts';
-import { listTimesUpTo, runRetention, sealBackups } from '../test/support/growth/long-lives.ts';
+import { listTimesUpTo, recordReads, runRetention, sealBackups } from '../test/support/growth/long-lives.ts';
 import type { BenchResult } from './result.ts';
 import { startBucketServer } from './support/bucket-server.ts';
 import {
@@ -85,6 +85,7 @@ async function buildNodes({ databasePort }: Bench, vault: CountingVault, count: 
     const getSource = (component: string) => getAddress(node, component);
     await sealBackups({ vault, keys, node }, listTimesUpTo(getLastSlot(4), backups, 4), { getSource });
     await runRetention({ vault, keys, node }, vault, KEPT, new Date());
+    await recordReads({ vault, keys, node }, backups, (seq) => ({ seq }));
   }
   const describe = (node: string, role: string) => [
     role,
@@ -125,6 +126,7 @@ function countTickWithSecondBucket(bench: Bench, bucket: string, vault: Counting
 async function measureChain(bench: Bench, size: number): Promise<Counts> {
   const vault = new CountingVault();
   const chain = await buildChainHistory(vault, size);
+  await recordReads({ vault, keys, node: 'chain' }, size, (n) => ({ blocks: [n - 1, n - 1] }));
   await using node = await startFakeEthereumNode({ blocks: chain.blocks, finalized: size });
   const config = { nodes: [describeChainNode(node.url)] };
   const site = createSite(bench, `chain-${size}`, vault, config);

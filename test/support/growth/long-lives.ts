@@ -1,5 +1,6 @@
 import { run as retainNode } from '../../../lambdas/retain-node/run.ts';
 import { buildChainFileName, ChainAgreement, ChainManifest, ChainRecord } from '../../../src/core/chain/chain.ts';
+import type { Extent } from '../../../src/core/evidence/record.ts';
 import { ComponentName, NetworkName, NodeName } from '../../../src/core/names.ts';
 import type { Reading } from '../../../src/core/sets/positions.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
@@ -8,6 +9,7 @@ import { sha256 } from '../../../src/io/digest.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { HISTORY } from '../../../src/vault/chain/history.ts';
 import { putDocumentIfAbsent, putSigned } from '../../../src/vault/documents.ts';
+import { recordResults } from '../../../src/vault/evidence/records.ts';
 import { initOrAssertVaultNetwork } from '../../../src/vault/format.ts';
 import { getAgreementKey, getChainFileKey, getChainManifestKey, getRecordKey } from '../../../src/vault/layout.ts';
 import { claimSlotLease, endLeaseIfHeld } from '../../../src/vault/leases.ts';
@@ -131,4 +133,18 @@ export async function writeChainRuns({ vault, keys, node }: Life, chain: ToyChai
     previous = (await putSigned(vault, keys.signer, getChainManifestKey(node, number + 1), manifest)).sha256;
     await endLeaseIfHeld(leasePorts, attempt, 'sealed');
   }
+}
+
+/** Writes `count` evidence records, as if each backup or run had been read back by itself. */
+export async function recordReads({ vault, keys, node }: Life, count: number, getExtent: (n: number) => Extent) {
+  const trust = new Map([[await keys.signer.fingerprint(), keys.publicKey]]);
+  const writer = {
+    vault,
+    network: NETWORK,
+    trust,
+    signer: keys.signer,
+    clock: { now: () => new Date() },
+    by: 'read-back',
+  };
+  for (let n = 1; n <= count; n += 1) await recordResults(writer, node, [{ kind: 'read', files: [], ...getExtent(n) }]);
 }

@@ -1,3 +1,7 @@
+import { addResults } from '../../../src/core/evidence/add-results.ts';
+import { judgeKey } from '../../../src/core/evidence/confirmations.ts';
+import { toRestoreResults } from '../../../src/core/sets/drill.ts';
+import { findStandstill } from '../../../src/core/sets/ledger-time.ts';
 import { isInFuture } from '../../../src/core/time/future.ts';
 import { hasBackupForDueSlot } from '../../../src/features/serve/due-slot.ts';
 import { pingIfAllIsWell } from '../../../src/features/serve/monitor.ts';
@@ -18,6 +22,11 @@ export const BUGS = {
     replaceFunction(getLossSeconds, (real) => (backup, now) => real(backup, new Date(now.getTime() - 3_600_000))),
   'a deleted snapshot is ignored': () => replaceFunction(createSnapshotExistenceVerifier, () => () => async () => []),
   'a deleted file is ignored': () => replaceFunction(verifySize, () => () => []),
+  'found damage is forgotten': () =>
+    replaceFunction(addResults, (real) => (before, results, at) => ({ ...real(before, results, at), damage: [] })),
+  'changed recipients are not noticed': () => replaceFunction(judgeKey, () => () => ({ state: 'never', text: '' })),
+  'a failed restore test is forgotten': () => replaceFunction(toRestoreResults, () => () => []),
+  'a source that stands still is taken for fresh': () => replaceFunction(findStandstill, () => () => undefined),
   'retention ignores the hold of a rollback': () => replaceFunction(readActiveHolds, () => async () => new Map()),
   'a node that went back is not noticed': () => replaceFunction(recordRollbackIfPositionFell, () => async () => {}),
   'accept-rollback does not end the alarm': () => replaceFunction(acceptOpenRollbacks, () => async () => []),

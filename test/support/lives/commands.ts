@@ -15,7 +15,7 @@ export async function runCommand<T>(
 ): Promise<T | LedgerholdError | typeof KILLED> {
   const process = new Process(world, killAfterChanges);
   switchToProcess(process);
-  const loaded = loadConfig(world.setup);
+  const loaded = loadConfig(world.setup, world.configKey);
   const ctx = createContext(
     {
       actor: 'operator',

@@ -5,6 +5,7 @@ import { CHAIN, HOUR, SEQUENCER, type Setup, VALIDATOR } from './world.ts';
 
 export const NETWORK = 'acme';
 export const INTERVAL = 6 * HOUR;
+export const TEST_INTERVAL = 2 * INTERVAL;
 export const getComponent = (node: string): string => (node === VALIDATOR ? 'participant' : 'sequencer');
 
 /** No life contacts these addresses: `ports.ts` stands in for them. */
@@ -28,14 +29,15 @@ function buildNode(name: string, { hasSnapshots }: Setup): object {
   };
 }
 
-export const loadConfig = (setup: Setup): LoadedConfig =>
+export const loadConfig = (setup: Setup, recipient: string): LoadedConfig =>
   parseOnce(
     JSON.stringify({
       network: NETWORK,
       vault: { folder: 'vault' },
       ...(setup.hasSecondVault && { secondVault: { folder: 'second' } }),
       signing: { keyFile: 'signing.pem' },
-      encryption: 'none',
+      encryption: setup.isEncrypted ? { recipients: [recipient] } : 'none',
+      ...(setup.hasRestoreTests && { restoreTests: { every: `${TEST_INTERVAL / HOUR}h` } }),
       retention: { keepLast: setup.keepLast },
       nodes: setup.nodes.map((name) => buildNode(name, setup)),
     }),

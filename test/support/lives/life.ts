@@ -72,10 +72,14 @@ interface Problem {
 /** Runs `serve --once`. Resolves to the problems that it names, or to undefined if it did not end. */
 async function serve(world: World, killAfterChanges?: number): Promise<Problem[] | undefined> {
   world.hasPinged = false;
+  const { clockTime, trueTime } = world;
   const result = await runWatched(world, 'serve', serveOnce, killAfterChanges);
+  world.schedulerSeenAt = world.latestClockTime;
   const deleted = world.deleted.filter(({ store }) => store === world.vault);
   world.images.push({ entries: world.vault.takeImage(), deleted });
   if (result === undefined) return undefined;
+  world.servedAt = clockTime;
+  for (const capture of world.captures.values()) if (capture.trueTime >= trueTime) world.testable.add(capture);
   const { assessment, errors } = result;
   for (const error of errors) if (!(error instanceof LedgerholdError)) throw error;
   const failures = errors as readonly LedgerholdError[];
@@ -92,6 +96,7 @@ const MAX_HEALING_ROUNDS = 5;
 /** No new faults come, and what is away or frozen returns. The clock may stay wrong. */
 async function heal(world: World): Promise<void> {
   world.frozen.clear();
+  world.still.clear();
   for (const member of world.members.values()) member.isAway = false;
   world.tell('the faults end');
   let problems: Problem[] | undefined;

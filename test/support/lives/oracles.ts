@@ -5,9 +5,10 @@ import type { Context } from '../../../src/features/shared/context.ts';
 import { getChainFileKey, getTombstoneKey } from '../../../src/vault/layout.ts';
 import { describeFailure, hasSucceeded, runCommand } from './commands.ts';
 import { INTERVAL } from './config.ts';
+import { judgeHiddenFaults } from './hidden-faults.ts';
 import { TOY_CHAIN } from './ports.ts';
 import type { Store } from './store.ts';
-import { type Backup, CHAIN, isPrefix, MINUTE, SEQUENCER, VALIDATOR, type World } from './world.ts';
+import { type Backup, CHAIN, DAY, isPrefix, MINUTE, SEQUENCER, VALIDATOR, type World } from './world.ts';
 
 export const RESTORES = 'green means that a restore succeeds';
 export const LOSS = 'a restore loses at most what is stated';
@@ -18,6 +19,7 @@ export const HEALS = 'it becomes green, or names what to do';
 
 /** From docs/checks.md. */
 const CLOCK_TOLERANCE = 5 * MINUTE;
+const MAX_QUIET = 2 * DAY;
 const MAX_LOSS = 1.5 * INTERVAL;
 
 /** Judges an answer against the ground truth. A node's `yes` must hold also while something else needs attention. */
@@ -25,9 +27,12 @@ export async function judgeAnswer(world: World, { recovery, needsAttention }: As
   world.count(needsAttention ? 'answer: attention' : 'answer: green');
   for (const node of world.setup.nodes) {
     const answer = recovery.find((each) => each.node === node);
+    if (answer?.nextRunAt !== undefined && world.clockTime > world.schedulerSeenAt + INTERVAL + 20 * MINUTE)
+      world.fail(FINDS, `a next run of ${node} is named, but the scheduler is dead`);
     if (answer?.restorable === 'yes') {
       const backup = judgeNamedBackup(world, answer);
-      if (!needsAttention) await judgeGreenNode(world, answer, backup);
+      const hasHiddenFault = judgeHiddenFaults(world, answer, backup);
+      if (!needsAttention && !hasHiddenFault) await judgeGreenNode(world, answer, backup);
     } else if (!needsAttention) world.fail(RESTORES, `green, but ${node} is not restorable`);
   }
   if (needsAttention) return;
@@ -41,7 +46,7 @@ function judgeNamedBackup(world: World, { node, backup: id, lossSeconds }: Recov
   const backup = world.listBackups(world.vault, node).find((each) => each.id === id);
   if (backup === undefined || !world.hasData(world.vault, backup))
     return world.fail(RESTORES, `${id} is called restorable, but its data is gone`);
-  const least = computeKnowableLoss(world, backup);
+  const least = Math.max(computeKnowableLoss(world, backup), computeStandstill(world, backup));
   if (lossSeconds !== undefined && lossSeconds * 1000 < least - 1000)
     world.fail(LOSS, `${id} is said to lose ${lossSeconds} s, but loses ${least / 1000} s`);
   return backup;
@@ -57,6 +62,13 @@ function computeKnowableLoss(world: World, backup: Backup): number {
     .filter(({ clockTime }) => clockTime <= world.clockTime + CLOCK_TOLERANCE)
     .map(({ clockTime }) => world.clockTime - clockTime);
   return Math.min(world.trueTime - backup.trueTime, ...apparent) - (world.frozen.size > 0 ? MINUTE : 0);
+}
+
+/** The age of the newest event of a source that stood still. 0 if it did not, or if a clock was wrong. */
+function computeStandstill(world: World, { capture }: Backup): number {
+  if (capture === undefined || world.clockOffset !== 0 || capture.clockTime !== capture.trueTime) return 0;
+  const newest = capture.events.at(-1) ?? capture.trueTime;
+  return capture.trueTime - newest > MAX_QUIET ? world.trueTime - newest - MINUTE : 0;
 }
 
 async function judgeGreenNode(world: World, { node, lossSeconds }: Recovery, backup: Backup): Promise<void> {

@@ -5,9 +5,11 @@ import { registerAndCheckMember } from '../../../src/features/members/add.ts';
 import { deliverToMembers } from '../../../src/features/members/deliver.ts';
 import { acceptRollback } from '../../../src/features/restore/accept-rollback.ts';
 import { type CatchUpRequest, catchUpVault } from '../../../src/features/restore/catch-up.ts';
+import { runDrill } from '../../../src/features/restore/drill/run-drill.ts';
 import { pruneBackups } from '../../../src/features/serve/prune.ts';
 import { openSigner } from '../../../src/features/shared/config.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
+import { verifyBackups } from '../../../src/features/verify/verify-backups.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { getRestoreKey } from '../../../src/vault/layout.ts';
 import { appendRestoreEntry } from '../../../src/vault/restores.ts';
@@ -97,13 +99,44 @@ async function applyRestore(world: World, from: Backup): Promise<void> {
 
 function setClock(world: World): void {
   if (world.clockOffset !== 0) world.tell('the clock is set right');
-  world.clockOffset = 0;
+  world.setClock(0);
 }
 
 function putBackDeletedFiles(world: World): void {
   world.tell('the deleted files are put back');
   for (const { store, key, entry } of world.deleted.splice(0))
-    store.put(key, { bytes: entry.bytes, modifiedAt: new Date(world.clockTime) });
+    store.replace(key, { bytes: entry.bytes, modifiedAt: new Date(world.clockTime) });
+}
+
+function bringBackArchivedFiles({ vault }: World): void {
+  for (const key of vault.listKeys('')) {
+    const entry = vault.get(key);
+    if (entry?.isArchived) vault.replace(key, { ...entry, isArchived: false });
+  }
+}
+
+/** It stops at an archived file, and says to bring that back. */
+async function verifyAll(world: World): Promise<void> {
+  const verify = () => runWatched(world, 'verify --all', (ctx) => verifyBackups(ctx, { sets: 'all', mode: 'bytes' }));
+  if ((await verify()) !== undefined) return;
+  bringBackArchivedFiles(world);
+  await verify();
+}
+
+/** Tests the newest backup with the operator's key. If there is none, or it fails, corrects the config and backs up. */
+export async function tryKey(world: World, node: string): Promise<void> {
+  const test = (identity: string) =>
+    runWatched(world, `restore test --node ${node}`, (ctx) => runDrill(ctx, { node, identity }));
+  if (world.operatorKey !== undefined && (await test(world.operatorKey))?.result.outcome === 'passed') return;
+  world.operatorKey ??= world.makeKey();
+  world.configKey = world.operatorKey;
+  await backUp(world, node);
+  await test(world.operatorKey);
+}
+
+function mendDumps(world: World, node: string): Promise<void> {
+  world.brokenAt = undefined;
+  return tryKey(world, node);
 }
 
 /** Registers a member with a new, empty folder. */
@@ -130,10 +163,14 @@ async function catchUpAndFollowRefusals(world: World): Promise<void> {
 /** What a person does on reading these words in a remedy, the most urgent first. The person knows nothing else. */
 const ACTIONS: readonly [RegExp, (world: World, match: readonly string[]) => unknown][] = [
   [/put back|another copy|original file|repair/i, putBackDeletedFiles],
+  [/restore-object/, bringBackArchivedFiles],
   [/ledgerhold catch-up/, catchUpAndFollowRefusals],
   [/--set (\w+\/\d+).*accept-rollback/, (world, [, id = '']) => endRollback(world, id)],
   [/clock is right/, setClock],
   [/restore plan --lost/, repairFork],
+  [/verify --all/, verifyAll],
+  [/doctor --node (\w+) --identity/, (world, [, node = '']) => tryKey(world, node)],
+  [/Mend the cause.*restore test --node (\w+)/, (world, [, node = '']) => mendDumps(world, node)],
   [/prune --damaged/, giveUpDamagedBackups],
   [/backup --node (\w+)/, (world, [, node = '']) => backUp(world, node)],
   [

@@ -1,7 +1,10 @@
 import { Socket } from 'node:net';
+import { Readable } from 'node:stream';
 import { NodeBehind } from '../../../src/core/chain/chain.ts';
 import type { Destination } from '../../../src/core/members/delivery.ts';
 import { createTamperedFault, MemberRefused, MemberUnavailable } from '../../../src/core/members/delivery.ts';
+import type { Encryption } from '../../../src/core/ports.ts';
+import { buildEncryptionNote } from '../../../src/core/rotation/node-keys.ts';
 import type { Reading } from '../../../src/core/sets/positions.ts';
 import { Captured, CaptureFailed } from '../../../src/core/sets/receipts.ts';
 import { VOLUME_FACT } from '../../../src/core/sets/volumes.ts';
@@ -24,6 +27,8 @@ import { createDeadMansSwitchPorts } from '../../../src/features/serve/alarm-set
 import { openVolumeJanitor } from '../../../src/features/shared/node-snapshots.ts';
 import { createStateStore, probeStateFolder } from '../../../src/features/shared/state.ts';
 import { assertDiskStillMounted, openWritableVault } from '../../../src/features/shared/vaults.ts';
+import { createChainVerifier } from '../../../src/features/verify/chain-verifier.ts';
+import { openCheckpointsIfOwnVault } from '../../../src/features/verify/checkpoints.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { createFolderJanitor, createFolderVault } from '../../../src/local/folder-vault.ts';
 import { assertSpaceForNextSet } from '../../../src/local/free-space.ts';
@@ -31,10 +36,12 @@ import { withHangingDiskGuard } from '../../../src/local/hanging-disk.ts';
 import { createLeaseHolderId, isHolderProcessCertainlyDead } from '../../../src/local/holder.ts';
 import { refillReserveFile } from '../../../src/local/reserve.ts';
 import { pause } from '../../../src/local/timers.ts';
+import { storeArtifact } from '../../../src/vault/artifact.ts';
 import { buildBranch, createToySource, ToyNode } from '../chain/toy-network.ts';
 import { buildToyChain, type ToyChain } from '../chain/writer.ts';
 import { getComponent } from './config.ts';
 import type { Process } from './process.ts';
+import { installRestores, type ToyDump } from './restores.ts';
 import { replaceFunction } from './seams.ts';
 import { installShortcuts } from './shortcuts.ts';
 import { collectBytes, openStoreAsVault } from './store.ts';
@@ -57,6 +64,7 @@ export async function installPorts(): Promise<void> {
   installTimers();
   installMachine();
   installNodes();
+  installRestores();
   replaceFunction(createDestinationOpener, () => async () => ({ member, destination }) => {
     const found = running.world.folders.get(destination?.kind === 'folder' ? destination.path : '');
     if (found === undefined) throw new Error(`the life has no folder of ${member}`);
@@ -70,6 +78,7 @@ function installTimers(): void {
     setTimeout: (wake: () => void, ms?: number) => running.startTimer(wake, ms),
     clearTimeout: (timer: unknown) => running.stopTimer(timer),
   });
+  performance.now = () => running.world.trueTime;
   AbortSignal.timeout = (ms) => {
     const controller = new AbortController();
     running.startTimer(() => controller.abort(new DOMException('timed out', 'TimeoutError')), ms);
@@ -94,6 +103,9 @@ function installMachine(): void {
   replaceFunction(restartStoppedNodesOrWarn, () => doNothing);
   replaceFunction(findErrorIfNodeHalted, () => doNothing);
   replaceFunction(describeUnreadableServiceState, () => () => undefined);
+  replaceFunction(openCheckpointsIfOwnVault, () => doNothing);
+  // It reads blocks in worker threads. The digests of the files are still compared.
+  replaceFunction(createChainVerifier, () => () => async () => []);
   replaceFunction(listBackupWarnings, () => async () => []);
   replaceFunction(createStateStore, () => (_, name) => {
     const process = running;
@@ -130,9 +142,9 @@ function installNodes(): void {
   replaceFunction(
     createComponentCaptureFactory,
     () =>
-      (_, { node }) =>
+      (_, { node }, { encryption }) =>
       () =>
-        createCapture(node.name, running),
+        createCapture(node.name, encryption, running),
   );
   replaceFunction(openVolumeJanitor, () => async (_ctx, _config, node) => {
     const process = running;
@@ -163,7 +175,7 @@ function readPosition(node: string): Reading {
   return { status: 'known', role: getComponent(node), identity: node, counters: [counter] };
 }
 
-function createCapture(node: string, process: Process): LocalCapture {
+function createCapture(node: string, encryption: Encryption, process: Process): LocalCapture {
   const { world } = process;
   return {
     source: { kind: 'postgres', at: `postgres://${node}.invalid:5432/ledger` },
@@ -181,18 +193,23 @@ function createCapture(node: string, process: Process): LocalCapture {
         const made = { kind: 'volume', id: snapshot, isReady: true, node, slot, fence } as const;
         await process.change(() => world.snapshots.set(snapshot, made));
       }
-      const body = Buffer.from(`${node} at ${trueTime}`);
-      await openStoreAsVault(world.vault, process).putOnce(key, body);
-      world.captures.set(key, { trueTime, clockTime, events, ...(snapshot && { snapshot }) });
+      const { brokenAt } = world;
+      const dump = Buffer.from(
+        JSON.stringify({ reading, loads: brokenAt === undefined, takenAt: trueTime } satisfies ToyDump),
+      );
+      const form = { content: 'pg_dump-custom', compress: 'none', encryption, context: {} } as const;
+      const artifact = await storeArtifact(openStoreAsVault(world.vault, process), key, Readable.from([dump]), form);
+      const [recipient] = encryption.recipients ?? [];
+      const hidden = { ...(recipient && { key: recipient }), ...(brokenAt && { brokenAt }) };
+      world.captures.set(key, { trueTime, clockTime, events, ...(snapshot && { snapshot }), ...hidden });
       const at = process.now().toISOString();
-      const stored = { size: body.length, sha256: sha256(body) };
       return Captured.parse({
         startedAt: at,
         endedAt: at,
-        artifacts: [{ key, ...stored, content: 'pg_dump-custom', encodings: [], plain: stored }],
+        artifacts: [artifact],
         reading,
         versions: {},
-        notes: snapshot === undefined ? {} : { [VOLUME_FACT]: snapshot },
+        notes: { ...buildEncryptionNote(encryption), ...(snapshot && { [VOLUME_FACT]: snapshot }) },
       });
     },
   };

@@ -1,7 +1,9 @@
 import { hash } from 'node:crypto';
+import { removeSecrets } from '../../../src/config/without-secrets.ts';
 import { parseAllowedMachine } from '../../../src/core/allowed-asl.ts';
 import type { Sha256 } from '../../../src/core/names.ts';
 import { createCalendar } from '../../../src/core/time/calendar.ts';
+import { createSchedule } from '../../../src/core/time/schedule.ts';
 import { readWorkflowDefinition } from '../../../src/features/backup/run-backup.ts';
 import { memoize } from '../../../src/io/async/memoize.ts';
 import { sha256 } from '../../../src/io/digest.ts';
@@ -24,6 +26,9 @@ export async function installShortcuts(): Promise<void> {
   replaceFunction(toCanonicalPem, (real) => memoize(real));
 
   replaceFunction(createCalendar, (real) => memoize(real));
+  // Every life is in UTC.
+  replaceFunction(createSchedule, (real) => memoize((everySeconds: number) => real(everySeconds, 'UTC')));
+  replaceFunction(removeSecrets, (real) => memoize(real));
 
   const digests = new WeakMap<Uint8Array, Sha256>();
   replaceFunction(sha256, () => (bytes) => {

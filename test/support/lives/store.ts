@@ -1,4 +1,4 @@
-import { KeyTaken, NoSuchKey, type Vault, type VaultJanitor } from '../../../src/core/vault.ts';
+import { KeyTaken, NoSuchKey, type Vault, type VaultJanitor, VaultUnavailable } from '../../../src/core/vault.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { clampToHalfOpenRange } from '../../../src/vault/get-small.ts';
 import { assertValidKey } from '../../../src/vault/keys.ts';
@@ -6,6 +6,9 @@ import { assertValidKey } from '../../../src/vault/keys.ts';
 export interface Entry {
   readonly bytes: Uint8Array;
   readonly modifiedAt: Date;
+  /** When a bit of it flipped, as `World.latestClockTime`. */
+  readonly rottenAt?: number;
+  readonly isArchived?: boolean;
 }
 
 /** The bytes of all stores. They never change, so what is computed from them can be cached. */
@@ -49,6 +52,11 @@ export class Store {
     return true;
   }
 
+  replace(key: string, entry: Entry): void {
+    this.delete(key);
+    this.put(key, entry);
+  }
+
   listKeys(prefix: string): string[] {
     return this.#sortedKeys.slice(this.#findIndex(prefix), this.#findIndex(`${prefix}\u007f`));
   }
@@ -80,7 +88,14 @@ export async function collectBytes(body: AsyncIterable<Uint8Array>): Promise<Uin
 export function openStoreAsVault(store: Store, access: Access): Vault & VaultJanitor {
   const describe = (key: string) => {
     const entry = store.get(key);
-    return entry && { key, size: entry.bytes.length, modifiedAt: entry.modifiedAt };
+    return (
+      entry && {
+        key,
+        size: entry.bytes.length,
+        modifiedAt: entry.modifiedAt,
+        ...(entry.isArchived && { isArchived: true }),
+      }
+    );
   };
   const putOnce = (key: string, body: Uint8Array) =>
     access.change(() => {
@@ -101,8 +116,9 @@ export function openStoreAsVault(store: Store, access: Access): Vault & VaultJan
     get: async (key) => store.get(key)?.bytes,
     stat: async (key) => describe(key),
     async *read(key, range) {
-      const { bytes } = store.get(key) ?? {};
+      const { bytes, isArchived } = store.get(key) ?? {};
       if (bytes === undefined) throw new NoSuchKey(key);
+      if (isArchived) throw new VaultUnavailable(`${key} is archived`, 'Bring it back: `aws s3api restore-object`.');
       const { from, to } = clampToHalfOpenRange(bytes.length, range);
       if (from < to) yield bytes.subarray(from, to);
     },

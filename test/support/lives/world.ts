@@ -18,7 +18,12 @@ export interface Setup {
   /** Whether the validator is backed up by snapshots of a volume instead of dumps. */
   readonly hasSnapshots: boolean;
   readonly keepLast: number;
+  readonly isEncrypted: boolean;
+  readonly hasRestoreTests: boolean;
 }
+
+/** Looks like an age recipient. */
+export const toKey = (n: number): string => `age1${'q'.repeat(58 - n)}${'p'.repeat(n)}`;
 
 /** A database's content: the true times of its events. The validator reads the sequencer's. */
 export type Events = readonly number[];
@@ -33,6 +38,10 @@ export interface Moment {
 export interface Capture extends Moment {
   readonly events: Events;
   readonly snapshot?: string;
+  /** The key that opens it, if it is encrypted. */
+  readonly key?: string;
+  /** Since when the dumps do not load, as `World.latestClockTime`. */
+  readonly brokenAt?: number;
 }
 
 /** What is true of a backup, whatever its documents say. */
@@ -85,6 +94,22 @@ export class World {
   /** How far the backup machine's clock is ahead. The nodes' clocks are right. */
   clockOffset = 0;
   readonly bornAt: number;
+  #latestClockTime = 0;
+  /** The clock at the start of the last `serve` that ran to its end on this vault. */
+  servedAt: number | undefined;
+  /** `latestClockTime` at the end of the last `serve`, also a killed one. */
+  schedulerSeenAt = 0;
+
+  operatorKey: string | undefined = toKey(1);
+  configKey = toKey(1);
+  #keyCount = 1;
+  /** When the operator lost each earlier key, as `latestClockTime`. */
+  readonly lostKeys = new Map<string, number>();
+  brokenAt: number | undefined;
+  /** The captures of each `serve` that ran to its end: it could have tested them. */
+  readonly testable = new Set<Capture>();
+  /** Nodes that answer, but get no new events. */
+  readonly still = new Set<string>();
 
   readonly vault = new Store('file:///life/vault');
   readonly second = new Store('file:///life/second');
@@ -121,10 +146,14 @@ export class World {
     this.#counts = counts;
     this.isVerbose = isVerbose;
     const nodes = random.one([[VALIDATOR], [VALIDATOR], [VALIDATOR, SEQUENCER], [CHAIN], [CHAIN]]);
+    const hasSnapshots = nodes.includes(VALIDATOR) && random.chance(0.35);
+    const hasDumps = nodes.includes(VALIDATOR) && !hasSnapshots;
     this.setup = {
       nodes,
       hasSecondVault: random.chance(0.5),
-      hasSnapshots: nodes.includes(VALIDATOR) && random.chance(0.35),
+      hasSnapshots,
+      isEncrypted: hasDumps && random.chance(0.6),
+      hasRestoreTests: hasDumps && random.chance(0.5),
       keepLast: 1 + random.below(2),
     };
     this.trueTime = this.bornAt = Date.parse('2027-01-01T00:00:00Z') + random.below(365 * 24 * 60) * MINUTE;
@@ -134,6 +163,19 @@ export class World {
   get clockTime(): number {
     return this.trueTime + this.clockOffset;
   }
+
+  /** The latest time that the clock has shown. What was recorded before now is dated no later. */
+  get latestClockTime(): number {
+    this.#latestClockTime = Math.max(this.#latestClockTime, this.clockTime);
+    return this.#latestClockTime;
+  }
+
+  setClock(offset: number): void {
+    this.#latestClockTime = this.latestClockTime;
+    this.clockOffset = offset;
+  }
+
+  makeKey = (): string => toKey(++this.#keyCount);
 
   get setNodes(): string[] {
     return this.setup.nodes.filter((node) => node !== CHAIN);
@@ -156,7 +198,7 @@ export class World {
   /** Lets time pass, in which the ledgers that run make progress. A validator that has forked stops. */
   pass(ms: number): void {
     this.trueTime += ms;
-    const runs = (node: string) => !this.frozen.has(node) && !this.goneBack.has(node);
+    const runs = (node: string) => !this.frozen.has(node) && !this.goneBack.has(node) && !this.still.has(node);
     if (runs(CHAIN)) this.blockCount += this.random.below(3);
     if (runs(SEQUENCER)) this.databases.set(SEQUENCER, [...this.getEvents(SEQUENCER), this.trueTime - 1000]);
     if (runs(VALIDATOR) && isPrefix(this.getEvents(VALIDATOR), this.getEvents(SEQUENCER)))

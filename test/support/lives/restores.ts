@@ -1,0 +1,82 @@
+import type { Reading } from '../../../src/core/sets/positions.ts';
+import { parseReadingOrThrow } from '../../../src/features/restore/apply/reading.ts';
+import { resolveDrillFolder } from '../../../src/features/restore/drill/run-drill.ts';
+import { startDrillServer } from '../../../src/features/restore/drill/servers.ts';
+import {
+  createAgeDecryption,
+  createAgeEncryption,
+  generateAgeIdentity,
+  listAgeRecipients,
+  WrongIdentity,
+} from '../../../src/io/age.ts';
+import { PostgresToolFailed } from '../../../src/io/postgres/errors.ts';
+import { readTextFile } from '../../../src/io/text-file.ts';
+import { isOtherProcessTesting, removeAbandonedTestFolders, withTestFolder } from '../../../src/local/test-folder.ts';
+import { pause } from '../../../src/local/timers.ts';
+import { replaceFunction } from './seams.ts';
+import { collectBytes } from './store.ts';
+import { toKey } from './world.ts';
+
+/** A life's dump. */
+export interface ToyDump {
+  readonly reading: Reading;
+  readonly loads: boolean;
+  readonly takenAt: number;
+}
+
+/**
+ * Stands in for age and PostgreSQL. An encrypted file is a line of recipients before the data. A key is its own
+ * recipient, and the name of its file.
+ */
+export function installRestores(): void {
+  replaceFunction(createAgeEncryption, () => (recipients) => ({
+    encoding: 'age',
+    recipients,
+    filter: () =>
+      async function* (source) {
+        yield Buffer.concat([Buffer.from(`${recipients.join(' ')}\n`), await collectBytes(source)]);
+      },
+  }));
+  replaceFunction(
+    createAgeDecryption,
+    () => (identity) =>
+      async function* (source) {
+        const bytes = Buffer.from(await collectBytes(source));
+        const end = bytes.indexOf('\n');
+        if (!bytes.subarray(0, end).includes(identity)) throw new WrongIdentity(1);
+        yield bytes.subarray(end + 1);
+      },
+  );
+  replaceFunction(listAgeRecipients, () => async (identity) => [identity]);
+  replaceFunction(generateAgeIdentity, () => async () => ({ identity: toKey(0), recipient: toKey(0) }));
+  replaceFunction(
+    readTextFile,
+    () => async (path) => /age1\w+$/.exec(path)?.[0] ?? Promise.reject(new Error('no file')),
+  );
+
+  replaceFunction(
+    withTestFolder,
+    () =>
+      ({ signal }, work) =>
+        work('/test', signal),
+  );
+  replaceFunction(removeAbandonedTestFolders, () => async () => []);
+  replaceFunction(isOtherProcessTesting, () => async () => false);
+  replaceFunction(resolveDrillFolder, () => async (_, dir) => dir);
+  replaceFunction(parseReadingOrThrow, () => (_component, _role, facts) => facts as unknown as Reading);
+  replaceFunction(startDrillServer, () => async ({ signal }) => {
+    let dump: ToyDump | undefined;
+    return {
+      title: 'a toy server',
+      restore: async (_database, _content, open) => {
+        dump = JSON.parse(Buffer.from(await collectBytes(open())).toString()) as ToyDump;
+        await pause(1, signal);
+        if (!dump.loads) throw new PostgresToolFailed('a type does not exist', 'Correct the database.');
+        return undefined;
+      },
+      queryFacts: async () => dump?.reading as never,
+      getLogin: () => undefined,
+      stop: async () => {},
+    };
+  });
+}
