@@ -1,5 +1,5 @@
-import { closeSync, constants, existsSync, openSync, readSync, statSync } from 'node:fs';
-import { chmod, chown, copyFile, link, readdir, readlink, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { closeSync, constants, existsSync, openSync, readdirSync, readlinkSync, readSync, statSync } from 'node:fs';
+import { chmod, chown, copyFile, link, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { getErrorMessage } from '../../../core/errors.ts';
@@ -67,14 +67,22 @@ export function inspectDatabase(file: string, isThorough: boolean): DatabaseStat
 }
 
 /** Finds another process that has the file open, such as a lightningd that has not opened its RPC socket yet. */
-export async function findProcessUsing(file: string): Promise<string | undefined> {
-  const listOrEmpty = (folder: string) => readdir(folder).catch((): string[] => []);
-  for (const pid of await listOrEmpty('/proc')) {
-    if (!/^\d+$/.test(pid) || Number(pid) === process.pid) continue;
-    const readTarget = (fd: string) => readlink(`/proc/${pid}/fd/${fd}`).catch(() => undefined);
-    if ((await Promise.all((await listOrEmpty(`/proc/${pid}/fd`)).map(readTarget))).includes(file)) return pid;
+export function findProcessUsing(file: string): string | undefined {
+  const hasFileOpen = (pid: string) =>
+    tryRead(() => readdirSync(`/proc/${pid}/fd`))?.some(
+      (fd) => tryRead(() => readlinkSync(`/proc/${pid}/fd/${fd}`)) === file,
+    );
+  const pids = tryRead(() => readdirSync('/proc'))?.filter((name) => /^\d+$/.test(name));
+  return pids?.find((pid) => Number(pid) !== process.pid && hasFileOpen(pid) === true);
+}
+
+/** Processes end and close files meanwhile, those of other users are hidden, and only Linux has `/proc`. */
+function tryRead<Result>(read: () => Result): Result | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
   }
-  return undefined;
 }
 
 /**

@@ -195,7 +195,7 @@ async function repair(
   ctx.report({ type: 'progress', message: `Fetching version ${expected} from the replica: ${reason}` });
   const version = await downloadNewest(node, download);
   if (getVersionDelta(expected, version) < 0) throw new OlderState(version, expected);
-  const pid = await findProcessUsing(file);
+  const pid = findProcessUsing(file);
   if (pid !== undefined) throw new DatabaseUnusable(file, `process ${pid} has it open, so it cannot be replaced`);
   const isCrash = state.kind === 'sound' && getVersionDelta(state.version, version) <= MAX_CRASH_LAG;
   // Each crash replaces the file of the one before, or they would fill the disk. Any other file is kept for good.
