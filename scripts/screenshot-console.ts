@@ -1,24 +1,36 @@
-import { mkdir } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import { launchChromium, openConsolePage } from '../test/support/console/browser.ts';
-import { startConsortiumWithHistory } from '../test/support/console/history.ts';
+import { execFileSync } from 'node:child_process';
+import { chmod, mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { PROGRAM } from '../test/support/cli/world.ts';
+import { launchChromium, openBlankPage } from '../test/support/console/browser.ts';
 import { startConsoleProgram } from '../test/support/console/program.ts';
 
-// Makes the README's screenshot from a month of real backups of toy nodes. Needs `npm run build`, PostgreSQL and Chromium.
+// Makes the README's picture from the demo, or from the one that has run in the given folder.
+// Needs `npm run build`, PostgreSQL, geth and Chromium.
 const FILE = join(import.meta.dirname, '../docs/images/console.png');
 
-await using consortium = await startConsortiumWithHistory(30);
-await using program = await startConsoleProgram(['--allow-actions'], consortium);
-await using browser = await launchChromium();
-await using view = await openConsolePage(browser, program, {
-  viewport: { width: 1360, height: 694 },
-  deviceScaleFactor: 1.5,
-});
-await view
-  .panel('Nodes')
-  .getByRole('img', { name: /^Backups on/ })
-  .first()
-  .waitFor();
-await mkdir(dirname(FILE), { recursive: true });
-await view.page.screenshot({ path: FILE });
-console.log(FILE);
+const [given] = process.argv.slice(2);
+const cwd = given ?? (await mkdtemp(join(tmpdir(), 'ledgerhold-picture-')));
+try {
+  if (given === undefined) {
+    // As root, PostgreSQL runs as another user.
+    await chmod(cwd, 0o755);
+    execFileSync(process.execPath, [PROGRAM, 'demo'], { cwd, stdio: 'inherit' });
+  }
+  await using program = await startConsoleProgram(['--offline', '--allow-actions'], {
+    cwd: join(cwd, '.ledgerhold/demo'),
+  });
+  await using browser = await launchChromium();
+  const viewport = { width: 1360, height: 760 };
+  const { page, panel } = await openBlankPage(browser, [program.url], { viewport, deviceScaleFactor: 1.5 });
+  await page.goto(await program.takeLink());
+  await panel('Nodes')
+    .getByRole('img', { name: /^Backups on/ })
+    .first()
+    .waitFor();
+  await page.screenshot({ path: FILE });
+  console.log(FILE);
+} finally {
+  if (given === undefined) await rm(cwd, { recursive: true });
+}

@@ -29,6 +29,7 @@ test('with --vault, no action writes to the vault of a config that happens to be
   expect(await listActions({})).toEqual([
     'verify',
     'backup',
+    'restore-test',
     'schedule',
     'deliver',
     'add-member',

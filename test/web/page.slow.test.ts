@@ -4,8 +4,10 @@ import { beforeAll, expect, test } from '@jest/globals';
 import type { Page } from 'playwright-core';
 import { MemberId } from '../../src/core/members/members.ts';
 import { NodeName, Sha256, toInstant } from '../../src/core/names.ts';
+import { recordResults } from '../../src/vault/evidence/records.ts';
 import { updateMember } from '../../src/vault/members/members.ts';
 import { recordDrill } from '../../src/vault/sets/drills.ts';
+import { loadPinnedAndEndorsedKeys } from '../../src/vault/trust.ts';
 import { findAccessibilityViolations, openConsolePage, waitUntilLoaded } from '../support/console/browser.ts';
 import { describeWithChromium } from '../support/console/describe.ts';
 import { startConsoleProgram } from '../support/console/program.ts';
@@ -94,7 +96,13 @@ describeWithChromium('the page', (getBrowser) => {
   });
 
   test('shows a vault that is damaged, newer, unreachable or empty as that, and never green', async () => {
-    await using folder = await writeToyFolder(toy);
+    const read = { ...toy, vault: toy.vault.copy() };
+    const trust = await loadPinnedAndEndorsedKeys(read.vault, [toy.keys.publicKey]);
+    const writer = { vault: read.vault, trust, network: NETWORK, signer: toy.keys.signer, by: 'verify' };
+    await recordResults({ ...writer, clock: { now: () => new Date() } }, 'validator-1', [
+      { kind: 'read', seq: 3, files: [] },
+    ]);
+    await using folder = await writeToyFolder(read);
     await using program = await startConsoleProgram(folder.args, folder);
     await using view = await openConsolePage(getBrowser(), program);
     const { page } = view;
@@ -105,7 +113,8 @@ describeWithChromium('the page', (getBrowser) => {
       expect([title, await countGreenMarks(page)]).toEqual([title, 0]);
     };
     await page.getByText('2 of 2 nodes restorable').waitFor();
-    expect(await countGreenMarks(page)).toBeGreaterThan(0);
+    // Only the backup that was read: no answer is green without a restore test.
+    expect(await countGreenMarks(page)).toBe(1);
 
     await writeFile(join(vault, 'format-2.json'), '{}');
     await expectShown('The vault was written by a newer version');

@@ -46,7 +46,7 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
     await panel('Backup in progress').getByText('20 of 30 blocks exported').waitFor();
     expect(await findAccessibilityViolations(page)).toEqual([]);
     release();
-    await view.waitForResult('Backup settlement/1 is sealed');
+    await view.waitForResult('Backup settlement/1 is finished');
     await panel('Coverage').getByText('Blocks 0 to 29').waitFor();
     expect(await panel('Validators on block 29').getByText('Agreed').count()).toBe(3);
 
@@ -54,10 +54,10 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
     const { ok: _ok, code: _code, ...history } = (await consortium.validator.run(['history'])).json;
     expect([name, JSON.parse(text)]).toEqual(['settlement-history.json', history]);
 
-    await panel('Coverage').getByText('Recorded').waitFor();
+    await panel('Coverage').getByText('Not all files read yet').waitFor();
     await page.getByRole('button', { name: 'Verify' }).click();
     await panel('Coverage')
-      .getByText(/Verified .*, key [0-9a-f]{8}/)
+      .getByText(/^Read .* ago/)
       .waitFor();
     expect(view.faults).toEqual([]);
     expect(await program.stop()).toBe(0);
@@ -152,6 +152,8 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
     await page.getByText(/the newest (proven|verified)/).waitFor();
     await page.getByRole('link', { name: 'validator-1/2' }).click();
     await panel('Positions').getByText('participant, ledger-end').waitFor();
+    await view.open('Recovery');
+    expect(await page.getByRole('button', { name: 'Back up and test' }).count()).toBe(0);
     for (const secret of [password, consortium.validator.secret]) expect(view.answers.join()).not.toContain(secret);
     expect(view.faults).toEqual([]);
   });

@@ -129,6 +129,15 @@ describeWithChromium('the console of `serve`, behind nginx and below a path', (g
     // The browser replaces the colons of the name.
     expect(bytes).toEqual(await readFile(join(consortium.cwd, 'vault/chain/settlement', name.replaceAll('_', ':'))));
 
+    await waitForLog(/validator-1\/1/);
+    await view.open('Recovery');
+    await page.getByRole('button', { name: 'Back up and test' }).click();
+    await view.waitForResult('passed its restore test');
+    await view.open('Overview');
+    const row = panel('Nodes').getByRole('row', { name: /^validator-1/ });
+    for (const text of [/^Read .* ago/, /^Restore tested .* ago/, 'Key never confirmed', /^scheduler seen/])
+      await row.getByText(text).waitFor();
+
     const cookies = await page.context().cookies();
     await page.getByRole('button', { name: 'Sign out' }).click();
     await page.getByRole('link', { name: 'Sign in' }).click();

@@ -13,6 +13,7 @@ import { PUBLIC_KEY_OPTION, VAULT_OPTION } from '../options.ts';
 interface Options extends VaultAccess {
   readonly port?: number;
   readonly allowActions?: boolean;
+  readonly offline?: boolean;
   readonly api?: string;
   readonly member?: string;
   readonly remember?: string;
@@ -21,7 +22,8 @@ interface Options extends VaultAccess {
 export function define(command: Command, act: HandlerFactory): void {
   command
     .option('--port <number>', 'the port on 127.0.0.1; default: a free one', parsePort)
-    .option('--allow-actions', 'also back up, verify, schedule and deliver from the page; it never restores or deletes')
+    .option('--allow-actions', 'also back up, verify, test and deliver from the page; it never restores or deletes')
+    .option('--offline', 'check only the vaults and the config, not the running nodes')
     .option(...VAULT_OPTION)
     .option(...PUBLIC_KEY_OPTION)
     .addOption(new Option('--api <url>', 'for a member: the URL of the members’ API').conflicts('vault'))
@@ -56,7 +58,7 @@ async function openConsole(cli: CliContext, options: Options): Promise<ConsoleSe
   const allowActions = options.allowActions === true;
   if (options.api === undefined && options.member === undefined && options.remember === undefined) {
     const { openVaultConsole } = await import('../../features/console/vault-console.ts');
-    return openVaultConsole(await loadVaultContext(cli, options), { allowActions });
+    return openVaultConsole(await loadVaultContext(cli, options), { allowActions, offline: options.offline });
   }
   const { api = cli.env['LEDGERHOLD_API'], member = cli.env['LEDGERHOLD_MEMBER'] } = options;
   if (api === undefined || member === undefined)

@@ -7,6 +7,7 @@ import { runBackupPlanCommand } from '../commands/sets/plan.ts';
 import { runVerify } from '../commands/verify-vault.ts';
 import { runChainBackupDemo } from './chain.ts';
 import { backUpInWrongOrderAndVerify, flipBitInVaultCopyAndVerify } from './damage.ts';
+import { prepareForConsole } from './finish.ts';
 import { runPastDays } from './history.ts';
 import { DemoJson, toDemoJson } from './json.ts';
 import { VALIDATOR_NODE } from './network/config.ts';
@@ -88,6 +89,7 @@ async function runDemoParts(
   for (const row of summary.formatChainRows(chain)) addRow(row);
   const restore = await runDamageAndRestoreDemo(setup, show);
   addRow(summary.formatRestoreRow(restore));
+  await prepareForConsole(setup);
   return { history, backup, verify, flipped, reversed, drill, chain, restore };
 }
 

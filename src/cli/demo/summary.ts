@@ -46,11 +46,11 @@ export const formatRestoreRow = (restore: RestoreResults | undefined): string =>
       : `tables dropped; restored to offset ${restore.offsets.restored}, and running again`,
   );
 
-/** The nodes have stopped, so the console gets the vault and not the config, by which it would find them unreachable. */
+/** The nodes have stopped, so the console must not ask them. */
 export const formatDemoEnd = (milliseconds: number, { program, formatPath }: PasteFormat): string[] => [
   '',
   `Done in ${formatMilliseconds(milliseconds)}. Nothing is left running. The vault is kept; open it with:`,
   '',
   `  ${program} console \\`,
-  `    --vault ${formatPath(DEMO_FILES.vault)} --public-key ${formatPath(DEMO_FILES.publicKey)}`,
+  `    --config ${formatPath(DEMO_FILES.config)} --offline --allow-actions`,
 ];

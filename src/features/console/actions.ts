@@ -10,13 +10,13 @@ import { type DeliverResult, deliverToMembers } from '../members/deliver.ts';
 import { hasPassedCheck, type MemberResult } from '../members/member-result.ts';
 import { resumeMemberIfCheckPasses } from '../members/resume.ts';
 import { suspendMember } from '../members/update.ts';
+import { backUpAndTestRestore, type RestoreTestResult } from '../restore/drill/keyless-test.ts';
 import type { Context, VaultContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { type VerifyResult, verifyBackups } from '../verify/verify-backups.ts';
 import type { OutcomeJson, ProblemJson } from './contract.ts';
 import type { Task } from './jobs.ts';
 import type { ConsoleSource } from './service.ts';
-import type { Verifications } from './vault-reader.ts';
 
 /** The actions that need the config. Each calls the use case of its command. */
 export function createOperatorActions(base: Context): ConsoleSource['actions'] {
@@ -27,6 +27,10 @@ export function createOperatorActions(base: Context): ConsoleSource['actions'] {
   return {
     backup: ({ node }) =>
       createTask(`Back up ${node}`, async (ctx) => describeBackup(await backUpNode(ctx, { node, reason: 'manual' }))),
+    'restore-test': ({ node }) =>
+      createTask(`Test a restore of ${node}`, async (ctx) =>
+        describeRestoreTest(await backUpAndTestRestore(ctx, { node })),
+      ),
     schedule: (request) =>
       createTask(`Schedule ${request.node}`, async (ctx) => {
         const { enabled, timesADay } = await setChainSchedule(ctx, request);
@@ -77,22 +81,15 @@ async function addMember(ctx: Context, request: AddMemberRequest): Promise<Outco
   return describeDelivery(await deliverToMembers(ctx, { member: member.member }));
 }
 
-/** Verifies one backup, or else each node's newest and all chains. Notes the results in `verifications`. */
-export const createVerifyTask = (
-  ctx: VaultContext,
-  { backup }: { readonly backup?: string | undefined },
-  verifications: Verifications,
-): Task => ({
+/** Verifies one backup, or else each node's newest and all chains. */
+export const createVerifyTask = (ctx: VaultContext, { backup }: { readonly backup?: string | undefined }): Task => ({
   title: `Verify ${backup ?? 'the newest backups'}`,
   async run(caller) {
-    const at = ctx.clock.now().toISOString();
     // Without the checkpoint, because the page says that the bytes were read at this time.
     const request = { sets: backup === undefined ? 'newest' : [backup], mode: 'bytes', checkpoint: false } as const;
     const result = await verifyBackups({ ...ctx, ...caller }, request);
-    for (const { set, status, findings } of result.report.sets)
-      verifications.set(set, { at, status, findings, lastBlock: null });
-    for (const { node, status, findings, head } of result.report.chains)
-      verifications.set(node, { at, status, findings, lastBlock: head?.number ?? null });
+    if (result.recorded?.isRecorded === false)
+      caller.report({ type: 'warning', message: `The views do not show this result: ${result.recorded.why}` });
     return describeVerification(result);
   },
 });
@@ -124,10 +121,17 @@ const BACKUP_SHORTCOMINGS: Readonly<Partial<Record<NodeBackup['status'], string>
 
 function describeBackup(result: NodeBackup): OutcomeJson {
   const { manifest, warnings } = result.kind === 'set' ? result.set : result.chain;
-  const sealed = `Backup ${formatSetId(manifest.value.node, manifest.value.seq)} is sealed`;
+  const sealed = `Backup ${formatSetId(manifest.value.node, manifest.value.seq)} is finished`;
   const shortcoming = BACKUP_SHORTCOMINGS[result.status];
   if (shortcoming !== undefined) return { severity: 'warn', message: `${sealed}, ${shortcoming}`, details: warnings };
   return { severity: warnings.length > 0 ? 'warn' : 'ok', message: sealed, details: warnings };
+}
+
+function describeRestoreTest({ set, outcome, reason = '' }: RestoreTestResult): OutcomeJson {
+  if (outcome === 'passed') return succeed(`Backup ${set} passed its restore test`);
+  return outcome === 'failed'
+    ? { severity: 'fail', message: `Backup ${set} failed its restore test`, details: [reason] }
+    : { severity: 'warn', message: `Backup ${set} is finished, but its restore test did not run`, details: [reason] };
 }
 
 function describeDelivery(result: DeliverResult): OutcomeJson {

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { BlockRef, Evidence } from '../../core/chain/chain.ts';
 import { Backlog, Replaced } from '../../core/chain/observations.ts';
 import { ChainSettings } from '../../core/chain/settings.ts';
-import { Assessment } from '../../core/findings.ts';
+import { Assessment, Confirmation } from '../../core/findings.ts';
 import { DestinationRequest, StatusView } from '../../core/members/api.ts';
 import { DeliveryTotals } from '../../core/members/delivery.ts';
 import { Member, MemberId } from '../../core/members/members.ts';
@@ -18,7 +18,7 @@ import type { Json } from '../shared/json.ts';
 
 export const Problem = z.object({ name: z.string(), message: z.string(), remedy: z.string() });
 
-/** The result of a `verify` that this console has run. */
+/** The result of a member's `verify`. A member has no vault to record it in. */
 const Verification = z.object({ at: z.string(), status: z.enum(['proven', 'violated', 'unknown']) });
 
 /** Null if the console has no trusted key. */
@@ -72,6 +72,7 @@ const BackupId = z.string().regex(/^[a-z0-9-]{1,24}\/\d{1,8}$/);
 export const Action = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('backup'), node: NodeName }),
   z.strictObject({ kind: z.literal('verify'), backup: BackupId.optional() }),
+  z.strictObject({ kind: z.literal('restore-test'), node: NodeName }),
   z.strictObject({ kind: z.literal('schedule'), node: NodeName, ...ChainSettings.shape }),
   z.strictObject({ kind: z.literal('deliver'), member: MemberId.optional() }),
   // Without `endpoint`: nobody may make the server send its credentials to an address of their choice.
@@ -123,7 +124,7 @@ export const ConsoleState = z.object({
   /** Who is signed in to a shared console. */
   person: Person.nullable(),
   network: z.string().nullable(),
-  /** The URL of the vault, or of the members' API. */
+  /** The URL of the vault, or of the members' API. A folder below the working directory is relative. */
   location: z.string(),
   /** Set if this is a member's console. */
   member: z.string().nullable(),
@@ -146,12 +147,8 @@ const RestoreTest = z.object({
 const Overview = z.object({
   assessment: Assessment,
   isPartial: z.boolean(),
-  nodes: z.array(
-    z.object({
-      node: z.string(),
-      lastTest: z.union([RestoreTest, z.literal('unreadable')]).nullable(),
-    }),
-  ),
+  /** By node: the seconds between its runs, or null if they are off. Absent if the schedule is not known. */
+  schedules: z.record(z.string(), z.number().nullable()),
   command: z.string(),
 });
 
@@ -168,7 +165,7 @@ const BackupSummary = z.object({
   expiredBecause: z.array(z.string()).nullable(),
   lacksIdentities: z.boolean(),
   signature: Signature,
-  verification: Verification.nullable(),
+  read: Confirmation,
 });
 
 const Backups = z.object({
@@ -214,7 +211,8 @@ const Chain = z.object({
   ),
   /** `backups` for a longer list. Null if there is none. */
   more: z.int().nullable(),
-  verification: Verification.extend({ lastBlock: z.int().nullable() }).nullable(),
+  /** Null without blocks. */
+  read: Confirmation.nullable(),
   commands: z.object({ schedule: z.string(), history: z.string(), backup: z.string(), verify: z.string() }),
 });
 
@@ -256,6 +254,8 @@ const Recovery = z.object({
   restores: z.array(z.object({ at: z.string(), isUndone: z.boolean(), text: z.string() })),
   steps: z.array(z.object({ text: z.string(), command: z.string() })),
   testCommand: z.string(),
+  /** Whether the action `restore-test` works for the node. */
+  isTestable: z.boolean(),
 });
 
 const OwnCopy = z.object({

@@ -1,3 +1,4 @@
+import { pathToFileURL } from 'node:url';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
@@ -16,7 +17,7 @@ import {
   POLL_MS,
   type SourceTools,
 } from './service.ts';
-import type { VaultReader, Verifications } from './vault-reader.ts';
+import type { VaultReader } from './vault-reader.ts';
 import { readBackup, readBackups, readRetention } from './views/backups.ts';
 import { readChain, readHistoryDownload } from './views/chain.ts';
 import { createDaysReader } from './views/days.ts';
@@ -32,15 +33,23 @@ const MAX_AGE_MS = { folder: POLL_MS.idle, bucket: 60_000 };
 /** The S3 client retries for minutes, but the page should say soon that the vault is unreachable. */
 const VAULT_TIMEOUT_SECONDS = 20;
 
+export interface VaultConsoleOptions extends ConsoleOptions {
+  /** The checks ask neither the running nodes nor AWS. */
+  readonly offline?: boolean | undefined;
+}
+
 /** Opens the console of a vault. An unreachable vault is no error: the page shows it. */
-export async function openVaultConsole(ctx: VaultContext, options: ConsoleOptions): Promise<ConsoleService> {
+export async function openVaultConsole(ctx: VaultContext, options: VaultConsoleOptions): Promise<ConsoleService> {
   const loaded = ctx.access.vault === undefined ? ctx.findConfig() : undefined;
   const configured = loaded && createContext(ctx, loaded, ctx.access);
   const vault = await ctx.openVault();
   // A mistyped --public-key ends the command. The config's key may be out of reach, which the checks then report.
   if (ctx.access.publicKey !== undefined) await ctx.readTrustedKeys();
   const secrets = await listKnownSecrets(ctx.childEnv, loaded);
-  return createConsoleService(ctx, options, (tools) => createVaultSource({ ctx, configured, vault, secrets }, tools));
+  const isOffline = options.offline === true;
+  return createConsoleService(ctx, options, (tools) =>
+    createVaultSource({ ctx, configured, vault, secrets, isOffline }, tools),
+  );
 }
 
 interface VaultDeps {
@@ -48,14 +57,14 @@ interface VaultDeps {
   readonly configured: Context | undefined;
   readonly vault: Vault;
   readonly secrets: readonly string[];
+  readonly isOffline: boolean;
 }
 
 function createVaultSource(
-  { ctx, configured, vault, secrets }: VaultDeps,
+  { ctx, configured, vault, secrets, isOffline }: VaultDeps,
   { cache, getPollMs }: SourceTools,
 ): ConsoleSource {
   const maxAgeMs = vault.url.startsWith('file:') ? MAX_AGE_MS.folder : MAX_AGE_MS.bucket;
-  const verifications: Verifications = new Map();
 
   const readInventory = async () => {
     const [known, keys] = await Promise.all([listKnownNodes(vault, configured), ctx.readTrustedKeys().catch(() => [])]);
@@ -83,13 +92,16 @@ function createVaultSource(
     <Query, Data>(read: (reader: VaultReader, query: Query) => Promise<Data>) =>
     async (query: Query) => {
       const { nodes, trust } = await readSharedActivity();
-      return read({ ctx, configured, vault, trust, nodes, verifications }, query);
+      return read({ ctx, configured, vault, trust, nodes }, query);
     };
 
   return {
     secrets,
     async readState() {
-      const common = { location: vault.url, member: null };
+      const common = {
+        location: vault.url.replace(pathToFileURL(`${ctx.resolvePath('.')}/`).href, ''),
+        member: null,
+      };
       const configuredNetwork = configured?.config.network ?? null;
       try {
         const { network, fault, nodes, trust } = await readSharedActivity();
@@ -105,7 +117,7 @@ function createVaultSource(
     maxAgeMs,
     firstView: 'overview',
     views: {
-      overview: withReader(createOverviewReader(ctx)),
+      overview: withReader(createOverviewReader(ctx, isOffline)),
       days: withReader(createDaysReader()),
       backups: withReader(readBackups),
       backup: withReader(readBackup),
@@ -120,7 +132,7 @@ function createVaultSource(
     },
     openChainFile: withReader(openChainFile),
     actions: {
-      verify: (action) => createVerifyTask(ctx, action, verifications),
+      verify: (action) => createVerifyTask(ctx, action),
       ...(configured && createOperatorActions(configured)),
     },
   };

@@ -1,12 +1,11 @@
 import type { AnyNode } from '../../config/nodes.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
-import type { Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Document } from '../../vault/documents.ts';
 import { getSignatureKey } from '../../vault/layout.ts';
 import { checkTrustedSignature, type Trust } from '../../vault/trust.ts';
 import type { Context, VaultContext } from '../shared/context.ts';
-import type { NodeActivityJson, SignatureJson, VerificationJson } from './contract.ts';
+import type { NodeActivityJson, SignatureJson } from './contract.ts';
 
 /** What the views of a vault are read with. */
 export interface VaultReader {
@@ -16,14 +15,7 @@ export interface VaultReader {
   readonly vault: Vault;
   readonly trust: Trust;
   readonly nodes: readonly NodeActivityJson[];
-  /** What this console has verified: backups by id, and chains by name. */
-  readonly verifications: Verifications;
 }
-
-export type Verifications = Map<
-  string,
-  VerificationJson & { readonly lastBlock: number | null; readonly findings: readonly Finding[] }
->;
 
 export const listConfiguredNodes = (configured: Context | undefined): AnyNode[] =>
   configured === undefined ? [] : [...configured.config.nodes, ...listChainCompanionNodes(configured.config)];

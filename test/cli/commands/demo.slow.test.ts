@@ -8,9 +8,11 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { findAnvilBinary } from '../../../src/cli/demo/network/anvil.ts';
 import type { Assessment } from '../../../src/core/findings.ts';
+import { openVaultConsole } from '../../../src/features/console/vault-console.ts';
 import { requireToolFolder } from '../../../src/io/postgres/tool-folder.ts';
 import { findGeth } from '../../support/chain/geth.ts';
 import { type ProgramResult, waitForResult } from '../../support/cli/world.ts';
+import { loadTestContext } from '../../support/context.ts';
 
 const PROGRAM = join(import.meta.dirname, '../../../dist/ledgerhold.js');
 const run = promisify(execFile);
@@ -94,7 +96,17 @@ const hasPostgres = () =>
     return waitForResult(start(['verify', '--deep', '--identity', `${at}/identity.txt`, '--json', ...trust]));
   };
 
-  /** As the console sees it: no finding, and backups of several days. */
+  async function expectOneProblemAndMetReport(): Promise<void> {
+    const ctx = await loadTestContext({ cwd: join(folder, '.ledgerhold/demo') });
+    const service = await openVaultConsole(ctx, { allowActions: false, offline: true });
+    expect((await service.readView('overview', {})).data).toMatchObject({
+      assessment: { findings: [{ subject: 'bank-d', severity: 'warn' }] },
+      schedules: { 'validator-1': 86_400, consortium: 86_400 },
+    });
+    expect((await service.readView('report', {})).data).toMatchObject({ report: { result: 'met' } });
+  }
+
+  /** Without the config: no finding, and backups of several days. */
   async function expectGreenVault(days: number): Promise<void> {
     const vault = ['--json', '--vault', '.ledgerhold/demo/vault'];
     const key = ['--public-key', '.ledgerhold/demo/public-key.pem'];
@@ -131,6 +143,7 @@ const hasPostgres = () =>
       if (await hasPostgres()) showsARestore(said.json);
       expect((await prove()).json).toMatchObject({ chains: [{ node: 'consortium', head: HEAD }] });
       await expectGreenVault((await hasPostgres()) ? 15 : 4);
+      if ((await hasPostgres()) && findGeth('1.17.8') !== undefined) await expectOneProblemAndMetReport();
     },
   );
 

@@ -1,11 +1,14 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
+import type { Result } from '../../../src/core/evidence/record.ts';
 import { Fence, NodeName } from '../../../src/core/names.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { countBackupsByDay } from '../../../src/features/console/views/days.ts';
+import { recordResults } from '../../../src/vault/evidence/records.ts';
+import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { countViewersRequests, openToyConsole } from '../../support/console/service.ts';
 import { buildToyVault, type ToyVault } from '../../support/console/toy-vault.ts';
-import { sealBackups } from '../../support/growth/long-lives.ts';
+import { NETWORK, sealBackups } from '../../support/growth/long-lives.ts';
 import { buildToyRun, createToySteps } from '../../support/sets/toy-sets.ts';
 
 const NOW = new Date('2026-11-21T09:30:00Z');
@@ -101,35 +104,35 @@ describe('a chain file', () => {
   });
 });
 
-describe('a backup counts as verified', () => {
-  test('only after its bytes were read, and not if they have changed', async () => {
-    const { service, read, vault } = await openCopy(true);
-    const artifact = [...vault.objects.keys()].find((key) => key.endsWith('participant.bin'))!;
-    vault.overwrite(artifact, vault.objects.get(artifact)!.toReversed());
-    expect((await read('backup', { ...NODE, seq: 30 })).verification).toBeNull();
-    for (const backup of ['validator-1/30', 'validator-1/1']) service.startAction({ kind: 'verify', backup });
-    await service.waitUntilIdle();
-    expect((await service.readState()).jobs.map(({ outcome }) => outcome?.severity)).toEqual(['ok', 'fail']);
-    const statuses = [30, 29, 1].map(async (seq) => (await read('backup', { ...NODE, seq })).verification?.status);
-    expect(await Promise.all(statuses)).toEqual(['proven', undefined, 'violated']);
-  });
-});
+describe('what was read', () => {
+  const record = ({ vault, keys, clock }: Awaited<ReturnType<typeof openCopy>>, results: readonly Result[]) =>
+    loadPinnedAndEndorsedKeys(vault, [keys.publicKey]).then((trust) =>
+      recordResults({ vault, trust, network: NETWORK, signer: keys.signer, clock, by: 'verify' }, NODE.node, results),
+    );
 
-test('a failed verification takes the Overview’s "yes" back, and gives a command for this vault', async () => {
-  const { service, read, vault } = await openCopy(true);
-  const artifact = [...vault.objects.keys()].findLast((key) => key.endsWith('participant.bin'))!;
-  vault.overwrite(artifact, vault.objects.get(artifact)!.toReversed());
-  const readRestorable = async () =>
-    Object.fromEntries((await read('overview')).assessment.recovery.map((each) => [each.node, each.restorable]));
-  expect(await readRestorable()).toEqual({ 'validator-1': 'yes', settlement: 'yes' });
-  service.startAction({ kind: 'verify', backup: 'validator-1/30' });
-  await service.waitUntilIdle();
-  expect(await readRestorable()).toEqual({ 'validator-1': 'unknown', settlement: 'yes' });
-  expect((await read('overview')).assessment.findings[0]).toMatchObject({
-    subject: 'validator-1',
-    severity: 'fail',
-    message: expect.stringContaining(artifact),
-    remedy: expect.stringContaining('`ledgerhold verify --all --vault vault`'),
+  test('comes from the vault’s records, and goes stale', async () => {
+    const opened = await openCopy();
+    const { read, wait } = opened;
+    await record(opened, [
+      { kind: 'read', seq: 29, files: [] },
+      { kind: 'damaged', seq: 30, file: 'participant.bin', text: 'it has changed' },
+    ]);
+    const readStates = async () =>
+      (await read('backups', NODE)).backups.slice(0, 3).map((each) => 'read' in each && each.read.state);
+    expect(await readStates()).toEqual(['bad', 'good', 'never']);
+    const { recovery, findings } = (await read('overview')).assessment;
+    expect(recovery[0]).toMatchObject({ backup: 'validator-1/29', read: { state: 'good' } });
+    expect(findings.find(({ id }) => id === 'damage')?.remedy).toContain('`ledgerhold verify --all --vault vault`');
+    wait(8 * 86_400);
+    expect(await readStates()).toEqual(['bad', 'stale', 'never']);
+  });
+
+  test('is not remembered by a console that cannot record it, and the result says so', async () => {
+    const { service, read } = await openCopy(true);
+    service.startAction({ kind: 'verify', backup: 'validator-1/30' });
+    await service.waitUntilIdle();
+    expect((await service.readState()).jobs[0]?.outcome?.details).toEqual([expect.stringMatching(/do not show this/)]);
+    expect((await read('backup', { ...NODE, seq: 30 })).read.state).toBe('never');
   });
 });
 
@@ -173,7 +176,7 @@ describe('a vault that is not in order', () => {
   test('does not pass an unreadable restore test off as none', async () => {
     const { read, vault } = await openCopy();
     vault.overwrite('drills/validator-1/00000001.json', Buffer.from('{'));
-    expect((await read('overview')).nodes.map(({ lastTest }) => lastTest)).toEqual(['unreadable', null]);
+    expect((await read('recovery', NODE)).unreadable).toHaveLength(1);
   });
 
   test('has backups that are listed as what they are', async () => {

@@ -47,6 +47,8 @@ const renderChainConfig = ({ monitor, validators }: DemoChain): string => `  # A
   - name: ${CHAIN_NODE}
     protocol: ethereum
     client: geth
+    enabled: true
+    timesADay: 1
     monitor: { rpc: ${monitor.url} }
     validators:
 ${validators.map(({ name, url }) => `      - { name: ${name}, rpc: ${url} }\n`).join('')}    restore: { genesis: ./${GENESIS_FILE} }

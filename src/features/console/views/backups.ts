@@ -1,5 +1,6 @@
 import { isChainNode } from '../../../config/order.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
+import { listDamage } from '../../../core/evidence/queries.ts';
 import { formatSetId } from '../../../core/names.ts';
 import { getIdentitiesState } from '../../../core/sets/absent-identities.ts';
 import { getComponentBytes, getSetBytes } from '../../../core/sets/chunks.ts';
@@ -7,6 +8,7 @@ import { EndReceipt, StartReceipt } from '../../../core/sets/receipts.ts';
 import { NoSuchKey, type Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../vault/concurrency.ts';
 import { readDocument } from '../../../vault/documents.ts';
+import type { StoredEvidence } from '../../../vault/evidence/records.ts';
 import { getManifestKey } from '../../../vault/layout.ts';
 import { NoSuchSet, readManifest, readTombstone, type StoredManifest } from '../../../vault/manifests.ts';
 import { RetentionRefused } from '../../../vault/sets/retain.ts';
@@ -15,6 +17,7 @@ import { getNodeRetention } from '../../backup/snapshot-budget.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { previewRetention } from '../../status/plan/node-plan.ts';
 import type { CaptureJson, ViewData, ViewQuery } from '../contract.ts';
+import { describeRead, readNodeEvidence } from '../evidence.ts';
 import { toProblem } from '../service.ts';
 import {
   checkSignature,
@@ -31,11 +34,12 @@ export async function readBackups(reader: VaultReader, query: ViewQuery<'backups
   const { node } = query;
   const newest = reader.nodes.find(({ name, isChain }) => name === node && !isChain)?.newest ?? 0;
   const from = Math.min(query.from ?? newest, newest);
+  const evidence = await readNodeEvidence(reader, node);
   const readRow = async (seq: number) => {
     try {
       const manifest = await readManifest(reader.vault, node, seq);
       if (manifest === undefined) throw new NoSuchKey(getManifestKey(node, seq));
-      return await summarizeBackup(reader, node, seq, manifest);
+      return await summarizeBackup(reader, node, seq, manifest, evidence);
     } catch (error) {
       if (!(error instanceof LedgerholdError) || error.kind === 'external') throw error;
       return { id: formatSetId(node, seq), seq, problem: toProblem(error) };
@@ -45,7 +49,7 @@ export async function readBackups(reader: VaultReader, query: ViewQuery<'backups
     backups: await mapConcurrent(countDown(from, PAGE_SIZE), readRow),
     newer: from < newest ? Math.min(newest, from + PAGE_SIZE) : null,
     older: from > PAGE_SIZE ? from - PAGE_SIZE : null,
-    command: formatVaultCommand(reader, 'sets', '--node', node),
+    command: formatVaultCommand(reader, 'list', '--node', node),
   };
 }
 
@@ -55,7 +59,7 @@ export async function readBackup(reader: VaultReader, { node, seq }: ViewQuery<'
   if (manifest === undefined) throw new NoSuchSet(id);
   const { protocol, signer, facts, verdict, components } = manifest.value;
   return {
-    ...(await summarizeBackup(reader, node, seq, manifest)),
+    ...(await summarizeBackup(reader, node, seq, manifest, await readNodeEvidence(reader, node))),
     protocol,
     signer,
     facts,
@@ -87,9 +91,16 @@ export async function readRetention(
   };
 }
 
-async function summarizeBackup(reader: VaultReader, node: string, seq: number, manifest: StoredManifest) {
+async function summarizeBackup(
+  reader: VaultReader,
+  node: string,
+  seq: number,
+  manifest: StoredManifest,
+  evidence: StoredEvidence,
+) {
   const id = formatSetId(node, seq);
-  const { slot, reason, sealedAt, verdict } = manifest.value;
+  const { slot, reason, sealedAt, verdict, components } = manifest.value;
+  const files = components.flatMap(({ artifacts }) => artifacts.map(({ key }) => key));
   const [tombstone, signature] = await Promise.all([
     readTombstone(reader.vault, node, seq),
     checkSignature(reader, manifest),
@@ -105,7 +116,7 @@ async function summarizeBackup(reader: VaultReader, node: string, seq: number, m
     expiredBecause: tombstone?.value.reasons ?? null,
     lacksIdentities: getIdentitiesState(manifest.value)?.state === 'missing',
     signature,
-    verification: reader.verifications.get(id) ?? null,
+    read: describeRead(reader, evidence, { seq }, listDamage(evidence, { seq, files })),
   };
 }
 

@@ -11,6 +11,7 @@ import { readChainHistory } from '../../status/history/history.ts';
 import { toHistoryJson } from '../../status/history/json.ts';
 import { toKaleidoHistoryJson } from '../../status/history/kaleido-json.ts';
 import { MAX_CHAIN_BACKUPS, type ViewData, type ViewQuery } from '../contract.ts';
+import { describeRead, readNodeEvidence } from '../evidence.ts';
 import { countDown, formatVaultCommand, listConfiguredNodes, type VaultReader } from '../vault-reader.ts';
 
 type Chain = ViewData<'chain'>;
@@ -25,13 +26,15 @@ export async function readChain(reader: VaultReader, query: ViewQuery<'chain'>):
   const manifests = await mapConcurrent(countDown(newest, backups), (seq) => requireManifest(vault, node, seq));
   const [last] = manifests;
   const reorganisations = manifests.filter(({ orphaned }) => orphaned.length > 0);
-  const [schedule, files, observations, agreement, replaced] = await Promise.all([
+  const [schedule, files, observations, agreement, replaced, records] = await Promise.all([
     readSchedule(reader, node),
     readFiles(vault, manifests),
     last && readObservations(vault, last),
     last && readAgreement(vault, last),
     mapConcurrent(reorganisations, (each) => readFinalBlockReplacement(vault, each)),
+    readNodeEvidence(reader, node),
   ]);
+  const damage = records.damage.filter((each) => each.vault === 'first');
   const { vault: location } = ctx.access;
   return {
     schedule,
@@ -42,7 +45,7 @@ export async function readChain(reader: VaultReader, query: ViewQuery<'chain'>):
     evidence: agreement?.value.evidence ?? null,
     files,
     more: newest > backups && backups < MAX_CHAIN_BACKUPS ? Math.min(4 * backups, MAX_CHAIN_BACKUPS) : null,
-    verification: reader.verifications.get(node) ?? null,
+    read: last?.head ? describeRead(reader, records, { blocks: [0, last.head.number] }, damage) : null,
     commands: {
       schedule: ctx.formatCommand(['nodes', 'set', node, '--enable', '--times-a-day', `${schedule?.timesADay ?? 1}`]),
       history: ctx.formatCommand(['history', '--node', node], location === undefined ? {} : { vault: location }),
@@ -59,7 +62,7 @@ async function requireManifest(vault: Vault, node: string, seq: number): Promise
   throw new HistoryDamaged(`${HISTORY.getKey(node, seq)} is missing`, remedy);
 }
 
-async function readSchedule({ vault, configured }: VaultReader, node: string): Promise<Chain['schedule']> {
+export async function readSchedule({ vault, configured }: VaultReader, node: string): Promise<Chain['schedule']> {
   const stored = (await readNewestStoredSettings(vault, node))?.value;
   if (stored !== undefined) return stored;
   const config = listConfiguredNodes(configured).find(({ name }) => name === node);

@@ -1,61 +1,43 @@
-import type { Assessment } from '../../../core/findings.ts';
+import { getIntervalSeconds } from '../../../config/every.ts';
+import { isChainNode } from '../../../config/order.ts';
+import { getIntervalSeconds as getChainSeconds } from '../../../core/chain/settings.ts';
 import { mapConcurrent } from '../../../vault/concurrency.ts';
 import { createAssessor } from '../../checks/assess.ts';
 import type { VaultContext } from '../../shared/context.ts';
-import type { NodeActivityJson, ViewData, ViewQuery } from '../contract.ts';
-import { formatVaultCommand, type VaultReader, type Verifications } from '../vault-reader.ts';
-import { readRestoreTests } from './recovery.ts';
+import type { ViewData, ViewQuery } from '../contract.ts';
+import { formatVaultCommand, type VaultReader } from '../vault-reader.ts';
+import { readSchedule } from './chain.ts';
 
 /** Creates the reader of the Overview. Its checks reuse the answers of running nodes from poll to poll. */
-export function createOverviewReader(ctx: VaultContext) {
-  const assess = createAssessor(ctx);
+export function createOverviewReader(ctx: VaultContext, isOffline: boolean) {
   const assessVault = createAssessor(ctx, { reach: ['vault', 'config'] });
+  const assess = isOffline ? assessVault : createAssessor(ctx);
 
   return async (reader: VaultReader, { partial = false }: ViewQuery<'overview'>): Promise<ViewData<'overview'>> => {
-    const readNode = async (node: NodeActivityJson) => {
-      const { tests, unreadable } = await readRestoreTests(reader, node.name, 1);
-      return { node: node.name, lastTest: tests[0] ?? (unreadable.length > 0 ? ('unreadable' as const) : null) };
-    };
-    const [checked, nodes] = await Promise.all([
-      partial ? assessVault() : assess(),
-      mapConcurrent(reader.nodes, readNode),
-    ]);
-    const assessment = addFailedVerifications(checked, reader.verifications);
+    const [assessment, schedules] = await Promise.all([partial ? assessVault() : assess(), readSchedules(reader)]);
     const findings = assessment.findings.map((finding) =>
       finding.remedy === undefined ? finding : { ...finding, remedy: completeCommands(ctx, finding.remedy) },
     );
     return {
       assessment: { ...assessment, findings },
       isPartial: partial,
-      nodes,
+      schedules,
       command: formatVaultCommand(reader, 'status'),
     };
   };
 }
 
-/** The checks do not read a backup's bytes. Once `verify` has found them damaged here, their "yes" no longer holds. */
-function addFailedVerifications(assessment: Assessment, verifications: Verifications): Assessment {
-  const failed = new Map([...verifications].filter(([, { status }]) => status === 'violated'));
-  if (failed.size === 0) return assessment;
-  const findings = [...failed].map(([id, { at, findings: found }]) => ({
-    id: 'verify',
-    subject: id.replace(/\/.*/, ''),
-    severity: 'fail' as const,
-    message: `${id} failed verification: ${found.find(({ level }) => level === 'violation')?.text}`,
-    remedy: 'Run `ledgerhold verify --all`, and put back what it names from another copy of the vault.',
-    runbook: 'docs/runbooks/set-damaged.md',
-    checkedAt: at,
-  }));
-  const recovery = assessment.recovery.map((each) => {
-    const id = [each.node, each.backup].find((name) => name !== undefined && failed.has(name));
-    if (id === undefined) return each;
-    const { backup: _backup, lossSeconds: _loss, ...rest } = each;
-    return { ...rest, restorable: 'unknown' as const, reason: `${id} failed verification` };
+async function readSchedules(reader: VaultReader): Promise<ViewData<'overview'>['schedules']> {
+  const entries = await mapConcurrent(reader.configured?.config.nodes ?? [], async (node) => {
+    if (!isChainNode(node)) return [[node.name, node.enabled ? getIntervalSeconds(node) : null] as const];
+    // The checks say why a chain's settings cannot be read.
+    const settings = await readSchedule(reader, node.name).catch(() => null);
+    return settings === null ? [] : [[node.name, settings.enabled ? getChainSeconds(settings) : null] as const];
   });
-  return { ...assessment, needsAttention: true, recovery, findings: [...findings, ...assessment.findings] };
+  return Object.fromEntries(entries.flat());
 }
 
-const READS_ANY_VAULT = /^(drill|report|restore plan|sets|show|status|verify)\b/;
+const READS_ANY_VAULT = /^(drill|list|report|restore plan|restore test|sets|show|status|verify)\b/;
 
 /** Adds this console's config, vault and keys to the commands in a text, so that they can be pasted as they are. */
 const completeCommands = (ctx: VaultContext, text: string): string =>

@@ -1,4 +1,5 @@
 import { isChainNode } from '../../../config/order.ts';
+import { explainUntestable } from '../../../config/restore-tests.ts';
 import type { Finding } from '../../../core/proof.ts';
 import { describeRestoreEntry } from '../../../core/restore/restore-log.ts';
 import { DrillRecord } from '../../../core/sets/drill.ts';
@@ -28,13 +29,17 @@ export async function readRecovery(reader: VaultReader, { node }: ViewQuery<'rec
   const { ctx, configured } = reader;
   const isChain = reader.nodes.some((each) => each.name === node && each.isChain);
   const identity = isChain || configured?.config.encryption === 'none' ? {} : { identity: getIdentity(reader) };
-  const [tests, restores] = await Promise.all([readRestoreTests(reader, node, MAX_TESTS), readRestores(reader, node)]);
+  const [tests, restores] = await Promise.all([readRestoreTests(reader, node), readRestores(reader, node)]);
   return {
     ...tests,
     restores,
+    isTestable:
+      configured?.config.nodes.some(
+        (each) => each.name === node && explainUntestable(configured.config, each) === undefined,
+      ) === true,
     steps: listRestoreSteps(reader, node, identity),
     testCommand: ctx.formatCommand(
-      ['drill', '--node', node],
+      ['restore', 'test', '--node', node],
       isDrilledOnAws(ctx, node) ? {} : { ...ctx.access, ...identity },
     ),
   };
@@ -45,15 +50,11 @@ const getIdentity = ({ configured }: VaultReader): string => {
   return typeof encryption === 'object' && encryption.kms !== undefined ? 'kms' : 'IDENTITY_FILE';
 };
 
-export async function readRestoreTests(
-  reader: VaultReader,
-  node: string,
-  count: number,
-): Promise<Pick<Recovery, 'tests' | 'unreadable'>> {
+async function readRestoreTests(reader: VaultReader, node: string): Promise<Pick<Recovery, 'tests' | 'unreadable'>> {
   const keyOf = (n: number) => getDrillKey(node, n);
   const newest = await findNewestNumber(reader.vault, { prefix: getDrillsPrefix(node), keyOf });
   const damaged: Finding[] = [];
-  const tests = await mapConcurrent(countDown(newest, count), async (number) => {
+  const tests = await mapConcurrent(countDown(newest, MAX_TESTS), async (number) => {
     const key = keyOf(number);
     const record = await readOrAddFinding(damaged, key, () => readDocument(reader.vault, key, DrillRecord));
     return record === undefined ? [] : [{ ...record.value, number, signature: await checkSignature(reader, record) }];

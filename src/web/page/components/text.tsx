@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import type { Confirmation } from '../../../core/findings.ts';
 import type { SignatureJson, VerificationJson } from '../../../features/console/contract.ts';
 import { formatRelativeTime, formatTime } from '../format.ts';
 import { now, state } from '../store.ts';
@@ -99,9 +100,16 @@ export function Basis({ kind, at }: { kind: BasisKind; at?: string | undefined }
   );
 }
 
-/** What `verify` has found, or "Recorded" if it has not run in this console. */
-export function VerificationBasis({ verification }: { verification: VerificationJson | null }) {
-  if (verification === null) return <Basis kind="recorded" />;
+const CONFIRMATION_TONES = { good: 'ok', stale: 'warn', bad: 'fail', never: 'unknown' } as const;
+
+/** One thing that was read, restored or decrypted, as the checks have judged it. */
+export const Confirmed = ({ value: { state: judged, text } }: { value: Confirmation }) => (
+  <Status tone={CONFIRMATION_TONES[judged]}>
+    <Text text={capitalize(text)} />
+  </Status>
+);
+
+export function VerificationBasis({ verification }: { verification: VerificationJson }) {
   if (verification.status === 'violated') return <Status tone="fail">Failed verification</Status>;
   return <Basis kind={verification.status === 'proven' ? 'verified' : 'unknown'} at={verification.at} />;
 }

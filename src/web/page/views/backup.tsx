@@ -4,7 +4,7 @@ import { ActionButton } from '../components/buttons.tsx';
 import { Empty, Fact, Facts, Loaded, Notice, Page, Panel } from '../components/layout.tsx';
 import { Timeline } from '../components/run.tsx';
 import { Table } from '../components/table.tsx';
-import { Note, Sentence, Status, Text, When } from '../components/text.tsx';
+import { Basis, Note, Sentence, Status, Text, When } from '../components/text.tsx';
 import { formatDuration, formatPosition } from '../format.ts';
 import { linkTo } from '../route.ts';
 import { useView } from '../store.ts';
@@ -28,7 +28,7 @@ export function BackupView({ node, seq }: { node: string; seq: string }) {
           <>
             <Panel title="Summary" basis={<Evidence backup={backup} />} command={backup.commands.verify}>
               <Facts>
-                <Fact label="Sealed">
+                <Fact label="Finished">
                   <When at={backup.sealedAt} />
                 </Fact>
                 <Fact label="Consistency">
@@ -44,10 +44,10 @@ export function BackupView({ node, seq }: { node: string; seq: string }) {
                 </Fact>
               </Facts>
             </Panel>
-            <Panel title="Captures" basis={<Evidence backup={backup} />} command={backup.commands.show}>
+            <Panel title="Captures" basis={<Basis kind="recorded" />} command={backup.commands.show}>
               <Timeline captures={backup.captures} state="sealed" />
             </Panel>
-            <Panel title="Positions" basis={<Evidence backup={backup} />} command={backup.commands.show}>
+            <Panel title="Positions" basis={<Basis kind="recorded" />} command={backup.commands.show}>
               <Positions backup={backup} />
             </Panel>
             <details class="panel">
@@ -77,7 +77,7 @@ export function BackupView({ node, seq }: { node: string; seq: string }) {
   );
 }
 
-function Positions({ backup: { positions, verification } }: { backup: Backup }) {
+function Positions({ backup: { positions } }: { backup: Backup }) {
   const reasons =
     positions.status === 'unknown' ? positions.reasons : positions.status === 'violated' ? positions.violations : [];
   const side = ({ component, counter, value }: Comparison['lower'], unit: string) => (
@@ -92,8 +92,7 @@ function Positions({ backup: { positions, verification } }: { backup: Backup }) 
     const distance = difference.replace('-', '');
     const gap = unit === 'microseconds' ? formatDuration(Number(distance) / 1e6) : formatPosition(distance, unit);
     if (Number(difference) > 0) return <Status tone="fail">The reader is {gap} ahead</Status>;
-    const tone = verification?.status === 'proven' ? 'ok' : 'good';
-    return <Status tone={tone}>Fits: {distance === '0' ? 'equal' : `the reader is ${gap} behind`}</Status>;
+    return <Status tone="good">Fits: {distance === '0' ? 'equal' : `the reader is ${gap} behind`}</Status>;
   };
   return (
     <>

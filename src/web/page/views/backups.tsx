@@ -9,7 +9,7 @@ import { Empty, Loaded, NodePage, Panel, ProblemNotice } from '../components/lay
 import { SubjectProblems } from '../components/problems.tsx';
 import { RunPanel } from '../components/run.tsx';
 import { type Column, Table } from '../components/table.tsx';
-import { capitalize, Note, SIGNATURE_FAULTS, Status, Text, VerificationBasis, When } from '../components/text.tsx';
+import { Confirmed, capitalize, Note, SIGNATURE_FAULTS, Status, Text, When } from '../components/text.tsx';
 import { formatNumber } from '../format.ts';
 import { linkTo } from '../route.ts';
 import { useView } from '../store.ts';
@@ -122,7 +122,7 @@ const listColumns = (node: string, decisions: Decisions | undefined): Column<Row
       </>
     ),
   },
-  { title: 'Sealed', cell: ifReadable(({ sealedAt }) => <When at={sealedAt} />) },
+  { title: 'Finished', cell: ifReadable(({ sealedAt }) => <When at={sealedAt} />) },
   {
     title: 'Consistency',
     cell: (row) =>
@@ -137,15 +137,18 @@ const listColumns = (node: string, decisions: Decisions | undefined): Column<Row
         <Consistency backup={row} />
       ),
   },
-  { title: 'Evidence', cell: ifReadable((backup) => <Evidence backup={backup} />) },
+  {
+    title: 'Evidence',
+    cell: ifReadable((backup) => (backup.expiredBecause === null ? <Evidence backup={backup} /> : '–')),
+  },
   { title: 'Retention', cell: ifReadable((backup) => <Retention backup={backup} decision={decisions?.[backup.id]} />) },
   { title: 'Size', kind: 'number', cell: ifReadable(({ bytes }) => formatBytes(bytes)) },
 ];
 
-export function Consistency({ backup: { verdict, verification, lacksIdentities } }: { backup: BackupSummary }) {
+export function Consistency({ backup: { verdict, lacksIdentities } }: { backup: BackupSummary }) {
   return (
     <>
-      {verdict === 'proven' && <Status tone={verification?.status === 'proven' ? 'ok' : 'good'}>Fits together</Status>}
+      {verdict === 'proven' && <Status tone="good">Fits together</Status>}
       {verdict === 'unknown' && <Status tone="warn">Not known to fit</Status>}
       {verdict === 'violated' && <Status tone="fail">Does not fit</Status>}
       {lacksIdentities && (
@@ -157,10 +160,10 @@ export function Consistency({ backup: { verdict, verification, lacksIdentities }
   );
 }
 
-export function Evidence({ backup: { signature, verification } }: { backup: BackupSummary }) {
+export function Evidence({ backup: { signature, read } }: { backup: BackupSummary }) {
   const fault = signature === null ? undefined : SIGNATURE_FAULTS[signature];
   if (fault !== undefined) return <Status tone={fault[0]}>{fault[1]}</Status>;
-  return <VerificationBasis verification={verification} />;
+  return <Confirmed value={read} />;
 }
 
 export function Retention({ backup, decision }: { backup: BackupSummary; decision?: Decisions[string] | undefined }) {

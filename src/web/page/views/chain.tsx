@@ -8,7 +8,7 @@ import { Empty, Fact, Facts, Loaded, NodePage, Notice, Panel } from '../componen
 import { SubjectProblems } from '../components/problems.tsx';
 import { RunPanel } from '../components/run.tsx';
 import { Table } from '../components/table.tsx';
-import { Ago, Basis, Digest, Note, Sentence, Status, Text, VerificationBasis, When } from '../components/text.tsx';
+import { Ago, Basis, Confirmed, Digest, Note, Sentence, Status, Text, When } from '../components/text.tsx';
 import { formatFrequency, formatNumber, formatTime } from '../format.ts';
 import { isAllowed, isViewer, startAction, useView } from '../store.ts';
 import { BackUpButton } from './backups.tsx';
@@ -65,17 +65,6 @@ function ChainDetails({ node }: { node: NodeActivityJson }) {
   );
 }
 
-/** A verification covers the chain only until it grows. */
-function ChainBasis({ chain: { verification, head } }: { chain: Chain }) {
-  if (verification?.status !== 'proven' || verification.lastBlock === (head?.number ?? null))
-    return <VerificationBasis verification={verification} />;
-  return (
-    <span class="note">
-      <Basis kind="recorded" /> · verified up to block {formatNumber(verification.lastBlock ?? 0)}
-    </span>
-  );
-}
-
 function Coverage({ chain }: { chain: Chain }) {
   const { head, sealedAt, backlog, files, commands } = chain;
   if (head === null || sealedAt === null) {
@@ -92,7 +81,7 @@ function Coverage({ chain }: { chain: Chain }) {
     <i key={first} class={kind} style={{ flexGrow: String(last - first + 1) }} title={`Blocks ${first} to ${last}`} />
   );
   return (
-    <Panel title="Coverage" basis={<ChainBasis chain={chain} />} command={commands.verify}>
+    <Panel title="Coverage" basis={chain.read !== null && <Confirmed value={chain.read} />} command={commands.verify}>
       <Facts>
         <Fact label="Backed up">
           <span class="figure">Blocks 0 to {formatNumber(head.number)}</span>
@@ -211,7 +200,7 @@ function Validators({ chain }: { chain: Chain }) {
   return (
     <Panel
       title={`Validators on block ${formatNumber(end.number)}`}
-      basis={<ChainBasis chain={chain} />}
+      basis={<Basis kind="recorded" />}
       tools={<Note>{rule} must agree</Note>}
       command={commands.verify}
     >
@@ -249,7 +238,7 @@ function Files({ node, chain, onMore }: { node: string; chain: Chain; onMore: (b
   return (
     <Panel
       title="History"
-      basis={head !== null && <ChainBasis chain={chain} />}
+      basis={head !== null && <Basis kind="recorded" />}
       tools={downloads}
       command={commands.history}
     >

@@ -8,11 +8,10 @@ import { Empty, Loaded, Page, Panel } from '../components/layout.tsx';
 import { Problems } from '../components/problems.tsx';
 import { Meter } from '../components/run.tsx';
 import { Table } from '../components/table.tsx';
-import { Ago, Basis, capitalize, Note, Sentence, Status, Text, type Tone } from '../components/text.tsx';
-import { formatAge, formatNumber, formatTime } from '../format.ts';
-import { linkTo, linkToNode } from '../route.ts';
+import { Ago, Basis, Confirmed, capitalize, Note, Sentence, Status, Text, type Tone } from '../components/text.tsx';
+import { formatAge, formatNumber } from '../format.ts';
+import { linkToNode } from '../route.ts';
 import { now, useView } from '../store.ts';
-import { TestBasis, TestOutcome } from './recovery.tsx';
 
 type Overview = ViewData<'overview'>;
 
@@ -55,6 +54,18 @@ export function OverviewView({ current }: { current: ConsoleStateJson }) {
   );
 }
 
+const listConfirmations = ({ read, restoreTested, keyConfirmed }: Recovery) =>
+  [read, restoreTested, keyConfirmed].filter((each) => each !== undefined);
+
+/** A `yes` is green only while nothing that it rests on is missing or overdue. */
+function getTone(recovery: Recovery): Tone {
+  const { restorable, lossSeconds = Infinity, maxLossSeconds = Infinity } = recovery;
+  if (restorable !== 'yes') return restorable === 'no' ? 'fail' : 'unknown';
+  const states = listConfirmations(recovery).map((each) => each.state);
+  if (lossSeconds > maxLossSeconds || states.includes('stale') || states.includes('bad')) return 'warn';
+  return states.includes('never') || lossSeconds === Infinity ? 'good' : 'ok';
+}
+
 /** Puts the checks' result into one line. Green needs their consent, and a vault that can be read. */
 function describeAssessment({ assessment, isPartial }: Overview, { fault }: ConsoleStateJson): readonly [Tone, string] {
   const { needsAttention, findings, recovery } = assessment;
@@ -67,6 +78,10 @@ function describeAssessment({ assessment, isPartial }: Overview, { fault }: Cons
   if (needsAttention) return ['warn', 'Every node can be restored, but something needs attention'];
   if (findings.length > 0)
     return ['warn', `Every node can be restored, with ${formatCount(findings.length, 'warning')}`];
+  if (recovery.some((each) => getTone(each) !== 'ok'))
+    return ['warn', 'Every node has a backup, but not all the evidence for it'];
+  if (assessment.notChecked.some(({ subject }) => subject !== undefined))
+    return ['warn', 'Every node can be restored, but not every check got an answer'];
   return ['ok', 'Every node can be restored'];
 }
 
@@ -91,7 +106,7 @@ function Summary({ overview, current }: { overview: Overview; current: ConsoleSt
 function Nodes({ overview, nodes }: { overview: Overview; nodes: readonly NodeActivityJson[] }) {
   const { recovery, checkedAt } = overview.assessment;
   const rows = nodes.map((node) => ({
-    ...overview.nodes.find((each) => each.node === node.name),
+    everySeconds: Object.hasOwn(overview.schedules, node.name) ? overview.schedules[node.name] : undefined,
     activity: node,
     recovery: recovery.find((each) => each.node === node.name),
   }));
@@ -120,14 +135,11 @@ function Nodes({ overview, nodes }: { overview: Overview; nodes: readonly NodeAc
         {
           title: 'Restorable',
           kind: 'wide',
-          cell: (row) => <Restorable recovery={row.recovery} checkedAt={checkedAt} />,
+          cell: (row) => <Restorable recovery={row.recovery} />,
         },
+        { title: 'Evidence', kind: 'wide', cell: (row) => <Evidence recovery={row.recovery} /> },
         { title: 'Loss if it failed now', cell: (row) => <Loss recovery={row.recovery} checkedAt={checkedAt} /> },
-        { title: 'Next run', cell: (row) => <NextRun node={row.activity} at={row.recovery?.nextRunAt} /> },
-        {
-          title: 'Last restore test',
-          cell: ({ lastTest = 'unreadable', activity }) => <LastTest test={lastTest} node={activity.name} />,
-        },
+        { title: 'Schedule', cell: (row) => <Schedule {...row} /> },
         { title: 'Last 30 days', kind: 'wide', cell: ({ activity }) => <Days node={activity.name} /> },
       ]}
     />
@@ -139,24 +151,30 @@ interface RecoveryProps {
   checkedAt: string;
 }
 
-function Restorable({ recovery, checkedAt }: RecoveryProps) {
+function Restorable({ recovery }: Pick<RecoveryProps, 'recovery'>) {
   const { restorable = 'unknown', backup, reason } = recovery ?? { reason: 'not in the config' };
-  const tones = { yes: 'ok', no: 'fail', unknown: 'unknown' } as const;
   return (
     <>
-      <Status tone={tones[restorable]}>{capitalize(restorable)}</Status>
-      {backup !== undefined && <span class="muted"> from {backup}</span>}
+      <Status tone={recovery === undefined ? 'unknown' : getTone(recovery)}>{capitalize(restorable)}</Status>
+      {backup !== undefined && <Note>from {backup}</Note>}
       {reason !== undefined && (
         <Note>
           <Text text={reason} />
         </Note>
       )}
-      {restorable === 'yes' && (
-        <Note>
-          <Basis kind="verified" at={checkedAt} />
-        </Note>
-      )}
     </>
+  );
+}
+
+function Evidence({ recovery }: Pick<RecoveryProps, 'recovery'>) {
+  const confirmations = recovery === undefined ? [] : listConfirmations(recovery);
+  if (confirmations.length === 0) return <>–</>;
+  return (
+    <div class="evidence">
+      {confirmations.map((each) => (
+        <Confirmed key={each.text} value={each} />
+      ))}
+    </div>
   );
 }
 
@@ -176,41 +194,42 @@ function Loss({ recovery, checkedAt }: RecoveryProps) {
           tone={seconds > maxLossSeconds ? 'fail' : ''}
         />
       )}
-      <Note>
-        <Basis kind={recovery.restorable === 'yes' ? 'verified' : 'recorded'} />
-      </Note>
     </>
   );
 }
 
-function NextRun({ node, at }: { node: NodeActivityJson; at: string | undefined }) {
-  if (node.run !== null) {
+interface ScheduleProps extends Pick<RecoveryProps, 'recovery'> {
+  activity: NodeActivityJson;
+  everySeconds: number | null | undefined;
+}
+
+function Schedule({ activity, recovery, everySeconds }: ScheduleProps) {
+  const { nextRunAt, schedulerSeenAt, maxLossSeconds } = recovery ?? {};
+  if (activity.run !== null) {
     return (
-      <a href={linkToNode(node)}>
+      <a href={linkToNode(activity)}>
         <Status tone="active">Running now</Status>
       </a>
     );
   }
-  if (at === undefined) return node.isConfigured ? <span class="muted">Not scheduled</span> : <Basis kind="unknown" />;
+  if (everySeconds === null) return <span class="muted">Off</span>;
+  if (everySeconds === undefined && maxLossSeconds === undefined) return <Basis kind="unknown" />;
   return (
     <>
-      <Ago at={at} />
-      <Note>{formatTime(at)}</Note>
-    </>
-  );
-}
-
-function LastTest({ test, node }: { test: Overview['nodes'][number]['lastTest']; node: string }) {
-  if (test === null) return <span class="muted">None yet</span>;
-  if (test === 'unreadable') return <Basis kind="unknown" />;
-  return (
-    <>
-      <TestOutcome test={test} />{' '}
-      <a href={linkTo('recovery', node)}>
-        <Ago at={test.endedAt} />
-      </a>
+      {everySeconds === undefined ? 'On' : `Every ${formatAge(everySeconds)}`}
+      {nextRunAt !== undefined && (
+        <Note>
+          next <Ago at={nextRunAt} />
+        </Note>
+      )}
       <Note>
-        <TestBasis test={test} />
+        {schedulerSeenAt === undefined ? (
+          'no scheduler seen'
+        ) : (
+          <>
+            scheduler seen <Ago at={schedulerSeenAt} />
+          </>
+        )}
       </Note>
     </>
   );
@@ -241,13 +260,17 @@ function SkippedChecks({ checks }: { checks: Overview['assessment']['notChecked'
   if (checks.length === 0) return null;
   return (
     <details class="panel">
-      <summary>{formatCount(checks.length, 'check')} did not run here</summary>
+      <summary>What was not checked here</summary>
       <Table
-        rows={checks}
-        getKey={({ id }) => id}
+        rows={[...Map.groupBy(checks, ({ reason }) => reason)]}
+        getKey={([reason]) => reason}
         columns={[
-          { title: 'Check', kind: 'wide', cell: ({ title }) => capitalize(title) },
-          { title: 'Reason', kind: 'wide', cell: ({ reason }) => <Sentence text={reason} /> },
+          {
+            title: 'Checks',
+            kind: 'wide',
+            cell: ([, group]) => capitalize([...new Set(group.map(({ title }) => title))].join(', ')),
+          },
+          { title: 'Reason', kind: 'wide', cell: ([reason]) => <Sentence text={reason} /> },
         ]}
       />
     </details>

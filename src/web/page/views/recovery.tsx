@@ -1,4 +1,5 @@
 import type { NodeActivityJson, RestoreTestJson, ViewData } from '../../../features/console/contract.ts';
+import { ActionButton } from '../components/buttons.tsx';
 import { Command, Empty, Loaded, NodePage, Notice, Panel } from '../components/layout.tsx';
 import { Table } from '../components/table.tsx';
 import { Basis, capitalize, Note, Sentence, SIGNATURE_FAULTS, Status, Text, When } from '../components/text.tsx';
@@ -14,7 +15,7 @@ export const RecoveryView = ({ nodes }: { nodes: readonly NodeActivityJson[] }) 
 function NodeRecovery({ node }: { node: string }) {
   return (
     <Loaded view={useView('recovery', { node })}>
-      {({ tests, unreadable, restores, steps, testCommand }) => (
+      {({ tests, unreadable, restores, steps, testCommand, isTestable }) => (
         <>
           {unreadable.map((key) => (
             <Notice key={key} tone="fail" title={`The record ${key} cannot be read`} />
@@ -29,7 +30,11 @@ function NodeRecovery({ node }: { node: string }) {
               ))}
             </ol>
           </Panel>
-          <Panel title="Restore tests" command={testCommand}>
+          <Panel
+            title="Restore tests"
+            command={testCommand}
+            tools={isTestable && <ActionButton action={{ kind: 'restore-test', node }} label="Back up and test" />}
+          >
             {tests.length === 0 ? (
               <Empty title={unreadable.length === 0 ? 'No restore test yet' : 'No readable restore test'}>
                 Only a test shows that the node comes back, and how long that takes.
@@ -48,12 +53,12 @@ function NodeRecovery({ node }: { node: string }) {
   );
 }
 
-export function TestOutcome({ test: { outcome, signature } }: { test: RestoreTestJson }) {
+function TestOutcome({ test: { outcome, signature } }: { test: RestoreTestJson }) {
   if (outcome === 'passed') return <Status tone={signature === 'good' ? 'ok' : 'good'}>Passed</Status>;
   return outcome === 'failed' ? <Status tone="fail">Failed</Status> : <Status tone="unknown">Inconclusive</Status>;
 }
 
-export function TestBasis({ test: { signature } }: { test: RestoreTestJson }) {
+function TestBasis({ test: { signature } }: { test: RestoreTestJson }) {
   const fault = signature === null ? undefined : SIGNATURE_FAULTS[signature];
   if (fault !== undefined) return <Status tone={fault[0]}>{fault[1]}</Status>;
   return <Basis kind={signature === 'good' ? 'verified' : 'recorded'} />;
