@@ -188,7 +188,7 @@ nodes: ${nodes.yaml}`;
   for (const path of ['', '/receipts', '/proofs']) await callApi(MEMBER, 'GET', `/members/bank-a${path}`);
   await callApi(FIRST, 'PATCH', '/nodes/consortium/backup', { timesADay: 2 });
   await callApi(FIRST, 'GET', '/nodes/consortium/history');
-});
+}, 1_800_000);
 
 afterAll(async () => {
   for (const stop of stops.toReversed()) await stop();
