@@ -1,7 +1,7 @@
 import { isSetNode } from '../../config/order.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
 import type { Config, VaultLocation } from '../../config/schema.ts';
-import { assertStoreOfNetwork } from '../../core/deletion-gate.ts';
+import { assertStoreOfNetwork, ForeignVault } from '../../core/deletion-gate.ts';
 import type { Result } from '../../core/evidence/record.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
@@ -11,7 +11,6 @@ import type { SnapshotJanitor } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
 import { refillReserveFile, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
 import { assertCatchUpFinished } from '../../vault/catch-up/carry-over.ts';
-import { toRetentionFailure, toRetentionResults } from '../../vault/evidence/retention.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import type { InspectedFiles } from '../../vault/sets/inspect-files.ts';
 import {
@@ -21,6 +20,7 @@ import {
   type RetentionPlan,
   type RetentionResult,
 } from '../../vault/sets/retain.ts';
+import { toRetentionFailure, toRetentionResults } from '../../vault/sets/retention-results.ts';
 import { getNodeRetention } from '../backup/snapshot-budget.ts';
 import { openSigner } from '../shared/config.ts';
 import { tryRecordResults } from '../shared/evidence.ts';
@@ -47,7 +47,8 @@ export async function applyNodeRetention(
     const { damaged, apply } = await prepareNodeRetention(ctx, node);
     return { done: describeRetention(await apply(signal)), damaged };
   } catch (error) {
-    if (!signal.aborted) await tryRecordResults(ctx, 'prune', new Map([[node, [toRetentionFailure(error)]]]));
+    if (!signal.aborted && !(error instanceof ForeignVault))
+      await tryRecordResults(ctx, 'prune', new Map([[node, [toRetentionFailure(error)]]]));
     throw error;
   }
 }

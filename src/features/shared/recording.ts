@@ -1,8 +1,8 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Result } from '../../core/evidence/record.ts';
 import type { FileCheck, Vault } from '../../core/vault.ts';
-import { toResultsByNode } from '../../vault/evidence/file-checks.ts';
 import { forwardVault } from '../../vault/forward.ts';
+import { toResultsByNode } from '../../vault/verify/file-checks.ts';
 import type { VaultContext } from './context.ts';
 import { type Recorded, refuseRecord, tryRecordResults } from './evidence.ts';
 

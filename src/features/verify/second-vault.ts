@@ -3,10 +3,10 @@ import { createViolation, type Finding, getWorstFindingStatus } from '../../core
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
 import { listNamesInFolders } from '../../vault/copies/copy-vault.ts';
-import { reportDamagedFiles } from '../../vault/evidence/reports.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { compareLog, getNodeLogs, isBehindOrForked, VaultOutdated } from '../../vault/members/compare-logs.ts';
 import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
+import { reportDamagedFiles } from '../../vault/verify/recorded-damage.ts';
 import { type Status, type VerifyOptions, verifyVault } from '../../vault/verify/verify.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { assertDiskStillMounted, openVault } from '../shared/vaults.ts';

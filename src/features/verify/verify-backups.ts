@@ -1,9 +1,9 @@
 import type { Vault } from '../../core/vault.ts';
 import { getProtocol } from '../../protocols/registry.ts';
-import { reportDamagedFiles } from '../../vault/evidence/reports.ts';
 import { listVaultSubfolderNames, requireSetBySelector } from '../../vault/manifests.ts';
 import { verifyVaultUsingCheckpoints } from '../../vault/verify/checkpoint.ts';
 import { verifySetContents } from '../../vault/verify/deep.ts';
+import { reportDamagedFiles } from '../../vault/verify/recorded-damage.ts';
 import {
   addFindingsAndRecomputeStatus,
   type VerifyOptions,

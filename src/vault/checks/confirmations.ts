@@ -1,9 +1,10 @@
 import { judgeKey, judgeRead, judgeRestore } from '../../core/evidence/confirmations.ts';
+import { toRestoreResults } from '../../core/evidence/drill-results.ts';
 import { STALE_SECONDS } from '../../core/evidence/queries.ts';
 import { getRecipients } from '../../core/evidence/recipients.ts';
 import type { Recovery } from '../../core/findings.ts';
 import { formatSetId, parseSetSeq } from '../../core/names.ts';
-import { type DrillRecord, toRestoreResults } from '../../core/sets/drill.ts';
+import { type DrillRecord } from '../../core/sets/drill.ts';
 import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import { DAY_SECONDS } from '../../core/time/schedule.ts';

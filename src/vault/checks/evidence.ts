@@ -7,7 +7,7 @@ import { formatSetId } from '../../core/names.ts';
 import { findFirstWorstOrLastStep } from '../../core/sets/drill.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
-import { SNAPSHOT_MISSING } from '../evidence/retention.ts';
+import { SNAPSHOT_MISSING } from '../sets/retention-results.ts';
 import { describeUnreadable, getTestGraceSeconds } from './confirmations.ts';
 import type { Inspector, VaultCheck } from './inspect.ts';
 import type { CheckedNode } from './ports.ts';

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { assertStoreOfNetwork } from '../../core/deletion-gate.ts';
 import { defineError } from '../../core/errors.ts';
 import { addResults } from '../../core/evidence/add-results.ts';
 import { omitFutureResults } from '../../core/evidence/queries.ts';
@@ -9,6 +10,7 @@ import type { Vault } from '../../core/vault.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import { putSigned } from '../documents.ts';
+import { readVaultFormat } from '../format.ts';
 import { getEvidenceKey, getEvidencePrefix, getTombstoneKey, parseEvidenceNumber } from '../layout.ts';
 import { isSignedByTrustedKey, readIfIntact } from '../summaries.ts';
 import { listKeyFingerprints, loadPinnedAndEndorsedKeys, storeSignerPublicKey, type Trust } from '../trust.ts';
@@ -64,6 +66,7 @@ export async function recordResults(
     const at = toInstant(clock.now());
     const evidence = addResults(before, results, at);
     if (isDeepStrictEqual(evidence, addResults(before, [], at))) return undefined;
+    assertStoreOfNetwork({ name: vault.url, network: (await readVaultFormat(vault))?.network }, network);
     if (newest === MAX_SEQ) throw new EvidenceBlocked(getEvidenceKey(node, newest));
     if (newest === 0 || !writer.trust.has(fingerprint)) await storeSignerPublicKey(vault, signer);
     const n = newest + 1;

@@ -6,7 +6,7 @@ import { type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import { buildControl, buildRow, type Control, type Row, type RowParts } from '../../core/report/report.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import { readEvidenceWithKeys } from '../evidence/records.ts';
-import { toDamageFinding } from '../evidence/reports.ts';
+import { toDamageFinding } from '../verify/recorded-damage.ts';
 import { citeEnds, listProblems, type NodeBackups, type ReportFacts } from './backups.ts';
 
 const HEADING = {

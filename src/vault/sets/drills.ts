@@ -1,5 +1,6 @@
+import { toRestoreResults } from '../../core/evidence/drill-results.ts';
 import type { Signer } from '../../core/ports.ts';
-import { DrillRecord, toRestoreResults } from '../../core/sets/drill.ts';
+import { DrillRecord } from '../../core/sets/drill.ts';
 import type { Vault } from '../../core/vault.ts';
 import { putSigned, readDocument } from '../documents.ts';
 import { recordResults } from '../evidence/records.ts';

@@ -1,6 +1,6 @@
 import { addResults } from '../../../src/core/evidence/add-results.ts';
 import { judgeKey } from '../../../src/core/evidence/confirmations.ts';
-import { toRestoreResults } from '../../../src/core/sets/drill.ts';
+import { toRestoreResults } from '../../../src/core/evidence/drill-results.ts';
 import { findStandstill } from '../../../src/core/sets/ledger-time.ts';
 import { isInFuture } from '../../../src/core/time/future.ts';
 import { hasBackupForDueSlot } from '../../../src/features/serve/due-slot.ts';

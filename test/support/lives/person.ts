@@ -134,6 +134,13 @@ export async function tryKey(world: World, node: string): Promise<void> {
   await test(world.operatorKey);
 }
 
+function reconnectNodes(world: World): Promise<void> {
+  world.still.clear();
+  for (const node of world.goneBack.keys())
+    if (![...world.held].some((each) => each.node === node)) world.goneBack.delete(node);
+  return repairFork(world);
+}
+
 function mendDumps(world: World, node: string): Promise<void> {
   world.brokenAt = undefined;
   return tryKey(world, node);
@@ -167,6 +174,7 @@ const ACTIONS: readonly [RegExp, (world: World, match: readonly string[]) => unk
   [/ledgerhold catch-up/, catchUpAndFollowRefusals],
   [/--set (\w+\/\d+).*accept-rollback/, (world, [, id = '']) => endRollback(world, id)],
   [/clock is right/, setClock],
+  [/node runs and is connected/, reconnectNodes],
   [/restore plan --lost/, repairFork],
   [/verify --all/, verifyAll],
   [/doctor --node (\w+) --identity/, (world, [, node = '']) => tryKey(world, node)],

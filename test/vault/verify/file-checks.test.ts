@@ -4,8 +4,8 @@ import { expect, test } from '@jest/globals';
 import { type FileCheck, type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
 import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../src/io/age.ts';
 import { openDecodedArtifactStream, storeArtifact } from '../../../src/vault/artifact.ts';
-import { toResultsByNode } from '../../../src/vault/evidence/file-checks.ts';
 import { forwardVault } from '../../../src/vault/forward.ts';
+import { toResultsByNode } from '../../../src/vault/verify/file-checks.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildToyRun, generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 

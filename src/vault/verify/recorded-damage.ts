@@ -4,8 +4,8 @@ import { parseSetSeq } from '../../core/names.ts';
 import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readManifest } from '../manifests.ts';
-import type { SetReport, VerifyReport } from '../verify/verify.ts';
 import { listBackupFiles } from './file-checks.ts';
+import type { SetReport, VerifyReport } from './verify.ts';
 
 export const toDamageFinding = ({ file, text, at }: Damage): Finding =>
   createViolation('DAMAGE_RECORDED', file, `${text} (found on ${at.slice(0, 10)})`);
