@@ -24,7 +24,7 @@ const ROWS: Record<keyof typeof CONSTANTS, string> = {
   MAX_NODE_RESPONSE_BYTES: 'answer of MultiChain',
   MAX_HTTP_RESPONSE_BYTES: 'other answers',
   MAX_DUMP_STATEMENT_BYTES: 'dump: one statement',
-  MAX_DUMP_STATEMENT_LINES: 'dump: lines',
+  MAX_DUMP_STATEMENT_LINES: 'SQL dump: lines',
   MAX_BLOCK_BYTES: 'block',
   MAX_BLOCK_LIST_ITEMS: 'block: transactions',
   MAX_BLOCK_SEALS: 'block: seals',
