@@ -223,7 +223,9 @@ const Parts = z.strictObject({
   network: NetworkName,
   vault: VaultLocation,
   secondVault: defineExactlyOneSchema(LOCATIONS, {
-    retention: Retention.describe('On AWS: how many backups the second account keeps. Default: all'),
+    retention: Retention.describe(
+      'How many backups a second account or folder keeps. Default: the account all, a folder as `retention`',
+    ),
   })
     .optional()
     .describe(
@@ -295,8 +297,9 @@ export const Config = Parts.superRefine(({ network, aws, secondVault, nodes }, {
   }
   const s3 = secondVault?.s3;
   if (aws === undefined || s3 === undefined || s3.endpoint !== undefined) {
-    const message = 'only a second vault that `cdk` deploys has a retention of its own: remove this';
-    if (secondVault?.retention !== undefined) addIssue({ code: 'custom', path: ['secondVault', 'retention'], message });
+    const message = 'only a folder, or a bucket that `cdk` deploys, has a retention of its own: remove this';
+    if (s3 !== undefined && secondVault?.retention !== undefined)
+      addIssue({ code: 'custom', path: ['secondVault', 'retention'], message });
     return;
   }
   for (const name of ['account', 'region'] as const) {

@@ -1,22 +1,35 @@
 import type { Result } from '../../core/evidence/record.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
+import { putBackFile } from '../../vault/read-back/put-back.ts';
 import { createFileInspector, type InspectedFiles } from '../../vault/sets/inspect-files.ts';
 import type { RetentionPlan } from '../../vault/sets/retain.ts';
 import { tryRecordResults } from '../shared/evidence.ts';
-import { assertDiskStillMounted, openVault } from '../shared/vaults.ts';
+import { assertDiskStillMounted, openJanitor, openVault } from '../shared/vaults.ts';
 import { logProgress, type ServeContext } from './context.ts';
 
-/** Reads every byte of the backups in a plan: a record of damage may be outdated, and a missing one shows nothing. */
+/**
+ * Reads every byte of the backups in a plan, because a record of damage may be outdated or missing. Puts back what the
+ * second vault has whole.
+ */
 export async function findDamage(
   ctx: ServeContext,
   { node, sets }: RetentionPlan,
   dryRun: boolean,
 ): Promise<ReadonlyMap<number, InspectedFiles>> {
-  const inspect = createFileInspector(ctx.vault, () => openSecondVault(ctx), ctx.signal);
+  const { vault, signal } = ctx;
+  const createInspector = () => createFileInspector(vault, () => openSecondVault(ctx), signal);
+  let inspect = createInspector();
   const inspected = new Map<number, InspectedFiles>();
   for (const { set } of sets) {
     logProgress(ctx, `reading every byte of ${set.stored.id}`);
-    inspected.set(set.seq, await inspect(set.stored.manifest.value));
+    let files = await inspect(set.stored.manifest.value);
+    if (files.isWholeElsewhere === true && !dryRun) {
+      await putBackFiles(ctx, files);
+      // The last one remembers the digests of the damaged files.
+      inspect = createInspector();
+      files = await inspect(set.stored.manifest.value);
+    }
+    inspected.set(set.seq, files);
   }
   const results = [...inspected].flatMap(([seq, { whole, damaged }]): Result[] =>
     damaged.length === 0
@@ -25,6 +38,15 @@ export async function findDamage(
   );
   if (!dryRun) await tryRecordResults(ctx, 'prune', new Map([[node, results]]));
   return inspected;
+}
+
+async function putBackFiles(ctx: ServeContext, { damaged }: InspectedFiles): Promise<void> {
+  const second = await openSecondVault(ctx);
+  const first = { vault: ctx.vault, janitor: await openJanitor(ctx.config.vault, ctx.path) };
+  for (const file of damaged) {
+    if (second !== undefined && (await putBackFile(file, second, first, ctx.signal)))
+      logProgress(ctx, `${file.key} was put back from ${second.url}`);
+  }
 }
 
 async function openSecondVault({ config: { secondVault }, path }: ServeContext) {

@@ -78,8 +78,8 @@ function getKeepCounts(config: Config, name: string): KeepCounts {
 }
 
 /**
- * Removes from the second vault what has expired in the first and no rule keeps there, and unfinished files. Without
- * room for new backups, it cannot wait for them to replace old ones. Resolves to lines for the log.
+ * Removes from the second vault what has expired in the first and no rule keeps there, and unfinished files. A full
+ * one without a rule of its own does not wait for new backups to replace old ones. Resolves to lines for the log.
  */
 export async function expireBackupsInSecondVault(
   ctx: ServeContext,
@@ -94,7 +94,7 @@ export async function expireBackupsInSecondVault(
   const lines = await sweepUnfinishedFiles(ctx, location);
   for (const { name } of [...config.nodes.filter(isSetNode), ...listChainCompanionNodes(config)]) {
     if (nodes?.includes(name) === false) continue;
-    const keep = isFull ? { keepLast: 1 } : getKeepCounts(config, name);
+    const keep = config.secondVault?.retention ?? (isFull ? { keepLast: 1 } : getKeepCounts(config, name));
     const { plan, apply } = await prepareRetention(ctx, { vault: second, firstVault: ctx.vault, location }, name, keep);
     lines.push(...describeRetention(await apply(signal)));
     const gone = [...plan.unfinished, ...plan.sets.flatMap((each) => (each.keep ? [] : each.set))];

@@ -4,6 +4,7 @@ import { formatPruneResult } from '../../../src/cli/render/sets/prune.ts';
 import { PruneJson, pruneBackups, toPruneJson } from '../../../src/features/serve/prune.ts';
 import { serveOnce } from '../../../src/features/serve/serve.ts';
 import { tryRecordResults } from '../../../src/features/shared/evidence.ts';
+import { listVaultSets } from '../../../src/features/status/sets/list.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { verifySets } from '../../../src/vault/verify/verify.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
@@ -95,18 +96,24 @@ test('a backup whose bytes have changed is given up on request, unless the newer
   expect(pruned).toMatchObject({ expired: ['toy-1/1'], kept: [{}, { reasons: ['no newer backup is whole'] }] });
 });
 
-test('a damaged backup is not given up while the second vault has it whole', async () => {
+test('a damaged backup that the second vault has whole is put back, and one that it lacks too is given up', async () => {
   const ctx = await loadWithThreeBackups([SET_NODE], SECOND_VAULT);
   await serveOnce(ctx);
   for (const file of [getDump('first'), getDump('second'), getDump('second', 'second')]) await flipBytes(file);
-  expect((await pruneBackups(ctx, { damaged: true })).nodes).toMatchObject([{ expired: ['toy-1/2'] }]);
+  const [planned] = (await pruneBackups(ctx, { damaged: true, dryRun: true })).nodes;
+  expect(planned?.kept[0]).toEqual({ id: 'toy-1/1', reasons: ['the other vault has the damaged files whole'] });
+  const [pruned] = (await pruneBackups(ctx, { damaged: true })).nodes;
+  expect([pruned?.expired, pruned?.error]).toEqual([['toy-1/2'], undefined]);
+  expect(await readFile(getDump('first'))).toEqual(await readFile(getDump('first', 'second')));
 });
 
 test('the second vault keeps by its own rule, and what it still has can be restored', async () => {
-  const keepTwo = await loadWithThreeBackups([SET_NODE], `${SECOND_VAULT}\nretention: { keepLast: 2 }`);
-  await serveOnce(await folder.load([SET_NODE], { more: SECOND_VAULT }));
-  await pruneBackups(await folder.load([SET_NODE], { more: 'retention: { keepLast: 1 }' }), {});
-  await serveOnce(keepTwo);
+  await serveOnce(await loadWithThreeBackups([SET_NODE], SECOND_VAULT));
+  const more = 'secondVault: { folder: ./second, retention: { keepLast: 2 } }\nretention: { keepLast: 1 }';
+  const ctx = await folder.load([SET_NODE], { more });
+  await serveOnce(ctx);
+  const { sets } = await listVaultSets({ ...ctx, openVault: async () => createFolderVault(folder.resolve('second')) });
+  expect(sets.map((set) => 'isStillStored' in set)).toEqual([false, true, false]);
   const listExpired = async (name: string) => {
     const vault = createFolderVault(folder.resolve(name));
     const options = { vault, publicKeys: [folder.keys.publicKey], lookupProtocol: () => toyProtocol };

@@ -32,7 +32,9 @@ function buildSetTableRow(set: ListedSet, now: Date): string[] {
     set.id,
     value.slot,
     formatTimeAgo(value.sealedAt, now),
-    set.state === 'expired' ? 'expired' : `${value.verdict.status}${formatAbsentIdentitiesSuffix(value)}`,
+    set.state === 'expired'
+      ? `expired${set.isStillStored ? ', still stored' : ''}`
+      : `${value.verdict.status}${formatAbsentIdentitiesSuffix(value)}`,
     formatBytes(getSetBytes(value)),
     value.reason,
     set.signature ?? '',

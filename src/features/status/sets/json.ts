@@ -32,6 +32,8 @@ const SetJson = z.object({
   ...Manifest.pick({ node: true, seq: true, slot: true, fence: true, reason: true, sealedAt: true }).shape,
   verdict: VerdictStatus,
   state: z.enum(['kept', 'expired']),
+  /** Expired, but this vault still has its files. Only in a list. */
+  isStillStored: z.literal(true).optional(),
   bytes: z.number(),
   components: z.array(z.string()),
   /** The manifest's SHA-256. */
@@ -71,7 +73,13 @@ export const toSetDetailsJson = (set: SetDetails): Json<typeof SetDetailsJson> =
   ...(set.tombstone && { tombstone: set.tombstone.value }),
 });
 
-export const ChainBackupJson = SetJson.omit({ verdict: true, state: true, components: true, identities: true }).extend({
+export const ChainBackupJson = SetJson.omit({
+  verdict: true,
+  state: true,
+  isStillStored: true,
+  components: true,
+  identities: true,
+}).extend({
   signed: ChainManifest,
   files: z.array(HistoryFileJson),
 });
@@ -95,7 +103,7 @@ function toListedSetJson(set: ListedSet): Json<typeof SetJson | typeof Unreadabl
   return { set: set.id, node, seq: Number(seq), state: set.state, error: set.fault.message };
 }
 
-function toSetJson({ id, manifest, state, signature }: ReadableSet): Json<typeof SetJson> {
+function toSetJson({ id, manifest, state, isStillStored, signature }: ReadableSet): Json<typeof SetJson> {
   const { node, seq, slot, fence, reason, sealedAt, verdict, components } = manifest.value;
   return {
     set: id,
@@ -107,6 +115,7 @@ function toSetJson({ id, manifest, state, signature }: ReadableSet): Json<typeof
     sealedAt,
     verdict: verdict.status,
     state,
+    ...(isStillStored && { isStillStored }),
     bytes: getSetBytes(manifest.value),
     components: components.map(({ component }) => component),
     manifest: manifest.sha256,

@@ -1,3 +1,5 @@
+import type { Vault } from '../../../core/vault.ts';
+import { memoize } from '../../../io/async/memoize.ts';
 import {
   isReadable,
   listVaultSubfolderNames,
@@ -6,11 +8,14 @@ import {
   type UnreadableSet,
 } from '../../../vault/manifests.ts';
 import { listKeptSeqs } from '../../../vault/sets/kept.ts';
+import { listObjectSizes } from '../../../vault/verify-size.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { checkSignaturesIfKeysGiven, type SignatureStatus } from './signatures.ts';
 
 export interface ReadableSet extends StoredSet {
   readonly state: 'kept' | 'expired';
+  /** Expired, but this vault still has its files, as a second vault may. */
+  readonly isStillStored?: true;
   /** Undefined if no public keys were given. */
   readonly signature: SignatureStatus | undefined;
 }
@@ -43,8 +48,13 @@ export async function listVaultSets(ctx: VaultContext, request: SetListRequest =
     for await (const set of readSetsIncludingUnreadable(vault, node, seqs)) stored.push(set);
   }
   const signatures = await checkSignaturesIfKeysGiven(ctx, stored.filter(isReadable));
+  const stillStored = await findStillStored(vault, stored.filter(isReadable));
   const sets = stored.map((set): ListedSet => {
-    if (isReadable(set)) return addExpiryStateAndSignature(set, signatures?.get(set.id));
+    if (isReadable(set))
+      return {
+        ...addExpiryStateAndSignature(set, signatures?.get(set.id)),
+        ...(stillStored.has(set) && { isStillStored: true }),
+      };
     return { ...set, state: set.fault.kind === 'violation' ? 'damaged' : 'unreadable' };
   });
   return {
@@ -54,6 +64,18 @@ export async function listVaultSets(ctx: VaultContext, request: SetListRequest =
     areSignaturesChecked: signatures !== undefined,
     chains: sets.length === 0 ? await listVaultSubfolderNames(vault, 'chain') : [],
   };
+}
+
+async function findStillStored(vault: Vault, sets: readonly StoredSet[]): Promise<ReadonlySet<StoredSet>> {
+  const listSizes = memoize((node: string) => listObjectSizes(vault, `sets/${node}/runs/`));
+  const found = new Set<StoredSet>();
+  for (const set of sets.filter(({ tombstone }) => tombstone !== undefined)) {
+    const { node, components } = set.manifest.value;
+    const sizes = await listSizes(node);
+    if (components.every(({ artifacts }) => artifacts.every(({ key, size }) => sizes.get(key) === size)))
+      found.add(set);
+  }
+  return found;
 }
 
 export const addExpiryStateAndSignature = (set: StoredSet, signature: SignatureStatus | undefined): ReadableSet => ({
