@@ -1,9 +1,11 @@
 import { isChainNode } from '../../config/order.ts';
+import { assertStoreOfNetwork } from '../../core/deletion-gate.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../core/evidence/due.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 import { withHangingDiskGuard } from '../../local/hanging-disk.ts';
+import { readVaultFormat } from '../../vault/format.ts';
 import { type ReadBackReport, type ReadBackRequest, readBackNode } from '../../vault/read-back/read-back.ts';
 import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
 import { openSigner, selectNamedOrEnabledNodes } from '../shared/config.ts';
@@ -46,6 +48,7 @@ async function readBothVaults(
   signal: AbortSignal,
 ): Promise<ReadBackReport> {
   const { vault, clock, config, path } = ctx;
+  assertStoreOfNetwork({ name: vault.url, network: (await readVaultFormat(vault))?.network }, config.network);
   const signer = await openSigner(ctx);
   const trust = await loadPinnedAndEndorsedKeys(vault, await readConfigPublicKeys(ctx, signer));
   const janitor = await openJanitor(config.vault, path);
