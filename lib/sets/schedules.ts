@@ -54,7 +54,8 @@ export class Schedules extends Construct {
             ...run,
             slot: ContextAttribute.scheduledTime,
             reason: 'schedule',
-            schedule: toRecordedSchedule({ enabled, everySeconds, timeZone }),
+            // A chain's schedule only polls, and its run takes no such field.
+            ...('components' in run && { schedule: toRecordedSchedule({ enabled, everySeconds, timeZone }) }),
           }),
           // The slot is this exact time, so a flexible window would only make the run late.
           timeWindow: TimeWindow.off(),

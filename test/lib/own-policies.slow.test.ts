@@ -182,6 +182,8 @@ nodes: ${nodes.yaml}`;
     const due = new Date((Math.floor(Date.now() / ROUND_MS) - roundsAgo) * ROUND_MS);
     await deployment.fireSchedules(toSlot(due), (path) => roundsAgo === 0 || !/Drills|Reports/.test(path));
   }
+  // The first backup expires once the second has been read back.
+  await deployment.fireSchedules(toSlot(new Date()), (path) => /LedgerBackup\/(Retention|SecondVault)/.test(path));
   for (const { modified } of deployment.aws.buckets.getStore('second').objects.values())
     modified.setTime(modified.getTime() - COPY_AGE_MS);
   await deployment.invoke('prune-copies', {});
