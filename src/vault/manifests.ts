@@ -24,12 +24,12 @@ export const NoSuchSet = defineError(
     if (candidates.length > 0) {
       return [
         `${selector} may mean any of these backups: ${candidates.join(', ')}`,
-        'Name one of them; `drill` and `restore` take it with --set.',
+        'Name one of them; `restore` takes it with --set.',
       ];
     }
     const some =
       known.length === 0 ? '' : `It has ${known.slice(-5).join(', ')}${known.length > 5 ? ' and older ones' : ''}. `;
-    return [`this vault has no backup ${selector}`, `${some}\`ledgerhold sets\` lists what it has.`];
+    return [`this vault has no backup ${selector}`, `${some}\`ledgerhold list\` lists what it has.`];
   },
 );
 

@@ -205,7 +205,7 @@ test('the secret and the recovery file are backed up, and come back without the 
   writeFileSync(join(node.folder, 'hsm_secret'), secret);
   const places = { '/home/bitcoin/.lightning/bitcoin': node.folder, URL: './vault' };
   await using guide = await startGuide(PAGE, { section: 'The secret', places });
-  await guide.runThrough('ledgerhold drill');
+  await guide.runThrough('ledgerhold restore test');
   await guide.run('rm ledgerhold.yaml signing-key.pem', ...guide.remaining);
   expect(readFileSync(join(guide.home, 'hsm_secret'))).toEqual(secret);
   expect(readFileSync(join(guide.home, 'emergency.recover'))).toEqual(recovery);

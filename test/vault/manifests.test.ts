@@ -22,6 +22,6 @@ test('a wrong name does not make the vault look empty', async () => {
   await runToyBackup(world, '2026-11-01T00:00:00Z');
   await expect(requireSetBySelector(world.vault, 'latest', 'toy-9')).rejects.toMatchObject({
     message: 'this vault has no backup latest of toy-9',
-    remedy: '`ledgerhold sets` lists what it has.',
+    remedy: '`ledgerhold list` lists what it has.',
   });
 });

@@ -89,6 +89,6 @@ const WITHOUT_ICU = `Servers before ${FIRST_WITH_ICU} have no ICU: to drill data
 
 export const formatPostgresInstall = ({ installed, hasServerWithoutIcu }: PostgresInstall): string[] => [
   ...installed.map((each) => `PostgreSQL ${each.version}: ${each.kept ? 'was there' : 'installed'}, ${each.folder}`),
-  '`backup`, `restore` and `drill` find them automatically.',
+  '`backup` and `restore` find them automatically.',
   ...(hasServerWithoutIcu ? [WITHOUT_ICU] : []),
 ];

@@ -29,7 +29,7 @@ export const DrillRunning = defineError('DrillRunning', 'refused', (node: string
 /** The node has no set that a drill on AWS could restore. */
 export const NothingToDrill = defineError('NothingToDrill', 'usage', (node: string, why: string) => [
   `there is nothing to restore on AWS for ${node}: ${why}`,
-  'For backups of dumps run `ledgerhold drill` on a machine with PostgreSQL.',
+  'For backups of dumps run `ledgerhold restore test` on a machine with PostgreSQL.',
 ]);
 
 /** A snapshot of the set is missing, or is not the sealed one. */

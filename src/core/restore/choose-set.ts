@@ -213,7 +213,7 @@ export class NoSafeSet extends LedgerholdError {
     super(
       [hazards.map(({ why }) => why).join('; '), ...details].join('\n  '),
       nearest === undefined
-        ? 'Name another backup; `ledgerhold sets` lists them.'
+        ? 'Name another backup; `ledgerhold list` lists them.'
         : `Name another backup, or accept the problems of this one: \`ledgerhold restore plan --set ${nearest.id} --accept ${nearest.accept.join(' ')}\`.`,
     );
   }

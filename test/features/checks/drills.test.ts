@@ -26,7 +26,7 @@ test('a node that AWS does not drill is a warning, with what to do', async () =>
     {
       level: 'warn',
       text: 'AWS does not drill dumped, which has no database in RDS',
-      remedy: expect.stringMatching(/ledgerhold drill --node dumped.*`open: true`/),
+      remedy: expect.stringMatching(/ledgerhold restore test --node dumped.*`open: true`/),
     },
   ]);
 });

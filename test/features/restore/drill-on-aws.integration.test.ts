@@ -152,7 +152,7 @@ test('a set with snapshots is not drilled on this machine, which would call it d
     name: 'UsageError',
     message: expect.stringContaining('toy-1/1 has snapshots of RDS (app, ledger)'),
   };
-  const here = { remedy: expect.stringContaining('`ledgerhold drill --node toy-1`') };
+  const here = { remedy: expect.stringContaining('`ledgerhold restore test --node toy-1`') };
   await expect(drilled({ set: 'toy-1/1' })).rejects.toMatchObject({ ...refused, ...here });
   await expect(drilled({ vault: './vault' })).rejects.toMatchObject(refused);
   await writeFile(join(folder, 'ledgerhold.yaml'), configOf(''));

@@ -72,7 +72,7 @@ const formatRpo = (secondsBySets: number, secondsByLog: number | undefined): str
 const formatUnknownReasonIfAny = (error: string | undefined): string | undefined =>
   error === undefined ? undefined : `unknown: ${error}`;
 
-const NO_DRILL = 'never; `ledgerhold drill` measures how long a restore takes';
+const NO_DRILL = 'never; `ledgerhold restore test` measures how long a restore takes';
 
 function buildRunRestoreAndDrillRows(node: NodeStatus, now: Date): StatusRow[] {
   const { failed, drill, laterDrill, inProgress, executionsError, leftDatabases, takeover, restored, holders } = node;

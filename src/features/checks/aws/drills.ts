@@ -20,7 +20,7 @@ export const drillsCheck: AccountCheck = {
       ...notDrilled.map((name) =>
         toWarnFinding(
           `AWS does not drill ${name}, which has no database in RDS`,
-          `Run \`ledgerhold drill --node ${name}\` on a machine with PostgreSQL.${remedy}`,
+          `Run \`ledgerhold restore test --node ${name}\` on a machine with PostgreSQL.${remedy}`,
         ),
       ),
     ];

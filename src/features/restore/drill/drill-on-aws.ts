@@ -70,7 +70,7 @@ async function assertNoRdsSnapshots(
   throw new UsageError(
     `${formatSetId(owner, seq)} has snapshots of RDS (${inRds.join(', ')}), which only AWS can restore`,
     hasAwsRestoreDrill
-      ? `\`ledgerhold drill --node ${owner}\` restores the newest backup there.`
+      ? `\`ledgerhold restore test --node ${owner}\` restores the newest backup there.`
       : 'Write `aws.drills` into the config and deploy it: docs/drills.md.',
   );
 }

@@ -135,7 +135,9 @@ const formatApplySections = ({ planned }: NodeRunbookInput): string[][] => [
 
 function formatDrillTimes(drill: DrillRecord | undefined): string[] {
   if (drill === undefined)
-    return ['No restore test has passed yet, so nobody knows. `ledgerhold drill` measures it, and changes nothing.'];
+    return [
+      'No restore test has passed yet, so nobody knows. `ledgerhold restore test` measures it, and changes nothing.',
+    ];
   const { set, endedAt, steps, rtoMilliseconds } = drill;
   return [
     `${formatMilliseconds(rtoMilliseconds)} in the last restore test that passed, of ${set} at ${endedAt}:`,
