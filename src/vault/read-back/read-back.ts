@@ -56,7 +56,7 @@ export async function readBackNode(ports: ReadBackPorts, request: ReadBackReques
   const { units, lost } =
     kind === 'sets' ? { units: await listDueSets(source), lost: [] } : await listDueChainFiles(source);
   for (const file of lost) pass.results.push({ kind: 'damaged', file, text: `${file} is missing or has changed` });
-  if (ports.second?.janitor === undefined) pass.results.push(...(await listExpiredDamage(ports.vault, node, evidence)));
+  pass.results.push(...((await attempt(pass, 'second', () => listExpiredDamage(ports, node, evidence))) ?? []));
   try {
     for (const unit of sortByUrgency(units, evidence)) {
       if (pass.bytes >= budget) break;
@@ -120,11 +120,16 @@ async function findCopy(
   return isBehindOrForked(compared) ? undefined : { vault: second.vault, head: compared.theirs };
 }
 
-/** Where retention does not delete from the second vault, nothing else ends the damage of a backup that has expired. */
-async function listExpiredDamage(vault: Vault, node: string, { damage }: Evidence): Promise<Result[]> {
+/** Ends the damage of expired backups in the second vault, unless its retention has yet to delete the damaged file. */
+async function listExpiredDamage(
+  { vault, second }: ReadBackPorts,
+  node: string,
+  { damage }: Evidence,
+): Promise<Result[]> {
   const results: Result[] = [];
-  for (const { vault: role, seq } of damage) {
-    if (role === 'second' && seq !== undefined && (await vault.stat(getTombstoneKey(node, seq))) !== undefined)
+  for (const { vault: role, seq, file } of damage) {
+    if (role === 'first' || seq === undefined || (await vault.stat(getTombstoneKey(node, seq))) === undefined) continue;
+    if (second?.janitor === undefined || (await second.vault.stat(file)) === undefined)
       results.push({ kind: 'deleted', vault: role, seq });
   }
   return results;
