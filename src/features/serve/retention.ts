@@ -12,7 +12,7 @@ import type { Vault } from '../../core/vault.ts';
 import { refillReserveFile, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
 import { assertCatchUpFinished } from '../../vault/catch-up/carry-over.ts';
 import { readVaultFormat } from '../../vault/format.ts';
-import type { InspectedFiles } from '../../vault/sets/inspect-files.ts';
+import type { InspectedFiles } from '../../vault/inspect-files.ts';
 import {
   applyRetention,
   type KeepCounts,

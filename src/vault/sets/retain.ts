@@ -29,6 +29,7 @@ import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { readEvidence } from '../evidence/records.ts';
 import { readVaultFormat } from '../format.ts';
+import type { InspectedFiles } from '../inspect-files.ts';
 import { getAttemptPrefix, getChunksPrefix } from '../layout.ts';
 import { readTombstone, type StoredManifest, type StoredSet } from '../manifests.ts';
 import { loadPinnedAndEndorsedKeys, type Trust } from '../trust.ts';
@@ -45,7 +46,6 @@ import {
   sweepLeftovers,
 } from './expire.ts';
 import { readActiveHolds } from './holds.ts';
-import type { InspectedFiles } from './inspect-files.ts';
 import { listSetObjectSizes, verifyOpenLog } from './open-log.ts';
 import { areExpiredDocumentsUntouched, isSummaryDue, putRetentionSummary } from './put-summary.ts';
 import { DAY_MS, listSlotObjectsSince } from './slots.ts';

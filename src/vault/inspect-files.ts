@@ -1,8 +1,8 @@
-import type { StoredBackup } from '../../core/deletion-gate.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { type Vault, VaultUnavailable } from '../../core/vault.ts';
-import { memoize } from '../../io/async/memoize.ts';
-import { type CitedObject, hashObject, listCitedObjects } from '../copies/cited-objects.ts';
+import type { StoredBackup } from '../core/deletion-gate.ts';
+import type { Manifest } from '../core/sets/manifest.ts';
+import { type Vault, VaultUnavailable } from '../core/vault.ts';
+import { memoize } from '../io/async/memoize.ts';
+import { type CitedObject, hashObject, listCitedObjects } from './copies/cited-objects.ts';
 
 /** What reading every byte of a backup has shown. */
 export interface InspectedFiles extends Pick<StoredBackup, 'isWholeElsewhere'> {
