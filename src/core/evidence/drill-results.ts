@@ -11,6 +11,8 @@ export function toRestoreResults(drill: Omit<DrillRecord, 'signer'>): Extract<Re
   if (drill.outcome === 'passed') return drill.rtoMilliseconds > 0 ? [{ kind: 'restore', seq }] : [];
   const { name = '', outcome, text = '' } = findFirstWorstOrLastStep(drill.steps) ?? {};
   const isDamage = [...DAMAGE_ERRORS, 'DrillSnapshotGone'].some((error) => text.startsWith(`${error}:`));
-  const isToBlame = outcome === 'failed' && LOADING_STEP.test(name) && !isDamage;
+  // All its rows come back, so a plan must not lose them for an older backup. The drill's own record raises the alarm.
+  const isIncomplete = text.startsWith('RestoreIncomplete:');
+  const isToBlame = outcome === 'failed' && LOADING_STEP.test(name) && !isDamage && !isIncomplete;
   return isToBlame ? [{ kind: 'restore', seq, failure: `${name}: ${text}` }] : [];
 }
