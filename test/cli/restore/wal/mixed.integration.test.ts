@@ -60,7 +60,7 @@ describe('databases in RDS and on own servers', () => {
     expect(exit).toBe(0);
     expect(partsIn(json)).toEqual({ app: -120, participant: -60, mediator: -60, sequencer: 0 });
     const { restores, servers, start } = NetworkPlan.parse(json['plan']);
-    expect(start[0]?.run).toMatch(/^# sync, bank: /);
+    expect(start.map(({ run }) => run)).toContain('# sync, bank: start the node');
     expect(restores).toMatchObject([{ node: 'bank', to: formatIsoSeconds(archived - 120_000) }]);
     const targets = servers?.restore.flatMap(
       ({ run }) => /--stanza=(\w+) .*(--type=.*) --target-action/.exec(run)?.slice(1) ?? [],
