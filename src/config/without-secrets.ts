@@ -5,12 +5,12 @@ import { parseWithSourceMap } from './source-map.ts';
 const MASK = 'put-your-secret-here';
 
 const NAME = String.raw`[\w.-]*(?:pass|pwd|secret|token|key|credential|auth)[\w.-]*`;
-const VALUE = String.raw`(?:'[^']*'|"[^"]*"|[^\s'"]+)`;
+const VALUE = String.raw`(?!(?:yes|no|true|false|accept-new)(?:\s|$))(?:'[^']*'|"[^"]*"|[^\s'"]+)`;
 
 /** Where commands and addresses have secrets. The first group of each pattern stays. */
 const SECRET_PATTERNS = [
   String.raw`(\b(?:Bearer|Basic) +)${VALUE}`,
-  String.raw`(://[^/\s:@]*:)[^\s@]+(?=@)`,
+  String.raw`(://[^/\s:@]*:)\S+(?=@)`,
   String.raw`(https?://[^\s?'"]*\?)[^\s'"]+`,
   // Providers of nodes and webhooks put long keys with digits into the path.
   String.raw`((?<=https?://[^\s'"]*)/)(?=[\w-]*\d)[\w-]{20,}`,

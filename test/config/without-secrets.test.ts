@@ -24,6 +24,7 @@ test.each([
   `curl -H 'Authorization: Bearer hunter2' http://db`,
   `curl -H 'X-Api-Key: hunter2' http://db`,
   'psql postgres://admin:hunter2@db/app',
+  'psql postgres://admin:my@hunter2@db/app',
   'curl https://db/hook?sig=hunter2',
   'curl https://db/v3/0123456789abcdefhunter2',
 ])('the secret in `%s` is masked, and its place is named', (via) => {
@@ -32,14 +33,15 @@ test.each([
   expect(omitted).toContain('nodes[0].components.participant.postgres.via');
 });
 
-test.each(['docker exec -i splice-validator-postgres-splice-1', 'docker exec -u 999:999 -i db', 'ssh -p 22 db'])(
-  'a config with `%s` keeps its meaning, and loses its comments',
-  (via) => {
-    const { text, omitted } = removeSecrets(createConfig(via));
-    expect(parseConfig('a', text)).toEqual(parseConfig('a', createConfig(via)));
-    expect([omitted, text.includes('hunter2')]).toEqual([[], false]);
-  },
-);
+test.each([
+  'docker exec -i splice-validator-postgres-splice-1',
+  'docker exec -u 999:999 -i db',
+  'ssh -p 22 -o StrictHostKeyChecking=yes db',
+])('a config with `%s` keeps its meaning, and loses its comments', (via) => {
+  const { text, omitted } = removeSecrets(createConfig(via));
+  expect(parseConfig('a', text)).toEqual(parseConfig('a', createConfig(via)));
+  expect([omitted, text.includes('hunter2')]).toEqual([[], false]);
+});
 
 test('receivers stay only if their address is a reference to a secret', () => {
   const notify = `notify:
