@@ -24,7 +24,7 @@ const SECRET_PATTERNS = [
 const SECRET_OPTION = new RegExp(`^--?${NAME}$`, 'i');
 
 /** These have only public keys, names and ids, which the patterns could mistake for secrets. */
-const PUBLIC_PATH = /^(?:signing|encryption|aws)$|\.(?:tokenUrl|audience|scope)$/;
+const PUBLIC_PATH = /^(?:signing|encryption|aws)$|\.(?:tokenUrl|issuer|audience|scope)$/;
 
 export interface ConfigWithoutSecrets {
   readonly text: string;
