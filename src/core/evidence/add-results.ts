@@ -8,6 +8,7 @@ const MAX_RANGES = 256;
 const MAX_DAMAGE_PER_BACKUP = 20;
 const MAX_DAMAGE = 2000;
 const MAX_TESTS = 16;
+const MAX_FAILED_TESTS = 1000;
 const MAX_TEXT_LENGTH = 400;
 /** Twice the time after which any read is stale. */
 const FORGET_READS_MS = 60 * DAY_SECONDS * 1000;
@@ -16,13 +17,16 @@ const FORGET_READS_MS = 60 * DAY_SECONDS * 1000;
 export function addResults(before: Evidence, results: readonly Result[], at: Instant): Evidence {
   const { read, damage, keys, restores, ...rest } = results.reduce((each, result) => add(each, result, at), before);
   const byBackup = Map.groupBy(damage, ({ vault, seq, file }) => `${vault} ${seq ?? file}`);
-  const keepNewestOfEachOutcome = <T>(tests: readonly T[], isGood: (test: T) => boolean) =>
-    tests.filter((test, n) => tests.slice(n).filter((later) => isGood(later) === isGood(test)).length <= MAX_TESTS);
+  const { passed = [], failed = [] } = Object.groupBy(restores, ({ failure }) =>
+    failure === undefined ? 'passed' : 'failed',
+  );
+  // After a failure every backup is tested, and each must keep its mark.
+  const marked = failed.slice(-MAX_FAILED_TESTS, -MAX_TESTS).map((test) => ({ ...test, failure: 'it did not load' }));
   return {
     read: { first: compactRanges(read.first, at), second: compactRanges(read.second, at) },
     damage: [...byBackup.values()].flatMap((files) => files.slice(0, MAX_DAMAGE_PER_BACKUP)).slice(-MAX_DAMAGE),
-    keys: keepNewestOfEachOutcome(keys, ({ opened }) => opened),
-    restores: keepNewestOfEachOutcome(restores, ({ failure }) => failure === undefined),
+    keys: keys.slice(-2 * MAX_TESTS),
+    restores: [...passed.slice(-MAX_TESTS), ...marked, ...failed.slice(-MAX_TESTS)].sort((a, b) => a.seq - b.seq),
     ...rest,
   };
 }

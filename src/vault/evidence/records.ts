@@ -97,8 +97,14 @@ async function readNewestRecord({ vault, network, trust }: EvidenceReader, node:
   const [newest = 0] = tried;
   const known = await omitDamageOfExpiredBackups(vault, node, evidence ?? NO_EVIDENCE);
   if (tried.length === (evidence === undefined ? 0 : 1)) return { newest, evidence: known, unreadable: undefined };
-  // The lost record may have told of damage, so everything must be read again.
-  return { newest, evidence: { ...known, read: NO_EVIDENCE.read }, unreadable: getEvidenceKey(node, newest) };
+  // The lost record may have ended any good result, so everything must be read, opened and tested again.
+  const keys = known.keys.filter(({ opened }) => !opened);
+  const restores = known.restores.filter(({ failure }) => failure !== undefined);
+  return {
+    newest,
+    evidence: { ...known, read: NO_EVIDENCE.read, keys, restores },
+    unreadable: getEvidenceKey(node, newest),
+  };
 }
 
 /** A damaged chunk stays on record while it exists, because other backups may share it. */

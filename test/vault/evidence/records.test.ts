@@ -82,7 +82,7 @@ describe('evidence records', () => {
 
   test.each(['forged', 'damaged', 'replayed'])('a %s record clears no damage, and is named', async (kind) => {
     const { record, load, vault } = await createRecords();
-    await record(1, [read(1), read(2)]);
+    await record(1, [read(1), read(2), { kind: 'key', seq: 1, opened: true }, { kind: 'restore', seq: 1 }]);
     await record(2, [damaged(2)]);
     const key = getEvidenceKey('node', 3);
     if (kind === 'forged') await record(3, [read(2)], generateKeys());
@@ -91,6 +91,16 @@ describe('evidence records', () => {
     expect(await load()).toMatchObject({ unreadable: key, read: { first: [] }, damage: [{ seq: 2 }] });
     await record(4, [read(1)]);
     expect((await load()).unreadable).toBeUndefined();
+    expect(await load()).toMatchObject({ keys: [], restores: [], damage: [{ seq: 2 }] });
+  });
+
+  test('each of many backups that failed a test stays marked', async () => {
+    const { record, load } = await createRecords();
+    await record(
+      1,
+      Array.from({ length: 100 }, (_, n): Result => ({ kind: 'restore', seq: n + 1, failure: 'no' })),
+    );
+    expect((await load()).restores).toHaveLength(100);
   });
 
   test('an object with the highest number is named', async () => {
