@@ -3,7 +3,6 @@ import { buildSnapshotId } from '../../core/deployed-names.ts';
 import { defineError } from '../../core/errors.ts';
 import { listDamage } from '../../core/evidence/queries.ts';
 import { getRecipients } from '../../core/evidence/recipients.ts';
-import type { VaultRole } from '../../core/evidence/record.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
@@ -76,7 +75,7 @@ interface RetentionRequest {
   readonly maxGapHours?: (protocol: string) => number | undefined;
 }
 
-/** A set that has not expired, or that the second vault still has whole. */
+/** A set that has not expired, or that this vault still has whole. */
 export interface LiveSet extends RetainableSet, SetWithSnapshots {
   /** Size of the set's artifacts when the set was sealed. */
   readonly bytes: number;
@@ -203,7 +202,7 @@ async function decideSets(request: RetentionRequest, { all, sizes, store, trust,
   for (const damage of evidence.damage) if (damage.vault === role) trustedSizes.delete(damage.file);
   const intact: LiveSet[] = [];
   const damaged: { readonly set: LiveSet; readonly key: string }[] = [];
-  for (const set of all.filter(({ stored }) => !hasLeftVault(stored, role)).map(toLiveSet)) {
+  for (const set of all.filter(({ stored }) => !hasLeftVault(stored)).map(toLiveSet)) {
     const files = inspected?.get(set.seq);
     const changed = files === undefined ? listDamage(evidence, set, role)[0]?.file : files.damaged[0]?.key;
     const key = (await findMissingKey(request, set, files === undefined ? trustedSizes : sizes)) ?? changed;
@@ -238,10 +237,13 @@ async function decideSets(request: RetentionRequest, { all, sizes, store, trust,
   return { decided, damaged: damaged.filter(({ set }) => decided.some((each) => each.set === set && each.keep)) };
 }
 
-/** The first vault's tombstone ends a set in the second only if it has snapshots: those are deleted with the original. */
-const hasLeftVault = (stored: StoredSet, role: VaultRole): boolean =>
+/**
+ * A tombstone may be another vault's, also in a second vault that has become the first. So it ends a whole set only if
+ * that has snapshots: those are deleted with the original.
+ */
+const hasLeftVault = (stored: StoredSet): boolean =>
   stored.tombstone !== undefined &&
-  (role === 'first' || getVolumeSnapshotIds(stored).size > 0 || getSetArtifacts(stored).some(isSnapshotReferenceKey));
+  (getVolumeSnapshotIds(stored).size > 0 || getSetArtifacts(stored).some(isSnapshotReferenceKey));
 
 /** The key of a set's first missing or incomplete file, or the id of such a snapshot of a volume. */
 async function findMissingKey(request: RetentionRequest, set: LiveSet, sizes: StoredSets['sizes']) {

@@ -111,9 +111,16 @@ describe('retention of a node', () => {
     const dying = { remove: () => Promise.reject(new Error('killed')), sweepUnfinished: async () => 0 };
     await expect(applyRetention(plan, { ...ports(vault), janitor: dying })).rejects.toThrow('killed');
     const again = await planRetention(question(vault, 1));
-    expect(again.unfinished.map(({ stored }) => stored.id)).toEqual(['toy-1/1']);
+    expect(again.sets.map(({ keep }) => keep)).toEqual([true, false]);
     expect((await applyRetention(again, ports(vault))).bytes).toBeGreaterThan(0);
     expect((await proof(vault)).status).toBe('proven');
+  });
+
+  test('keeps a whole set by its own rule, whatever a tombstone says', async () => {
+    const vault = await vaultWith(at(1, 0), at(1, 4));
+    const sparing = { remove: async () => false, sweepUnfinished: async () => 0 };
+    await applyRetention(await planRetention(question(vault, 1)), { ...ports(vault), janitor: sparing });
+    expect((await applyRetention(await planRetention(question(vault, 2)), ports(vault))).bytes).toBe(0);
   });
 
   test('never passes damage off as expiry', async () => {
