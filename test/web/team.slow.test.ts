@@ -132,7 +132,7 @@ describeWithChromium('the console of `serve`, behind nginx and below a path', (g
     await waitForLog(/validator-1\/1/);
     await view.open('Recovery');
     await page.getByRole('button', { name: 'Back up and test' }).click();
-    await view.waitForResult('passed its restore test');
+    expect((await waitForLog(/Test a restore of validator-1: (?!started).*/))[0]).toContain('passed its restore test');
     await view.open('Overview');
     const row = panel('Nodes').getByRole('row', { name: /^validator-1/ });
     for (const text of [/^Read .* ago/, /^Restore tested .* ago/, 'Key never confirmed', /^scheduler seen/])

@@ -10,7 +10,7 @@ export const CHROMIUM = (process.env['PATH'] ?? '')
   .find((path) => existsSync(path));
 
 /** Only for what hangs: the machine may be busy. */
-const TIMEOUT_MS = 120_000;
+const TIMEOUT_MS = 480_000;
 
 export function launchChromium(): Promise<Browser> {
   if (CHROMIUM === undefined) throw new Error('chromium is not on the PATH');

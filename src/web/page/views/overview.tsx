@@ -186,7 +186,7 @@ function Loss({ recovery, checkedAt }: RecoveryProps) {
   return (
     <>
       <strong>{formatAge(seconds)}</strong>
-      {maxLossSeconds !== undefined && <span class="muted"> of at most {formatAge(maxLossSeconds)}</span>}
+      {maxLossSeconds !== undefined && <Note>limit: {formatAge(maxLossSeconds)}</Note>}
       {maxLossSeconds !== undefined && (
         <Meter
           fraction={seconds / maxLossSeconds}

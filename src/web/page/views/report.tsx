@@ -59,7 +59,7 @@ export function ReportView() {
             ))}
             <Panel title="For an auditor">
               <div class="padded">
-                <p>This command writes the report with its JSON and a signature, which can be verified offline.</p>
+                <p>This command writes the report and its JSON. With the config, it also signs them.</p>
                 <Command text={command} />
                 <strong>What the report cannot show</strong>
                 <ul>
