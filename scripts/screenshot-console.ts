@@ -22,7 +22,7 @@ try {
     cwd: join(cwd, '.ledgerhold/demo'),
   });
   await using browser = await launchChromium();
-  const viewport = { width: 1360, height: 760 };
+  const viewport = { width: 1480, height: 740 };
   const { page, panel } = await openBlankPage(browser, [program.url], { viewport, deviceScaleFactor: 1.5 });
   await page.goto(await program.takeLink());
   await panel('Nodes')
