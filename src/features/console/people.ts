@@ -17,7 +17,8 @@ type ClaimedPerson = { readonly name: string; readonly role: PersonJson['role'] 
 
 /** Short, so that a provider that is down is noticed here; but strangers cannot make us call it more often. */
 const DISCOVERY_REUSE = { maxAgeMs: 2000, failureMs: 2000 };
-const MAX_NAME_LENGTH = 100;
+/** Together they fit into the 200 characters in which a record names a person and a machine. */
+const MAX_LENGTH = { name: 30, account: 64 };
 
 export function createIdentityProvider(
   ctx: Pick<Context, 'clock' | 'secrets'>,
@@ -42,14 +43,17 @@ export function createIdentityProvider(
 
 /** People can often choose their display name, so the name that is recorded also has their account. */
 export function toPerson(
-  claims: oidc.Claims,
+  given: oidc.Claims,
   { claim, viewers, operators }: Pick<ConsoleConfig, 'claim' | 'viewers' | 'operators'>,
 ): ClaimedPerson {
+  // Anybody can give such an address. Some providers write the flag as text.
+  const isUnverified = given['email_verified'] === false || given['email_verified'] === 'false';
+  const claims: oidc.Claims = isUnverified ? { ...given, email: undefined } : given;
   const values = [readClaim(claims, claim)].flat();
   const isListed = (listed: readonly string[]) => listed.some((each) => values.includes(each));
-  const email = claims['email_verified'] === false ? undefined : toPlainText(claims['email']);
-  const account = email ?? toPlainText(claims['preferred_username']) ?? toPlainText(claims.sub) ?? 'unnamed';
-  const name = toPlainText(claims['name']) ?? account;
+  const accounts = [claims['email'], claims['preferred_username'], claims.sub];
+  const [account = 'unnamed'] = accounts.flatMap((each) => toPlainText(each, MAX_LENGTH.account) ?? []);
+  const name = toPlainText(claims['name'], MAX_LENGTH.name) ?? account;
   return {
     name: name === account ? account : `${name} (${account})`,
     role: isListed(operators) ? 'operator' : isListed(viewers) ? 'viewer' : undefined,
@@ -61,8 +65,8 @@ const readClaim = (claims: oidc.Claims, name: string): unknown =>
   claims[name] ?? name.split('.').reduce<unknown>((outer, key) => (outer as oidc.Claims | undefined)?.[key], claims);
 
 /** One short line that cannot steer a terminal, reverse the text after it, or pass for a command. */
-function toPlainText(value: unknown): string | undefined {
+function toPlainText(value: unknown, maxLength: number): string | undefined {
   if (typeof value !== 'string') return undefined;
   const text = value.replace(/[\p{Cc}\p{Cf}\s`]+/gu, ' ').trim();
-  return text.slice(0, MAX_NAME_LENGTH).toWellFormed() || undefined;
+  return text.slice(0, maxLength).toWellFormed() || undefined;
 }

@@ -11,6 +11,9 @@ test.each([
   ['groups', { groups: { admins: false } }, undefined],
   ['groups', { roles: ['admins'] }, undefined],
   ['realm_access.roles', { realm_access: { roles: ['admins'] } }, 'operator'],
+  ['email', { email: 'admins', email_verified: true }, 'operator'],
+  ['email', { email: 'admins', email_verified: false }, undefined],
+  ['email', { email: 'admins', email_verified: 'false' }, undefined],
   ['realm_access.roles', { realm_access: null }, undefined],
   ['https://example.test/roles', { 'https://example.test/roles': ['auditors'] }, 'viewer'],
 ])('the claim %s of %j gives the role %s', (claim, claims, role) => {
@@ -22,7 +25,7 @@ test.each([
   [{ name: 'On call', email: 'a@example.test' }, 'On call (a@example.test)'],
   [{ name: 7, email: 'boss@example.test', email_verified: false, preferred_username: 'intern' }, 'intern'],
   [{ name: 'a\n\u001b[2J\u202e`b`' }, 'a [2J b (1)'],
-  [{ name: 'W'.repeat(5000) }, `${'W'.repeat(100)} (1)`],
+  [{ name: 'W'.repeat(5000) }, `${'W'.repeat(30)} (1)`],
 ])('a name is one short line, with the account (%#)', (claims, name) => {
   expect(toPerson({ sub: '1', ...claims }, { claim: 'groups', ...ROLES }).name).toBe(name);
 });
