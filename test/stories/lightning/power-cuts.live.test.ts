@@ -63,10 +63,10 @@ function keepPaying(network: Network, node: Lightningd) {
 
       // Both machines boot at once, and the node's service runs nothing but `check` and lightningd.
       const [check] = await Promise.all([
-        operator.query('old', 'check'),
+        operator.query('old', 'check --wait 600'),
         kind === 'node and replica' || kind === 'node while it spools' ? operator.restartReplica() : undefined,
       ]);
-      expect(check).toMatchObject({ code: 'GUARDED', open: [] });
+      expect(check).toMatchObject({ code: 'GUARDED', problems: [], open: [] });
       node = await network.start(operator.dir('old'));
       const { hasLostState, balanceSat } = await node.hearPeer();
       expect(hasLostState).toBe(false);

@@ -153,31 +153,33 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       }
     });
 
-    test('no change counts while the vault’s share is unmounted, also after a restart of the replica', async () => {
-      const nas = operator.dir('nas');
-      const share = operator.dir('share');
-      await operator.useVault(join(nas, 'lightning'));
-      await old.createInvoice(1);
-      for (const meanwhile of [async () => {}, () => operator.restartReplica()]) {
+    test.each(['runs on', 'is restarted'])(
+      'no change counts while the vault’s share is unmounted and the replica %s',
+      async (replica) => {
+        const nas = operator.dir('nas');
+        const share = operator.dir('share');
+        await operator.useVault(join(nas, 'lightning'));
+        await old.createInvoice(1);
         const logged = old.log.length;
         renameSync(nas, share);
         mkdirSync(nas);
-        await meanwhile();
+        if (replica === 'is restarted') await operator.restartReplica();
         let isPaid = false;
         const paid = pay(old).then(() => (isPaid = true));
         await pollUntilDefined(
           async () => isPaid || old.log.includes('this node waits', logged) || undefined,
           'a wait',
         );
+        expect(isPaid).toBe(false);
         rmSync(nas, { recursive: true });
         renameSync(share, nas);
         await paid;
-      }
-      await old.kill();
-      await operator.loseReplica();
-      await operator.follow('new', await restoreOnNewMachine());
-      await expectSafeClose('new', 3);
-    });
+        await old.kill();
+        await operator.loseReplica();
+        await operator.follow('new', await restoreOnNewMachine());
+        await expectSafeClose('new', 2);
+      },
+    );
 
     test('a node that has moved without its spool does not spool beside its database', async () => {
       using usb = new OtherDisk();
