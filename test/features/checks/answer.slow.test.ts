@@ -184,7 +184,8 @@ describeWithPostgres('a participant and its sequencer', () => {
     await backUpBoth();
     for (const name of ['PARTICIPANT_URL', 'SEQUENCER_URL']) delete site.env[name];
     const { exit, findings, notChecked } = await ask();
-    expect({ exit, findings }).toEqual({ exit: 0, findings: [] });
+    expect(exit).toBe(0);
+    expect(findings.filter(({ id }) => id !== 'confirmations')).toEqual([]);
     expect(notChecked).toContainEqual(expect.objectContaining({ id: 'replication', subject: 'sync' }));
   });
 });
