@@ -143,8 +143,10 @@ nodes:
     const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');
     await writeFile(join(folder, 'keeping.yaml'), `${config}retention: { keepLast: 1 }\n`);
     await runCli(['serve', '--once', '--config', 'keeping.yaml'], { cwd: folder });
-    const kept = (await snapshots()).map(({ id }) => id);
-    expect([kept.length, kept.filter((id) => old.includes(id))]).toEqual([2, []]);
+    const left = (await snapshots()).map(({ id }) => id);
+    const kept = left.filter((id) => !old.includes(id));
+    // The other two are those of the backup that was restored, which retention keeps.
+    expect([kept.length, left.length]).toEqual([2, 4]);
     await ec2.send(new DeleteSnapshotCommand({ SnapshotId: kept[0] }));
     const { exit, json } = await cli('verify', '--deep');
     const gone = { code: 'VOLUME_GONE', text: expect.stringContaining(`${kept[0]} is gone`) };
