@@ -27,10 +27,14 @@ export function createChangeSlotFinder(ctx: ServeContext, node: SetNode, readers
     const newest = await findNewestManifest(ctx.vault, node.name);
     // The due backup will have the changes.
     if (newest === undefined || Date.parse(newest.sealedAt) < due.getTime()) return undefined;
-    const changes = [...(await listOwnChanges(ctx, node, newest)), ...(await listReaderChanges(ctx, readers, newest))];
-    if (changes.length === 0) return undefined;
+    const own = await listOwnChanges(ctx, node, newest);
+    // No capture starts before its slot, so this mostly spares reading the receipts.
+    if (own.length + (await listReaderChanges(ctx, readers, Date.parse(newest.slot))).length === 0) return undefined;
+    const { running, capturedAt } = await readNodeBackupStatus(ctx.vault, node.name, ctx.clock.now());
+    const starts = [newest.slot, ...Object.values(capturedAt)].map((time) => Date.parse(time));
+    const changes = [...own, ...(await listReaderChanges(ctx, readers, Math.max(...starts)))];
     // A backup by hand, as that of a rotation, may be storing them.
-    if ((await readNodeBackupStatus(ctx.vault, node.name, ctx.clock.now())).running.length > 0) return undefined;
+    if (changes.length === 0 || running.length > 0) return undefined;
     if (pending?.after !== newest.seq || pending.slot <= due) {
       const earliest = Math.max(due.getTime(), Date.parse(newest.slot)) + 1000;
       pending = { after: newest.seq, slot: new Date(Math.max(earliest, ctx.clock.now().getTime())) };
@@ -52,13 +56,16 @@ async function listOwnChanges(ctx: ServeContext, node: SetNode, newest: Manifest
   return listChanges(newest, (await queryLiveInventories(ctx, newest, databases)).inventories);
 }
 
-/** What the readers' backups have gained since the newest one of their source. */
-async function listReaderChanges({ vault }: ServeContext, readers: readonly string[], source: Manifest) {
+/** What the readers' backups have gained since a time in milliseconds, or else since their first one. */
+async function listReaderChanges({ vault, clock }: ServeContext, readers: readonly string[], since: number) {
   const changes: string[] = [];
   for (const reader of readers) {
-    const newest = await findNewestManifest(vault, reader);
-    if (newest === undefined || newest.sealedAt <= source.sealedAt) continue;
-    const fitting = await findNewestManifest(vault, reader, ({ sealedAt }) => sealedAt <= source.sealedAt);
+    const findSealedBy = (time: number) =>
+      findNewestManifest(vault, reader, ({ seq, sealedAt }) => seq === 1 || Date.parse(sealedAt) <= time);
+    // No backup of the source could ever follow one that is dated in the future.
+    const newest = await findSealedBy(clock.now().getTime());
+    if (newest === undefined || Date.parse(newest.sealedAt) <= since) continue;
+    const fitting = await findSealedBy(since);
     if (fitting !== undefined) changes.push(...listChanges(fitting, mapInventories(newest)));
   }
   return changes;
