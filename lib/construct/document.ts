@@ -59,11 +59,11 @@ export function toConfigDocument(
   return { ...found, document: toPlainValue(merge(document, settings), '', found.secrets) as Settings };
 }
 
-const toChainKeys = ({ client, monitor, validators = {}, timesADay }: ChainProps): Settings => ({
+const toChainKeys = ({ client, monitor, validators, timesADay }: ChainProps): Settings => ({
   client,
   timesADay,
   monitor: { rpc: monitor },
-  validators: Object.entries(validators).map(([name, rpc]) => ({ name, rpc })),
+  validators: Object.entries({ ...validators }).map(([name, rpc]) => ({ name, rpc })),
 });
 
 function toNodeKeys(

@@ -177,7 +177,7 @@ describe('nobody is signed in', () => {
 test.each(['https://evil.example', '//evil.example', '/\\evil.example', '../other', 'a\r\nb'])(
   'sign-in does not lead on to %j',
   async (view) => {
-    const response = await (await startConsole()).send(`auth/login?${new URLSearchParams({ view })}`);
+    const response = await (await startConsole()).send(`auth/login?${new URLSearchParams({ view }).toString()}`);
     expect([response.status, response.headers.get('location')]).toEqual([400, null]);
   },
 );

@@ -82,7 +82,11 @@ async function serveWithConsole(ctx: Context, { listen, consoleListen }: Options
   }
   const { startSharedConsole } = await import('../../web/shared-server.ts');
   const starting = startSharedConsole(ctx, config, consoleListen ?? { host: '127.0.0.1', port: 7780 });
-  return serveUntilAborted(ctx, listen).finally(async () => (await starting)?.close());
+  try {
+    return await serveUntilAborted(ctx, listen);
+  } finally {
+    await (await starting)?.close();
+  }
 }
 
 async function loadContextWithJsonLog(cli: CliContext): Promise<Context> {

@@ -40,7 +40,7 @@ test('an unreadable vault pages although a failed run has warned already', async
   const findings = found.findings.map((each) => ({ ...each, severity: 'unknown' as const }));
   const nothing = async () => {};
   const assess = async () => ({ ...found, findings });
-  await assessAndUpdateAlarms({ alarms, assess, pause: nothing, log: nothing, ping: nothing }, signal);
+  await assessAndUpdateAlarms({ alarms, assess, pause: nothing, log: () => {}, ping: nothing }, signal);
   expect(sent.map(({ alarm }) => alarm)).toEqual(['RUN_FAILED', 'CHECK_FAILED']);
 });
 

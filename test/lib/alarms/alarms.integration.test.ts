@@ -68,8 +68,7 @@ describe('the alarms of a network', () => {
 
   test('are all told to one topic, encrypted and over TLS, that CloudWatch may speak to', () => {
     const topic = made.idOf(made.backup.watch.topics.all.topicArn);
-    for (const { AlarmActions } of made.alarms)
-      expect(JSON.stringify(AlarmActions[0])).toBe(topic);
+    for (const { AlarmActions } of made.alarms) expect(JSON.stringify(AlarmActions[0])).toBe(topic);
     made.template.allResourcesProperties('AWS::SNS::Topic', { KmsMasterKeyId: Match.anyValue() });
     made.template.hasResourceProperties('AWS::SNS::TopicPolicy', {
       PolicyDocument: Match.objectLike({

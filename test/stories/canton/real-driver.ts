@@ -126,7 +126,7 @@ function startConsole(program: string, args: readonly string[], cwd: string): Co
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   let output = '';
   const remember = (text: unknown) => {
-    output = `${output}${text}\n`.slice(-4000);
+    output = `${output}${String(text)}\n`.slice(-4000);
   };
   child.stderr.on('data', remember);
   child.stdin.on('error', remember);

@@ -45,8 +45,9 @@ export async function openRecordedDriver(recordings: string, server: ThrowawayPo
   async function query(database: string, sql: string): Promise<string[]> {
     const client = await connectPostgres(server.url(database));
     try {
-      const { rows = [] } = await client.query({ text: sql, rowMode: 'array' });
-      return rows.map(([value]) => String(value));
+      // Several statements give a list of results, which has no rows.
+      const { rows }: { rows?: unknown[][] } = await client.query({ text: sql, rowMode: 'array' });
+      return (rows ?? []).map(([value]) => String(value));
     } finally {
       await client.end();
     }

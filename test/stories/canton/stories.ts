@@ -41,7 +41,11 @@ export function defineStories(openDriver: OpenDriver): void {
 
   async function runSql(sql: string): Promise<void> {
     const client = await connectPostgres(server.url('postgres'));
-    await client.query(sql).finally(() => client.end());
+    try {
+      await client.query(sql);
+    } finally {
+      await client.end();
+    }
   }
 
   function writeConfig(name: string, nodes: Readonly<Record<string, readonly string[]>>): Promise<void> {

@@ -108,7 +108,13 @@ export async function deploy(app: App, options: DeploymentOptions) {
     outcomes,
     state,
     /** Invokes the function of a step, and waits for the executions that it starts. */
-    invoke: (step: string, input: unknown) => invoke(findFunction(step), input).finally(waitForExecutions),
+    invoke: async (step: string, input: unknown) => {
+      try {
+        return await invoke(findFunction(step), input);
+      } finally {
+        await waitForExecutions();
+      }
+    },
     /** Fires the app's schedules for this time, one after the other. */
     async fireSchedules(time: string, isDue: (path: string) => boolean): Promise<void> {
       for (const { name, type, path, properties } of resources) {

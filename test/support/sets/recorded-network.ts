@@ -8,10 +8,12 @@ export async function advanceRecordedNetwork(urls: readonly string[]): Promise<v
   const shift = BigInt(Date.now() - RECORDED_AT) * 1000n;
   for (const url of urls) {
     const client = await connectPostgres(url);
-    await client
-      .query(`UPDATE common_sequenced_events SET ts = ts + ${shift};
+    try {
+      await client.query(`UPDATE common_sequenced_events SET ts = ts + ${shift};
         UPDATE seq_block_height SET latest_event_ts = latest_event_ts + ${shift};
-        UPDATE sequencer_watermarks SET watermark_ts = watermark_ts + ${shift}`)
-      .finally(() => client.end());
+        UPDATE sequencer_watermarks SET watermark_ts = watermark_ts + ${shift}`);
+    } finally {
+      await client.end();
+    }
   }
 }

@@ -18,10 +18,12 @@ export async function retryRefusedExtensions(
   if (!before.some(({ what, required }) => required === true && what.startsWith('EXTENSION '))) return;
   try {
     const dump = await openDumpForRestore(component.artifact.content, openDump());
-    const leftOut = await restoreOpenedDump(source, target.database, dump, { ...options, retry: before }).finally(
-      dump.close,
-    );
-    await server.comment(marked, JSON.stringify({ ...mark, leftOut }));
+    try {
+      const leftOut = await restoreOpenedDump(source, target.database, dump, { ...options, retry: before });
+      await server.comment(marked, JSON.stringify({ ...mark, leftOut }));
+    } finally {
+      await dump.close();
+    }
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
   }

@@ -87,7 +87,10 @@ export async function startIsolatedPostgres(options: ThrowawayOptions & ToolOpti
       try {
         const leftOut = await restoreAs();
         const denied = leftOut.some(({ why }) => /permission denied|must be /.test(why));
-        if (!denied || listMissing(leftOut).length === 0) return void assertNothingMissing(leftOut);
+        if (!denied || listMissing(leftOut).length === 0) {
+          assertNothingMissing(leftOut);
+          return undefined;
+        }
         reason = `its owner cannot create ${describeMissing(listMissing(leftOut))}`;
       } catch (error) {
         if (!(error instanceof ObjectRefused)) throw error;

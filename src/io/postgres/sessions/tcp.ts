@@ -29,7 +29,7 @@ export async function openTcpSession(connection: Connection): Promise<Session> {
     }
   };
   const session: Session = {
-    run: async (command) => void (await withClassifiedErrors(() => runCommand(client, command))),
+    run: (command) => withClassifiedErrors(() => runCommand(client, command)),
     queryRows: async (query) => {
       const { rows } = await withClassifiedErrors(() =>
         client.query<string[]>({ text: query, rowMode: 'array', types: AS_TEXT }),

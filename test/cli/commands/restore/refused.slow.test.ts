@@ -16,10 +16,11 @@ const REFUSED_ROWS = `
 
 async function query(url: string, text: string): Promise<unknown> {
   const client = await connectPostgres(url);
-  return client
-    .query(text)
-    .then(({ rows }) => rows)
-    .finally(() => client.end());
+  try {
+    return (await client.query(text)).rows;
+  } finally {
+    await client.end();
+  }
 }
 
 describeWithPostgres('a restore that the server refuses', () => {

@@ -177,9 +177,11 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     const open = (database: string) => openSession(parseConnection({ url: server.url(database) }), options);
     const [own, session] = await Promise.all([open('watched'), open('postgres')]);
     const clients = listDatabaseClients(session, 'watched', () => Promise.reject(new Error('connected')));
-    await expect(clients.finally(() => Promise.all([own.close(), session.close()]))).resolves.toMatchObject([
-      { ours: true },
-    ]);
+    try {
+      await expect(clients).resolves.toMatchObject([{ ours: true }]);
+    } finally {
+      await Promise.all([own.close(), session.close()]);
+    }
   });
 
   test('cannot run a command of psql behind `via`', async () => {
