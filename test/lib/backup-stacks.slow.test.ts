@@ -214,8 +214,8 @@ test('logs of state machines have names that need no line in the account’s res
 });
 
 describe('the quota of snapshots', () => {
-  const told = (...given: Parameters<typeof stacksOf>) => {
-    const [{ backup }] = stacksOf(...given);
+  const told = (nodes: readonly object[], more: object = {}) => {
+    const [{ backup }] = stacksOf(nodes, { notify: { emails: ['ops@example.com'] }, ...more });
     return backup.node.metadata.map(({ type, data }) => `${type} ${data}`);
   };
   const many = Array.from({ length: 5 }, (_, n) => canton(`node-${n}`));
