@@ -103,8 +103,8 @@ notify:
     expect((await over).status).toBe(143);
     for (const vault of ['./loop-1', './loop-2']) {
       const live = (await setsIn(vault)).filter(({ state }) => state === 'kept').length;
-      // What was sealed last may not have been followed by its retention and copy.
-      expect([2, 3]).toContain(live);
+      // What was sealed last may not have been followed by its retention and copy, and the newest read one stays too.
+      expect([2, 3, 4]).toContain(live);
       const proof = ['verify', '--all', '--vault', vault, '--public-key', 'public-key.pem'];
       expect((await world.run(proof)).json).toMatchObject({ ok: true });
     }

@@ -290,7 +290,9 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
       expect(made).toMatch(/^ledgerhold-8-recorded-6-node-1-participant-/);
       const config = await readFile(join(cwd, 'in-rds.yaml'), 'utf8');
       await writeFile(join(cwd, 'in-rds.yaml'), `${config}retention: { keepLast: 1 }\n`);
-      expect(await inRds('serve', '--once')).toMatchObject({ exit: 0 });
+      // Retention keeps the newest backup that was read, so the last one goes only after the new one is read.
+      for (const command of [['serve', '--once'], ['verify'], ['serve', '--once']])
+        expect(await inRds(...command)).toMatchObject({ exit: 0 });
       const states = await setsOf(inRds);
       expect([states.at(-1), new Set(states.slice(0, -1))]).toEqual(['kept', new Set(['expired'])]);
       expect(snapshots()).not.toContain(made);

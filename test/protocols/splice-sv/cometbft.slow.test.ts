@@ -113,6 +113,8 @@ nodes:
     expect(await cli('backup')).toMatchObject({ exit: 0 });
     const old = await snapshots();
     expect(await cli('backup')).toMatchObject({ exit: 0 });
+    // Retention keeps the newest backup that was read.
+    expect(await cli('verify')).toMatchObject({ exit: 0 });
     const { signal } = new AbortController();
     const ctx = await loadTestContext({ cwd: folder, env: env(), signal });
     const serving = { ...ctx, vault: await ctx.openVault() };

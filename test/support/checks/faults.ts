@@ -504,11 +504,12 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   standstill: {
     cause: async (site, validator) => {
       const { bank } = await backUpParticipant(site, validator);
-      await bank.moveTo(Math.round((Date.now() - 72 * HOUR_MS) / 1000));
+      await bank.moveTo(Math.round((site.now().getTime() - 72 * HOUR_MS) / 1000));
       await site.setNodes(addKeys(bank.toNode(), 'every: 1 week'));
       await site.cli('backup', '--slot', 'later');
     },
     message: /bank\/participant stands still/,
+    isOnlyLogged: true,
   },
   rollback: {
     cause: async (site, validator) => {
