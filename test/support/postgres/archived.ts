@@ -105,7 +105,8 @@ export async function createBackrestRepository(): Promise<BackrestRepository> {
       const place = await mkdtemp(join(tmpdir(), 'ledgerhold-restored-'));
       if (owner.uid !== undefined) await chown(place, uid, gid);
       await symlink(data, join(place, 'data'));
-      const settings = { listen_addresses: '127.0.0.1', max_connections: '50', shared_buffers: '16MB', fsync: 'off' };
+      // PostgreSQL replays a log only with at least the connections of the server that wrote it.
+      const settings = { listen_addresses: '127.0.0.1', max_connections: '500', shared_buffers: '16MB', fsync: 'off' };
       const written = await readFile(join(data, 'postgresql.auto.conf'), 'utf8');
       const restore_command = `PGBACKREST_CONFIG=${config} ${/^restore_command = '(.*)'$/m.exec(written)?.[1]}`;
       const server = await startServerOrReturnLogTail(like.tools, place, owner, {

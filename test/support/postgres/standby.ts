@@ -27,7 +27,8 @@ export async function startStandby(primary: ThrowawayPostgres, name: string): Pr
     // A fast checkpoint, or it waits for minutes.
     const args = ['-D', join(folder, 'data'), '-d', from, '-R', '-X', 'stream', '-c', 'fast'];
     await promisify(execFile)(join(tools, 'pg_basebackup'), args, { ...owner, cwd: folder });
-    const settings = { max_connections: '50', shared_buffers: '16MB', listen_addresses: '127.0.0.1', fsync: 'off' };
+    // PostgreSQL replays a log only with at least the connections of the server that wrote it.
+    const settings = { max_connections: '500', shared_buffers: '16MB', listen_addresses: '127.0.0.1', fsync: 'off' };
     const server = await startServerOrReturnLogTail(tools, folder, owner, {
       ...REPLICATES,
       ...settings,
