@@ -62,12 +62,12 @@ describe('retention', () => {
     ]);
   });
 
-  test('cannot read what it deletes', () => {
+  test('reads documents, and no dump or identity', () => {
     const reads = statements()
       .filter(([id, { Action }]) => id.includes('RetainNodeRole') && [Action].flat().includes('s3:GetObject'))
       .flatMap(([, { Resource }]) => [Resource].flat().map((each) => JSON.stringify(each)));
-    expect(reads).toHaveLength(8);
-    expect(reads.filter((arn) => arn.includes('/runs/'))).toEqual([]);
+    const patterns = reads.map((arn) => /\/acme\/([^"]*)"/.exec(arn)?.[1]);
+    expect(patterns.toSorted()).toEqual(['*.json', '*.pem', '*.sig']);
   });
 
   test('cannot delete a record: the bucket refuses it, whoever asks', () => {
