@@ -11,6 +11,7 @@ import { getAwsTarget } from './aws-target.ts';
 import { loadEarlierKeyFingerprints } from './earlier-keys.ts';
 import type { GroupBackupProps } from './group-backup.ts';
 import { hasMembersWithAwsAccount } from './members/delivery-stack.ts';
+import { listUsableRecipients } from './recipients.ts';
 import { listMissingAwsSectionWarnings, listSnapshotQuotaRemarks, toRemark } from './remarks.ts';
 import { getSecondVaultLocation } from './second-vault-location.ts';
 
@@ -37,6 +38,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
   const copiedElsewhere = secondVault !== undefined;
   const members = hasMembersWithAwsAccount(config);
   const earlier = loadEarlierKeyFingerprints(config);
+  const { recipients, remarks: recipientRemarks } = listUsableRecipients(config);
   const networkProps = {
     snapshots,
     secondVault,
@@ -47,6 +49,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
   };
   const networkRemarks = [
     ...earlier.remarks,
+    ...recipientRemarks,
     ...listMissingAwsSectionWarnings(config),
     ...listSnapshotQuotaRemarks(config, listRdsNodes(config), keep),
   ];
@@ -67,7 +70,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
       listeners,
       copiedElsewhere,
       members,
-      recipients: config.encryption === 'none' ? undefined : config.encryption.recipients,
+      recipients,
       snapshotTags: config.aws?.tags,
     };
     const remarks = [...(problemsByGroup.get(index) ?? []).map(toRemark), ...(index === 0 ? networkRemarks : [])];

@@ -7,6 +7,7 @@ import { removeSecrets } from '../src/config/without-secrets.ts';
 import { CONFIG_OUTPUT } from '../src/core/deployed-names.ts';
 import { addStackOutput } from './aws-target.ts';
 import { loadEarlierKeyFingerprints } from './earlier-keys.ts';
+import { listUsableRecipients } from './recipients.ts';
 import { scheduleHourlyCall } from './schedule-starts.ts';
 import { StepLambda } from './step-lambda.ts';
 import type { Storage } from './storage.ts';
@@ -55,7 +56,7 @@ export class PublishedConfig extends Construct {
 function addDeployedValues({ storage, config, document }: PublishedConfigProps): object {
   const { account, region } = Stack.of(storage);
   const { fingerprints } = loadEarlierKeyFingerprints(config);
-  const recipients = config.encryption === 'none' ? undefined : config.encryption.recipients;
+  const { recipients } = listUsableRecipients(config);
   return {
     ...document,
     aws: { ...(document['aws'] as object | undefined), account, region },

@@ -3,10 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
-import { createBackupStacks } from '../../lib/backup-stacks.ts';
+import { parse } from 'yaml';
 import { MemberBucket } from '../../lib/cdk.ts';
-import { createSecondVaultStack } from '../../lib/copies/second-vault-stack.ts';
-import { createMemberApiStack } from '../../lib/members/api-stack.ts';
+import { createAllStacks } from '../../lib/stacks/all-stacks.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
 import { parseConfig } from '../../src/config/parse.ts';
 
@@ -52,9 +51,7 @@ test.each([
   const { aws, ...rest } = parseConfig(file, readFileSync(file, 'utf8'));
   const config = { ...rest, ...(aws && { aws: { ...aws, ...(drills && { drills }) } }) };
   const app = newApp();
-  const [{ backup }] = createBackupStacks(app, config);
-  createMemberApiStack(app, config, backup.storage);
-  createSecondVaultStack(app, config);
+  createAllStacks(app, config, parse(readFileSync(file, 'utf8')));
   const now = resourcesOf(app);
   expect(lines.map((line) => line.slice(example.length + 1)).filter((line) => !now.has(line))).toEqual([]);
 });
