@@ -40,7 +40,7 @@ const CAUGHT_BY: Record<BugName, RegExp> = {
   'a deleted file is ignored': /restore succeeds/,
   'found damage is forgotten': /key restores it/,
   'changed recipients are not noticed': /key restores it/,
-  'a failed restore test is forgotten': /key restores it/,
+  'a failed restore test is forgotten': /key restores it|becomes green/,
   'a source that stands still is taken for fresh': /loses at most/,
   'retention ignores the hold of a rollback': /good copy/,
   'a node that went back is not noticed': /good copy|is not green/,

@@ -127,7 +127,11 @@ async function verifyAll(world: World): Promise<void> {
 export async function tryKey(world: World, node: string): Promise<void> {
   const test = (identity: string) =>
     runWatched(world, `restore test --node ${node}`, (ctx) => runDrill(ctx, { node, identity }));
-  if (world.operatorKey !== undefined && (await test(world.operatorKey))?.result.outcome === 'passed') return;
+  if (world.operatorKey !== undefined && (await test(world.operatorKey))?.result.outcome === 'passed') {
+    // The interval of the scheduled tests counts from any test that has passed.
+    world.brokenAt &&= world.latestClockTime;
+    return;
+  }
   world.operatorKey ??= world.makeKey();
   world.configKey = world.operatorKey;
   await backUp(world, node);
