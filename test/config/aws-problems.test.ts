@@ -108,7 +108,7 @@ describe('copies in the second vault', () => {
 
   test('have no retention of their own where nothing would apply it', () => {
     expect(() => withSecond({ endpoint: 'https://s3.example.com' }, keep)).toThrow(
-      'only a second vault that `cdk` deploys',
+      'only a folder, or a bucket that `cdk` deploys',
     );
   });
 });

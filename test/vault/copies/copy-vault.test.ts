@@ -99,7 +99,10 @@ describe('a copy of a vault', () => {
       expect((await proof(to)).sets.map(({ expired }) => expired)).toEqual([true, true, false]);
     }
     expect(late.objects).toEqual(from.objects);
+    // Another vault’s tombstone deletes nothing that this one’s own rule keeps.
     await keepLast(early, {});
+    expect(early.objects.size).toBeGreaterThan(from.objects.size);
+    await keepLast(early, { keepLast: 1 });
     expect(early.objects).toEqual(from.objects);
   });
 
