@@ -174,7 +174,7 @@ describe('the project that `cdk init` writes, with the package as it is publishe
   test('is told of each mistake in the config, and of no line of code', () => {
     writeFileSync(join(folder, 'wrong.yaml'), CONFIG.replace('protocol: canton', 'protocol: cantn'));
     const said = failing(() => bin('tsx/dist/cli.mjs', ['bin/my.ts'], { CONFIG: 'wrong.yaml' }));
-    expect(said).toContain('wrong.yaml:11:');
+    expect(said).toContain('wrong.yaml:12:');
     expect(said).toContain('Correct these lines. Nothing was called or changed.');
     expect(said).not.toMatch(/^\s+at /m);
     expect(said.split('\n').length).toBeLessThan(15);

@@ -64,7 +64,10 @@ function defineTests() {
         .trimEnd()
         .split('\n')
         .map((line) => JSON.parse(line));
-      expect(log.filter(({ level }) => level !== 'info')).toEqual([]);
+      // The image has no server for restore tests.
+      expect(log.filter(({ level }) => level !== 'info')).toMatchObject([
+        { level: 'warn', message: expect.stringMatching(/^no restore test is scheduled/) },
+      ]);
       expect(metrics).toContain('ledgerhold_restorable{network="acme",node="validator-1",state="yes"} 1');
       expect(status).toBe(143);
       return log;
