@@ -191,6 +191,7 @@ export const toRecordedPosition = (
   component,
   role,
   reading: end?.reading,
+  ...(end?.physical && { physical: end.physical }),
   ...(end?.reading === undefined && end?.artifacts.some(isRdsSnapshotArtifact) === true && { inSnapshot: true }),
   ...(end?.artifacts.some(isAbsentIdentitiesArtifact) === true && { absent: true }),
 });

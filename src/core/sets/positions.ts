@@ -45,6 +45,13 @@ export const Reading = z.discriminatedUnion('status', [
 ]);
 export type Reading = z.infer<typeof Reading>;
 
+/**
+ * A backup of a running server's files. It holds some moment between two readings: the receipt's own, and `after`.
+ * Components with the same `id` are in one backup, and so show the same moment.
+ */
+export const PhysicalBackup = z.strictObject({ id: z.string(), after: Reading });
+export type PhysicalBackup = z.infer<typeof PhysicalBackup>;
+
 export type KnownReading = Extract<Reading, { status: 'known' }>;
 
 export const getReadingIfKnown = (reading: Reading | undefined): KnownReading | undefined =>
@@ -92,6 +99,25 @@ export function matchesRecordedReading(recorded: Reading, current: Reading): boo
       const isReadElsewhere = one.name === other?.name && one.scope === other.scope && one.source !== other.source;
       return isReadElsewhere || isSameJson(one, other);
     })
+  );
+}
+
+/** Whether a restored database has the recorded positions or, with `after`, positions between the two. */
+export function matchesCapturedPositions(recorded: Reading, after: Reading | undefined, current: Reading): boolean {
+  if (after?.status !== 'known' || recorded.status !== 'known' || current.status !== 'known')
+    return matchesRecordedReading(recorded, current);
+  const findValue = ({ counters }: KnownReading, { name, scope }: Counter) =>
+    counters.find((each) => each.name === name && each.scope === scope)?.value;
+  // A counter that has begun or ended during the backup has only one limit, and may be absent.
+  const isInRange = (counter: Counter): boolean => {
+    const [from, value, to] = [recorded, current, after].map((reading) => findValue(reading, counter));
+    if (value === undefined) return from === undefined || to === undefined;
+    return BigInt(from ?? value) <= BigInt(value) && BigInt(value) <= BigInt(to ?? value);
+  };
+  return (
+    recorded.role === current.role &&
+    [recorded.identity, after.identity].includes(current.identity) &&
+    [...recorded.counters, ...after.counters].every(isInRange)
   );
 }
 
@@ -167,6 +193,7 @@ export interface ComponentReading {
   readonly component: string;
   readonly role: string;
   readonly reading?: Reading | undefined;
+  readonly physical?: PhysicalBackup | undefined;
   /** The state is in a snapshot, and nobody has read it: that is possible only after a restore. */
   readonly inSnapshot?: boolean;
   /** Set for an identities component that is missing from the set. The databases' order is verified without it. */
@@ -186,6 +213,7 @@ export interface Evidence {
  * Evaluates a set's readings: for each invariant, compares every pair of components in every scope that both have. If
  * an invariant or an identity check applies but cannot be evaluated, the verdict is `unknown`. Snapshots have no
  * reading: there, an invariant holds if the capture of its lower side ended before that of its upper side started.
+ * A physical backup counts with its highest possible position as a reader, and with its lowest as a source.
  *
  * A reader behind its source's pruning makes the verdict `unknown`, not `violated`: the source's capture is still needed.
  */
@@ -281,13 +309,17 @@ export function describeReadersBehindPruning(
   });
 }
 
-const getCounters = ({ reading }: ComponentReading, name: string): readonly Counter[] =>
+/** A reader in the same backup as its source cannot be ahead of it: their commits share one log. */
+const getHighestReading = ({ reading, physical }: ComponentReading, source: ComponentReading): Reading | undefined =>
+  physical === undefined || physical.id === source.physical?.id ? reading : physical.after;
+
+const getCounters = ({ reading }: Pick<ComponentReading, 'reading'>, name: string): readonly Counter[] =>
   reading?.status === 'known' ? reading.counters.filter((counter) => counter.name === name) : [];
 
 const createCounterComparator =
   (invariant: Invariant) =>
   ([lower, upper]: readonly [ComponentReading, ComponentReading]): Comparison[] =>
-    getCounters(lower, invariant.lower.counter).flatMap((below) =>
+    getCounters({ reading: getHighestReading(lower, upper) }, invariant.lower.counter).flatMap((below) =>
       getCounters(upper, invariant.upper.counter)
         .filter(({ scope, unit }) => scope === below.scope && unit === below.unit)
         .map((above) => ({

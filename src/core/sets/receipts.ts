@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { defineError, type ErrorKind, type ErrorTexts, LedgerholdError } from '../errors.ts';
 import { ComponentName, Fence, Instant, NetworkName, NodeName, Sha256, Slot } from '../names.ts';
-import { Reading } from './positions.ts';
+import { PhysicalBackup, Reading } from './positions.ts';
 
 const common = {
   network: NetworkName,
@@ -63,8 +63,9 @@ export const EndReceipt = z.strictObject({
   startedAt: Instant,
   endedAt: Instant,
   artifacts: z.array(Artifact).min(1),
-  /** Positions from the database, read in the same snapshot as the dump. Absent if it has none. */
+  /** Positions from the database, read in the dump's own snapshot, or before a `physical` backup. Absent if it has none. */
   reading: Reading.optional(),
+  physical: PhysicalBackup.optional(),
   /** Versions of the server and of the tools, such as `{ server: '15.18', pg_dump: '15.18' }`. */
   versions: z.record(z.string(), z.string()),
   /** Notes from the protocol, such as the fingerprint of identities. Never a secret. */
@@ -78,6 +79,7 @@ export const Captured = EndReceipt.pick({
   endedAt: true,
   artifacts: true,
   reading: true,
+  physical: true,
   versions: true,
   notes: true,
 });

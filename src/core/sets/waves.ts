@@ -180,6 +180,18 @@ function assertSharedSnapshotsKeepOrder<Name extends string>(
   }
 }
 
+/** Throws `SharedSource` if a server's one backup would come too early for one of its components. */
+export function assertSharedBackupsKeepOrder(plan: WavePlan, serverByComponent: ReadonlyMap<string, string>): void {
+  for (const component of serverByComponent.keys()) {
+    const { owner, missed } = findSharedSnapshot(component, plan, serverByComponent);
+    if (missed.length === 0) continue;
+    throw new SharedSource(
+      `${owner} and ${component} are on one server, whose backup is taken for ${owner}, but ${component} must come after ${missed.join(', ')}`,
+      'Put all of them on one server or each on its own, or dump them.',
+    );
+  }
+}
+
 /** The protocol's capture order has a cycle. `cycle` lists its roles, starting and ending with the same one. */
 export const CyclicOrder = defineError('CyclicOrder', 'usage', (cycle: readonly string[]) => [
   `the order has a cycle: ${cycle.join(' → ')}`,

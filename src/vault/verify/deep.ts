@@ -76,7 +76,7 @@ export async function verifySetContents(
       options,
       findings,
     );
-    reread.push({ component, role, reading });
+    reread.push({ component, role, reading, physical: verification.receipts.get(component)?.end?.value.physical });
   }
   if (verification.protocol === undefined) return { findings, bytes };
   const { laws, sameIdentity } = verification.protocol;

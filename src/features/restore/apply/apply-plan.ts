@@ -42,6 +42,7 @@ import { assertTargetNotForeignDatabase } from './other-node.ts';
 import { listPendingRestores, requireRestoreReadiness } from './readiness.ts';
 import {
   assertReadingsMatchCaptureAndInvariants,
+  getAttestedPositions,
   parseReadingOrThrow,
   type RestoredReading,
   type RestoreProtocol,
@@ -193,8 +194,8 @@ async function restoreAndCheckStagingDatabases(
     readings.set(destination.component.component, reading);
   });
   const restored = destinations.plan.components.map(({ component, role }): RestoredReading => {
-    const attested = set.proof.receipts.get(component)?.end?.value.reading;
-    return { component, role, attested, reading: readings.get(component) ?? attested };
+    const captured = getAttestedPositions(set.proof.receipts.get(component)?.end?.value);
+    return { component, role, ...captured, reading: readings.get(component) ?? captured.attested };
   });
   assertReadingsMatchCaptureAndInvariants(
     destinations.plan.set,

@@ -2,9 +2,10 @@ import type { Facts } from '../../../core/sets/facts.ts';
 import {
   type ComponentReading,
   evaluateInvariants,
-  matchesRecordedReading,
+  matchesCapturedPositions,
   type Reading,
 } from '../../../core/sets/positions.ts';
+import type { EndReceipt } from '../../../core/sets/receipts.ts';
 import type { SetVerification } from '../../../vault/sets/verify-set.ts';
 import { RestoredDiffers, SetNotProven } from './errors.ts';
 
@@ -17,6 +18,24 @@ export type RestoreProtocol = Pick<
 /** A restored component, with its readings at the capture and now. */
 export interface RestoredReading extends ComponentReading {
   readonly attested: Reading | undefined;
+  /** For a physical backup: the reading after it. */
+  readonly attestedAfter?: Reading | undefined;
+}
+
+type Attested = Pick<RestoredReading, 'attested' | 'attestedAfter'>;
+
+export const getAttestedPositions = (end: EndReceipt | undefined): Attested => ({
+  attested: end?.reading,
+  attestedAfter: end?.physical?.after,
+});
+
+/** How a restored database's positions differ from those of its backup. Undefined if they match. */
+export function describePositionMismatch(reading: Reading | undefined, { attested, attestedAfter }: Attested) {
+  if (attested && reading && matchesCapturedPositions(attested, attestedAfter, reading)) return undefined;
+  const when = attestedAfter
+    ? `before its backup, and ${formatReading(attestedAfter)} after it`
+    : 'when it was captured';
+  return `it says ${formatReading(reading)}, and said ${formatReading(attested)} ${when}`;
 }
 
 /** The reading of a restored database. Throws `RestoredDiffers` if it is certainly not a database of that role. */
@@ -41,12 +60,9 @@ export function assertReadingsMatchCaptureAndInvariants(
   { laws, sameIdentity }: RestoreProtocol,
   acceptsUnproven: boolean,
 ): void {
-  for (const { component, attested, reading } of restored) {
-    if (attested === undefined || (reading !== undefined && matchesRecordedReading(attested, reading))) continue;
-    throw new RestoredDiffers(
-      component,
-      `it says ${formatReading(reading)}, and said ${formatReading(attested)} when it was captured`,
-    );
+  for (const each of restored) {
+    const mismatch = each.attested && describePositionMismatch(each.reading, each);
+    if (mismatch !== undefined) throw new RestoredDiffers(each.component, mismatch);
   }
   const verdict = evaluateInvariants({ laws, sameIdentity, readings: restored });
   if (verdict.status === 'violated') throw new RestoredDiffers(`backup ${set}`, verdict.violations.join('; '));

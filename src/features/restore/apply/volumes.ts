@@ -1,7 +1,7 @@
 import { toInstant } from '../../../core/names.ts';
 import { getRestoreMarkIdentity, type RestorePlan } from '../../../core/restore/plan.ts';
 import { MARK_FORMAT, parseRestoreMark, type RestoreMark } from '../../../core/restore/state.ts';
-import { matchesRecordedReading, type Reading } from '../../../core/sets/positions.ts';
+import type { Reading } from '../../../core/sets/positions.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
 import { queryDatabaseFacts } from '../../../io/postgres/restore.ts';
 import {
@@ -13,7 +13,7 @@ import { assertNotTooOld } from './age.ts';
 import { type ApplyOptions, assertNoNewerSet, verifyPlannedSet } from './apply-plan.ts';
 import { formatServerAddress } from './destinations.ts';
 import { FenceMissing, PlanOutdated, VolumeNotBack } from './errors.ts';
-import { formatReading, parseReadingOrThrow } from './reading.ts';
+import { describePositionMismatch, getAttestedPositions, parseReadingOrThrow } from './reading.ts';
 
 export interface VolumeDatabase {
   readonly component: string;
@@ -56,10 +56,9 @@ export async function compareVolumeDatabasesWithSet(
       await queryDatabaseFacts(source, database, meaning.positions.queries, options),
       meaning,
     );
-    const captured = proof.receipts.get(component)?.end?.value.reading;
-    const isSame = captured?.status === 'known' && matchesRecordedReading(captured, reading);
-    const differs = `it says ${formatReading(reading)}, and said ${formatReading(captured)} when it was captured`;
-    found.push({ component, database, reading, ...(!isSame && { differs }) });
+    const attested = getAttestedPositions(proof.receipts.get(component)?.end?.value);
+    const differs = describePositionMismatch(reading, attested);
+    found.push({ component, database, reading, ...(differs !== undefined && { differs }) });
   }
   return found;
 }

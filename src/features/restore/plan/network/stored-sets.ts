@@ -178,7 +178,8 @@ function toCandidateState({ candidate, ends }: StoredSet, { component, role }: P
     choice,
     at: Date.parse(end.startedAt),
     until: Date.parse(end.endedAt),
-    snapshot: end.artifacts.find(isRdsSnapshotArtifact)?.sha256,
-    ...(inSnapshot !== true && { reading }),
+    snapshot: end.physical?.id ?? end.artifacts.find(isRdsSnapshotArtifact)?.sha256,
+    // A physical backup's reading is only a lower limit.
+    ...(inSnapshot !== true && end.physical === undefined && { reading }),
   };
 }
